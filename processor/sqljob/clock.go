@@ -165,6 +165,9 @@ func (o outer) clockValues(q *sql.Select) (_ *sql.Select, err error) {
 
 // clockValue returns a comparison with the clock as a value: whether the row has a partner in a left join.
 func (o outer) clockValue(c *sql.Binary) (sql.Expr, error) {
+	if o.rows.extent(map[*stage]extent{}) == ofEvents {
+		o.choices.ofEvents[c.Pos] = true
+	}
 	bounds := boundsOfComparison(c)
 	within, err := o.joinClock(o.operand, "left", bounds)
 	return sql.Fill(c, "CASE WHEN $1 IS NOT NULL THEN $2 IS NOT NULL END", bounds[0].value, within), err

@@ -36,6 +36,10 @@ func (s *script) fallbackNotes(isScript bool) (notes []dialect.Note) {
 		note(call, "these windows by columns of a global window, so the state of %s is unbounded. Windows close only if they go by a WATERMARK, "+
 			"and the query groups or joins by window_start or window_end itself. %s", s.result, advice)
 	}
+	for at := range s.choices.ofEvents {
+		note(at, "this comparison by a join with the clock, so the state of %s is unbounded. A lower bound such as ts > now() - INTERVAL '1' DAY "+
+			"in WHERE deletes older events. %s", s.result, advice)
+	}
 	if name := s.choices.unwatermarked; name != nil && (retention == nil || retention.Text == "forever") {
 		note(name, "the missing WATERMARK for %s by waiting for ever, so the state of %s is unbounded. %s", name.Written, s.result, advice)
 	}

@@ -25,6 +25,7 @@ type choices struct {
 	retimed   map[*sql.CreateSource]bool // see orTimedBy
 	keyless   map[sql.Pos]bool           // joins; see keyOfKeyless
 	notIn     map[sql.Pos]bool           // see notInOverNulls; it needs no second try
+	ofEvents  map[sql.Pos]bool           // the comparisons with the clock that are values of single events; nor do they
 	untimed   []untimed                  // see orAsWindows
 	// unwatermarked is a time that a source goes by, and has no watermark for; or nil.
 	unwatermarked *sql.Name

@@ -58,7 +58,7 @@ const viewExample = "CREATE MATERIALIZED VIEW name AS SELECT ..."
 // translate returns the file of the job or pipe. An error is an *sql.Error.
 func (s *script) translate() (*node, error) {
 	s.choices = &choices{asColumns: map[*sql.Window]bool{}, retimed: map[*sql.CreateSource]bool{}, keyless: map[sql.Pos]bool{},
-		notIn: map[sql.Pos]bool{}}
+		notIn: map[sql.Pos]bool{}, ofEvents: map[sql.Pos]bool{}}
 	if s.pipe != nil {
 		return s.pipeFile()
 	}
