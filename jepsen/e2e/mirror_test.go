@@ -307,6 +307,11 @@ func transaction(ctx context.Context, producer *kgo.Client, n int) error {
 func sameLog(t *testing.T, from, to *client.Client, region crdt.RegionID, p log.Partition) int {
 	t.Helper()
 	copies := mirror.NewCopies(to, region)
+	// Kafka acknowledges a commit before it writes the markers, and the records count only from then on.
+	await(t, settleWithin, "the origin's transactions to end", func() (bool, string) {
+		ends, err := from.Ends(t.Context(), p)
+		return err == nil && ends[p].Committed == ends[p].Written, fmt.Sprintf("%+v, %v", ends[p], err)
+	})
 	want := committed(t, from, p)
 	if len(want) == 0 {
 		t.Fatalf("%s is empty", p)
