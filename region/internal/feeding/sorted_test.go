@@ -207,7 +207,7 @@ func TestAChangeAmongManySortedRowsCostsThatRowUnderAnyLeader(t *testing.T) {
 func TestARowThatIsTooLargeForACommandIsNotReadUntilItIsWhole(t *testing.T) {
 	l := usualLimits
 	l.chunk = 2000
-	r := newRegion(t, 1, fileOf(table, leaders), l)
+	r := newRegionOfRounds(t, 1, fileOf(table, leaders), l)
 	put := func(time int64, sign int) {
 		for k := range 30 {
 			r.put(0, time, k, 0, sign*k)
@@ -217,8 +217,9 @@ func TestARowThatIsTooLargeForACommandIsNotReadUntilItIsWhole(t *testing.T) {
 	put(1000, 1)
 	r.pass(time.Minute)
 	put(2000, -1)
-	was, want := r.rowsIn(1), r.rowsOfCells(1)
+	was, want, feeds := r.rowsIn(1), r.rowsOfCells(1), 0
 	r.carry = func(_ keyspace.ShardID, f *shard.Feed, apply func()) error {
+		feeds++
 		apply()
 		if got := r.rowsIn(1); got != nil && !slices.Equal(got, was) && !slices.Equal(got, want) {
 			t.Errorf("for a while the row is %s", got)
@@ -229,7 +230,9 @@ func TestARowThatIsTooLargeForACommandIsNotReadUntilItIsWhole(t *testing.T) {
 		return nil
 	}
 	r.pass(time.Minute)
-	r.check()
+	if r.check(); feeds < 2 {
+		t.Errorf("the row has come in %d Feeds", feeds)
+	}
 }
 
 func TestAJobWithoutThePinKeepsItsCellsAndHasTheSameRows(t *testing.T) {
