@@ -90,6 +90,7 @@ func TestWhatWouldHaveNoCertainRowsIsRejected(t *testing.T) {
 		"(SELECT count(*) FROM t u WHERE u.n > coalesce(t.n, 0)) AS x FROM s LEFT JOIN t USING (id)": "can't be tied",
 		"s.id FROM s JOIN t ON t.id = (SELECT max(id) FROM t) FULL JOIN s b ON b.k = s.k":            "a subquery in ON",
 		"s.id FROM s LEFT JOIN (t JOIN s b ON b.k = (SELECT max(id) FROM t)) ON b.id = s.id":         "a subquery in ON",
+		"id FROM s WHERE id > ALL (SELECT id, n FROM t)":                                             "too many columns",
 		"a.id FROM s a ASOF JOIN s b ON b.k <= a.k AND b.k > a.id":                                   "this condition of ASOF JOIN",
 	} {
 		if _, err := (result{ctx: t.Context(), file: "x.sql", text: sources + query, name: "v"}).openNewest(); !strings.Contains(fmt.Sprint(err), want) {

@@ -13,6 +13,9 @@ func (sc *Scope) quantified(e *sql.Quantified) meaning.Typed {
 		refuse(e, "EXISTS, or a comparison with (SELECT max(x) FROM ...)", "%s of ANY or ALL is not supported", e.Op)
 	}
 	rows := e.Of.(*sql.Subquery)
+	if !selectsOneColumn(rows.Query) {
+		panic(sql.Errorf(rows.Query, sql.Syntax, "one column, by name", "subquery has too many columns"))
+	}
 	extreme := "min($1)"
 	if (e.Op[0] == '>') == e.All {
 		extreme = "max($1)"
@@ -24,6 +27,16 @@ func (sc *Scope) quantified(e *sql.Quantified) meaning.Typed {
 		return sc.Expr(sql.Fill(e, "($1 OR NOT $2) AND nullif(NOT $3, false)", compared, hasValue, hasNull))
 	}
 	return sc.Expr(sql.Fill(e, "($1 AND $2) OR nullif($3, true)", compared, hasValue, hasNull))
+}
+
+func selectsOneColumn(q *sql.Select) bool {
+	switch {
+	case q.Compound != nil:
+		return selectsOneColumn(q.Compound.Left)
+	case q.Values != nil:
+		return len(q.Values[0]) == 1
+	}
+	return len(q.Items) == 1 && !isNode[*sql.Star](q.Items[0].Expr)
 }
 
 // aggregateOf is ofListed, but keeps the FROM and the WHERE of a plain query, so that these may name the outer query.
