@@ -50,7 +50,7 @@ func format(t *translator, c *sql.Call, _ []Expr) Expr {
 			return concatenated(t.printed(parts))
 		case strings.HasPrefix(rest, "%"):
 		case !strings.HasPrefix(rest, "s"):
-			return t.fail(c.Args[0], sql.Unsupported, "%s or %%; to_char formats numbers", "this format specifier is not supported")
+			return t.fail(c.Args[0], sql.Unsupported, "%s or %%; round and lpad format numbers", "this format specifier is not supported")
 		case len(values) == 0:
 			return t.fail(c, sql.WrongValue, "a value for each %s", "too few arguments for format()")
 		default:
