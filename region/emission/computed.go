@@ -66,15 +66,13 @@ func (w *writer) correctComputed(snap *shard.Snapshot, scanned int64) error {
 }
 
 // withExpected calls do with a view of the rows that the sink is to have. For a select that is not stored that is a batch's. A row of any
-// other moment could come and go between two batches, and nobody would retract it. do is not called while that view is lost.
+// other moment could come and go between two batches, and nobody would retract it. For a consistent job it is a cut's.
+// do is not called while that view is lost.
 func (r *runner) withExpected(do func(snap *shard.Snapshot, g *shard.OutletView) error) error {
 	return r.withSnapshot(func(snap *shard.Snapshot, g *shard.OutletView) error {
-		switch {
-		case g.Spec.Computed != nil:
-		case g.Delivery.ByRow:
-			return do(snap, asOf(g, g.StageView))
-		default:
-			return do(snap, g)
+		if g.Spec.Computed == nil {
+			_, err := withLastCut(snap, g.Generation, func(snap *shard.Snapshot) error { return r.withStored(snap, do) })
+			return err
 		}
 		find := snap.Sent
 		if g.Outbox.Open != nil && !g.Outbox.Void {
@@ -89,4 +87,16 @@ func (r *runner) withExpected(do func(snap *shard.Snapshot, g *shard.OutletView)
 		}
 		return errors.Join(err, batch.Close())
 	})
+}
+
+// withStored is withExpected for a stage whose rows are stored.
+func (r *runner) withStored(snap *shard.Snapshot, do func(snap *shard.Snapshot, g *shard.OutletView) error) error {
+	switch g := r.in(snap.State); {
+	case g == nil:
+		return nil
+	case g.Delivery.ByRow:
+		return do(snap, asOf(g, g.StageView))
+	default:
+		return do(snap, g)
+	}
 }

@@ -14,6 +14,8 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/region/internal/repair"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -121,6 +123,44 @@ func (w *writer) siblingRows(snap *shard.Snapshot, from, to int64) (list walks) 
 		list = append(list, x)
 	}
 	return list
+}
+
+// addSiblings adds the rows that other generations may have sent, below every rank. They stand in for a target that can't be read, and for
+// the part of a topic that its retention has dropped, which consumers still have.
+func (s *sinkDiff) addSiblings(snap *shard.Snapshot, g *shard.OutletView, entries *repair.Sorter) error {
+	if s.appends() && sendsSingleRows(g) { // a sibling has more of them than it has sent, and the topic can take none back
+		return nil
+	}
+	contested := g.Outbox.Contested
+	if outbox.Sweeps(g.Spec) {
+		contested = outbox.Stretch{After: s.after, UpTo: g.Outbox.PendingRepair.Skipped()}
+	}
+	var flags repair.Flags
+	if s.sink.Once && !s.blind { // a row that is taken for a correction is never appended
+		flags = repair.Presumed
+	}
+	add := func(row *job.Row) error {
+		if row.Start >= contested.UpTo {
+			return nil
+		}
+		return entries.Add(&repair.Entry{Name: nameOf(row), Kind: repair.Version, Flags: flags})
+	}
+	for _, sibling := range snap.SinkSiblings(g) {
+		span := job.Span{From: max(s.after, contested.After), To: contested.Reach(sibling.Spec), Hidden: s.blind}
+		if contested.Empty() || span.From >= span.To || !retractable(sibling.Spec, g.Spec) {
+			continue
+		}
+		var err error
+		if sibling.Plan.Consistent {
+			err = s.rowsOfConsistent(sibling.ID, span, add)
+		} else {
+			err = snap.Rows(sibling.StageView, span, add)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // retractable reports whether a row of one job can be written as a retraction of another, by the same shard.

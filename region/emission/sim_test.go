@@ -39,6 +39,7 @@ type simJob struct {
 	windows      []string
 	having, emit string
 	sink         string // more options of the topic, which need plan.DeliveryPin
+	consistent   bool   // it then takes no records of the regions' logs; see steppedScript
 	staged       bool   // these are of a second stage; see stagedFile
 	computed     string // or else the job; see computedFile. Some of its generations store their last select
 }
@@ -171,6 +172,9 @@ func newSimWorld(t *testing.T, j simJob, day simDay, sink simSink, seed uint64) 
 			file = stagedFile(j.windows[i%len(j.windows)], "n > 0 and "+j.having)
 		}
 		file = strings.NewReplacer(` and "`, `"`, ", unreachable: {partial: 1ms}", j.emit).Replace(file)
+		if j.consistent {
+			file = strings.Replace(file, "allowed_lateness: 100ms", "consistent: true", 1)
+		}
 		if sink == oneTable {
 			file, w.outlet = strings.Replace(file, kafkaSink, tableSink, 1), table
 		}

@@ -38,6 +38,7 @@ type sinkDiff struct {
 
 	// These are fixed when it begins.
 	g        *shard.OutletView
+	index    uint64 // of the shard's log
 	epoch    uint64
 	began    uint64          // outbox.Repairs.Began, as sinks know that epoch
 	base     uint64          // see cursor.Base
@@ -52,6 +53,8 @@ type sinkDiff struct {
 	dry      bool            // nothing will be written
 	sent     *nameSet
 	sink     sinks.Traits // of the one that it compares now
+
+	siblings []*shard.Generation // the consistent ones, as they were when it took their rows
 
 	read atomic.Uint64             // versions, so far
 	keep func(*repair.Entry) error // takes a difference
@@ -70,7 +73,7 @@ type sinkDiff struct {
 
 // newSinkDiff begins to note what batches send. The sink diff must be closed.
 func (r *runner) newSinkDiff(st *shard.State, g *shard.OutletView, without []crdt.RegionID) *sinkDiff {
-	s := &sinkDiff{r: r, g: g, epoch: uint64(r.epoch(st, g)), after: g.Horizon, ahead: crdt.MinTime, sent: r.watchers.add(g.Outbox.Partial)}
+	s := &sinkDiff{r: r, g: g, index: st.Index, epoch: uint64(r.epoch(st, g)), after: g.Horizon, ahead: crdt.MinTime, sent: r.watchers.add(g.Outbox.Partial)}
 	if g.Outbox.Began > 0 {
 		s.began = g.Outbox.Began + uint64(st.EpochLift(g.Generation))
 	}
@@ -117,6 +120,7 @@ func (s *sinkDiff) order() repair.Order {
 // run computes the differences. An outlet's topics get the same rows in one transaction, so it usually reads only the first. It reads
 // all of them if they may differ: after lost commits, at an operator's request, or if one is flat and so keeps rows by other rules.
 func (s *sinkDiff) run(ctx context.Context) error {
+	defer s.awaitSiblings(ctx)
 	all := s.g.Plan.Emit.SinksOf(s.r.sink)
 	flat := slices.ContainsFunc(all, func(sink job.Sink) bool { return sinks.TraitsOf(sink).Flat != nil })
 	if len(all) == 1 || s.unread || !(flat || s.dry || s.g.Outbox.PendingRepair.Causes.Has(outbox.Requested|outbox.LostCommits)) {
@@ -215,6 +219,9 @@ func (s *sinkDiff) readRegion(ctx context.Context, region crdt.RegionID, place u
 
 // compare adds the shard's rows to what the targets hold, and judges them. target is nil if it can't be read.
 func (s *sinkDiff) compare(ctx context.Context, entries *repair.Sorter, target emit.Target) error {
+	if s.g.Plan.Consistent && !s.r.awaitCut(ctx, standsAtCut) {
+		return errUnfed
+	}
 	end, err := s.r.e.c.Scans.Turn(ctx)
 	if err != nil {
 		return err
@@ -222,7 +229,7 @@ func (s *sinkDiff) compare(ctx context.Context, entries *repair.Sorter, target e
 	defer end()
 	var c *repair.Comparison
 	err = s.r.withExpected(func(snap *shard.Snapshot, g *shard.OutletView) error {
-		if !g.Fed() {
+		if !g.Fed() || s.precedes(snap) {
 			return nil
 		}
 		upTo := max(s.g.Outbox.Partial, g.Outbox.Planned())
@@ -410,38 +417,6 @@ func (s *sinkDiff) notePremature(n *repair.Name) {
 
 func nameOf(row *job.Row) repair.Name {
 	return repair.Name{Start: row.Start, End: row.End, Key: row.Key}
-}
-
-// addSiblings adds the rows that other generations may have sent, below every rank. They stand in for a target that can't be read, and for
-// the part of a topic that its retention has dropped, which consumers still have.
-func (s *sinkDiff) addSiblings(snap *shard.Snapshot, g *shard.OutletView, entries *repair.Sorter) error {
-	if s.appends() && sendsSingleRows(g) { // a sibling has more of them than it has sent, and the topic can take none back
-		return nil
-	}
-	contested := g.Outbox.Contested
-	if outbox.Sweeps(g.Spec) {
-		contested = outbox.Stretch{After: s.after, UpTo: g.Outbox.PendingRepair.Skipped()}
-	}
-	var flags repair.Flags
-	if s.sink.Once && !s.blind { // a row that is taken for a correction is never appended
-		flags = repair.Presumed
-	}
-	for _, sibling := range snap.SinkSiblings(g) {
-		span := job.Span{From: max(s.after, contested.After), To: contested.Reach(sibling.Spec), Hidden: s.blind}
-		if contested.Empty() || span.From >= span.To || !retractable(sibling.Spec, g.Spec) {
-			continue
-		}
-		err := snap.Rows(sibling.StageView, span, func(row *job.Row) error {
-			if row.Start >= contested.UpTo {
-				return nil
-			}
-			return entries.Add(&repair.Entry{Name: nameOf(row), Kind: repair.Version, Flags: flags})
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 var verdictNames = [repair.Verdicts]string{repair.Missing: "missing", repair.Different: "different", repair.Extra: "extra"}

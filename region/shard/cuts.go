@@ -112,6 +112,11 @@ func (s *State) Standing(c *Config, g *Generation) *cut.Standing {
 	return x
 }
 
+// HasPassed reports whether a consistent generation shows all its records that the last Step of another one has.
+func (s *State) HasPassed(c *Config, g, other *Generation) bool {
+	return g.ShownCut() != 0 && cut.Survey{s.Standing(c, g)}.Passes(g.steps.cut, other.steps.cut)
+}
+
 // Standing is State.Standing with the balance of the transactions, which only the store has.
 func (s *Snapshot) Standing(c *Config, g *Generation) (*cut.Standing, error) {
 	x := s.State.Standing(c, g)
