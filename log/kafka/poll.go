@@ -222,8 +222,8 @@ func emptied[S ~[]E, E any](s S) S {
 
 // toRecord converts the client's record and shares its bytes. Headers are appended to arena, if there is one.
 func toRecord(rec *kgo.Record, arena *[]crdt.Header) log.Record {
-	out := log.Record{Offset: rec.Offset, Timestamp: rec.Timestamp.UnixMilli(), Key: rec.Key, Value: rec.Value}
-	if out.Timestamp < 0 || rec.Attrs.TimestampType() < 0 {
+	out := log.Record{Offset: rec.Offset, Timestamp: bypass.Timestamp(rec.Timestamp.UnixMilli()), Key: rec.Key, Value: rec.Value}
+	if rec.Attrs.TimestampType() < 0 {
 		out.Timestamp = log.NoTimestamp
 	}
 	if len(rec.Headers) == 0 {

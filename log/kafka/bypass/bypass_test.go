@@ -77,10 +77,7 @@ func FuzzRecords(f *testing.F) {
 			t.Fatalf("%d records, the library has %d", len(got), len(fp.Records))
 		}
 		for i, r := range fp.Records {
-			want := log.Record{Offset: r.Offset, Timestamp: r.Timestamp.UnixMilli(), Key: r.Key, Value: r.Value}
-			if want.Timestamp < 0 {
-				want.Timestamp = log.NoTimestamp
-			}
+			want := log.Record{Offset: r.Offset, Timestamp: Timestamp(r.Timestamp.UnixMilli()), Key: r.Key, Value: r.Value}
 			for _, h := range r.Headers {
 				want.Headers = append(want.Headers, crdt.Header{Key: h.Key, Value: h.Value})
 			}

@@ -64,7 +64,7 @@ func (r *Records) Append(out []log.Record, headers *[]crdt.Header, from int64, l
 		if first+offset >= from {
 			out = append(out, log.Record{})
 			to := &out[len(out)-1]
-			to.Offset, to.Timestamp, to.Key, to.Value, to.Headers = first+offset, timestamp(began+relative*time), key, value, own
+			to.Offset, to.Timestamp, to.Key, to.Value, to.Headers = first+offset, Timestamp(began+relative*time), key, value, own
 		}
 	}
 	return out, nil
@@ -94,8 +94,9 @@ func (r *Records) headers(b []byte, at int, count int64, arena *[]crdt.Header) (
 	return (*arena)[first:len(*arena):len(*arena)], at
 }
 
-// timestamp returns a record's timestamp. The client counts nanoseconds, which overflow after the year 2262.
-func timestamp(ms int64) int64 {
+// Timestamp converts the milliseconds of a Kafka record. After the year 2262 they overflow, as if counted in nanoseconds. That must
+// stay, since they are a part of the hashes that stored points have.
+func Timestamp(ms int64) int64 {
 	ns := ms * 1e6
 	if ns < 0 {
 		return log.NoTimestamp
