@@ -30,6 +30,9 @@ func (r *Replica) Observe(call func(shard.Change)) (stop func()) {
 	}
 }
 
+// BetweenCommands calls do while the observers have heard of all that a Snapshot would have. Commands wait until it returns.
+func (r *Replica) BetweenCommands(do func()) { r.instance.Load().machine.BetweenCommands(do) }
+
 func (ws *watchers) notify(c shard.Change) {
 	ws.mu.Lock()
 	list := ws.list

@@ -76,6 +76,8 @@ type Machine struct {
 	carries   *carries      // the same
 	totals    *totals.Cache // likewise
 
+	observing sync.Mutex // held from before a change until Observe has heard of it; taken before mu
+
 	mu struct { // held while store and state change together
 		visibleMutex
 		changed, reconfigured clock.Signal
@@ -147,6 +149,8 @@ func (m *Machine) Apply(index uint64, command []byte) any {
 	if m.failed != nil {
 		return m.failed
 	}
+	m.observing.Lock()
+	defer m.observing.Unlock()
 	res, change, err := m.apply(index, command)
 	if err != nil {
 		m.failed = fmt.Errorf("shard %d: apply the command at Raft index %d: %w", m.o.Shard, index, err)
@@ -277,6 +281,13 @@ func (m *Machine) Snapshot() (*Snapshot, error) {
 	return m.snapshot()
 }
 
+// BetweenCommands calls do while Observe has heard of all that a Snapshot would have. Commands wait until it returns.
+func (m *Machine) BetweenCommands(do func()) {
+	m.observing.Lock()
+	defer m.observing.Unlock()
+	do()
+}
+
 // snapshot is Snapshot while m.mu is held.
 func (m *Machine) snapshot() (*Snapshot, error) {
 	if m.mu.closed {
@@ -344,6 +355,8 @@ func (m *Machine) DiskUse() (bytes uint64, files int64, err error) {
 
 // Restore atomically replaces everything with the checkpoint in dir.
 func (m *Machine) Restore(dir string) error {
+	m.observing.Lock()
+	defer m.observing.Unlock()
 	if err := m.restore(dir); err != nil {
 		return err
 	}

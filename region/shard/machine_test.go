@@ -210,8 +210,13 @@ func TestSnapshotStandsStill(t *testing.T) {
 
 func TestAnObserverHearsOfAddedCellsAndOfRestores(t *testing.T) {
 	var seen []string
+	var m *Machine
 	m, err := Open(Options{Config: twoRegions(), Store: openStore(t, vfs.NewMem()), Fatal: func(err error) { t.Error(err) },
 		Observe: func(c Change) {
+			if m.observing.TryLock() {
+				m.observing.Unlock()
+				t.Errorf("BetweenCommands need not wait for %+v to be observed", c)
+			}
 			text := fmt.Sprint(c.Whole)
 			for _, d := range c.Added {
 				text += fmt.Sprintf(" %d/%s", d.Slot.Time, keyName(d.Slot.Key))

@@ -107,6 +107,7 @@ type followed interface {
 	Snapshot() (*shard.Snapshot, error)
 	Changed() <-chan struct{}
 	Observe(func(shard.Change)) (stop func())
+	BetweenCommands(do func())
 }
 
 // describer returns what an answer says of the state that its rows reflect.
@@ -306,14 +307,23 @@ func (f *broadcast) flush(ctx context.Context) error {
 	return nil
 }
 
+// lockAtSnapshot locks f.mu, also if it fails, and returns a snapshot with exactly the changes that were observed. With more, a cut would
+// be marked before all its rows are sent.
+func (f *broadcast) lockAtSnapshot() (snap *shard.Snapshot, err error) {
+	f.replica.BetweenCommands(func() {
+		f.mu.Lock()
+		snap, err = f.replica.Snapshot()
+	})
+	return snap, err
+}
+
 // changedRows reads the rows that changed since the last flush. It returns nil if they can't be read yet, or if all watchers have to
 // read all rows.
 func (f *broadcast) changedRows() (t *changes, err error) {
 	if f.computed {
 		return f.tappedRows()
 	}
-	f.mu.Lock() // the snapshot has all changes that are taken here
-	snap, err := f.replica.Snapshot()
+	snap, err := f.lockAtSnapshot()
 	if err != nil {
 		f.mu.Unlock()
 		return nil, err
