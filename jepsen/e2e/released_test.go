@@ -182,9 +182,10 @@ func foundWith(t *testing.T, commit string, format int, additions []addition) *u
 	return u
 }
 
+// awaitFormat waits for a witness too: what needs a format is refused until all regions have it.
 func (d *deployment) awaitFormat(format int) {
 	d.t.Helper()
-	for _, region := range d.regions() {
+	for region := range d.Regions {
 		await(d.t, settleWithin, fmt.Sprint("format ", format, " in ", region), func() (bool, string) {
 			in, said := d.inForce(binary(d.t), region)
 			return in == format, said

@@ -4,12 +4,14 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/cli"
+	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/processor/output"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -25,9 +27,10 @@ func NewUpgrade() *cobra.Command {
 		Short: "Show the storage formats that the nodes support, or raise a region's format",
 		Long: "Show which storage formats each node of each region supports, and which one is active. With --to, permanently activate\n" +
 			"a format in the endpoint's region: features that need the format start to work, and older builds no longer start. The\n" +
-			"other regions follow automatically. Every node of every region must be up and support the format, because the regions\n" +
-			"exchange what they write. --without excludes a region that is gone; it must not come back with an older build. A new\n" +
-			"deployment begins with the newest format that all its nodes support. docs/upgrade.md describes the whole procedure.",
+			"other regions follow automatically, and the command waits up to 10 seconds for them. Every node of every region must be up\n" +
+			"and support the format, because the regions exchange what they write. --without excludes a region that is gone; it must\n" +
+			"not come back with an older build. A new deployment begins with the newest format that all its nodes support.\n" +
+			"docs/upgrade.md describes the whole procedure.",
 		Example:           "  watershed upgrade --endpoint 127.0.0.1:7401\n  watershed upgrade --to 2 --endpoint 127.0.0.1:7401",
 		Args:              cli.ExactArgs(0),
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -44,11 +47,10 @@ func NewUpgrade() *cobra.Command {
 						return fmt.Errorf("upgrade: %w", err)
 					}
 				}
-				t, err := c.Topology(ctx)
+				u, err := awaitRegions(ctx, c.Topology, to, without)
 				if err != nil {
 					return fmt.Errorf("upgrade: %w", err)
 				}
-				u := newUpgradeJSON(t)
 				if f == output.Table {
 					return u.table(cmd.OutOrStdout())
 				}
@@ -60,6 +62,27 @@ func NewUpgrade() *cobra.Command {
 	cmd.Flags().StringArrayVar(&without, "without", nil, "a region that need not support the format, since it is gone (repeatable)")
 	o.AddFlags(cmd, 30*time.Second, "how long to try")
 	return cmd
+}
+
+// followWithin bounds the wait for the other regions. They look for a raise every two seconds.
+const followWithin = 10 * time.Second
+
+// awaitRegions returns the state of all regions once they have followed a raise, because until then the next command of a script would
+// find the former format. A region that is late is no failure: the raise stands, and the state shows who lacks it.
+func awaitRegions(ctx context.Context, look func(context.Context) (*watershedv1.TopologyResponse, error), format uint32, without []string) (upgradeJSON, error) {
+	t, err := look(ctx)
+	if err != nil {
+		return upgradeJSON{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, followWithin)
+	defer cancel()
+	u := newUpgradeJSON(t)
+	for u.awaits(format, without) && clock.Sleep(ctx, 100*time.Millisecond) {
+		if t, err := look(ctx); err == nil {
+			u = newUpgradeJSON(t)
+		}
+	}
+	return u, nil
 }
 
 // upgradeJSON is the state of all regions, beginning with that of the node that answered.
@@ -113,6 +136,13 @@ func newUpgradeRegion(r *watershedv1.Region) upgradeRegion {
 		out.Nodes = append(out.Nodes, node)
 	}
 	return out
+}
+
+// awaits reports whether another region that responds is below a format. It ignores the regions in without.
+func (u upgradeJSON) awaits(format uint32, without []string) bool {
+	return slices.ContainsFunc(u.Others, func(r upgradeRegion) bool {
+		return r.InForce != nil && *r.InForce < format && !slices.Contains(without, r.Region)
+	})
 }
 
 func (u upgradeJSON) table(w io.Writer) error {
