@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/jepsen/internal/outlet"
 	"github.com/watershed-db/watershed/jepsen/postgres"
 	"github.com/watershed-db/watershed/jepsen/s3"
 )
@@ -26,6 +27,22 @@ func rescaleTo(t *testing.T, endpoint []string, job string, shards int, flags ..
 
 // lacksCursor reports whether a sink gets its last batch again after a flip, and all rows after a takeover.
 func lacksCursor(sink string) bool { return sink == "webhook" || sink == "pulsar" }
+
+// hadTakeover reports whether a region has taken a shard without a flip. On a busy machine, an owner that runs can miss its lease.
+func (d *dev) hadTakeover() bool {
+	d.t.Helper()
+	files, err := filepath.Glob(filepath.Join(d.dir, "*", "*", "node.log"))
+	noError(d.t, err)
+	var logs strings.Builder
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		noError(d.t, err)
+		logs.Write(text)
+	}
+	epochs := outlet.TakenOver(logs.String())
+	d.t.Logf("epochs that began with a takeover: %v", epochs)
+	return len(epochs) > 0
+}
 
 // flipsAroundRescales returns checkedSink.flipped for a shard that has some flips before its job's rescales, and one after them.
 func flipsAroundRescales(s *checkedSink, before int) func(from, to uint64) bool {
@@ -65,9 +82,10 @@ func TestEveryKindOfSinkGetsEachVersionOnceThroughRescalesAndATakeover(t *testin
 	d.flipAll(east)
 	flow.goesOn()
 	want := flow.end(file)
+	unplanned := d.hadTakeover()
 	for name, s := range sinks {
 		if lacksCursor(name) {
-			s.flipped = flipsAroundRescales(s, len(flips))
+			s.flipped, s.takenOver = flipsAroundRescales(s, len(flips)), unplanned
 		}
 		s.check(t, name, want)
 	}

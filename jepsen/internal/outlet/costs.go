@@ -63,7 +63,7 @@ func CostsOf(s *stage.Stage) Costs {
 func (c *Costs) readLogs(logs string) {
 	c.Takeover = c.Takeover || failedFlip.MatchString(logs)
 	if !c.Takeover {
-		c.TakenOver = takenOver(logs)
+		c.TakenOver = TakenOver(logs)
 		c.Takeover = len(c.TakenOver) > 0
 	}
 }
@@ -107,8 +107,8 @@ var (
 	newEpoch = regexp.MustCompile(`ownership: .*shard=(\d+) what=(began|flip-done) epoch="?(\d+)@(\d+)`)
 )
 
-// takenOver returns the epochs in the logs of all nodes that follow another member's without a flip, as rows have them.
-func takenOver(logs string) (epochs []uint64) {
+// TakenOver returns the epochs in the logs of all nodes that follow another member's without a flip, as rows have them.
+func TakenOver(logs string) (epochs []uint64) {
 	type epoch struct {
 		shard, member string
 		counter       int
