@@ -49,7 +49,7 @@ func (g *Group) leadIfOnlyVoter() {
 		}
 	})
 	for {
-		for g.raft.State() != raft.Leader && g.onlyVoter() {
+		for g.raft.State() != raft.Leader && g.onlyVoter() && !g.transport.fence.active() {
 			if g.raft.State() == raft.Follower { // as a candidate it has all votes as soon as its own is stored
 				g.electsItself.Store(true)
 				g.Campaign()

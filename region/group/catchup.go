@@ -42,6 +42,10 @@ func (c *catchUp) deliver(rpc raft.RPC) {
 		}
 		return
 	case *raft.AppendEntriesRequest:
+		if err := c.g.fenceIfEmpty(args); err != nil {
+			rpc.Respond(nil, err)
+			return
+		}
 		c.leaderCommit.Store(max(c.leaderCommit.Load(), args.LeaderCommitIndex))
 		c.goal.CompareAndSwap(0, args.LeaderCommitIndex)
 		rpc.Command = c.withoutCompacted(withCommitCapped(args))

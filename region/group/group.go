@@ -256,7 +256,7 @@ func (g *Group) run() error {
 	v := store.NewVotes(g.stable)
 	log := markedLog{termFirstLog{countedLog{g.log, &g.backlog}, v}, &g.catchUp.endMarker}
 	var err error
-	g.raft, err = raft.NewRaft(rc, g.fsm, observedLog{log, g}, v, termFirstSnapshots{g.snapshots, v}, g.transport)
+	g.raft, err = raft.NewRaft(rc, g.fsm, observedLog{log, g}, fencedVotes{v, &g.transport.fence}, termFirstSnapshots{g.snapshots, v}, g.transport)
 	if err != nil {
 		return errors.Join(fmt.Errorf("start raft: %w", err), g.transport.Close())
 	}

@@ -304,7 +304,7 @@ func (h *Host) Drop(shard uint32) error {
 	if err := os.RemoveAll(h.groupDir(shard)); err != nil {
 		return fmt.Errorf("drop shard %d: %w", shard, err)
 	}
-	return nil
+	return writeRebuild(h.stable.Shard(shard), rebuildNone, 0) // its next leader sets a new fence
 }
 
 // WatchFS returns fs with every call that reaches a disk put under Config.StoreTimeout: one that takes longer is Fatal. It

@@ -2,12 +2,8 @@ package group
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"os"
-	"sync/atomic"
-
-	"github.com/hashicorp/raft"
 
 	"github.com/watershed-db/watershed/region/group/internal/snapshot"
 	"github.com/watershed-db/watershed/region/group/internal/store"
@@ -28,8 +24,6 @@ const (
 	rebuildDropping                // what there is goes; after a crash all of it goes again
 	rebuildCatchingUp              // it comes from the leader
 )
-
-var errRebuilding = errors.New("the replica is being rebuilt from the leader, and can't vote in Raft elections until that is done")
 
 func readRebuild(s *store.ShardStable) (stage rebuildStage, last uint64, err error) {
 	value, err := s.Get(keyRebuild)
@@ -96,48 +90,4 @@ func (h *Host) ResumeRebuild(shard uint32, drop func() error) error {
 		return fmt.Errorf("rebuild shard %d: %w", shard, err)
 	}
 	return writeRebuild(stable, rebuildCatchingUp, last)
-}
-
-// voteFence blocks the calls of a member that has forgotten what it acknowledged. The zero fence blocks nothing.
-type voteFence struct {
-	until atomic.Uint64             // the index that the log must reach
-	raft  atomic.Pointer[raft.Raft] // nil at first
-}
-
-// fenceVotes makes the group's transport hold back what a rebuilding still forbids.
-func (g *Group) fenceVotes() error {
-	stage, until, err := readRebuild(g.stable)
-	if err != nil || stage == rebuildNone {
-		return err
-	}
-	newest, _, err := g.snapshots.Newest()
-	if err != nil {
-		return err
-	}
-	if last, _ := g.log.LastIndex(); max(last, newest.Raft.Index) >= until {
-		return writeRebuild(g.stable, rebuildNone, 0)
-	}
-	g.transport.fence.until.Store(until)
-	return nil
-}
-
-func (s *voteFence) active() bool {
-	until := s.until.Load()
-	if until == 0 {
-		return false
-	}
-	r := s.raft.Load()
-	return r == nil || r.LastIndex() < until
-}
-
-// refuses answers calls that want a vote or a candidate while the fence is active, and returns false for any other.
-func (s *voteFence) refuses(rpc raft.RPC) bool {
-	switch rpc.Command.(type) {
-	case *raft.RequestVoteRequest, *raft.RequestPreVoteRequest, *raft.TimeoutNowRequest:
-		if s.active() {
-			rpc.Respond(nil, errRebuilding)
-			return true
-		}
-	}
-	return false
 }

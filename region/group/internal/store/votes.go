@@ -12,6 +12,9 @@ import (
 // raftVoteTerm is where Raft keeps the term of its last vote. The candidate follows.
 var raftVoteTerm = []byte("LastVoteTerm")
 
+// IsVoteTerm reports whether Raft begins to store a vote with a key.
+func IsVoteTerm(key []byte) bool { return bytes.Equal(key, raftVoteTerm) }
+
 // Votes is a group's part of the stable store, as its Raft writes it. To vote, Raft stores its new term, the vote's term
 // and the candidate one after the other, and two members must do so before a leader is elected. Each of these writes takes
 // two disk syncs, which would dominate a leadership transfer. A member must never forget a vote, or a term that its log or
