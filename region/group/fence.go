@@ -13,7 +13,7 @@ import (
 // it holds. If the member was a voter before its log was deleted, it is one again for a while, perhaps the only one. So it takes no part in
 // elections until its log is as long as its leader's was when they met, or as its own was before a rebuild.
 
-var errRebuilding = errors.New("the replica is being rebuilt from the leader, and can't vote in Raft elections until that is done")
+var errFenced = errors.New("the replica is getting its log from the leader, and can't vote in Raft elections until it has caught up")
 
 // voteFence blocks the calls of a member that has forgotten what it acknowledged. The zero fence blocks nothing.
 type voteFence struct {
@@ -21,7 +21,7 @@ type voteFence struct {
 	raft  atomic.Pointer[raft.Raft] // nil at first
 }
 
-// fenceVotes makes the group's transport hold back what a rebuilding still forbids.
+// fenceVotes restores the stored fence, or deletes it if the log has reached it.
 func (g *Group) fenceVotes() error {
 	stage, until, err := readRebuild(g.stable)
 	if err != nil || stage == rebuildNone {
@@ -39,7 +39,7 @@ func (g *Group) fenceVotes() error {
 }
 
 // fenceIfEmpty durably fences a member without a log, before Raft sees a leader's request. A leader's first request follows the end of
-// its own log.
+// its own log. A snapshot needs no fence: it comes first only if it has replaced that end, so it holds no former configuration.
 func (g *Group) fenceIfEmpty(args *raft.AppendEntriesRequest) error {
 	end := max(args.PrevLogEntry, args.LeaderCommitIndex)
 	if g.raft.LastIndex() > 0 || end <= g.transport.fence.until.Load() {
@@ -66,7 +66,7 @@ func (s *voteFence) refuses(rpc raft.RPC) bool {
 	switch rpc.Command.(type) {
 	case *raft.RequestVoteRequest, *raft.RequestPreVoteRequest, *raft.TimeoutNowRequest:
 		if s.active() {
-			rpc.Respond(nil, errRebuilding)
+			rpc.Respond(nil, errFenced)
 			return true
 		}
 	}
@@ -82,7 +82,7 @@ type fencedVotes struct {
 // SetUint64 stores a term, but not that of a vote while the fence is active.
 func (v fencedVotes) SetUint64(key []byte, value uint64) error {
 	if store.IsVoteTerm(key) && v.fence.active() {
-		return errRebuilding
+		return errFenced
 	}
 	return v.Votes.SetUint64(key, value)
 }

@@ -277,6 +277,9 @@ func TestDropLeavesTheVote(t *testing.T) {
 	}
 	stable := n.host.stable.Shard(testShard)
 	before := must(stable.CurrentTerm())
+	if err := writeRebuild(stable, rebuildCatchingUp, 1<<40); err != nil {
+		t.Fatal(err)
+	}
 	for range 2 {
 		if err := n.host.Drop(testShard); err != nil {
 			t.Fatal(err)
@@ -295,6 +298,9 @@ func TestDropLeavesTheVote(t *testing.T) {
 	last := c.propose("b")
 	c.alter(AddNonvoter, gone)
 	c.await("the log", func() bool { return c.nodes[gone].toy.AppliedIndex() >= last })
+	if c.nodes[gone].group.transport.fence.active() {
+		t.Fatal("the fence of the dropped log keeps the member from voting")
+	}
 	c.alter(Promote, gone)
 }
 

@@ -122,7 +122,7 @@ func (t *raftTransport) candidate(rpc raft.RPC) (id, address string) {
 // mayRequestVote returns when this node may ask another one, which the group's log has at an address, for its vote, or why not.
 func (t *raftTransport) mayRequestVote(id raft.ServerID, target raft.ServerAddress) error {
 	if t.fence.active() {
-		return errRebuilding
+		return errFenced
 	}
 	t.addresses.AddIfUnknown(string(id), string(target))
 	return t.diskCheck.awaitCleared(string(id), t.clearWithin, t.Done())
