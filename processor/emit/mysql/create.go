@@ -1,8 +1,10 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -14,7 +16,10 @@ import (
 // be repeated or raced by another shard.
 func (t *table) prepare(ctx context.Context, c *conn, s *schema) error {
 	if creations := t.creations(s); creations != nil {
-		if err := c.run(ctx, append(creations, t.describe(s)...)...); err != nil {
+		if err := create(ctx, c, creations...); err != nil {
+			return err
+		}
+		if err := c.run(ctx, t.describe(s)...); err != nil {
 			return err
 		}
 	}
@@ -29,6 +34,14 @@ func (t *table) prepare(ctx context.Context, c *conn, s *schema) error {
 		return fmt.Errorf("add columns to table %s: %w", t, err)
 	}
 	return c.run(ctx, command("SET lock_wait_timeout = %s", sessionSettings["lock_wait_timeout"]))
+}
+
+// create runs CREATE TABLE statements, one session at a time. Those that race for a table all ask for its exclusive metadata lock, and
+// MySQL may then find a deadlock with the first transactions. A session that hangs delays the others by seconds, but does not stop them.
+func create(ctx context.Context, c *conn, creations ...statement) error {
+	err := c.run(ctx, slices.Insert(creations, 0, command("DO GET_LOCK('watershed creates tables', 5)"))...)
+	released := c.run(ctx, command("DO RELEASE_LOCK('watershed creates tables')")) // the session may go on after a refusal
+	return cmp.Or(err, released)
 }
 
 // creations returns the statements that create the missing tables.

@@ -25,11 +25,13 @@ func (t *table) deferred() string { return t.sibling(deferred.Table) }
 
 // openDeferred creates that table if it is missing. Without the privileges to do so or to use it, the outlet defers nothing.
 func (o *outlet) openDeferred(ctx context.Context, c *conn, s *schema) error {
-	statements := trials(o.uses(deferred.Table, "epoch"))
+	var err error
 	if !s.has(deferred.Table) {
-		statements = slices.Insert(statements, 0, o.creation(deferred.Table, deferredColumns))
+		err = create(ctx, c, o.creation(deferred.Table, deferredColumns))
 	}
-	err := c.run(ctx, statements...)
+	if err == nil {
+		err = c.run(ctx, trials(o.uses(deferred.Table, "epoch"))...)
+	}
 	o.defers = err == nil
 	if hasNumber(err, databaseDenied, tableDenied, columnDenied) {
 		return nil

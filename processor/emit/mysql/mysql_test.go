@@ -65,6 +65,7 @@ func testServer(t *testing.T, s *server.Server) {
 		{"a write scans no table", noScans},
 		{"floats in JSON", floatsInJSON},
 		{"a changed job", changedJob},
+		{"shards create their tables at once", racedCreation},
 		{"shards write at once", concurrentShards},
 		{"a silent writer loses its locks", silentWriter},
 		{"an old owner leaves the new one alone", oldOwner},

@@ -17,7 +17,21 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 )
 
-// concurrentShards would fail on a deadlock, or on a race for the tables' creation.
+// racedCreation has several rounds, since only some races end in a deadlock.
+func racedCreation(d *database) {
+	for range 15 {
+		d := empty(d.T, d.server)
+		opener := d.opener()
+		d.must(errors.Join(lists.Concurrently([]uint32{0, 1, 2, 3, 4, 5}, func(shard uint32) error {
+			spec := d.global(counts)
+			spec.Shard = shard
+			return emittest.Send(d.T, opener, spec, "cursor", count(fmt.Sprint(shard), 1))
+		})...))
+		d.want("SELECT COUNT(*) FROM t", "6")
+	}
+}
+
+// concurrentShards would fail on a deadlock.
 func concurrentShards(d *database) {
 	opener, spec := d.opener(), d.global(counts)
 	d.must(errors.Join(lists.Concurrently([]uint32{0, 1, 2, 3, 4, 5}, func(shard uint32) (err error) {
