@@ -49,7 +49,13 @@ type beginning struct {
 // begin decides the beginning of a valid job, unless that runs already, and adds its warnings to what was found.
 func (s jobService) begin(ctx context.Context, j *plan.Plan, found *findings) error {
 	reg := s.o.Router.State(0).Registry()
-	if _, runs := reg.Serving(j.Name); runs || s.pipes || s.replay {
+	if s.pipes || s.replay {
+		return nil
+	}
+	if e, runs := reg.Serving(j.Name); runs {
+		if e.Meaning == j.Meaning() { // another caller may have started it, with a copy, since the coordinator looked
+			found.warnings = withoutLostRows(found.warnings, j.UserSources(), s.o.RegionID())
+		}
 		return nil
 	}
 	if slices.ContainsFunc(j.SourceMap().Upstreams(), func(name string) bool { return slices.Contains(s.replayed, name) }) {
@@ -88,7 +94,7 @@ func (s jobService) begin(ctx context.Context, j *plan.Plan, found *findings) er
 func (b beginning) withLostRows(warnings []string, c ways.Change, self crdt.RegionID) []string {
 	for _, in := range lists.Filter(c.Job.UserSources(), func(in plan.Input) bool { return in.Table }) {
 		if slices.Contains(b.copied, in.Topic) || b.missing != "" {
-			warnings = lists.Filter(warnings, func(w string) bool { return w != coordinator.LostRows(in.Topic, self) })
+			warnings = withoutLostRows(warnings, []plan.Input{in}, self)
 			continue
 		}
 		for _, start := range c.Starts {
@@ -98,6 +104,13 @@ func (b beginning) withLostRows(warnings []string, c ways.Change, self crdt.Regi
 		}
 	}
 	return warnings
+}
+
+// withoutLostRows returns the coordinator's warnings, except those of what this region's Kafka has deleted of some inputs.
+func withoutLostRows(warnings []string, inputs []plan.Input, self crdt.RegionID) []string {
+	return lists.Filter(warnings, func(w string) bool {
+		return !slices.ContainsFunc(inputs, func(in plan.Input) bool { return w == coordinator.LostRows(in.Topic, self) })
+	})
 }
 
 // bestBeginning chooses the upstream that leaves the fewest inputs without their history, and then gives the most.
