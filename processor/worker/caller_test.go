@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -30,6 +31,7 @@ type twice struct {
 	calls int
 	last  int           // the last call that is answered; 0 for all
 	gate  chan struct{} // nil, or what the second call waits for
+	gated atomic.Bool   // a call has come to the gate
 }
 
 func (f *twice) set(change func()) {
@@ -46,6 +48,7 @@ func (f *twice) Call(ctx context.Context, _ *job.Process, asked *sheet.Sheet) (*
 	}
 	f.mu.Unlock()
 	if gate != nil {
+		f.gated.Store(true)
 		select {
 		case <-gate:
 		case <-ctx.Done():
@@ -227,7 +230,7 @@ func TestAChangedFunctionIsDetectedBeforeAnyShardTakesItsRows(t *testing.T) {
 	f.set(func() { f.mark, f.calls, f.gate = "changed without its version", 0, gate })
 	b.start()
 	defer b.stop()
-	b.await("the first answers are taken", func() bool { return b.reported(func(r Report) bool { return r.Reads }) })
+	b.await("the first call is answered", f.gated.Load)
 	b.hasTimeToFlush()
 	close(gate)
 	b.await("the sources wait", func() bool {
