@@ -6,6 +6,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"github.com/watershed-db/watershed/internal/unicode15"
 )
 
 // Each is the path element that means every element of an array. No field has this name.
@@ -134,7 +136,7 @@ func (p hasher) hash(t *Type, w *Want) Hash {
 	}
 	h := sha256.New()
 	t.describe(h)
-	fmt.Fprintf(h, "%q %q %t\n", t.Aliases, t.Fallback, t.ByName())
+	fmt.Fprint(h, unicode15.Sprintf("%q %q %t\n", t.Aliases, t.Fallback, t.ByName()))
 	for _, b := range t.Branches {
 		fmt.Fprintf(h, "or %x\n", p.hash(b, w))
 	}
@@ -143,9 +145,9 @@ func (p hasher) hash(t *Type, w *Want) Hash {
 	}
 	for _, m := range w.Members {
 		if t.Kind == Map {
-			fmt.Fprintf(h, "%q %x\n", m.Name, p.hash(t.Items, m))
+			fmt.Fprint(h, unicode15.Sprintf("%q %x\n", m.Name, p.hash(t.Items, m)))
 		} else if f := t.Field(m.Name); f != nil {
-			fmt.Fprintf(h, "%q %q %q %d %t %d %x\n", f.Name, f.Aliases, f.spelled, f.Number, f.Optional, t.Rivals(f), p.hash(f.Type, m))
+			fmt.Fprint(h, unicode15.Sprintf("%q %q %q %d %t %d %x\n", f.Name, f.Aliases, f.spelled, f.Number, f.Optional, t.Rivals(f), p.hash(f.Type, m)))
 		}
 	}
 	p[pinned{t, w}] = Hash(h.Sum(nil))
@@ -167,7 +169,7 @@ func (t *Type) Rivals(f *Field) (numbers []int32) {
 }
 
 func (t *Type) describe(to io.Writer) {
-	fmt.Fprintf(to, "%s %q %q %d %d %q %d\n", kindNames[t.Kind], t.Logical, t.Name, t.Size, t.Scale, t.Symbols, t.Numbers)
+	fmt.Fprint(to, unicode15.Sprintf("%s %q %q %d %d %q %d\n", kindNames[t.Kind], t.Logical, t.Name, t.Size, t.Scale, t.Symbols, t.Numbers))
 }
 
 // Written returns the hash of all that a writer's type says about the bytes of its records.
@@ -184,7 +186,7 @@ func (t *Type) Written() Hash {
 		t := queue[i]
 		t.describe(h)
 		for _, f := range t.Fields {
-			fmt.Fprintf(h, "%q %d %t %d %d\n", f.Name, f.Number, f.Optional, t.Rivals(&f), number(f.Type))
+			fmt.Fprint(h, unicode15.Sprintf("%q %d %t %d %d\n", f.Name, f.Number, f.Optional, t.Rivals(&f), number(f.Type)))
 		}
 		for _, b := range t.Branches {
 			fmt.Fprintf(h, "or %d\n", number(b))

@@ -81,16 +81,17 @@ var may = map[string][]string{
 	"processor/relay":               {"crdt", "keyspace", "processor/batch", "processor/internal/evaluator", "processor/rows", "processor/plan", "processor/record", "processor/decode", "processor/times", "crdt/wire"},
 	"processor/internal/enginetest": {"crdt", "log", "processor/batcher", "processor/decode", "processor/internal/evaluator", "processor/sheet", "processor/job", "processor/operator", "internal/schema", "keyspace", "processor/encode", "processor/input", "processor/outcome", "processor/rows"},
 
-	"processor/fold":    {"processor/rows", "processor/plan", "crdt", "crdt/wire", "keyspace", "processor/job"},
-	"processor/sheet":   {"crdt"},
-	"processor/job":     {"processor/sourcemap", "processor/times", "processor/rows", "processor/plan", "processor/expr", "internal/recordformat", "internal/sinks", "internal/schema", "crdt", "keyspace", "internal/zone", "internal/strict"},
-	"processor/decode":  {"internal/recordformat", "processor/decimal", "internal/strict", "processor/times", "internal/schema", "crdt"},
-	"processor/times":   {"crdt"},
-	"internal/zone":     {},
-	"processor/pipe":    {"processor/deadletter", "processor/rowheader", "processor/plan", "crdt", "log", "processor", "processor/decode", "processor/job", "processor/sheet", "processor/internal/evaluator", "processor/internal/fieldstats"},
-	"processor/bounded": {"processor/rows/join", "processor/rows/over", "processor/expr", "crdt/wire", "keyspace", "processor/plan", "processor/rows", "processor/times", "processor/fold", "processor/dump", "internal/schema", "crdt", "log", "processor", "processor/job", "processor/decode", "processor/sheet", "internal/strict", "processor/outcome", "processor/batcher", "processor/input", "processor/internal/fieldstats", "processor/internal/evaluator", "processor/relay"},
-	"processor/worker":  {"internal/schema", "processor/deadletter", "processor/rowheader", "processor/meter", "internal/loan", "processor/flush", "processor/plan", "processor/decode", "crdt", "keyspace", "crdt/wire", "log", "processor", "processor/job", "processor/pipe", "processor/sheet", "processor/batcher", "processor/internal/evaluator", "processor/internal/fieldstats", "processor/outcome", "processor/input"},
-	"processor/emit":    {"internal/zone", "processor/expr", "processor/deadletter", "processor/rowheader", "crdt/wire", "processor/rows", "processor/plan", "processor/record", "processor/times", "internal/sinks", "internal/redial", "processor/catalog", "processor/decode", "processor/encode", "internal/schema", "crdt", "keyspace", "log", "processor/job"},
+	"processor/fold":     {"processor/rows", "processor/plan", "crdt", "crdt/wire", "keyspace", "processor/job"},
+	"processor/sheet":    {"crdt"},
+	"processor/job":      {"processor/sourcemap", "processor/times", "processor/rows", "processor/plan", "processor/expr", "internal/recordformat", "internal/sinks", "internal/schema", "crdt", "keyspace", "internal/zone", "internal/strict"},
+	"processor/decode":   {"internal/recordformat", "processor/decimal", "internal/strict", "processor/times", "internal/schema", "crdt"},
+	"processor/times":    {"crdt"},
+	"internal/zone":      {},
+	"internal/unicode15": {},
+	"processor/pipe":     {"processor/deadletter", "processor/rowheader", "processor/plan", "crdt", "log", "processor", "processor/decode", "processor/job", "processor/sheet", "processor/internal/evaluator", "processor/internal/fieldstats"},
+	"processor/bounded":  {"processor/rows/join", "processor/rows/over", "processor/expr", "crdt/wire", "keyspace", "processor/plan", "processor/rows", "processor/times", "processor/fold", "processor/dump", "internal/schema", "crdt", "log", "processor", "processor/job", "processor/decode", "processor/sheet", "internal/strict", "processor/outcome", "processor/batcher", "processor/input", "processor/internal/fieldstats", "processor/internal/evaluator", "processor/relay"},
+	"processor/worker":   {"internal/schema", "processor/deadletter", "processor/rowheader", "processor/meter", "internal/loan", "processor/flush", "processor/plan", "processor/decode", "crdt", "keyspace", "crdt/wire", "log", "processor", "processor/job", "processor/pipe", "processor/sheet", "processor/batcher", "processor/internal/evaluator", "processor/internal/fieldstats", "processor/outcome", "processor/input"},
+	"processor/emit":     {"internal/zone", "processor/expr", "processor/deadletter", "processor/rowheader", "crdt/wire", "processor/rows", "processor/plan", "processor/record", "processor/times", "internal/sinks", "internal/redial", "processor/catalog", "processor/decode", "processor/encode", "internal/schema", "crdt", "keyspace", "log", "processor/job"},
 
 	"internal/schema":   {},
 	"processor/catalog": {"internal/secure", "log", "internal/schema"},
@@ -367,7 +368,7 @@ var may = map[string][]string{
 }
 
 // everywhere may be imported by every room: they import nothing themselves.
-var everywhere = []string{"internal/special", "internal/edition", "internal/locked", "internal/borrowed", "internal/budget", "internal/cache", "internal/income", "internal/beat", "internal/pace", "internal/format", "internal/aggregate", "internal/long", "internal/leftout", "internal/lease", "internal/hang", "internal/clock", "internal/cputime", "internal/durable", "internal/lists", "internal/mutant", "internal/offsets", "internal/prefetch", "internal/stack", "internal/timing", "internal/transaction"}
+var everywhere = []string{"internal/special", "internal/edition", "internal/locked", "internal/borrowed", "internal/budget", "internal/cache", "internal/income", "internal/beat", "internal/pace", "internal/format", "internal/aggregate", "internal/long", "internal/leftout", "internal/lease", "internal/hang", "internal/clock", "internal/cputime", "internal/durable", "internal/lists", "internal/mutant", "internal/offsets", "internal/prefetch", "internal/stack", "internal/timing", "internal/transaction", "internal/unicode15"}
 
 // longer lists the files that may pass the bound on lines, each with its reason.
 var longer = map[string]string{}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"unicode"
 	"unicode/utf8"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -178,10 +177,22 @@ func TestTextsStayBounded(t *testing.T) {
 	}
 }
 
-// Lower, upper, the trims and regular expressions go by them. Where they change, their functions are new versions.
-func TestTheUnicodeVersionIsTheOneThatFunctionsPin(t *testing.T) {
-	if unicode.Version != "15.0.0" {
-		t.Errorf("Unicode %s: raise the versions of the functions that follow it, and this test", unicode.Version)
+// Unicode 16.0 has added U+A7CB as the upper case of U+0264, and the digits from U+10D40 on.
+func TestFunctionsFollowUnicode15(t *testing.T) {
+	for _, src := range []string{
+		`upper("a\u0264") == "A\u0264"`,
+		`lower("\u00c4\ua7cb") == "\u00e4\ua7cb"`,
+		`not ("\ua7cb" matches "(?i)\u0264")`,
+		`extract("\U00010d40\u0663", "\\p{Nd}") == "\u0663"`,
+	} {
+		if got := evaluate(src); got != "true" {
+			t.Errorf("%s gives %s", src, got)
+		}
+	}
+	for _, src := range []string{"a\ua7cb + 1", "a.\ua7cb", `"" matches "\\p{Garay}"`} {
+		if _, _, err := compile(src); err == nil {
+			t.Errorf("%s is accepted, which earlier builds could not load", src)
+		}
 	}
 }
 

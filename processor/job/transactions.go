@@ -3,7 +3,6 @@ package job
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -11,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/internal/unicode15"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -121,9 +121,9 @@ func tallySources(at *yaml.Node, topic string, from int64, tables []*yaml.Node) 
 func isCollection(table *yaml.Node) string {
 	parts := strings.Split(textOf(table, "topic"), ".")
 	if len(parts) < 3 {
-		return "data_collections.data_collection endsWith " + strconv.Quote("."+parts[len(parts)-1])
+		return "data_collections.data_collection endsWith " + unicode15.Quote("."+parts[len(parts)-1])
 	}
-	return "data_collections.data_collection == " + strconv.Quote(strings.Join(parts[len(parts)-2:], "."))
+	return "data_collections.data_collection == " + unicode15.Quote(strings.Join(parts[len(parts)-2:], "."))
 }
 
 // nodeAt parses YAML of this package. Mistakes in it are reported at another node.

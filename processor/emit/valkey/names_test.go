@@ -60,8 +60,9 @@ func TestASelectsRowsAreNamedByWhatAReaderKnows(t *testing.T) {
 }
 
 func TestOnlyQuotesAndBackslashesAreEscapedInNewSinks(t *testing.T) {
-	for under, name := range map[uint32]string{format.Refill: `"\t:\u00a0\"\\"`, format.Repair: "\"\t:\u00a0" + `\"\\"`} {
-		if got := newLayout(pinnedSpec(t, under, accounts)).appendMember(nil, crdt.Text("\t:\u00a0\"\\"), true); string(got) != name {
+	const text = "\t:\u00a0\U0001fae9" // Go prints the last character as it is from 1.27 on
+	for under, name := range map[uint32]string{format.Refill: `"\t:\u00a0\U0001fae9\"\\"`, format.Repair: `"` + text + `\"\\"`} {
+		if got := newLayout(pinnedSpec(t, under, accounts)).appendMember(nil, crdt.Text(text+`"\`), true); string(got) != name {
 			t.Errorf("under format %d the member is %s, want %s", under, got, name)
 		}
 	}

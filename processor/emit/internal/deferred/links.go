@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/unicode15"
 )
 
 // Cell is the value of a column, as a text that the database reads.
@@ -56,9 +57,9 @@ func (k ForeignKey) parentOf(row []Cell) (place string, ok bool) {
 }
 
 func placeOf(schema, table string, key []Cell) string {
-	parts := lists.Map(key, func(c Cell) string { return strings.ToLower(fmt.Sprintf("%q %q", c.Column, c.Text)) })
+	parts := lists.Map(key, func(c Cell) string { return unicode15.ToLower(unicode15.Sprintf("%q %q", c.Column, c.Text)) })
 	slices.Sort(parts)
-	return hash(fmt.Append(nil, strings.ToLower(fmt.Sprintf("%q %q", schema, table)), parts))
+	return hash(fmt.Append(nil, unicode15.ToLower(unicode15.Sprintf("%q %q", schema, table)), parts))
 }
 
 // address is where a link leads.

@@ -1,0 +1,59 @@
+package unicode15
+
+import (
+	"fmt"
+	"io"
+	"reflect"
+	"strconv"
+	"strings"
+)
+
+// Quote is [strconv.Quote].
+func Quote(s string) string { return escapeLater(strconv.Quote(s)) }
+
+// Sprintf is [fmt.Sprintf]. Its verb %q quotes strings, and slices of them, as Quote does.
+func Sprintf(format string, args ...any) string {
+	if s := fmt.Sprintf(format, args...); !strings.ContainsFunc(s, Lacks) {
+		return s
+	}
+	wrapped := make([]any, len(args))
+	for i, arg := range args {
+		wrapped[i] = arg
+		if isText(reflect.TypeOf(arg)) {
+			wrapped[i] = text{arg}
+		}
+	}
+	return fmt.Sprintf(format, wrapped...)
+}
+
+func isText(t reflect.Type) bool {
+	return t != nil && (t.Kind() == reflect.String || t.Kind() == reflect.Slice && isText(t.Elem()))
+}
+
+// text is an argument of Sprintf that may be quoted.
+type text struct{ value any }
+
+// Format implements fmt.Formatter.
+func (t text) Format(f fmt.State, verb rune) {
+	s := fmt.Sprintf(fmt.FormatString(f, verb), t.value)
+	if verb == 'q' {
+		s = escapeLater(s)
+	}
+	_, _ = io.WriteString(f, s) // fmt writes to memory
+}
+
+// escapeLater escapes the characters of a quoted text that are printable only in later versions.
+func escapeLater(quoted string) string {
+	if !strings.ContainsFunc(quoted, Lacks) {
+		return quoted
+	}
+	var b strings.Builder
+	for _, r := range quoted {
+		if Lacks(r) {
+			b.WriteString(strings.Trim(strconv.QuoteRuneToASCII(r), "'"))
+		} else {
+			b.WriteRune(r)
+		}
+	}
+	return b.String()
+}
