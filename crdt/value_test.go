@@ -120,15 +120,20 @@ func FuzzCutKey(f *testing.F) {
 }
 
 // Values print as encoding/json prints them without HTML escapes, but for the two separators it always escapes.
+// A byte that is not UTF-8 becomes an escape, as it did there until Go 1.27.
 func TestValuesPrintAsEncodingJSONPrintsThem(t *testing.T) {
+	const placeholder = "(the replacement character)"
 	oracle := func(t *rapid.T, x any) string {
 		var b bytes.Buffer
 		e := json.NewEncoder(&b)
 		e.SetEscapeHTML(false)
+		if s, ok := x.(string); ok {
+			x = strings.ReplaceAll(s, "\ufffd", placeholder)
+		}
 		if err := e.Encode(x); err != nil {
 			t.Fatal(err)
 		}
-		s := strings.NewReplacer(`\u2028`, "\u2028", `\u2029`, "\u2029").Replace(b.String())
+		s := strings.NewReplacer(`\u2028`, "\u2028", `\u2029`, "\u2029", "\ufffd", `\ufffd`, placeholder, "\ufffd").Replace(b.String())
 		return strings.TrimSuffix(s, "\n")
 	}
 	rapid.Check(t, func(t *rapid.T) {

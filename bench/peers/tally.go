@@ -2,9 +2,9 @@ package peers
 
 import (
 	"bytes"
+	"encoding/json/v2"
 	"fmt"
 
-	"github.com/go-json-experiment/json"
 	"github.com/zeebo/xxh3"
 
 	"github.com/watershed-db/watershed/jepsen/nexmark"

@@ -2,12 +2,11 @@ package nexmark
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"fmt"
 	"slices"
 	"strconv"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Printer writes rows of JSON in a form that is the same for every system. It is not safe for concurrent use.

@@ -40,16 +40,18 @@ var clockEdits = []edit{
 // The seed decides all that Go leaves to chance: random numbers, select, ties between timers, and the order of maps.
 var randomEdits = []edit{
 	replace("runtime/rand.go", "globalRand.state.Init(*seed)", "globalRand.state.Init([32]byte{1})"),
-	replace("runtime/rand.go", "mp.cheaprand = rand()", "mp.cheaprand = seed[0]"),
+	replace("runtime/rand.go", "mp.cheaprand = uint32(rand())", "mp.cheaprand = uint32(seed[0])"),
+	replace("runtime/rand.go", "mp.cheaprand64 = rand()", "mp.cheaprand64 = seed[1]"),
 	prepend("runtime/rand.go", "rand",
 		"if gp := getg(); gp.bubble != nil { return simRandom(&sim.inside) } else if gp == gp.m.curg { return simRandom(&sim.outside) }"),
 	replace("runtime/select.go", "cheaprandn(uint32(norder + 1))", "randn(uint32(norder + 1))"),
 	replace("runtime/time.go", "t.rand = cheaprand()", "t.rand = uint32(rand())"),
 	prepend("crypto/internal/sysrand/rand.go", "Read", "if true { for i := range b { b[i] = byte(simruntime.SimRand()) }; return }"),
-	prepend("runtime/alg.go", "alginit", "simInitMaps()"),
+	replace("runtime/proc.go", "maps.AlgInit()", "simInitMaps(); maps.AlgInit()"),
 	replaceAll("internal/runtime/maps/map.go", "typ.Hasher(", "simHash(typ, "),
 	replaceAll("internal/runtime/maps/runtime.go", "typ.Hasher(", "simHash(typ, "),
-	replaceAll("internal/runtime/maps/runtime_fast64.go", "typ.Hasher(", "simHash(typ, "),
+	replaceAll("internal/runtime/maps/runtime_fast64.go", "memHash64AES(", "simHash64(typ, "),
+	replaceAll("internal/runtime/maps/runtime_fast64.go", "memHash64Fallback(", "simHash64(typ, "),
 	replaceAll("internal/runtime/maps/table.go", "typ.Hasher(", "simHash(typ, "),
 }
 

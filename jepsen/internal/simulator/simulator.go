@@ -16,7 +16,7 @@ import (
 )
 
 // goRelease is the release of Go that the overlay is written for.
-const goRelease = "go1.26"
+const goRelease = "go1.27"
 
 const module = "github.com/watershed-db/watershed"
 

@@ -16,7 +16,7 @@ func TestAToolchainThatDoesNotFitIsRefusedWithTheRemedy(t *testing.T) {
 	}
 	for want, change := range map[string]func(*toolchain){
 		"does not fit go1.99.0":  func(t *toolchain) { t.GOVERSION = "go1.99.0" },
-		"does not fit go1.260":   func(t *toolchain) { t.GOVERSION = goRelease + "0" },
+		"does not fit go1.270":   func(t *toolchain) { t.GOVERSION = goRelease + "0" },
 		"this is darwin/amd64":   func(t *toolchain) { t.GOOS = "darwin" },
 		"https://go.dev/dl":      func(t *toolchain) { t.GOROOT = "/cache/golang.org/toolchain" },
 		"run this in a checkout": func(t *toolchain) { t.GOMOD = os.DevNull },

@@ -14,3 +14,8 @@ func simHash(typ *abi.MapType, p unsafe.Pointer, seed uintptr) uintptr {
 	}
 	return SimHash(typ.Key, p, seed)
 }
+
+// simHash64 is simHash for a key of one word, which may be a pointer.
+func simHash64(typ *abi.MapType, key uint64, seed uintptr) uintptr {
+	return simHash(typ, abi.NoEscape(unsafe.Pointer(&key)), seed)
+}
