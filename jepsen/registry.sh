@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the commands of docs/guides/formats.md against a real schema registry: Apicurio, from Maven. It needs Java 21 or later, Maven and Python.
+# Runs the commands of docs/guides/formats.md against a real schema registry: Apicurio, from Maven. It needs Java 25, Maven and Python.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 source .ci/flags.sh

@@ -9,7 +9,7 @@
 #                 Kafka, a folder and a webhook always get rows
 #   --seed N      decides events, victims and moments (default: of the clock)
 #
-# It needs Java 17 and Maven, for a real broker. WATERSHED_BINARY names the build to test, and WATERSHED_JEPSEN a build of ./jepsen.
+# It needs Java 25 and Maven, for a real broker. WATERSHED_BINARY names the build to test, and WATERSHED_JEPSEN a build of ./jepsen.
 # Exit status 1 for a violation, 2 if undecided.
 set -euo pipefail
 cd "$(dirname "$0")/.."

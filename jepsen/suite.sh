@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the whole test suite: what `go test ./...` runs, and the long tests, which start nodes, servers and processes.
-# WATERSHED_REAL_KAFKA=1 adds those on real brokers, which need Java 17 and Maven.
+# WATERSHED_REAL_KAFKA=1 adds those on real brokers, which need Java 25 and Maven.
 #
 #   jepsen/suite.sh [--quick | --long]
 #

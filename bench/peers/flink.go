@@ -65,7 +65,7 @@ func flinkSQL(query string) (sql string, key []string) {
 	return string(text), key
 }
 
-// FetchFlink has Maven fetch Flink unless that was done before, and returns the folder that has it. It needs Java 17.
+// FetchFlink has Maven fetch Flink unless that was done before, and returns the folder that has it. It needs Java 25.
 func FetchFlink(ctx context.Context) (dir string, err error) {
 	java, _ := files.ReadFile("flink/Query.java") // embedded
 	return flink.Fetch(ctx, "Query", java)

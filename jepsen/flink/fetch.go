@@ -1,4 +1,4 @@
-// Package flink fetches a real Flink, asks it what queries give, and runs streaming scripts in it. It needs Java 17 and Maven.
+// Package flink fetches a real Flink, asks it what queries give, and runs streaming scripts in it. It needs Java 25 and Maven.
 package flink
 
 import (

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Apache Iceberg's own REST catalog from Maven, for tests and for trying things out. It asks for no password.
 #
-#   catalog.sh fetch           fill the cache (needs a JDK 17 and mvn; about 35 MB)
+#   catalog.sh fetch           fill the cache (needs a JDK 25 and mvn; about 35 MB)
 #   catalog.sh run PORT DIR    run a catalog on 127.0.0.1:PORT with its tables in DIR, in the foreground
 #
 # The process becomes the catalog: kill -9 crashes it, and it continues on the same DIR. The cache is in ~/.cache/watershed-iceberg.

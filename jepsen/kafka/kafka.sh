@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Apache Kafka from Maven alone: fetches the broker once, and runs single-node KRaft brokers from it.
 #
-#   kafka.sh fetch                              fill the cache (needs java 17 and mvn; about 130 MB)
+#   kafka.sh fetch                              fill the cache (needs java 25 and mvn; about 130 MB)
 #   kafka.sh fetched                            exit with 0 if the cache is filled
 #   kafka.sh run PORT DIR [CONTROLLER_PORT]     run a broker on 127.0.0.1:PORT with its data in DIR, in the foreground
 #   kafka.sh tool CLASS [ARGUMENT...]           run one of Kafka's tools: TopicCommand is kafka-topics.sh, AclCommand kafka-acls.sh

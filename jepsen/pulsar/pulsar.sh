@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Apache Pulsar from Maven alone: fetches the broker once, and runs standalone brokers from it.
 #
-#   pulsar.sh fetch                                  fill the cache (needs java 17 and mvn; about 240 MB)
+#   pulsar.sh fetch                                  fill the cache (needs java 25 and mvn; about 240 MB)
 #   pulsar.sh run PORT DIR [HTTP_PORT BOOKIE_PORT]   run a broker on 127.0.0.1 with its data in DIR, in the foreground
 #   pulsar.sh java ARGUMENT...                       run java with Pulsar's classes, such as its client
 #

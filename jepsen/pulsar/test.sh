@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the tests that need a real broker of Pulsar. It needs Java 17 and Maven.
+# Runs the tests that need a real broker of Pulsar. It needs Java 25 and Maven.
 #
 #   jepsen/pulsar/test.sh [--sample]
 #

@@ -39,7 +39,7 @@ func Program(command, env []string, memory uint64) ([]string, error) {
 	}
 	java, err := exec.LookPath(java)
 	if err != nil {
-		return nil, fmt.Errorf("there is no java %s: install Java 17 or newer, and %s", where, chooseJava)
+		return nil, fmt.Errorf("there is no java %s: install Java 25 or newer, and %s", where, chooseJava)
 	}
 	// A process uses one core, so threads for garbage would only take memory. Compiled code would drop the line and the text of frequent exceptions.
 	flags := []string{java, "-XX:+UseSerialGC", "-XX:-OmitStackTraceInFastThrow"}

@@ -51,7 +51,7 @@ func TestAJarWithoutJavaSaysWhereJavaWasLookedFor(t *testing.T) {
 	empty := t.TempDir()
 	t.Setenv("PATH", empty)
 	for want, env := range map[string][]string{
-		"zones.jar: there is no java on the PATH: install Java 17 or newer": nil,
+		"zones.jar: there is no java on the PATH: install Java 25 or newer": nil,
 		"zones.jar: there is no java in JAVA_HOME, " + empty:                {"JAVA_HOME=/overridden", "JAVA_HOME=" + empty},
 	} {
 		if got := failedStart(t, Config{Command: []string{"zones.jar"}, Env: env}); !strings.Contains(got, want) {

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Checks the SDKs for Python, TypeScript and Java: types, style, tests, and that they keep the contract. `go test` has the one for Go.
-# Needs Python 3.10 or newer, Node.js, a JDK and Maven. The argument is the watershed binary. Exit status 75 says that their packages can't be installed.
+# Needs Python 3.15 or newer, Node.js, a JDK and Maven. The argument is the watershed binary. Exit status 75 says that their packages can't be installed.
 set -euo pipefail
 watershed=$(realpath "$1")
 cd "$(dirname "$0")"

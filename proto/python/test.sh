@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks the client for Python: style, types, and its tests, which start `watershed dev`. Needs Python 3.10 or newer.
+# Checks the client for Python: style, types, and its tests, which start `watershed dev`. Needs Python 3.15 or newer.
 # The argument is the watershed binary. Exit status 75 says that its packages can't be installed.
 set -euo pipefail
 WATERSHED_BINARY=$(realpath "$1")

@@ -24,8 +24,8 @@ build() {
 }
 
 tools=${XDG_CACHE_HOME:-$HOME/.cache}/watershed-ci
-formatter=$tools/google-java-format-1.28.0-all-deps.jar # the last one that runs on Java 17
-[ -e "$formatter" ] || build dependency:copy -Dartifact=com.google.googlejavaformat:google-java-format:1.28.0:jar:all-deps -DoutputDirectory="$tools"
+formatter=$tools/google-java-format-2.0.0-all-deps.jar
+[ -e "$formatter" ] || build dependency:copy -Dartifact=com.google.googlejavaformat:google-java-format:2.0.0:jar:all-deps -DoutputDirectory="$tools"
 find src "$examples"/*.java -name '*.java' -exec java -jar "$formatter" --dry-run --set-exit-if-changed {} + ||
   fail "to format these files: java -jar $formatter --replace FILE..."
 

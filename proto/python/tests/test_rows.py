@@ -1,5 +1,5 @@
 import json
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from typing import Any
 
@@ -9,7 +9,7 @@ from deployment import Deployment, until
 
 from watershed_client import Client, Incomplete, NoAnswer, NotFound, Session
 
-NINE = datetime(2026, 3, 5, 9, tzinfo=timezone.utc)
+NINE = datetime(2026, 3, 5, 9, tzinfo=UTC)
 MINUTE = timedelta(minutes=1)
 ORDERS = [
     '{"ts": 1772701200001, "shop": "a", "price": 0.10, "pieces": 9223372036854775807, "note": "é\\u0000"}',

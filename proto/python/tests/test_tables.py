@@ -1,6 +1,6 @@
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 
 import pytest
 from deployment import Deployment, Link, until
@@ -51,7 +51,7 @@ def test_an_owned_value_is_compared_by_version_value_or_absence(client: Client) 
     assert (entry.value, entry.version) == (b"", third)
     assert first < second < third
     assert entry.expires
-    assert entry.expires > datetime.now(timezone.utc)
+    assert entry.expires > datetime.now(UTC)
     table.delete("7")
     assert table.get("7") is None
 

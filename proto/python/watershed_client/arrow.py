@@ -37,7 +37,7 @@ def table(columns: Columns, rows: Iterable[Row]) -> pa.Table:
     return pa.Table.from_arrays(arrays, names=[name for name, _ in flat])
 
 
-def array(values: list[Any], column: ColumnType) -> "pa.Array[Any]":
+def array(values: list[Any], column: ColumnType) -> pa.Array[Any]:
     """Returns a column in the first type that holds all its values exactly, or else as JSON."""
     kinds = {type(leaf) for leaf in leaves(values)}
     types: list[pa.DataType | None] = []  # None lets pyarrow choose

@@ -146,7 +146,7 @@ class Client:
         """Closes all connections, which ends the calls under way."""
         self._nodes.close()
 
-    def __enter__(self) -> "Client":
+    def __enter__(self) -> Client:
         return self
 
     def __exit__(self, *_: object) -> None:

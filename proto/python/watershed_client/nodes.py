@@ -7,7 +7,6 @@ import time
 import weakref
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
-from typing import Generic, TypeVar
 
 import grpc
 from google.protobuf.message import Message
@@ -15,9 +14,6 @@ from grpc import StatusCode
 
 from .access import Folder, Keys
 from .errors import OTHER_REGION, UNREACHED, Error, NoAnswer, error_of, unreached
-
-T = TypeVar("T")
-Answer = TypeVar("Answer", bound=Message)
 
 MAX_ENDPOINTS = 32
 MAX_CONNECTIONS = 64  # to the endpoints, and to nodes that others have named
@@ -61,10 +57,10 @@ class Connection:
             raise unreached(address, "the node does not take TLS" if plain else error) from None
 
 
-class Stream(Generic[Answer]):
+class Stream[Answer: Message]:
     """The messages of one call. It ends with the first error."""
 
-    def __init__(self, connection: Connection, call: "grpc._CallIterator[Answer]") -> None:
+    def __init__(self, connection: Connection, call: grpc._CallIterator[Answer]) -> None:
         self._connection, self._call = connection, call
 
     def receive(self) -> Answer:
@@ -116,7 +112,7 @@ class Try:
         """Returns the seconds that the whole call has left."""
         return max(self._deadline - time.monotonic(), 0)
 
-    def ask(self, method: str, request: Message, answer: type[Answer]) -> Answer:
+    def ask[Answer: Message](self, method: str, request: Message, answer: type[Answer]) -> Answer:
         call: grpc.UnaryUnaryMultiCallable[Message, Answer] = self._connection.channel.unary_unary(
             f"/watershed.v1.{method}", type(request).SerializeToString, answer.FromString
         )
@@ -125,7 +121,7 @@ class Try:
         except grpc.RpcError as failure:
             raise error_of(failure, self._connection.address) from None
 
-    def stream(self, method: str, request: Message, answer: type[Answer]) -> Stream[Answer]:
+    def stream[Answer: Message](self, method: str, request: Message, answer: type[Answer]) -> Stream[Answer]:
         call: grpc.UnaryStreamMultiCallable[Message, Answer] = self._connection.channel.unary_stream(
             f"/watershed.v1.{method}", type(request).SerializeToString, answer.FromString
         )
@@ -156,11 +152,13 @@ class Nodes:
         for connection in connections:
             connection.channel.close()
 
-    def ask(self, method: str, request: Message, answer: type[Answer], timeout: float | None = None) -> Answer:
+    def ask[Answer: Message](
+        self, method: str, request: Message, answer: type[Answer], timeout: float | None = None
+    ) -> Answer:
         """Makes a unary call. With a timeout of its own it is a slow one, for which one node may take all the time."""
         return self.search(lambda node: node.ask(method, request, answer), timeout, slow=timeout is not None)
 
-    def search(self, attempt: Callable[[Try], T], timeout: float | None = None, *, slow: bool = False) -> T:
+    def search[T](self, attempt: Callable[[Try], T], timeout: float | None = None, *, slow: bool = False) -> T:
         """Tries the nodes in turn until one answers, another try is of no use, or the time is over."""
         deadline = time.monotonic() + (self.timeout if timeout is None else timeout)
         count, turn, pause = len(self._endpoints), self._first, FIRST_PAUSE
@@ -194,7 +192,7 @@ class Nodes:
         self._first = turn  # not one that may have used up all the time
         raise NoAnswer(f"no answer in time: {last}", last.code, last.reason)
 
-    def _try(self, address: str, attempt: Callable[[Try], T], to_connect: float, share: float, deadline: float) -> T:
+    def _try[T](self, address: str, attempt: Callable[[Try], T], to_connect: float, share: float, deadline: float) -> T:
         keys, token = self._folder.current() if self._folder else (None, "")
         connection = self._connect(address, keys, to_connect)
         try:

@@ -88,7 +88,7 @@ class Rows:
         else:
             raise malformed("it has neither rows nor a summary")
 
-    def __iter__(self) -> "Rows":
+    def __iter__(self) -> Rows:
         return self
 
     def __next__(self) -> Row:
@@ -101,7 +101,7 @@ class Rows:
                 raise cut_short(error) from None
         return self._columns.row(self._rows.popleft())
 
-    def to_arrow(self) -> "pyarrow.Table":
+    def to_arrow(self) -> pyarrow.Table:
         """Returns the remaining rows as a table, with a column for each part of the key."""
         try:
             from . import arrow
@@ -130,7 +130,7 @@ class Rows:
         self._rows.clear()
         self._stream.close()
 
-    def __enter__(self) -> "Rows":
+    def __enter__(self) -> Rows:
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -195,7 +195,7 @@ class Watch:
     def _ended(self) -> bool:
         return self._closed or self._nodes.closed.is_set()
 
-    def __iter__(self) -> "Watch":
+    def __iter__(self) -> Watch:
         return self
 
     def __next__(self) -> Row:
@@ -237,7 +237,7 @@ class Watch:
         self._closed = True
         self._stream.close()
 
-    def __enter__(self) -> "Watch":
+    def __enter__(self) -> Watch:
         return self
 
     def __exit__(self, *_: object) -> None:

@@ -1,7 +1,6 @@
 """Managing jobs and tables. The answers are the API's own messages."""
 
 import os
-from typing import TypeAlias
 
 from grpc import StatusCode
 
@@ -12,7 +11,7 @@ from .pb import job_pb2, lifecycle_pb2, table_pb2
 MAX_FILE = 1 << 20
 CHANGE_TIMEOUT = 60.0  # seconds for a change, which waits for every region
 
-File: TypeAlias = str | os.PathLike[str]
+type File = str | os.PathLike[str]
 
 
 def read(file: File, text: str | bytes | None) -> bytes:

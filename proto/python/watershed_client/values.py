@@ -1,22 +1,22 @@
 """Values and rows, between the API's messages and Python."""
 
 from collections.abc import Sequence
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from decimal import Decimal
-from typing import Any, TypeAlias
+from typing import Any
 
 from .errors import malformed
 from .pb import state_pb2 as pb
 
-Row: TypeAlias = dict[str, Any]
+type Row = dict[str, Any]
 """A row, with the members that `watershed query --output json` prints."""
 
-KeyPart: TypeAlias = "str | int | float | Decimal | datetime | Sequence[KeyPart] | None"
+type KeyPart = str | int | float | Decimal | datetime | Sequence[KeyPart] | None
 
-EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
+EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 MILLISECOND = timedelta(milliseconds=1)
-FIRST_MS = (datetime.min.replace(tzinfo=timezone.utc) - EPOCH) // MILLISECOND
-LAST_MS = (datetime.max.replace(tzinfo=timezone.utc) - EPOCH) // MILLISECOND
+FIRST_MS = (datetime.min.replace(tzinfo=UTC) - EPOCH) // MILLISECOND
+LAST_MS = (datetime.max.replace(tzinfo=UTC) - EPOCH) // MILLISECOND
 
 
 def time_of(ms: int) -> datetime:
@@ -51,7 +51,7 @@ def decode(value: pb.Value, kind: int = pb.ColumnType.KIND_ANY) -> Any:
             return float(value.int)
         if held == "text" and kind == pb.ColumnType.KIND_TIME:
             return datetime.fromisoformat(value.text.replace("Z", "+00:00"))
-    except (ValueError, ArithmeticError):
+    except ValueError, ArithmeticError:
         raise malformed(f"{value.decimal or value.big or value.text!r:.40} is no value of its type") from None
     return getattr(value, held) if held else None
 

@@ -3,23 +3,21 @@
 import errno
 import itertools
 import time
-from typing import Any, NamedTuple, Optional
+from typing import Any, NamedTuple
 
 from watershed_processor import Event, Invalid, Out, Unavailable, fold, processor
 
 
 class All(NamedTuple):
-    text: Optional[str]
-    whole: Optional[int]
-    real: Optional[float]
-    truth: Optional[bool]
-    raw: Optional[bytes]
+    text: str | None
+    whole: int | None
+    real: float | None
+    truth: bool | None
+    raw: bytes | None
 
 
 @processor(version=1)
-def echo(
-    text: Optional[str], whole: Optional[int], real: Optional[float], truth: Optional[bool], raw: Optional[bytes]
-) -> All:
+def echo(text: str | None, whole: int | None, real: float | None, truth: bool | None, raw: bytes | None) -> All:
     return All(text, whole, real, truth, raw)
 
 

@@ -1,7 +1,7 @@
 from __future__ import annotations
 
 import errno
-from typing import Any, NamedTuple, Optional
+from typing import Any, NamedTuple
 
 import pytest
 
@@ -13,7 +13,7 @@ from watershed_processor.processor_pb2 import Column, MapRequest, MapResponse
 
 
 class Row(NamedTuple):
-    text: Optional[str]
+    text: str | None
     real: float
 
 
@@ -32,7 +32,7 @@ def ask(call: Any, *columns: list[Any]) -> MapResponse:
     return answer(function, request)
 
 
-def rows(response: MapResponse) -> list[tuple[Optional[str], float]]:
+def rows(response: MapResponse) -> list[tuple[str | None, float]]:
     texts, reals = response.gives
     return [(None if i in texts.nulls else t, r) for i, (t, r) in enumerate(zip(texts.texts, reals.floats))]
 
@@ -56,7 +56,7 @@ def test_an_empty_batch() -> None:
     assert (response.count, rows(response)) == (0, [])
 
 
-def several(n: int) -> Optional[list[Row]]:
+def several(n: int) -> list[Row] | None:
     if n < 0:
         raise ValueError(f"{n} is below 0")
     return [Row(None, i) for i in range(n)] if n else None

@@ -1,7 +1,8 @@
 """Decorated functions work like plain ones."""
 
 import functools
-from typing import Any, Callable, NamedTuple
+from collections.abc import Callable
+from typing import Any, NamedTuple
 
 import pytest
 

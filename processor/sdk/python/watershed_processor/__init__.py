@@ -2,8 +2,8 @@
 
 import sys
 
-if sys.version_info < (3, 9):  # noqa: UP036 - where it was copied instead of installed; every Python 3 can read this
-    sys.exit("watershed_processor needs Python 3.9 or newer; %s is %s" % (sys.executable, sys.version.split()[0]))  # noqa: UP031
+if sys.version_info < (3, 15):  # noqa: UP036 - where it was copied instead of installed; every Python 3 can read this
+    sys.exit("watershed_processor needs Python 3.15 or newer; %s is %s" % (sys.executable, sys.version.split()[0]))  # noqa: UP031
 
 from watershed_processor.errors import Invalid, Unavailable
 from watershed_processor.folding import Event, Out, fold

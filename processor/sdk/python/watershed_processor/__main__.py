@@ -1,7 +1,5 @@
 """python3 -m watershed_processor FILE.py: serves the functions of a file on the socket that WATERSHED_SOCKET names."""
 
-from __future__ import annotations
-
 import gc
 import hashlib
 import importlib.util
@@ -11,7 +9,7 @@ from pathlib import Path
 from types import ModuleType
 
 from watershed_processor.folding import folds
-from watershed_processor.function import Mistake, advice, functions
+from watershed_processor.function import Mistake, functions
 from watershed_processor.server import Service, serve
 
 
@@ -46,12 +44,7 @@ def load(file: Path) -> Service:
     module = importlib.util.module_from_spec(spec)
     sys.modules[name] = module
     gc.set_threshold(100_000)  # a batch's rows hold no cycles: looking for cycles takes a fifth of the time
-    try:
-        spec.loader.exec_module(module)
-    except TypeError as error:
-        if advice(error):
-            raise Mistake(f"{error}{advice(error)}") from error
-        raise
+    spec.loader.exec_module(module)
     found, folding = functions(vars(module)), folds(vars(module))
     if not found and not folding:
         raise Mistake("no function in it is marked with @processor(version=1) or @fold(version=1)")

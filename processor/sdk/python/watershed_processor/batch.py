@@ -1,7 +1,5 @@
 """Answers a batch of records: columns in, one call for each record, columns out."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from watershed_processor.errors import judge

@@ -1,10 +1,9 @@
 """Whose fault an error is: the record's, a service's or the machine's, or nobody knows."""
 
-from __future__ import annotations
-
 import enum
 import errno
-from typing import Any, Callable
+from collections.abc import Callable
+from typing import Any
 
 from watershed_processor.wrapped import original
 

@@ -1,25 +1,20 @@
 """Folds: functions that get each key's events in order, with a state and timers."""
 
-from __future__ import annotations
-
 import inspect
 import typing
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from typing import Any, Callable, Generic, TypeVar
+from typing import Any
 
-from watershed_processor.function import Call, Field, Mistake, hints_of, row_of
+from watershed_processor.function import Field, Mistake, hints_of, row_of
 from watershed_processor.function import field as declared
 from watershed_processor.wrapped import declaring, marked
-
-Record = TypeVar("Record")
-Row = TypeVar("Row")
 
 MARK = "__watershed_fold__"
 
 
 @dataclass
-class Event(Generic[Record]):
+class Event[Record]:
     """What a fold is called for: a record, or a timer that has fired."""
 
     key: Mapping[str, Any]  # by the names of the job's key
@@ -30,7 +25,7 @@ class Event(Generic[Record]):
 
 
 @dataclass
-class Out(Generic[Row]):
+class Out[Row]:
     """Collects the effects of a fold's call, other than state changes. A unit test can pass one and inspect it."""
 
     rows: list[Row] = field(default_factory=list)
@@ -65,7 +60,7 @@ class Fold:
     gives: list[Field]
 
 
-def fold(version: int) -> Callable[[Call], Call]:
+def fold[Call: Callable[..., Any]](version: int) -> Callable[[Call], Call]:
     """Marks a fold that a job may name: `def watch(state: dict[str, Any], event: Event[Payment], out: Out[Alert])`.
 
     The state is empty at first and is kept as JSON. Raise the version when the fold can't continue from older states.

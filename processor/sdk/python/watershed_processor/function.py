@@ -1,17 +1,13 @@
 """What a function takes and gives, read from its annotations."""
 
-from __future__ import annotations
-
 import functools
 import inspect
-import sys
 import types
 import typing
-from typing import Any, Callable, NamedTuple, TypeVar, Union
+from collections.abc import Callable
+from typing import Any, NamedTuple
 
 from watershed_processor.wrapped import declaring, marked
-
-Call = TypeVar("Call", bound=Callable[..., Any])
 
 TYPES = (str, int, float, bool, bytes)
 MARK = "__watershed_processor__"
@@ -42,7 +38,7 @@ class Function(NamedTuple):
     gives: list[Field]
 
 
-def processor(version: int, max_batch: int = 0) -> Callable[[Call], Call]:
+def processor[Call: Callable[..., Any]](version: int, max_batch: int = 0) -> Callable[[Call], Call]:
     """Marks a function that Watershed may call; the function itself is unchanged.
 
     Raise the version whenever the function would answer differently than before. A batch has at
@@ -91,14 +87,7 @@ def hints_of(name: str, value: Any) -> dict[str, Any]:
     try:
         return typing.get_type_hints(value.func if isinstance(value, functools.partial) else value)
     except (NameError, TypeError) as error:
-        raise Mistake(f"{name}: {error}{advice(error)}") from error
-
-
-def advice(error: BaseException) -> str:
-    """Says what to write instead if an annotation needs a newer Python."""
-    if sys.version_info < (3, 10) and isinstance(error, TypeError) and "|" in str(error):
-        return "; `X | None` in an annotation needs Python 3.10: write Optional[X]"
-    return ""
+        raise Mistake(f"{name}: {error}") from error
 
 
 def field(owner: str, name: str, hint: Any) -> Field:
@@ -120,7 +109,7 @@ def row_of(hint: Any) -> type | None:
 
 def optional(hint: Any) -> tuple[Any, bool]:
     """Takes None out of a union with one other type."""
-    if typing.get_origin(hint) in (Union, getattr(types, "UnionType", Union)):
+    if isinstance(hint, types.UnionType):
         rest = [arg for arg in typing.get_args(hint) if arg is not type(None)]
         if len(rest) == 1:
             return rest[0], True

@@ -1,14 +1,13 @@
 """Serves a processor's functions on a unix socket."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import stat
 import sys
 import threading
 import traceback
-from typing import Callable, NoReturn, TypeVar
+from collections.abc import Callable
+from typing import NoReturn
 
 from google.protobuf.message import DecodeError, Message
 
@@ -34,9 +33,6 @@ from watershed_processor.transport import Code, Status
 SERVICE = "/watershed.processor.v1.ProcessorService/"
 TYPES = {str: TYPE_TEXT, int: TYPE_INT, float: TYPE_FLOAT, bool: TYPE_BOOL, bytes: TYPE_BYTES}
 TRY_LATER = 75  # the exit status that keeps pipes and folds from skipping the record
-
-Served = TypeVar("Served", Function, Fold)
-Request = TypeVar("Request", MapRequest, FoldRequest)
 
 
 class Other(Exception):
@@ -65,7 +61,7 @@ class Service:
     def fold(self, data: bytes) -> bytes:
         return self.respond(FoldRequest(), data, self.folds, step.answer)
 
-    def respond(
+    def respond[Served: (Function, Fold), Request: (MapRequest, FoldRequest)](
         self, request: Request, data: bytes, among: dict[str, Served], call: Callable[[Served, Request], Message]
     ) -> bytes:
         try:
@@ -81,7 +77,7 @@ class Service:
         except BaseException as error:
             end(error)
 
-    def called(self, request: MapRequest | FoldRequest, among: dict[str, Served]) -> Served:
+    def called[Served: (Function, Fold)](self, request: MapRequest | FoldRequest, among: dict[str, Served]) -> Served:
         name = f"{self.name}.{request.function}"
         function = among.get(request.function)
         if function is None:

@@ -1,7 +1,5 @@
 """Answers a request to a fold: each key's events and timers in time order, one call for each."""
 
-from __future__ import annotations
-
 import json
 import math
 import time

@@ -4,17 +4,15 @@ grpcio passes each message through several threads, which takes longer than a fe
 asyncio would keep functions from running an event loop of their own.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import selectors
 import socket
 import stat
 import struct
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from enum import IntEnum
-from typing import Callable, NoReturn
+from typing import NoReturn
 from urllib.parse import quote
 
 from h2 import events
@@ -207,6 +205,6 @@ def run(listener: socket.socket, methods: Mapping[str, Method]) -> NoReturn:
                     connection.read()
                 if connection.work():
                     busy.add(connection)
-            except (ConnectionError, ProtocolError):
+            except ConnectionError, ProtocolError:
                 selector.unregister(connection.peer)
                 connection.peer.close()

@@ -1,9 +1,8 @@
 """Values of the declared type. A conversion depends only on the value, never on its neighbours."""
 
-from __future__ import annotations
-
 import operator
-from typing import Any, Callable
+from collections.abc import Callable
+from typing import Any
 
 REASON = 200  # bytes of a refusal's reason that are kept
 
@@ -49,7 +48,7 @@ def convert(value: Any, to: type) -> Any:
     """Converts a value to the declared type. Raises ValueError if that would lose information."""
     try:
         return CONVERT[to](value)
-    except (TypeError, ValueError, OverflowError):
+    except TypeError, ValueError, OverflowError:
         shown = repr(value)
         raise ValueError(f"{shown if len(shown) <= 60 else shown[:60] + '...'} is no {to.__name__}") from None
 

@@ -1,11 +1,10 @@
 """Finds the function that the author wrote, beneath its decorators."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import inspect
-from typing import Any, Callable
+from collections.abc import Callable
+from typing import Any
 
 MAX_LAYERS = 32
 
@@ -44,7 +43,7 @@ def annotated(call: Callable[..., Any]) -> bool:
     """Reports whether a function says what it takes, which `*args: Any` does not."""
     try:
         parameters = inspect.signature(call).parameters.values()
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return False
     return any(p.annotation is not p.empty and p.kind not in (p.VAR_POSITIONAL, p.VAR_KEYWORD) for p in parameters)
 

@@ -1,69 +1,102 @@
 import * as $protobuf from "protobufjs";
 import Long = require("long");
+
 export namespace watershed {
 
     namespace processor {
 
         namespace v1 {
 
-            interface IDescribeRequest {
+            interface IDescribeRequest extends watershed.processor.v1.DescribeRequest.$Properties {
             }
 
-            class DescribeRequest implements IDescribeRequest {
-                constructor(properties?: watershed.processor.v1.IDescribeRequest);
-                public static encode(message: watershed.processor.v1.IDescribeRequest, writer?: $protobuf.Writer): $protobuf.Writer;
-                public static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.DescribeRequest;
+            class DescribeRequest {
+                constructor(properties?: watershed.processor.v1.DescribeRequest.$Properties);
+                $unknowns?: Uint8Array[];
+                static encode(message: watershed.processor.v1.DescribeRequest.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+                static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.DescribeRequest & watershed.processor.v1.DescribeRequest.$Shape;
             }
 
-            interface IDescribeResponse {
-                name?: (string|null);
-                functions?: (watershed.processor.v1.IFunction[]|null);
-                sdk?: (string|null);
-                build?: (string|null);
-                folds?: (watershed.processor.v1.IFunction[]|null);
+            namespace DescribeRequest {
+                interface $Properties {
+                    $unknowns?: Uint8Array[];
+                }
+                type $Shape = watershed.processor.v1.DescribeRequest.$Properties;
             }
 
-            class DescribeResponse implements IDescribeResponse {
-                constructor(properties?: watershed.processor.v1.IDescribeResponse);
-                public name: string;
-                public functions: watershed.processor.v1.IFunction[];
-                public sdk: string;
-                public build: string;
-                public folds: watershed.processor.v1.IFunction[];
-                public static encode(message: watershed.processor.v1.IDescribeResponse, writer?: $protobuf.Writer): $protobuf.Writer;
-                public static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.DescribeResponse;
+            interface IDescribeResponse extends watershed.processor.v1.DescribeResponse.$Properties {
             }
 
-            interface IFunction {
-                name?: (string|null);
-                version?: (number|null);
-                takes?: (watershed.processor.v1.IField[]|null);
-                gives?: (watershed.processor.v1.IField[]|null);
-                maxBatch?: (number|null);
+            class DescribeResponse {
+                constructor(properties?: watershed.processor.v1.DescribeResponse.$Properties);
+                $unknowns?: Uint8Array[];
+                name: string;
+                functions: watershed.processor.v1.Function.$Properties[];
+                sdk: string;
+                build: string;
+                folds: watershed.processor.v1.Function.$Properties[];
+                static encode(message: watershed.processor.v1.DescribeResponse.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+                static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.DescribeResponse & watershed.processor.v1.DescribeResponse.$Shape;
             }
 
-            class Function implements IFunction {
-                constructor(properties?: watershed.processor.v1.IFunction);
-                public name: string;
-                public version: number;
-                public takes: watershed.processor.v1.IField[];
-                public gives: watershed.processor.v1.IField[];
-                public maxBatch: number;
-                public static encode(message: watershed.processor.v1.IFunction, writer?: $protobuf.Writer): $protobuf.Writer;
-                public static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.Function;
+            namespace DescribeResponse {
+                interface $Properties {
+                    name?: (string|null);
+                    functions?: (watershed.processor.v1.Function.$Properties[]|null);
+                    sdk?: (string|null);
+                    build?: (string|null);
+                    folds?: (watershed.processor.v1.Function.$Properties[]|null);
+                    $unknowns?: Uint8Array[];
+                }
+                type $Shape = watershed.processor.v1.DescribeResponse.$Properties;
             }
 
-            interface IField {
-                name?: (string|null);
-                type?: (watershed.processor.v1.Type|null);
+            interface IFunction extends watershed.processor.v1.Function.$Properties {
             }
 
-            class Field implements IField {
-                constructor(properties?: watershed.processor.v1.IField);
-                public name: string;
-                public type: watershed.processor.v1.Type;
-                public static encode(message: watershed.processor.v1.IField, writer?: $protobuf.Writer): $protobuf.Writer;
-                public static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.Field;
+            class Function {
+                constructor(properties?: watershed.processor.v1.Function.$Properties);
+                $unknowns?: Uint8Array[];
+                name: string;
+                version: number;
+                takes: watershed.processor.v1.Field.$Properties[];
+                gives: watershed.processor.v1.Field.$Properties[];
+                maxBatch: number;
+                static encode(message: watershed.processor.v1.Function.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+                static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.Function & watershed.processor.v1.Function.$Shape;
+            }
+
+            namespace Function {
+                interface $Properties {
+                    name?: (string|null);
+                    version?: (number|null);
+                    takes?: (watershed.processor.v1.Field.$Properties[]|null);
+                    gives?: (watershed.processor.v1.Field.$Properties[]|null);
+                    maxBatch?: (number|null);
+                    $unknowns?: Uint8Array[];
+                }
+                type $Shape = watershed.processor.v1.Function.$Properties;
+            }
+
+            interface IField extends watershed.processor.v1.Field.$Properties {
+            }
+
+            class Field {
+                constructor(properties?: watershed.processor.v1.Field.$Properties);
+                $unknowns?: Uint8Array[];
+                name: string;
+                type: watershed.processor.v1.Type;
+                static encode(message: watershed.processor.v1.Field.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+                static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.Field & watershed.processor.v1.Field.$Shape;
+            }
+
+            namespace Field {
+                interface $Properties {
+                    name?: (string|null);
+                    type?: (watershed.processor.v1.Type|null);
+                    $unknowns?: Uint8Array[];
+                }
+                type $Shape = watershed.processor.v1.Field.$Properties;
             }
 
             enum Type {
@@ -75,186 +108,266 @@ export namespace watershed {
                 TYPE_BYTES = 5
             }
 
-            interface IColumn {
-                texts?: (string[]|null);
-                ints?: (Uint8Array|null);
-                floats?: (Uint8Array|null);
-                bools?: (Uint8Array|null);
-                blobs?: (Uint8Array[]|null);
-                nulls?: (number[]|null);
+            interface IColumn extends watershed.processor.v1.Column.$Properties {
             }
 
-            class Column implements IColumn {
-                constructor(properties?: watershed.processor.v1.IColumn);
-                public texts: string[];
-                public ints: Uint8Array;
-                public floats: Uint8Array;
-                public bools: Uint8Array;
-                public blobs: Uint8Array[];
-                public nulls: number[];
-                public static encode(message: watershed.processor.v1.IColumn, writer?: $protobuf.Writer): $protobuf.Writer;
-                public static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.Column;
+            class Column {
+                constructor(properties?: watershed.processor.v1.Column.$Properties);
+                $unknowns?: Uint8Array[];
+                texts: string[];
+                ints: Uint8Array;
+                floats: Uint8Array;
+                bools: Uint8Array;
+                blobs: Uint8Array[];
+                nulls: number[];
+                static encode(message: watershed.processor.v1.Column.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+                static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.Column & watershed.processor.v1.Column.$Shape;
             }
 
-            interface IMapRequest {
-                "function"?: (string|null);
-                version?: (number|null);
-                count?: (number|null);
-                takes?: (watershed.processor.v1.IColumn[]|null);
-                recorded?: (boolean|null);
+            namespace Column {
+                interface $Properties {
+                    texts?: (string[]|null);
+                    ints?: (Uint8Array|null);
+                    floats?: (Uint8Array|null);
+                    bools?: (Uint8Array|null);
+                    blobs?: (Uint8Array[]|null);
+                    nulls?: (number[]|null);
+                    $unknowns?: Uint8Array[];
+                }
+                type $Shape = watershed.processor.v1.Column.$Properties;
             }
 
-            class MapRequest implements IMapRequest {
-                constructor(properties?: watershed.processor.v1.IMapRequest);
-                public function: string;
-                public version: number;
-                public count: number;
-                public takes: watershed.processor.v1.IColumn[];
-                public recorded: boolean;
-                public static encode(message: watershed.processor.v1.IMapRequest, writer?: $protobuf.Writer): $protobuf.Writer;
-                public static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.MapRequest;
+            interface IMapRequest extends watershed.processor.v1.MapRequest.$Properties {
             }
 
-            interface IMapResponse {
-                count?: (number|null);
-                gives?: (watershed.processor.v1.IColumn[]|null);
-                rows?: (number[]|null);
-                refusals?: (watershed.processor.v1.IRefusal[]|null);
+            class MapRequest {
+                constructor(properties?: watershed.processor.v1.MapRequest.$Properties);
+                $unknowns?: Uint8Array[];
+                function: string;
+                version: number;
+                count: number;
+                takes: watershed.processor.v1.Column.$Properties[];
+                recorded: boolean;
+                static encode(message: watershed.processor.v1.MapRequest.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+                static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.MapRequest & watershed.processor.v1.MapRequest.$Shape;
             }
 
-            class MapResponse implements IMapResponse {
-                constructor(properties?: watershed.processor.v1.IMapResponse);
-                public count: number;
-                public gives: watershed.processor.v1.IColumn[];
-                public rows: number[];
-                public refusals: watershed.processor.v1.IRefusal[];
-                public static encode(message: watershed.processor.v1.IMapResponse, writer?: $protobuf.Writer): $protobuf.Writer;
-                public static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.MapResponse;
+            namespace MapRequest {
+                interface $Properties {
+                    "function"?: (string|null);
+                    version?: (number|null);
+                    count?: (number|null);
+                    takes?: (watershed.processor.v1.Column.$Properties[]|null);
+                    recorded?: (boolean|null);
+                    $unknowns?: Uint8Array[];
+                }
+                type $Shape = watershed.processor.v1.MapRequest.$Properties;
             }
 
-            interface IRefusal {
-                record?: (number|null);
-                reason?: (string|null);
-                certain?: (boolean|null);
+            interface IMapResponse extends watershed.processor.v1.MapResponse.$Properties {
             }
 
-            class Refusal implements IRefusal {
-                constructor(properties?: watershed.processor.v1.IRefusal);
-                public record: number;
-                public reason: string;
-                public certain: boolean;
-                public static encode(message: watershed.processor.v1.IRefusal, writer?: $protobuf.Writer): $protobuf.Writer;
-                public static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.Refusal;
+            class MapResponse {
+                constructor(properties?: watershed.processor.v1.MapResponse.$Properties);
+                $unknowns?: Uint8Array[];
+                count: number;
+                gives: watershed.processor.v1.Column.$Properties[];
+                rows: number[];
+                refusals: watershed.processor.v1.Refusal.$Properties[];
+                static encode(message: watershed.processor.v1.MapResponse.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+                static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.MapResponse & watershed.processor.v1.MapResponse.$Shape;
             }
 
-            interface IFoldRequest {
-                "function"?: (string|null);
-                version?: (number|null);
-                keys?: (watershed.processor.v1.IFoldKey[]|null);
-                times?: (watershed.processor.v1.IColumn|null);
-                places?: (watershed.processor.v1.IColumn|null);
-                takes?: (watershed.processor.v1.IColumn[]|null);
-                past?: (number|Long|null);
+            namespace MapResponse {
+                interface $Properties {
+                    count?: (number|null);
+                    gives?: (watershed.processor.v1.Column.$Properties[]|null);
+                    rows?: (number[]|null);
+                    refusals?: (watershed.processor.v1.Refusal.$Properties[]|null);
+                    $unknowns?: Uint8Array[];
+                }
+                type $Shape = watershed.processor.v1.MapResponse.$Properties;
             }
 
-            class FoldRequest implements IFoldRequest {
-                constructor(properties?: watershed.processor.v1.IFoldRequest);
-                public function: string;
-                public version: number;
-                public keys: watershed.processor.v1.IFoldKey[];
-                public times?: (watershed.processor.v1.IColumn|null);
-                public places?: (watershed.processor.v1.IColumn|null);
-                public takes: watershed.processor.v1.IColumn[];
-                public past: (number|Long);
-                public static encode(message: watershed.processor.v1.IFoldRequest, writer?: $protobuf.Writer): $protobuf.Writer;
-                public static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.FoldRequest;
+            interface IRefusal extends watershed.processor.v1.Refusal.$Properties {
             }
 
-            interface IFoldKey {
-                key?: (string|null);
-                state?: (Uint8Array|null);
-                timers?: (watershed.processor.v1.ITimer[]|null);
-                events?: (number|null);
-                end?: (number|Long|null);
+            class Refusal {
+                constructor(properties?: watershed.processor.v1.Refusal.$Properties);
+                $unknowns?: Uint8Array[];
+                record: number;
+                reason: string;
+                certain: boolean;
+                static encode(message: watershed.processor.v1.Refusal.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+                static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.Refusal & watershed.processor.v1.Refusal.$Shape;
+            }
+
+            namespace Refusal {
+                interface $Properties {
+                    record?: (number|null);
+                    reason?: (string|null);
+                    certain?: (boolean|null);
+                    $unknowns?: Uint8Array[];
+                }
+                type $Shape = watershed.processor.v1.Refusal.$Properties;
+            }
+
+            interface IFoldRequest extends watershed.processor.v1.FoldRequest.$Properties {
+            }
+
+            class FoldRequest {
+                constructor(properties?: watershed.processor.v1.FoldRequest.$Properties);
+                $unknowns?: Uint8Array[];
+                function: string;
+                version: number;
+                keys: watershed.processor.v1.FoldKey.$Properties[];
+                times?: (watershed.processor.v1.Column.$Properties|null);
+                places?: (watershed.processor.v1.Column.$Properties|null);
+                takes: watershed.processor.v1.Column.$Properties[];
+                past: (number|Long);
+                static encode(message: watershed.processor.v1.FoldRequest.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+                static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.FoldRequest & watershed.processor.v1.FoldRequest.$Shape;
+            }
+
+            namespace FoldRequest {
+                interface $Properties {
+                    "function"?: (string|null);
+                    version?: (number|null);
+                    keys?: (watershed.processor.v1.FoldKey.$Properties[]|null);
+                    times?: (watershed.processor.v1.Column.$Properties|null);
+                    places?: (watershed.processor.v1.Column.$Properties|null);
+                    takes?: (watershed.processor.v1.Column.$Properties[]|null);
+                    past?: (number|Long|null);
+                    $unknowns?: Uint8Array[];
+                }
+                type $Shape = watershed.processor.v1.FoldRequest.$Properties;
+            }
+
+            interface IFoldKey extends watershed.processor.v1.FoldKey.$Properties {
+            }
+
+            class FoldKey {
+                constructor(properties?: watershed.processor.v1.FoldKey.$Properties);
+                $unknowns?: Uint8Array[];
+                key: string;
+                state: Uint8Array;
+                timers: watershed.processor.v1.Timer.$Properties[];
+                events: number;
+                end: (number|Long);
                 touched?: (number|Long|null);
+                static encode(message: watershed.processor.v1.FoldKey.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+                static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.FoldKey & watershed.processor.v1.FoldKey.$Shape;
             }
 
-            class FoldKey implements IFoldKey {
-                constructor(properties?: watershed.processor.v1.IFoldKey);
-                public key: string;
-                public state: Uint8Array;
-                public timers: watershed.processor.v1.ITimer[];
-                public events: number;
-                public end: (number|Long);
-                public touched?: (number|Long|null);
-                public static encode(message: watershed.processor.v1.IFoldKey, writer?: $protobuf.Writer): $protobuf.Writer;
-                public static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.FoldKey;
+            namespace FoldKey {
+                interface $Properties {
+                    key?: (string|null);
+                    state?: (Uint8Array|null);
+                    timers?: (watershed.processor.v1.Timer.$Properties[]|null);
+                    events?: (number|null);
+                    end?: (number|Long|null);
+                    touched?: (number|Long|null);
+                    $unknowns?: Uint8Array[];
+                }
+                type $Shape = watershed.processor.v1.FoldKey.$Properties;
             }
 
-            interface ITimer {
-                name?: (string|null);
-                at?: (number|Long|null);
+            interface ITimer extends watershed.processor.v1.Timer.$Properties {
             }
 
-            class Timer implements ITimer {
-                constructor(properties?: watershed.processor.v1.ITimer);
-                public name: string;
-                public at: (number|Long);
-                public static encode(message: watershed.processor.v1.ITimer, writer?: $protobuf.Writer): $protobuf.Writer;
-                public static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.Timer;
+            class Timer {
+                constructor(properties?: watershed.processor.v1.Timer.$Properties);
+                $unknowns?: Uint8Array[];
+                name: string;
+                at: (number|Long);
+                static encode(message: watershed.processor.v1.Timer.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+                static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.Timer & watershed.processor.v1.Timer.$Shape;
             }
 
-            interface IFoldResponse {
-                keys?: (watershed.processor.v1.IFoldedKey[]|null);
-                times?: (watershed.processor.v1.IColumn|null);
-                gives?: (watershed.processor.v1.IColumn[]|null);
-                warnings?: (string[]|null);
+            namespace Timer {
+                interface $Properties {
+                    name?: (string|null);
+                    at?: (number|Long|null);
+                    $unknowns?: Uint8Array[];
+                }
+                type $Shape = watershed.processor.v1.Timer.$Properties;
             }
 
-            class FoldResponse implements IFoldResponse {
-                constructor(properties?: watershed.processor.v1.IFoldResponse);
-                public keys: watershed.processor.v1.IFoldedKey[];
-                public times?: (watershed.processor.v1.IColumn|null);
-                public gives: watershed.processor.v1.IColumn[];
-                public warnings: string[];
-                public static encode(message: watershed.processor.v1.IFoldResponse, writer?: $protobuf.Writer): $protobuf.Writer;
-                public static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.FoldResponse;
+            interface IFoldResponse extends watershed.processor.v1.FoldResponse.$Properties {
             }
 
-            interface IFoldedKey {
-                state?: (Uint8Array|null);
-                timers?: (watershed.processor.v1.ITimer[]|null);
-                events?: (number|null);
-                rows?: (number|null);
-                refusals?: (watershed.processor.v1.IFoldRefusal[]|null);
+            class FoldResponse {
+                constructor(properties?: watershed.processor.v1.FoldResponse.$Properties);
+                $unknowns?: Uint8Array[];
+                keys: watershed.processor.v1.FoldedKey.$Properties[];
+                times?: (watershed.processor.v1.Column.$Properties|null);
+                gives: watershed.processor.v1.Column.$Properties[];
+                warnings: string[];
+                static encode(message: watershed.processor.v1.FoldResponse.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+                static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.FoldResponse & watershed.processor.v1.FoldResponse.$Shape;
             }
 
-            class FoldedKey implements IFoldedKey {
-                constructor(properties?: watershed.processor.v1.IFoldedKey);
-                public state: Uint8Array;
-                public timers: watershed.processor.v1.ITimer[];
-                public events: number;
-                public rows: number;
-                public refusals: watershed.processor.v1.IFoldRefusal[];
-                public static encode(message: watershed.processor.v1.IFoldedKey, writer?: $protobuf.Writer): $protobuf.Writer;
-                public static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.FoldedKey;
+            namespace FoldResponse {
+                interface $Properties {
+                    keys?: (watershed.processor.v1.FoldedKey.$Properties[]|null);
+                    times?: (watershed.processor.v1.Column.$Properties|null);
+                    gives?: (watershed.processor.v1.Column.$Properties[]|null);
+                    warnings?: (string[]|null);
+                    $unknowns?: Uint8Array[];
+                }
+                type $Shape = watershed.processor.v1.FoldResponse.$Properties;
             }
 
-            interface IFoldRefusal {
-                event?: (number|null);
-                timer?: (string|null);
-                reason?: (string|null);
-                at?: (number|Long|null);
+            interface IFoldedKey extends watershed.processor.v1.FoldedKey.$Properties {
             }
 
-            class FoldRefusal implements IFoldRefusal {
-                constructor(properties?: watershed.processor.v1.IFoldRefusal);
-                public event: number;
-                public timer: string;
-                public reason: string;
-                public at: (number|Long);
-                public static encode(message: watershed.processor.v1.IFoldRefusal, writer?: $protobuf.Writer): $protobuf.Writer;
-                public static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.FoldRefusal;
+            class FoldedKey {
+                constructor(properties?: watershed.processor.v1.FoldedKey.$Properties);
+                $unknowns?: Uint8Array[];
+                state: Uint8Array;
+                timers: watershed.processor.v1.Timer.$Properties[];
+                events: number;
+                rows: number;
+                refusals: watershed.processor.v1.FoldRefusal.$Properties[];
+                static encode(message: watershed.processor.v1.FoldedKey.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+                static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.FoldedKey & watershed.processor.v1.FoldedKey.$Shape;
+            }
+
+            namespace FoldedKey {
+                interface $Properties {
+                    state?: (Uint8Array|null);
+                    timers?: (watershed.processor.v1.Timer.$Properties[]|null);
+                    events?: (number|null);
+                    rows?: (number|null);
+                    refusals?: (watershed.processor.v1.FoldRefusal.$Properties[]|null);
+                    $unknowns?: Uint8Array[];
+                }
+                type $Shape = watershed.processor.v1.FoldedKey.$Properties;
+            }
+
+            interface IFoldRefusal extends watershed.processor.v1.FoldRefusal.$Properties {
+            }
+
+            class FoldRefusal {
+                constructor(properties?: watershed.processor.v1.FoldRefusal.$Properties);
+                $unknowns?: Uint8Array[];
+                event: number;
+                timer: string;
+                reason: string;
+                at: (number|Long);
+                static encode(message: watershed.processor.v1.FoldRefusal.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+                static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.FoldRefusal & watershed.processor.v1.FoldRefusal.$Shape;
+            }
+
+            namespace FoldRefusal {
+                interface $Properties {
+                    event?: (number|null);
+                    timer?: (string|null);
+                    reason?: (string|null);
+                    at?: (number|Long|null);
+                    $unknowns?: Uint8Array[];
+                }
+                type $Shape = watershed.processor.v1.FoldRefusal.$Properties;
             }
         }
     }

@@ -21,12 +21,11 @@ final class States<S> {
   /** A state is its fields, private and final ones too. Its methods don't count. */
   static final JsonMapper JSON =
       JsonMapper.builder()
-          .changeDefaultVisibility(
-              v ->
-                  v.withFieldVisibility(Visibility.ANY)
-                      .withGetterVisibility(Visibility.NONE)
-                      .withIsGetterVisibility(Visibility.NONE)
-                      .withSetterVisibility(Visibility.NONE))
+          .changeDefaultVisibility(v ->
+              v.withFieldVisibility(Visibility.ANY)
+                  .withGetterVisibility(Visibility.NONE)
+                  .withIsGetterVisibility(Visibility.NONE)
+                  .withSetterVisibility(Visibility.NONE))
           .enable(MapperFeature.ALLOW_FINAL_FIELDS_AS_MUTATORS)
           .enable(DateTimeFeature.WRITE_DATES_WITH_ZONE_ID)
           .disable(DateTimeFeature.ADJUST_DATES_TO_CONTEXT_TIME_ZONE)
@@ -83,13 +82,12 @@ final class States<S> {
     if (members == null) {
       throw Reader.misfit("the key \"%.60s\" is no JSON object".formatted(json));
     }
-    members.replaceAll(
-        (name, value) -> {
-          if (value instanceof Integer small) {
-            return small.longValue();
-          }
-          return value instanceof BigInteger large ? new BigDecimal(large) : value;
-        });
+    members.replaceAll((name, value) -> {
+      if (value instanceof Integer small) {
+        return small.longValue();
+      }
+      return value instanceof BigInteger large ? new BigDecimal(large) : value;
+    });
     return Collections.unmodifiableMap(members);
   }
 }

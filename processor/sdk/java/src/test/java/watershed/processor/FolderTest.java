@@ -72,18 +72,17 @@ class FolderTest {
   @Test
   void aStateComesBackAsItWasLeft() throws StatusException {
     FoldResponse response =
-        fold(
-            state -> {
-              state.taxis.add(new Taxi("🚕"));
-              state.limit = 0;
-              state.seen = Instant.ofEpochSecond(1, 2);
-              state.sum = new BigDecimal("0.10");
-              state.recent.add(1L);
-              state.ids.add(2L);
-              state.names.put(3L, null);
-              state.sorted = new TreeMap<>(Map.of(10L, "a", 9L, "b"));
-              state.cache = 1;
-            });
+        fold(state -> {
+          state.taxis.add(new Taxi("🚕"));
+          state.limit = 0;
+          state.seen = Instant.ofEpochSecond(1, 2);
+          state.sum = new BigDecimal("0.10");
+          state.recent.add(1L);
+          state.ids.add(2L);
+          state.names.put(3L, null);
+          state.sorted = new TreeMap<>(Map.of(10L, "a", 9L, "b"));
+          state.cache = 1;
+        });
     assertEquals(List.of(), response.getKeys(0).getRefusalsList());
     assertEquals(List.of(), response.getWarningsList());
     State s = stateOf(response);
