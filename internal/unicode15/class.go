@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"unicode"
+	"unicode/utf8"
 )
 
 // nothing is an item of a class that adds no character to it.
@@ -131,22 +132,28 @@ func edges(table *unicode.RangeTable) (out []rune) {
 
 // ranges writes the runs that a class has as its items.
 func ranges(starts []rune, has func(rune) bool) string {
-	var b strings.Builder
+	var b []byte
 	inside := false
 	for _, r := range starts {
 		if has(r) == inside {
 			continue
 		}
 		if inside = !inside; inside {
-			b.WriteString(hex(r) + "-")
+			b = append(appendLiteral(b, r), '-')
 		} else {
-			b.WriteString(hex(r - 1))
+			b = appendLiteral(b, r-1)
 		}
 	}
 	if inside {
-		b.WriteString(hex(unicode.MaxRune))
+		b = appendLiteral(b, unicode.MaxRune)
 	}
-	return b.String()
+	return string(b)
 }
 
-func hex(r rune) string { return fmt.Sprintf(`\x{%x}`, r) }
+// appendLiteral appends a character, and escapes it only where it must: a class such as \pL has hundreds of ranges.
+func appendLiteral(b []byte, r rune) []byte {
+	if r < utf8.RuneSelf || !utf8.ValidRune(r) {
+		return fmt.Appendf(b, `\x{%x}`, r)
+	}
+	return utf8.AppendRune(b, r)
+}

@@ -79,7 +79,7 @@ func flagAfter(t string, before bool) bool {
 func (r *rewriter) addQuoted(text string) error {
 	r.out.WriteString(`\Q\E`)
 	for _, c := range text {
-		if err := r.add(hex(c)); err != nil {
+		if err := r.add(string(appendLiteral(nil, c))); err != nil {
 			return err
 		}
 	}
