@@ -64,6 +64,7 @@ func appendPacked(b, plain []byte) []byte {
 	room := spareBytes.Get().(*[]byte)
 	defer spareBytes.Put(room)
 	*room = slices.Grow((*room)[:0], s2.MaxEncodedLen(len(plain)))
+	//lint:ignore SA1019 S2 is part of a released format
 	return append(wire.AppendBool(b, true), s2.Encode((*room)[:cap(*room)], plain)...)
 }
 
