@@ -9,6 +9,8 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/offsets"
+	"github.com/watershed-db/watershed/keyspace"
+	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -28,6 +30,9 @@ type reading struct {
 	self    string // this region
 	sources []*watershedv1.JobSource
 	unknown []string // regions whose sources some shard does not have yet
+	// furthest has the offsets of the shard that has read most of each source. Its rows are visible, though a shard without rows may
+	// lag by a second.
+	furthest map[crdt.Source]int64
 }
 
 // progress says how far a generation is behind the one that serves its job.
@@ -126,6 +131,7 @@ func (s *Server) reading(ctx context.Context, g registry.Generation) (r reading)
 	stands, _ := s.remoteStates(ctx, g.ID)
 	e, _ := states[0].Registry().Job(g.Name)
 	r.sources = s.sourcesOf(e, states, stands)
+	r.furthest = furthestOffsets(g.ID, states, stands)
 	first := states[0].Generation(g.ID)
 	for _, region := range first.Among(states[0].Members(s.o.Router.Replica(0).Config())) {
 		there := func(p *watershedv1.SourcePoint) bool { return p.GetRegion() == string(region) }
@@ -145,6 +151,39 @@ func (s *Server) reading(ctx context.Context, g registry.Generation) (r reading)
 	return r
 }
 
+// furthestOffsets returns the greatest offset of each source of a generation, in this node's replicas and in the other shards.
+func furthestOffsets(id crdt.GenerationID, states []*shard.State, stands map[keyspace.ShardID]*regionv1.StandResponse) map[crdt.Source]int64 {
+	furthest := map[crdt.Source]int64{}
+	for _, st := range states {
+		if st == nil || st.Generation(id) == nil {
+			continue
+		}
+		g := st.Generation(id)
+		for _, region := range g.Origins() {
+			for at := range g.Sources(region) {
+				furthest[at.Source] = max(furthest[at.Source], at.Point.Offset)
+			}
+		}
+	}
+	for _, x := range stands {
+		for _, p := range x.GetState().GetPoints() {
+			furthest[answer.SourceOf(p)] = max(furthest[answer.SourceOf(p)], p.GetOffset())
+		}
+	}
+	return furthest
+}
+
+// shown returns, by log, the offset up to which some shard has read it for all inputs.
+func (r reading) shown() map[crdt.Source]int64 {
+	shown := map[crdt.Source]int64{}
+	for source, offset := range r.furthest {
+		if known, ok := shown[registry.LogOf(source)]; !ok || offset < known {
+			shown[registry.LogOf(source)] = offset
+		}
+	}
+	return shown
+}
+
 // goalOf returns the offsets that a generation has to reach, by log: those of the serving one, and the ends of logs that it does not read.
 func goalOf(r, serving reading) map[crdt.Source]int64 {
 	goal := map[crdt.Source]int64{}
@@ -162,13 +201,17 @@ func logOf(src *watershedv1.JobSource) crdt.Source {
 }
 
 // lacks returns how many records a generation is short of a goal, and of which regions. It waits for no region that the serving one waits for.
+// All its shards must reach the goal, and its furthest one the serving one's furthest, or a switch would take back rows that were visible.
 func (r reading) lacks(goal map[crdt.Source]int64, serving reading) (records int64, regions []string) {
 	regions = lists.Filter(r.unknown, func(region string) bool { return !slices.Contains(serving.unknown, region) })
+	shown := serving.shown()
 	for _, src := range r.sources {
 		to, known := goal[logOf(src)]
+		furthest := max(src.GetRead(), r.furthest[answer.SourceOf(src.GetPoint())])
+		short := max(offsets.Between(src.GetRead(), to), offsets.Between(furthest, shown[logOf(src)]))
 		// Only the region that reads a log knows its end. A source without a goal has come since the goal was set.
 		unsure := !known || to < 0 && src.GetPoint().GetRegion() == r.self
-		if short := offsets.Between(src.GetRead(), to); (short > 0 || unsure) && !src.GetSealed() {
+		if (short > 0 || unsure) && !src.GetSealed() {
 			records, regions = records+short, append(regions, src.GetPoint().GetRegion())
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/watershed-db/watershed/crdt"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -33,6 +34,21 @@ func TestAGenerationHasCaughtUpWhenItHasWhatTheServingOneHad(t *testing.T) {
 		c.replay.self = "a"
 		if records, regions := c.replay.lacks(goalOf(c.replay, serving), serving); fmt.Sprint(records, " ", regions) != c.want {
 			t.Errorf("%s: %d records, in %v; want %s", name, records, regions, c.want)
+		}
+	}
+}
+
+// Shard 0 tracks a job that keeps its rows elsewhere, and learns of records later than a query does.
+func TestAGenerationLagsUntilItHasTheRowsThatWereVisible(t *testing.T) {
+	source := crdt.Source{Region: "a", Topic: "in"}
+	at := func(least, furthest int64) reading {
+		point := &watershedv1.SourcePoint{Region: "a", Topic: "in", Offset: least}
+		return reading{self: "a", sources: []*watershedv1.JobSource{{Point: point, Read: least, LogEnd: 9}}, furthest: map[crdt.Source]int64{source: furthest}}
+	}
+	serving := at(3, 8)
+	for want, replay := range map[string]reading{"5 [a]": at(3, 3), "1 [a]": at(2, 8), "0 []": at(3, 8)} {
+		if records, regions := replay.lacks(goalOf(replay, serving), serving); fmt.Sprint(records, " ", regions) != want {
+			t.Errorf("%v: %d records, in %v; want %s", replay, records, regions, want)
 		}
 	}
 }
