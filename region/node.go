@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"os"
 	"path/filepath"
 	"runtime"
 	"sync"
@@ -18,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/beat"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/durable"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/objects"
 	"github.com/watershed-db/watershed/keyspace"
@@ -137,7 +137,7 @@ type Node struct {
 	metrics  *metrics.Registries
 	commands *metrics.Commands
 	scrubber *integrity.Scrubber
-	lock     *os.File
+	lock     *durable.LockedFile
 	cache    *keyspace.Cache
 	merges   *keyspace.MergeBudget
 	tables   *keyspace.TableBudget

@@ -47,7 +47,7 @@ func SyncFolder(dir string) error {
 
 // Lock locks a file, which it creates if it is missing, until the result is closed or the process ends. It fails with ErrLocked
 // and does not wait.
-func Lock(path string, mode fs.FileMode) (*os.File, error) {
+func Lock(path string, mode fs.FileMode) (*LockedFile, error) {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, mode)
 	if err != nil {
 		return nil, err
@@ -55,5 +55,13 @@ func Lock(path string, mode fs.FileMode) (*os.File, error) {
 	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	return f, nil
+	return &LockedFile{f}, nil
+}
+
+// LockedFile is a file that Lock has locked.
+type LockedFile struct{ *os.File }
+
+// Close releases the lock. Closing the file alone would not, while a child process that is starting has a copy of its descriptor.
+func (f *LockedFile) Close() error {
+	return errors.Join(unix.Flock(int(f.Fd()), unix.LOCK_UN), f.File.Close())
 }

@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"golang.org/x/sys/unix"
 )
 
 func TestAFailedReplaceKeepsTheOldFile(t *testing.T) {
@@ -30,6 +32,11 @@ func TestALockIsHeldUntilItIsClosed(t *testing.T) {
 		if _, err := Lock(path, 0o600); !errors.Is(err, ErrLocked) {
 			t.Fatalf("a second lock: %v", err)
 		}
+		inherited, err := unix.Dup(int(lock.Fd())) // as in a child between fork and exec
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer unix.Close(inherited)
 		if err := lock.Close(); err != nil {
 			t.Fatal(err)
 		}

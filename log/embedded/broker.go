@@ -47,7 +47,7 @@ type Config struct {
 type Broker struct {
 	cluster *kfake.Cluster
 	failing [kmsg.MaxKey + 1]atomic.Int32 // by kind of request: the calls of Fail that are in effect
-	lock    *os.File                      // nil without a data folder, like the fields below
+	lock    *durable.LockedFile           // nil without a data folder, like the fields below
 
 	decisions *decisions
 }
@@ -180,7 +180,7 @@ func portFree(port int) error {
 }
 
 // lockDir creates the folder and locks it for this process.
-func lockDir(dir string) (*os.File, error) {
+func lockDir(dir string) (*durable.LockedFile, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, fmt.Errorf("create the embedded Kafka's data directory: %w", err)
 	}

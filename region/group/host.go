@@ -15,6 +15,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/watershed-db/watershed/internal/durable"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/region/group/internal/snapshot"
 	"github.com/watershed-db/watershed/region/group/internal/store"
@@ -24,7 +25,7 @@ import (
 // Host is what a node's groups share: the lock on its folder, the listener, the log and the stable store.
 type Host struct {
 	cfg          Config
-	lock         *os.File
+	lock         *durable.LockedFile
 	watchdog     *store.Watchdog
 	logs         *LogStore
 	stable       *store.StableStore

@@ -14,7 +14,7 @@ import (
 
 // lockFolder makes dir and locks it for this process. The lock is released when the returned file is closed or the process
 // ends.
-func lockFolder(dir string) (*os.File, error) {
+func lockFolder(dir string) (*durable.LockedFile, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, folderError(dir, err)
 	}

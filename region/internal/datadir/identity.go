@@ -75,7 +75,7 @@ func identityOf(c config.Config) Identity {
 
 // Open locks the node's data folder until the returned file is closed. It creates and marks an empty or missing
 // folder, and refuses one that is not this node's.
-func Open(c config.Config) (lock *os.File, err error) {
+func Open(c config.Config) (lock *durable.LockedFile, err error) {
 	defer func() { err = Wrap(c.Data, err) }()
 	if err := os.MkdirAll(c.Data, 0o700); err != nil {
 		return nil, err
@@ -121,7 +121,9 @@ func Try(c config.Config) (err error) {
 }
 
 // Lock locks a data folder for this process, until the returned file is closed.
-func Lock(dir string) (*os.File, error) { return durable.Lock(filepath.Join(dir, LockFile), 0o600) }
+func Lock(dir string) (*durable.LockedFile, error) {
+	return durable.Lock(filepath.Join(dir, LockFile), 0o600)
+}
 
 // ReadIdentity returns nil for a folder that nothing was kept in yet.
 func ReadIdentity(dir string) (*Identity, error) {

@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/watershed-db/watershed/internal/durable"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/secure"
 )
@@ -26,7 +27,7 @@ type Deployment struct {
 	options Options
 	layout  *layout
 	jobs    []jobFile
-	lock    *os.File
+	lock    *durable.LockedFile
 	blocks  []net.Listener // see holdBlocks
 	spawner *spawner
 	control *controlServer

@@ -13,7 +13,7 @@ import (
 var ErrRunning = errors.New("another watershed dev is running in this directory")
 
 // lockFolder creates the folder and locks it for this process, until the file is closed or the process ends.
-func lockFolder(dir string) (*os.File, error) {
+func lockFolder(dir string) (*durable.LockedFile, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, fmt.Errorf("create the data directory: %w", err)
 	}
