@@ -38,9 +38,9 @@ func TestRunningJobsKeepTheirRulesOfTimeAndAreTold(t *testing.T) {
 
 func TestStartupAndProcessingTimeAreRejectedWhereTheyCannotHold(t *testing.T) {
 	for source, want := range map[string]string{
-		"processing_time: true":                                              "has an event time",
-		"startup: {offset: 7}":                                               "startup.offset",
-		"startup: {offset: latest, timestamp: 7}":                            "a startup with a timestamp",
+		"processing_time: true":                   "has an event time",
+		"startup: {offset: 7}":                    "startup.offset",
+		"startup: {offset: latest, timestamp: 7}": "a startup with a timestamp",
 		"startup: {offset: latest}, table: true, envelope: upsert, key: [k]": "from its first record",
 	} {
 		_, err := Parse("j", []byte("{name: j, select: {n: n}, sources: [{topic: t, format: json, time: ts, "+source+"}]}"))
