@@ -120,7 +120,7 @@ func FuzzCutKey(f *testing.F) {
 }
 
 // Values print as encoding/json prints them without HTML escapes, but for the two separators it always escapes.
-// A byte that is not UTF-8 becomes an escape, as it did there until Go 1.27.
+// A byte that is not UTF-8 becomes an escape, where encoding/json writes the replacement character itself.
 func TestValuesPrintAsEncodingJSONPrintsThem(t *testing.T) {
 	const placeholder = "(the replacement character)"
 	oracle := func(t *rapid.T, x any) string {

@@ -60,7 +60,7 @@ func TestASelectsRowsAreNamedByWhatAReaderKnows(t *testing.T) {
 }
 
 func TestOnlyQuotesAndBackslashesAreEscapedInNewSinks(t *testing.T) {
-	const text = "\t:\u00a0\U0001fae9" // Go prints the last character as it is from 1.27 on
+	const text = "\t:\u00a0\U0001fae9" // the last character is newer than Unicode 15.0
 	for under, name := range map[uint32]string{format.Refill: `"\t:\u00a0\U0001fae9\"\\"`, format.Repair: `"` + text + `\"\\"`} {
 		if got := newLayout(pinnedSpec(t, under, accounts)).appendMember(nil, crdt.Text(text+`"\`), true); string(got) != name {
 			t.Errorf("under format %d the member is %s, want %s", under, got, name)
