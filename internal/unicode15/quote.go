@@ -3,7 +3,6 @@ package unicode15
 import (
 	"fmt"
 	"io"
-	"reflect"
 	"strconv"
 	"strings"
 )
@@ -11,31 +10,24 @@ import (
 // Quote is [strconv.Quote].
 func Quote(s string) string { return escapeLater(strconv.Quote(s)) }
 
-// Sprintf is [fmt.Sprintf]. Its verb %q quotes strings, and slices of them, as Quote does.
+// Sprintf is [fmt.Sprintf] for formats without %T, %p and *. Its verb %q quotes as Quote does.
 func Sprintf(format string, args ...any) string {
 	if s := fmt.Sprintf(format, args...); !strings.ContainsFunc(s, Lacks) {
 		return s
 	}
 	wrapped := make([]any, len(args))
 	for i, arg := range args {
-		wrapped[i] = arg
-		if isText(reflect.TypeOf(arg)) {
-			wrapped[i] = text{arg}
-		}
+		wrapped[i] = argument{arg}
 	}
 	return fmt.Sprintf(format, wrapped...)
 }
 
-func isText(t reflect.Type) bool {
-	return t != nil && (t.Kind() == reflect.String || t.Kind() == reflect.Slice && isText(t.Elem()))
-}
-
-// text is an argument of Sprintf that may be quoted.
-type text struct{ value any }
+// argument is a value that Sprintf may quote.
+type argument struct{ value any }
 
 // Format implements fmt.Formatter.
-func (t text) Format(f fmt.State, verb rune) {
-	s := fmt.Sprintf(fmt.FormatString(f, verb), t.value)
+func (a argument) Format(f fmt.State, verb rune) {
+	s := fmt.Sprintf(fmt.FormatString(f, verb), a.value)
 	if verb == 'q' {
 		s = escapeLater(s)
 	}

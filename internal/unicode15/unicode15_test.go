@@ -2,6 +2,7 @@ package unicode15
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -33,6 +34,14 @@ func TestEveryCharacterIsConvertedAndQuotedAsInGo126(t *testing.T) {
 			fmt.Fprintln(w, ToLower(s), ToUpper(s), Quote(s), Sprintf("%q %s %.2q %q %d %v", s, s, s, []string{s, "x"}, 7, nil))
 		}
 	})
+}
+
+func TestSprintfEscapesANewerCharacterInAnyValue(t *testing.T) {
+	const newer = "\U0001fae9"
+	got := Sprintf("%q %.1q %q %q %s %x", []byte(newer), []byte(newer+"x"), struct{ s string }{newer}, errors.New(newer), []byte(newer), []byte(newer))
+	if want := `"\U0001fae9" "\U0001fae9" {"\U0001fae9"} "\U0001fae9" ` + newer + " f09faba9"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
 }
 
 // The names are all categories, the special classes, and scripts that have grown or changed.
