@@ -154,16 +154,8 @@ func (s *Server) reading(ctx context.Context, g registry.Generation) (r reading)
 // furthestOffsets returns the greatest offset of each source of a generation, in this node's replicas and in the other shards.
 func furthestOffsets(id crdt.GenerationID, states []*shard.State, stands map[keyspace.ShardID]*regionv1.StandResponse) map[crdt.Source]int64 {
 	furthest := map[crdt.Source]int64{}
-	for _, st := range states {
-		if st == nil || st.Generation(id) == nil {
-			continue
-		}
-		g := st.Generation(id)
-		for _, region := range g.Origins() {
-			for at := range g.Sources(region) {
-				furthest[at.Source] = max(furthest[at.Source], at.Point.Offset)
-			}
-		}
+	for at := range allPoints(states, id) {
+		furthest[at.Source] = max(furthest[at.Source], at.Point.Offset)
 	}
 	for _, x := range stands {
 		for _, p := range x.GetState().GetPoints() {

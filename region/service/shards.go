@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 
@@ -163,20 +164,31 @@ func (s *Server) states() []*shard.State {
 // leastPoints returns, for every source of a generation, its lowest point in any shard.
 func leastPoints(states []*shard.State, id crdt.GenerationID) []shard.SourceState {
 	least := map[crdt.Source]shard.SourceState{}
-	for _, st := range states {
-		if st == nil || st.Generation(id) == nil {
-			continue
+	for at := range allPoints(states, id) {
+		if x, ok := least[at.Source]; !ok || at.Point.Offset < x.Point.Offset {
+			least[at.Source] = *at
 		}
-		g := st.Generation(id)
-		for _, region := range g.Origins() {
-			for at := range g.Sources(region) {
-				if x, ok := least[at.Source]; !ok || at.Point.Offset < x.Point.Offset {
-					least[at.Source] = *at
+	}
+	return slices.SortedFunc(maps.Values(least), func(a, b shard.SourceState) int { return crdt.CompareSources(a.Source, b.Source) })
+}
+
+// allPoints yields each source of a generation, once for each shard that has it.
+func allPoints(states []*shard.State, id crdt.GenerationID) iter.Seq[*shard.SourceState] {
+	return func(yield func(*shard.SourceState) bool) {
+		for _, st := range states {
+			if st == nil || st.Generation(id) == nil {
+				continue
+			}
+			g := st.Generation(id)
+			for _, region := range g.Origins() {
+				for at := range g.Sources(region) {
+					if !yield(at) {
+						return
+					}
 				}
 			}
 		}
 	}
-	return slices.SortedFunc(maps.Values(least), func(a, b shard.SourceState) int { return crdt.CompareSources(a.Source, b.Source) })
 }
 
 // advanceOutcomes has the protocol's name for each code that a well-formed Advance can get.
