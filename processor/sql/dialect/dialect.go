@@ -32,23 +32,35 @@ func Comment(name string) string { return "-- watershed dialect: " + name + "\n"
 
 var comment = regexp.MustCompile(`(?m)^\x{feff}?[ \t]*-- watershed dialect: *(\w+)[ \t]*$`)
 
-// These match the sql.Outline of a script, and that of no valid file in Watershed's SQL.
+// mark is a pattern for the sql.Outline of a text.
+type mark struct {
+	pattern *regexp.Regexp
+	clues   []string // each match contains one. Most files have none, and the pattern is far slower to rule that out
+}
+
+func newMark(pattern string, clues ...string) mark { return mark{regexp.MustCompile(pattern), clues} }
+
+func (m mark) matches(outline string) bool {
+	return slices.ContainsFunc(m.clues, func(clue string) bool { return strings.Contains(outline, clue) }) && m.pattern.MatchString(outline)
+}
+
+// These match a script, and no valid file in Watershed's SQL.
 var (
-	flinkMark      = regexp.MustCompile(` with \( ([^()]* , )?'connector(\.type)? =|(^| ;) (execute|begin) statement set`)
-	risingWaveMark = regexp.MustCompile(` with \( ([^()]* , )?connector =| \) (format \w+ encode|row format) `)
-	ksqlMark       = regexp.MustCompile(` with \( ([^()]* , )?(kafka_topic|value_format) =|(^| ;) create (or replace )?(source )?stream `)
-	scriptMark     = regexp.MustCompile(`(^| ;) create .* ; insert into `)
+	flinkMark      = newMark(` with \( ([^()]* , )?'connector(\.type)? =|(^| ;) (execute|begin) statement set`, "'connector", "statement set")
+	risingWaveMark = newMark(` with \( ([^()]* , )?connector =| \) (format \w+ encode|row format) `, " connector =", " encode ", " row format ")
+	ksqlMark       = newMark(` with \( ([^()]* , )?(kafka_topic|value_format) =|(^| ;) create (or replace )?(source )?stream `, "kafka_topic", "value_format", " stream ")
+	scriptMark     = newMark(`(^| ;) create .* ; insert into `, "insert into")
 )
 
 // notFlink matches the statements that Flink lacks.
-var notFlink = regexp.MustCompile(`(^| ;) create (source|sink|materialized view) `)
+var notFlink = newMark(`(^| ;) create (source|sink|materialized view) `, "create source", "create sink", "create materialized")
 
 var beginning = sql.Pos{Line: 1, Column: 1, Character: 1}
 
 // of returns the dialect of a text.
 func of(text string) (string, error) {
 	outline := sql.Outline(text)
-	if ksqlMark.MatchString(outline) {
+	if ksqlMark.matches(outline) {
 		return "", sql.Errorf(placeOf(text, ksqlWord), sql.Unsupported, "the SQL of Flink, RisingWave or Watershed", "ksqlDB's SQL is not supported")
 	}
 	if said := comment.FindAllStringSubmatch(text, -1); said != nil {
@@ -58,12 +70,12 @@ func of(text string) (string, error) {
 		}
 		return name, nil
 	}
-	switch likeFlink, likeRisingWave := flinkMark.MatchString(outline), risingWaveMark.MatchString(outline); {
-	case likeFlink && !likeRisingWave && !notFlink.MatchString(outline):
+	switch likeFlink, likeRisingWave := flinkMark.matches(outline), risingWaveMark.matches(outline); {
+	case likeFlink && !likeRisingWave && !notFlink.matches(outline):
 		return flink, nil
 	case likeRisingWave && !likeFlink:
 		return risingWave, nil
-	case likeFlink || scriptMark.MatchString(outline):
+	case likeFlink || scriptMark.matches(outline):
 		return "", sql.Errorf(placeOf(text, scriptWord), sql.Unsupported,
 			"--dialect flink or --dialect risingwave, or the line `"+strings.TrimSpace(Comment(flink))+"`. Watershed's own SQL has CREATE SINK, and no connectors",
 			"the script's dialect can't be told")
@@ -92,19 +104,19 @@ func placeOf(text string, word *regexp.Regexp) sql.Pos {
 // SQL, and for a text that names its dialect.
 func Detected(text string) (engine string, line int) {
 	name, _ := of(text)
-	mark := flinkMark
+	shown := flinkMark
 	switch {
 	case comment.MatchString(text):
 		return "", 0
 	case name == flink:
 		engine = "Flink"
 	case name == risingWave:
-		engine, mark = "RisingWave", risingWaveMark
+		engine, shown = "RisingWave", risingWaveMark
 	default:
 		return "", 0
 	}
 	lines := slices.Collect(strings.Lines(text))
-	return engine, 1 + sort.Search(len(lines), func(i int) bool { return mark.MatchString(sql.Outline(strings.Join(lines[:i+1], "")) + " ") })
+	return engine, 1 + sort.Search(len(lines), func(i int) bool { return shown.matches(sql.Outline(strings.Join(lines[:i+1], "")) + " ") })
 }
 
 // IsScript reports whether a text is written for another engine.
