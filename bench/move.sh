@@ -5,6 +5,7 @@
 # without an update seen by one; probes go to each shard every 10 ms.
 set -eu
 cd "$(dirname "$0")/.."
+. .ci/flags.sh
 runs=${1:-10}
 gaps=$(mktemp)
 trap 'rm -f "$gaps"' EXIT

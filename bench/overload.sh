@@ -10,6 +10,7 @@ shift
 cd "$(dirname "$0")/.."
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
+source .ci/flags.sh
 go build -o "$dir/" ./bench
 
 printf '#!/usr/bin/env bash\nexec taskset -c %s %q "$@"\n' "$((cores / 2))-$((cores - 1))" "$program" >"$dir/watershed"

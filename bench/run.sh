@@ -10,6 +10,7 @@ cd "$(dirname "$0")/.."
 what=${1:-all} left_out=
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
+source .ci/flags.sh
 go build -o "$dir/" ./cmd/watershed ./bench
 
 run() {

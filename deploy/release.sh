@@ -15,6 +15,7 @@ fi
 mkdir -p "${2:-dist}"
 out=$(cd "${2:-dist}" && pwd)
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
+source .ci/flags.sh # a binary records its flags, so they must not depend on whether the shell has these
 if [[ -n $(ls -A "$out") ]]; then
   echo "release: $out is not empty" >&2
   exit 1

@@ -1,9 +1,12 @@
 package house
 
 import (
+	"os"
+	"os/exec"
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -28,24 +31,38 @@ func TestTheManualStaysBelowItsWordLimit(t *testing.T) {
 
 // Go compiles all packages again for other settings, which costs a reader minutes.
 func TestThePagesThatBuildSetTheSameFlagsOnce(t *testing.T) {
-	setting := regexp.MustCompile(`(?m)^.*\b(CGO_ENABLED|GOFLAGS)=.*$`)
-	files := texts(t)
-	want := setting.FindString(files["README.md"])
-	if !strings.HasPrefix(want, "export ") {
-		t.Errorf("README.md does not export its settings for all commands: %q", want)
-	}
-	for _, name := range []string{"README.md", "CONTRIBUTING.md", "docs/operations/install.md", ".ci/flags.sh"} {
-		if got := setting.FindAllString(readFile(t, "../../"+name), -1); len(got) != 1 || strings.TrimSpace(got[0]) != want {
+	const want = "source .ci/flags.sh"
+	setting := regexp.MustCompile(`(?m)^(source .*|.*\b(CGO_ENABLED|GOFLAGS)=.*)$`)
+	for _, name := range []string{"README.md", "CONTRIBUTING.md", "docs/operations/install.md"} {
+		if got := setting.FindAllString(readFile(t, "../../"+name), -1); len(got) != 1 || got[0] != want {
 			t.Errorf("%s builds with %q, want only %q", name, got, want)
 		}
+	}
+}
+
+func TestTheFlagsAreSetOnceAndBeforeThoseOfTheUser(t *testing.T) {
+	flagsAfter := func(script string) string {
+		cmd := exec.CommandContext(t.Context(), "sh", "-euc", script+"; go env GOFLAGS")
+		cmd.Dir, cmd.Env = "../..", append(os.Environ(), "GOFLAGS=-tags=mine")
+		out, err := cmd.CombinedOutput()
+		if err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		return strings.TrimSpace(string(out))
+	}
+	once, twice := flagsAfter(". .ci/flags.sh"), flagsAfter(". .ci/flags.sh; . .ci/flags.sh")
+	if !strings.HasPrefix(once, "-trimpath ") || !strings.HasSuffix(once, " -tags=mine") || twice != once {
+		t.Errorf("the flags are\n%s\nand after a second time\n%s", once, twice)
 	}
 }
 
 func TestScriptsBuildWithTheFlagsOfTheREADME(t *testing.T) {
 	builds := regexp.MustCompile(`(?m)^[^#\n]*\bgo (build|install|run|test|tool|vet) `)
 	scripts, _ := filepath.Glob("../../jepsen/*.sh")
-	for _, name := range append(scripts, "../../.ci/run", "../../.ci/lint", "../../.ci/api", "../../.ci/tools") {
-		if text := readFile(t, name); builds.MatchString(text) && !regexp.MustCompile(`(?m)^source .*\.ci/flags\.sh`).MatchString(text) {
+	benchmarks, _ := filepath.Glob("../../bench/*.sh")
+	others := []string{"../../.ci/run", "../../.ci/lint", "../../.ci/api", "../../.ci/tools", "../../deploy/release.sh"}
+	for _, name := range slices.Concat(scripts, benchmarks, others) {
+		if text := readFile(t, name); builds.MatchString(text) && !regexp.MustCompile(`(?m)^(source|\.) .*\.ci/flags\.sh`).MatchString(text) {
 			t.Errorf("%s builds, and does not source .ci/flags.sh", strings.TrimPrefix(name, "../../"))
 		}
 	}
