@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Takes the measurements of bench/RESULTS.md for the commit that is checked out, one at a time. That needs about two hours, an idle
+# Takes the measurements of bench/RESULTS.md for the commit that is checked out, one at a time. That needs about 70 minutes, an idle
 # machine, Java, Maven, and the databases that `.ci/tools postgresql mysql` installs.
 #
 #   bench/results.sh DIR [NAME...]   all measurements, or those that are named
@@ -35,12 +35,11 @@ measure() {
   windows) bench sustain --jobs hopping,over,distinct,interval ;;
   overload) bench/overload.sh "$out/watershed" ;;
   large) bench sustain --jobs large --flink none ;;
-  flood) failover --queries 0 --partial auto,3s --deaths 0 --from every-region --flood 110000 ;;
   *) echo "there is no such measurement; see $0" >&2 && return 2 ;;
   esac
 }
 
-[ $# -gt 0 ] || set -- live small topics tables latency nexmark mini-batch queries consistent loss flip steady windows overload large flood
+[ $# -gt 0 ] || set -- live small topics tables latency nexmark mini-batch queries consistent loss flip steady windows overload large
 go build -o "$out/" ./cmd/watershed ./bench
 status=0
 for name; do
