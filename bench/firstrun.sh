@@ -34,7 +34,7 @@ first_run() (
   git checkout -q "$commit"
   go mod download
   export GOCACHE=$work/$commit-cache GOBIN=$work/bin
-  eval "$(printed 'export ')"
+  eval "$(printed '\(source\|export\) ')"
   for start in 'go run' 'go test' '\(CGO_ENABLED=0 \)\?go install'; do row "$commit" "$(printed "$start")"; done
   rm -rf "$GOCACHE"
 )
