@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # Takes the measurements of bench/RESULTS.md for the commit that is checked out, one at a time. That needs about 70 minutes, an idle
-# machine, Java, Maven, and the databases that `.ci/tools postgresql mysql` installs.
+# machine, Java, Maven, and the databases of `eval "$(.ci/tools postgresql mysql)"`.
 #
 #   bench/results.sh DIR [NAME...]   all measurements, or those that are named
 #
 # Each prints its tables into DIR/NAME.md, and its progress into DIR/NAME.log. One whose tables are there is skipped, so a run resumes.
+# Use a new DIR for each commit.
 set -euo pipefail
 case ${1:--h} in -h | --help) sed -n '2,/^set/s/^# \{0,1\}//p' "$0" && exit ;; esac
 mkdir -p "$1"
