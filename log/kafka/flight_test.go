@@ -1,7 +1,6 @@
 package kafka_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -9,7 +8,6 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
@@ -96,7 +94,7 @@ func TestATopicThatHangsLeavesConnectionsToOthers(t *testing.T) {
 	t.Cleanup(fake.Close)
 	c := newCluster(t, fake.ListenAddrs())
 	c.client.ShareOnly(connections)
-	var announced atomic.Int32
+	var announced, hung atomic.Int32
 	allAnnounced, healed := make(chan struct{}), make(chan struct{})
 	fake.Control(func(r kmsg.Request) (kmsg.Response, error, bool) {
 		switch r := r.(type) {
@@ -106,12 +104,14 @@ func TestATopicThatHangsLeavesConnectionsToOthers(t *testing.T) {
 			}
 		case *kmsg.ProduceRequest:
 			if r.Topics[0].Topic == "hangs" {
+				hung.Add(1)
 				fake.SleepControl(func() { <-healed })
 			}
 		}
 		return nil, nil, false
 	})
-	write := func(ctx context.Context, topic string) *errgroup.Group {
+	write := func(topic string) *errgroup.Group {
+		ctx := t.Context()
 		all := new(errgroup.Group)
 		for i := range writers {
 			tr := c.transactor(t, fmt.Sprint(topic, i))
@@ -121,12 +121,14 @@ func TestATopicThatHangsLeavesConnectionsToOthers(t *testing.T) {
 		}
 		return all
 	}
-	hanging := write(t.Context(), "hangs")
+	hanging := write("hangs")
 	<-allAnnounced
-	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second) // before the requests that hang are given up
-	defer cancel()
-	if err := write(ctx, "works").Wait(); err != nil {
+	if err := write("works").Wait(); err != nil {
 		t.Errorf("beside the topic that hangs: %v", err)
+	}
+	// A request that hangs is given up after some seconds, so the other topic would get through in the end anyway.
+	if n := hung.Load(); n >= connections {
+		t.Errorf("the other topic was written only after %d requests had hung, with %d connections", n, connections)
 	}
 	close(healed)
 	check(t, "after the topic has healed", hanging.Wait())
