@@ -32,7 +32,6 @@ var may = map[string][]string{
 	"internal/crashfs":  {},
 	"internal/durable":  {},
 	"processor/flush":   {"crdt"},
-	"internal/footer":   {},
 	"internal/format":   {},
 	"internal/edition":  {},
 	"internal/lists":    {},
@@ -59,7 +58,7 @@ var may = map[string][]string{
 	"internal/lease":    {},
 	"internal/hang":     {},
 
-	"log/archive": {"crdt", "log", "internal/objects", "internal/footer"},
+	"log/archive": {"crdt", "log", "internal/objects"},
 
 	"region/internal/barrier": {"crdt", "proto", "region/internal/state/outbox", "region/shard"},
 
@@ -98,7 +97,7 @@ var may = map[string][]string{
 	"processor/encode":  {"internal/sinks", "processor/times", "processor/plan", "crdt", "processor/job", "internal/schema"},
 	"processor/dump":    {"log", "processor/decode", "processor/encode", "internal/schema"},
 
-	"processor/emit/files": {"internal/footer", "crdt/wire", "processor/encode", "processor/rows", "processor/plan", "internal/sinks", "crdt", "keyspace", "processor/emit", "processor/job", "internal/objects"},
+	"processor/emit/files": {"crdt/wire", "processor/encode", "processor/rows", "processor/plan", "internal/sinks", "crdt", "keyspace", "processor/emit", "processor/job", "internal/objects"},
 
 	"processor/remote":      {"processor/rows", "processor/plan", "crdt", "processor", "processor/fold", "processor/job", "processor/sheet", "proto"},
 	"processor/conformance": {"proto"},

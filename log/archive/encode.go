@@ -8,9 +8,7 @@ import (
 	"reflect"
 
 	"github.com/parquet-go/parquet-go"
-	"github.com/parquet-go/parquet-go/format"
 
-	"github.com/watershed-db/watershed/internal/footer"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -91,18 +89,7 @@ func encode(s summary, records []log.Record) ([]byte, error) {
 	if err := w.Close(); err != nil {
 		return nil, fmt.Errorf("encode a Parquet file: %w", err)
 	}
-	return withoutIndexOfBytes(out.Bytes(), w.File().Metadata())
-}
-
-// withoutIndexOfBytes removes the column index of the columns without bounds. The library writes empty bounds there, so a reader that
-// skips pages by the index would find no key and no value.
-func withoutIndexOfBytes(file []byte, metadata *format.FileMetaData) ([]byte, error) {
-	for _, group := range metadata.RowGroups {
-		for i := keyColumn; i <= headerValueColumn; i++ {
-			group.Columns[i].ColumnIndexOffset, group.Columns[i].ColumnIndexLength = 0, 0
-		}
-	}
-	return footer.Replace(file, metadata)
+	return out.Bytes(), nil
 }
 
 // appendRow appends the values of a record. A value's definition level counts the optional or repeated things above it that are

@@ -182,6 +182,7 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
+// Keys, values and headers have no bounds. If they had an index with empty ones, a reader that skips pages by it would find none of them.
 func TestNoColumnIndexExcludesAValue(t *testing.T) {
 	content := encoded(t, 0, samples)
 	file, err := parquet.OpenFile(bytes.NewReader(content), int64(len(content)))
