@@ -55,12 +55,15 @@ func TestTwoRegionsConverge(t *testing.T) {
 
 // Region b reads one of a's partitions, as it does when that part of a's log has failed. Its Advance waits behind any echoes.
 func TestARegionGetsWhatAnotherHasReadForItButNoEchoes(t *testing.T) {
-	w := peertest.New(t, peertest.Options{}, "a", "b")
+	// With the default, b would hold an echo until a's summary made it needless.
+	w := peertest.New(t, peertest.Options{Timing: peer.Timing{Forward: time.Millisecond}}, "a", "b")
 	a, b := w.Region("a"), w.Region("b")
 	j := peertest.NewJob(t, 1, peertest.File())
 	for _, r := range w.Regions {
-		r.Must(j.Add, j.Sources("a", 2), j.Sources("b", 1))
+		r.Must(j.Add)
 	}
+	a.Must(j.Sources("a", 2))
+	b.Must(j.Sources("b", 1))
 	for _, r := range w.Regions {
 		w.Await("a stream", func() bool { return r.Shard.Peers()[0].Connected })
 	}
@@ -72,7 +75,7 @@ func TestARegionGetsWhatAnotherHasReadForItButNoEchoes(t *testing.T) {
 	b.AwaitOffset(j, live, advances)
 	b.Must(j.Step(failed, "x", 0, 1, "k"))
 	a.AwaitOffset(j, failed, 1)
-	if v := a.Shard.Peers()[0]; v.Joined > 0 || v.Entries >= advances {
+	if v := a.Shard.Peers()[0]; v.Joined > 0 || v.Entries >= advances/2 {
 		t.Errorf("region a took %d commands and %d bytes of state from b, which has read one record for it", v.Entries, v.Joined)
 	}
 }
