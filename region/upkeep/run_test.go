@@ -74,9 +74,19 @@ func TestAReturningRegionsOldIdleFlagsCloseNoWindow(t *testing.T) {
 			LeaderUptime: func() time.Duration { return steady }}
 		if r.Name == "b" {
 			before, stop := context.WithCancel(ctx)
-			go func() { <-leave; stop() }()
+			go func() {
+				select {
+				case <-leave:
+				case <-ctx.Done():
+				}
+				stop()
+			}()
 			upkeep.Run(before, o)
-			<-back
+			select {
+			case <-back:
+			case <-ctx.Done():
+				return
+			}
 			o.LeaderUptime = func() time.Duration { return 0 }
 		}
 		upkeep.Run(ctx, o)
