@@ -194,6 +194,33 @@ func TestNoColumnIndexExcludesAValue(t *testing.T) {
 	}
 }
 
+// The library does index a column of only nulls. One value, in whichever page, must keep it from that.
+func TestKeysHaveAnIndexOnlyIfAllAreNull(t *testing.T) {
+	const count = 1000
+	for _, keyed := range []int{-1, 0, count - 1} {
+		records := make([]log.Record, count)
+		for i := range records {
+			records[i] = log.Record{Offset: int64(i), Value: make([]byte, 1<<10)}
+			if i == keyed {
+				records[i].Key = make([]byte, 1<<20) // fills a page
+			}
+		}
+		content := encoded(t, 0, records)
+		file, err := parquet.OpenFile(bytes.NewReader(content), int64(len(content)))
+		must(t, err)
+		index, err := file.RowGroups()[0].ColumnChunks()[keyColumn].ColumnIndex()
+		if errors.Is(err, parquet.ErrMissingColumnIndex) {
+			continue
+		}
+		must(t, err)
+		for page := range index.NumPages() {
+			if keyed >= 0 || !index.NullPage(page) {
+				t.Errorf("with a key in record %d, page %d has the bounds %q and %q", keyed, page, index.MinValue(page), index.MaxValue(page))
+			}
+		}
+	}
+}
+
 func TestDuckDBAndArrowReadTheFilesAsTheyAre(t *testing.T) {
 	long.Test(t, "it runs Python")
 	t.Parallel()
