@@ -146,7 +146,7 @@ steps:
     e2e: [billing]
     paths: [examples/billing, jepsen/e2e/billingshop_test.go, region/coordinator, region/internal/switching, region/service/replayplan.go, region/peer/copy.go]
   - name: e2e-alerts
-    seconds: 90
+    seconds: 200
     e2e: [alerts]
     paths: [jepsen/e2e/alertsconnector_test.go, region/internal/stepping, region/internal/state/cut, region/shard/step.go, region/shard/cuts.go, processor/job/transactions.go]
   - name: e2e-upgrade

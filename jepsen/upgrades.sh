@@ -7,6 +7,7 @@
 #   jepsen/upgrades.sh [FORMAT...]
 #
 # It skips the formats that have passed for this commit; see .ci/passed.sh. A format keeps two cores busy for some minutes.
+# Run nothing beside it: its traffic does not wait, so a slow run has more to do.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 source .ci/flags.sh
