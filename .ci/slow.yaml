@@ -78,7 +78,7 @@ steps:
     e2e: [rescalestate]
     paths: [processor/worker, region/internal/switching, region/peer/copy.go, region/workflow]
   - name: e2e-jobs
-    seconds: 110
+    seconds: 160
     e2e: [compacted, devjobs, expired, graph, history, largecopy, marketplace, now, psql, renamedfield, replace, residency, someregions, stall, start, widerfilter, windows]
     paths: [processor/inherit, region/internal/ways, processor/sqljob/project, processor/topicscan, region/internal/ddl, examples/marketplace, processor/job, processor/plan, processor/worker, region/coordinator, region/internal/switching, region/internal/feeding, region/upkeep]
   - name: e2e-sinks
@@ -98,7 +98,7 @@ steps:
     e2e: [faultyprocessor, folds, functions, pipes, recorded, reload]
     paths: [processor/fold, processor/pipe, processor/remote, region/folding]
   - name: e2e-failover
-    seconds: 50
+    seconds: 210
     e2e: [autopartial, drill, forced, ledger, ownedtables, owner, pausedowner, staledisk, takeover, witness]
     paths: [failover, region/owner]
   - name: e2e-catalog
@@ -122,7 +122,7 @@ steps:
     e2e: [badconditions, cut, devnodes, diskcorruption, diskfull, diskhang, elastic, grow, node, nodereplacement, placement]
     paths: [region/group, region/placement, region/carrier, region/replica, region/router, region/internal/admission, region/internal/datadir]
   - name: e2e-manual
-    seconds: 170
+    seconds: 210
     e2e: [apipage, formats, httppage, install, pulsar, readme, reference, tutorial]
     paths: [README.md, docs/overview.md, docs/tutorial.md, docs/guides, docs/reference, examples]
   - name: e2e-console
