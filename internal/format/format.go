@@ -6,7 +6,7 @@
 package format
 
 // Newest is the format that this code introduces.
-const Newest = 19
+const Newest = 20
 
 // Each constant is the first format that has a feature.
 const (
@@ -96,6 +96,8 @@ const (
 	Inline      = 19 // a small command feeds the later stages whose rows stay on its shard
 
 	Declarations = 19 // the catalog keeps sources, views and functions of SQL, and jobs may be applied on a condition
+
+	Defaults = 20 // job files have one set of defaults; processor/migrate converts those of earlier formats
 )
 
 // Commits names a commit that writes each format. Tests of upgrades build it, and open what it wrote.
@@ -119,4 +121,5 @@ var Commits = map[int]string{
 	16: "84d6e0e",
 	17: "cb6af059",
 	18: "aa47196d",
+	19: "df821e707",
 }

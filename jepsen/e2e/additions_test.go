@@ -51,6 +51,7 @@ var additions = []addition{
 	{trials: []func(*upgradeRun) upgradeJob{startupTrial}},
 	{trials: []func(*upgradeRun) upgradeJob{editionTrial, inheritedTrial}},
 	{trials: []func(*upgradeRun) upgradeJob{reappliedTrial}},
+	{}, // no release has it
 }
 
 // applyTo creates topics of one partition in both regions, and has the old build apply a job or a pipe.

@@ -18,7 +18,7 @@ import (
 func formatCommits() (commits map[int]string, newest int) { return format.Commits, format.Newest }
 
 // releases names the released commits by their formats. A release can be much later than the commit that introduced its format.
-var releases = map[int]string{1: "8bd1cb2", 6: "a4078d4", 12: "139ff7e5", 16: "23dfad1a", 17: "cb6af059", 18: "aa47196d"}
+var releases = map[int]string{1: "8bd1cb2", 6: "a4078d4", 12: "139ff7e5", 16: "23dfad1a", 17: "cb6af059", 18: "aa47196d", 19: "df821e707"}
 
 // writersOf returns the commits from which an upgrade of a format is tested.
 func writersOf(number int) []string {

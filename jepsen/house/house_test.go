@@ -82,7 +82,8 @@ var may = map[string][]string{
 
 	"processor/fold":     {"processor/rows", "processor/plan", "crdt", "crdt/wire", "keyspace", "processor/job"},
 	"processor/sheet":    {"crdt"},
-	"processor/job":      {"processor/sourcemap", "processor/times", "processor/rows", "processor/plan", "processor/expr", "internal/recordformat", "internal/sinks", "internal/schema", "crdt", "keyspace", "internal/zone", "internal/strict"},
+	"processor/migrate":  {},
+	"processor/job":      {"processor/migrate", "processor/sourcemap", "processor/times", "processor/rows", "processor/plan", "processor/expr", "internal/recordformat", "internal/sinks", "internal/schema", "crdt", "keyspace", "internal/zone", "internal/strict"},
 	"processor/decode":   {"internal/recordformat", "processor/decimal", "internal/strict", "processor/times", "internal/schema", "crdt"},
 	"processor/times":    {"crdt"},
 	"internal/zone":      {},
@@ -527,7 +528,7 @@ func TestOnlyWiringAndToolsImportKafka(t *testing.T) {
 
 func TestPurePackagesReadNoClock(t *testing.T) {
 	pure := []string{"processor/guarantee", "region/internal/demand", "region/internal/summary", "region/internal/history", "region/internal/switching", "processor/times", "internal/sinks", "processor/sql/scalar", "processor/sql/bind", "crdt", "crdt/table", "processor",
-		"processor/outcome", "processor/money", "processor/input", "processor/internal/column", "processor/internal/view", "processor/internal/evaluator", "processor/internal/fieldstats", "processor/batch", "processor/operator", "processor/batcher", "processor/relay",
+		"processor/migrate", "processor/outcome", "processor/money", "processor/input", "processor/internal/column", "processor/internal/view", "processor/internal/evaluator", "processor/internal/fieldstats", "processor/batch", "processor/operator", "processor/batcher", "processor/relay",
 		"processor/job", "processor/sqljob", "processor/decimal", "processor/expr", "processor/plan", "processor/record", "processor/rows", "processor/rows/join", "processor/rows/over", "processor/frame", "processor/pairing", "processor/decode", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog", "failover/election", "failover/ownedtable", "cmd/watershed/internal/draft"}
 	for _, s := range sources(t) {
 		if s.test() || !slices.Contains(pure, s.room()) {

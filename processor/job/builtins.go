@@ -33,6 +33,7 @@ var builtins = slices.Concat(aggregateVersions(), sinkVersions(), functionVersio
 	{"expression", 1, 1},
 	{"expression", 2, 2},
 	{plan.FieldsPin, 1, format.Imports},
+	{plan.FilePin, 1, format.Defaults},
 	{plan.FixedEpochPin, 1, format.FixedEpoch},
 	{"fold", 1, 5},
 	{"fold", 2, 7},

@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/internal/timing"
 	"github.com/watershed-db/watershed/processor/expr"
+	"github.com/watershed-db/watershed/processor/migrate"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 )
@@ -45,6 +46,9 @@ const jobMembers = "name, sources and window"
 func parseAs(filename string, src []byte, v versions, what, members string, read func(*parser, *yaml.Node)) (*Job, error) {
 	p := newParser(filename, src, v)
 	if root := p.Root(src, MaxFileBytes, what, members); root != nil {
+		if !v.has(plan.FilePin) {
+			migrate.Job(root, migrate.Pins(v))
+		}
 		named := p.readEdition(root)
 		read(p, root)
 		p.job.namedEdition = named

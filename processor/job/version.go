@@ -140,7 +140,7 @@ func (p Pinned) KeepsResults() bool {
 // begin with a copy of those. That holds for large rows too, except that the copy lacks the records which were too large,
 // and for a peak filter on a topic, which begins at a cutover.
 func (p Pinned) KeepsCells() bool {
-	return slices.Contains([]string{plan.EditionPin, idlePin, totalsPin, computedPin, "sorted_slots", "busy_key", plan.OldNumbersPin, plan.DeliveryPin,
+	return slices.Contains([]string{plan.FilePin, plan.EditionPin, idlePin, totalsPin, computedPin, "sorted_slots", "busy_key", plan.OldNumbersPin, plan.DeliveryPin,
 		sketchesPin, frequenciesPin, plan.OpenWindowsPin, plan.FixedEpochPin, plan.ConsistentPin, plan.LargeRowsPin, plan.PeakRowsPin, plan.PeakRecordsPin}, p.Name)
 }
 

@@ -16,6 +16,9 @@ const (
 // OldNumbersPin marks a job that pins version 1 of nulls on purpose, so that its columns keep their types. A replay would keep them too.
 const OldNumbersPin = "old_numbers"
 
+// FilePin marks a stored file that is read as it is. One without it is of an earlier format, and passes through processor/migrate.
+const FilePin = "file"
+
 // EditionPin records a job's edition. Its version is an index of edition.Years.
 const EditionPin = "edition"
 
@@ -23,6 +26,7 @@ const EditionPin = "edition"
 func (p *Plan) Pins() map[string]uint16 {
 	all := &pins{versions: p.Versions, used: make(map[string]uint16)}
 	all.use("expression")
+	all.useIf(p.Versions[FilePin] > 0, FilePin)
 	all.useIf(p.SQLNulls, "nulls")
 	all.useIf(p.SQLNulls && p.Versions["nulls"] == 1 && p.Versions[OldNumbersPin] > 0, OldNumbersPin)
 	all.useIf(p.Start.Kind != Earliest, StartPin)

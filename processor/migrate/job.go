@@ -1,0 +1,23 @@
+// Package migrate turns the job files that earlier releases have stored into current ones.
+//
+// A stored file leaves out the options for which its release had a default. Where today's default differs, and the job's state or its
+// sinks depend on it, the package writes the option out. So the parser knows one set of defaults. The package is pure.
+package migrate
+
+import "go.yaml.in/yaml/v3"
+
+// Pins are the versions that a job has stored beside its file, by name.
+type Pins map[string]uint16
+
+// steps rewrite a file in this order. Each one is about one subject, and has a file of its own.
+var steps = []func(root *yaml.Node, pins Pins){}
+
+// Job rewrites the tree of a job or a pipe that was stored before format 20. Its state keeps its meaning.
+func Job(root *yaml.Node, pins Pins) {
+	if root.Kind != yaml.MappingNode {
+		return
+	}
+	for _, step := range steps {
+		step(root, pins)
+	}
+}
