@@ -275,6 +275,19 @@ func TestEachClusterReadsOnlyItsOwnMessagesOfAReplicatedTopic(t *testing.T) {
 		}
 		wantValues(t, records, from, from+10)
 	}
+
+	readAll := func(skippable ...string) (err error) {
+		here.Skippable = skippable
+		spans, err := here.Spans(t.Context(), rides.Topic)
+		for at := int64(0); err == nil && at < spans[rides].End; {
+			_, at, err = here.Fetch(t.Context(), rides, at, 1<<20)
+		}
+		return err
+	}
+	if err := readAll("east"); !errors.Is(err, errors.ErrUnsupported) || !strings.Contains(err.Error(), `cluster "other"`) {
+		t.Errorf("messages that no region counts: %v", err)
+	}
+	must(t, readAll("east", "other"))
 }
 
 func TestWhatIsReadAheadCountsAsMemoryUntilItIsPolledOrTheConsumerIsClosed(t *testing.T) {

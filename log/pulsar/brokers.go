@@ -87,7 +87,7 @@ type message struct {
 	at          position
 	index       int64 // of the entry
 	place, size int64
-	replicated  bool   // another cluster has it first
+	origin      string // the cluster that it was replicated from, or ""
 	version     []byte // of its schema
 	frame       frame
 }

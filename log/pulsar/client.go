@@ -20,6 +20,9 @@ import (
 type Client struct {
 	// Memory, if set, is charged for what consumers have read ahead. Set it before the first Open.
 	Memory budget.Memory
+	// Skippable lists the clusters whose geo-replicated messages are counted elsewhere. Reading stops at those of any other cluster.
+	// If it is nil, all are skipped. Set it before the first read.
+	Skippable []string
 
 	admin   *admin
 	brokers brokers

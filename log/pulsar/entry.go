@@ -119,7 +119,7 @@ func (c *Client) empty(ctx context.Context, name string, d drop) (message, error
 	if err != nil {
 		return message{}, fmt.Errorf("the Pulsar entry %s can't be decoded: %w", at, err)
 	}
-	m := message{at: at, index: index, size: 1, replicated: h.Get("X-Pulsar-replicated-from") != "", version: d.frame.version, frame: d.frame}
+	m := message{at: at, index: index, size: 1, origin: h.Get("X-Pulsar-replicated-from"), version: d.frame.version, frame: d.frame}
 	m.Timestamp, m.Value, m.Headers = stamp.UnixMilli(), []byte{}, headersOf(properties)
 	if key := h.Get("X-Pulsar-partition-key"); key != "" {
 		m.Key = []byte(key)

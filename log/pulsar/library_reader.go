@@ -76,7 +76,7 @@ func (r *libraryReader) next(ctx context.Context, out *message) error {
 	}
 	id := m.ID()
 	*out = message{at: position{id.LedgerID(), id.EntryID()}, place: int64(max(id.BatchIdx(), 0)), size: int64(max(id.BatchSize(), 1)),
-		replicated: m.IsReplicated(), version: m.SchemaVersion()}
+		origin: m.GetReplicatedFrom(), version: m.SchemaVersion()}
 	out.frame = r.frames.reach(out.at)
 	out.index = int64(*m.Index()) - out.place + out.size - 1 // the library counts back from the entry's index
 	out.Timestamp, out.Value = m.BrokerPublishTime().UnixMilli(), m.Payload()

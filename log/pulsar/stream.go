@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
@@ -187,9 +188,13 @@ func (s *stream) take(ctx context.Context, m *message) error {
 	if err := s.follows(ctx, m); err != nil {
 		return err
 	}
+	if m.origin != "" && s.c.Skippable != nil && !slices.Contains(s.c.Skippable, m.origin) {
+		return unsupported(fmt.Sprintf("message %s is replicated from the cluster %.64q, which has no region's name, so perhaps no region counts it. "+
+			"If a region reads that cluster, or its messages are not wanted, add it to pulsar.skip_replicated in the nodes' configuration", m.at, m.origin))
+	}
 	s.recent.add(m, offsets.Entry(after)-offsets.Entry(s.next))
 	switch bundled, ok := unbundle(m); {
-	case m.replicated:
+	case m.origin != "":
 	case ok:
 		for i := range bundled {
 			s.add(&bundled[i])

@@ -121,6 +121,8 @@ type Pulsar struct {
 	AdminURL string `yaml:"admin_url,omitempty"`
 	Token    string `yaml:"token,omitempty"`
 	TLS      *TLS   `yaml:"tls,omitempty"`
+	// SkipReplicated lists the clusters whose geo-replicated messages a node skips, besides those that have a region's name.
+	SkipReplicated []string `yaml:"skip_replicated,omitempty"`
 }
 
 // TLS names the files of a TLS connection.

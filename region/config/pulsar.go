@@ -4,6 +4,8 @@ import (
 	"net/url"
 	"reflect"
 	"strings"
+
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 // cluster checks a region's log, which is Kafka or Pulsar. at precedes their fields.
@@ -30,4 +32,12 @@ func (k *checker) cluster(at string, kafka Kafka, p *Pulsar) {
 		k.refuse(valid && !encrypted, at+"tls", "a url that begins with pulsar+ssl", "is given, but url has no TLS")
 		k.refuse((p.TLS.Cert == "") != (p.TLS.Key == ""), at+"tls", "cert and key, both or neither", "has one of cert and key")
 	}
+}
+
+// SkippedClusters returns the Pulsar clusters whose geo-replicated messages this region leaves to others.
+func (c Config) SkippedClusters() []string {
+	if c.Pulsar == nil {
+		return nil
+	}
+	return append(lists.Map(c.Regions, func(r Region) string { return r.Name }), c.Pulsar.SkipReplicated...)
 }

@@ -35,6 +35,7 @@ const loginEvery = 5 * time.Second
 type cluster struct {
 	config  kafka.Config
 	pulsar  *config.Pulsar   // if set, it counts instead of config
+	skipped []string         // see pulsar.Client.Skippable
 	schemas *catalog.Catalog // the schema registry of its topics, or nil
 	rejects *emit.Rejects
 	archive string // the URL of its topics' archive, or ""
@@ -116,7 +117,7 @@ func (k *cluster) dial(ctx context.Context) (client, error) {
 		if err != nil {
 			return nil, err
 		}
-		c.Memory = k.buffers
+		c.Memory, c.Skippable = k.buffers, k.skipped
 		return c, nil
 	}
 	if k.archive != "" && k.files == nil {

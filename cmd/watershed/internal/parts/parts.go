@@ -38,7 +38,7 @@ type Node struct {
 // New returns the parts of a node. They are not connected yet; its processors start, and follow the file unless that is nil.
 func New(c config.Config, file *File, logger hclog.Logger) *Node {
 	n := &Node{config: c, file: file, processors: newProcessors(logger.Named("processor")),
-		kafka: &cluster{config: c.Kafka, pulsar: c.Pulsar, archive: c.Archive.URL, region: c.RegionID(), memory: int64(c.FetchMemory()),
+		kafka: &cluster{config: c.Kafka, pulsar: c.Pulsar, skipped: c.SkippedClusters(), archive: c.Archive.URL, region: c.RegionID(), memory: int64(c.FetchMemory()),
 			logger: logger.Named("kafka"), up: make(chan struct{})}}
 	n.kafka.config.Rack = c.Rack()
 	if c.Pulsar != nil {
