@@ -279,7 +279,7 @@ func TestTheChartGrowsFromOnePodToThreeReplicas(t *testing.T) {
 	t.Parallel()
 	x := newChartDesk(t, "watershed")
 	kafka, _ := broker(t, "")
-	x.describe("Install with Helm", strings.NewReplacer("kafka.us.example.org:9092", kafka.ListenAddrs()[0], "nodes: 3", "nodes: 1"))
+	x.describe("Install with Helm", strings.NewReplacer("kafka.us.example.org:9092", kafka.ListenAddrs()[0], "{nodes: 3}", "{nodes: 1}\n    replication: 1"))
 	x.edit("helm: {", "helm: {minReadySeconds: 0, preStopSeconds: 1, ")
 	// This is what a GitOps tool does: the chart sees no cluster, and Helm runs no hook.
 	sync := strings.TrimSpace(strings.NewReplacer("upgrade --install", "template --namespace watershed", " --create-namespace", "").Replace(x.install)) + " | kubectl apply --filename -"
@@ -289,7 +289,7 @@ func TestTheChartGrowsFromOnePodToThreeReplicas(t *testing.T) {
 	x.run("kubectl exec watershed-0 -- watershed job apply --timeout 1m " + writeJob(t, file))
 	flow.goesOn()
 
-	x.edit("{nodes: 1}", "{nodes: 3}\n    replication: 3")
+	x.edit("{nodes: 1}\n    replication: 1", "{nodes: 3}\n    replication: 3")
 	x.run(sync, x.settle)
 	x.available(3)
 	flow.goesOn()

@@ -129,7 +129,7 @@ func TestTheChartHoldsABadChangeOfASinglePod(t *testing.T) {
 	kafka, _ := brokerWith(t, kfake.NumBrokers(1), kfake.EnableSASL(), kfake.Superuser("PLAIN", "app", "right"))
 	hook := httptest.NewServer(http.NotFoundHandler())
 	defer hook.Close()
-	x.describe("Install with Helm", strings.NewReplacer("nodes: 3", "nodes: 1", "helm: {", "helm: {minReadySeconds: 0, preStopSeconds: 1, ",
+	x.describe("Install with Helm", strings.NewReplacer("{nodes: 3}", "{nodes: 1}\n    replication: 1", "helm: {", "helm: {minReadySeconds: 0, preStopSeconds: 1, ",
 		`kafka.us.example.org:9092"]`, kafka.ListenAddrs()[0]+`"], sasl: {mechanism: plain, user: app, password: "file:secrets/kafka"}`,
 		"regions:", fmt.Sprintf("targets: {webhook: [{name: hook, url: %q}]}\nregions:", hook.URL)))
 	x.run("mkdir secrets; echo right > secrets/kafka", x.install, x.settle)

@@ -111,7 +111,7 @@ func newClusterDesk(t *testing.T) *clusterDesk {
 	x := &clusterDesk{chartDeskIn(newTerminal(t, "operations/kubernetes.md"), machine.Cluster), machine, kafka.ListenAddrs()[0]}
 	x.describe("Install with Helm", strings.NewReplacer(
 		"kafka.us.example.org:9092", x.kafka,
-		"nodes: 3", "nodes: 1",
+		"{nodes: 3}", "{nodes: 1}\n    replication: 1",
 		"registry.example.org/watershed:v1.2.0", "watershed:"+clusterRelease,
 		"helm: {", "helm: {minReadySeconds: 5, preStopSeconds: 1, resources: {requests: {cpu: 200m, memory: 1Gi}, limits: {memory: 1Gi}}, ",
 		"regions:", `targets: {webhook: [{name: hook, url: "file:secrets/hook"}]}`+"\nregions:"))
@@ -132,7 +132,7 @@ func (x *clusterDesk) apply(pods int) {
 }
 
 func (x *clusterDesk) grow() {
-	x.edit("nodes: 1", "nodes: 3")
+	x.edit("{nodes: 1}\n    replication: 1", "{nodes: 3}")
 	x.edit("regions:", "replication: 3\nregions:")
 	x.apply(3)
 }

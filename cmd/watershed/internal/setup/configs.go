@@ -46,6 +46,10 @@ func (b *builder) configure() error {
 		}
 		r.recordTargets()
 	}
+	if err := b.mistakes(); err != nil {
+		return err
+	}
+	b.checkCopies()
 	return b.mistakes()
 }
 

@@ -35,3 +35,15 @@ func (b *builder) checkReplication(r *region) {
 		b.fail(r.tree, "replication", fmt.Sprintf("at most %d, the number of nodes", n), "replication is %d", r.replication())
 	}
 }
+
+// checkCopies refuses a deployment that loses its state with one disk, unless the file asks for that.
+func (b *builder) checkCopies() {
+	regions := b.withData()
+	if len(regions) != 1 {
+		return
+	}
+	if r, c := regions[0], regions[0].config(); c.Replication == 1 && r.replication() == 0 && c.Checkpoints.URL == "" {
+		b.fail(r.tree, "name", "three nodes, a second region, or checkpoints.url; or replication: 1, to accept that",
+			"the only copy of the state would be on one disk of %s", r.Name)
+	}
+}

@@ -132,7 +132,7 @@ kafka:
   brokers: ["k:1"]
   tls: {}
   sasl: {mechanism: oauthbearer, client: {token_url: "https://id.example.org/token", id: nodes, secret: "file:secrets/kafka"}}
-regions: [{name: a, hosts: [{host: a1, kafka: {rack: "no"}}]}]`
+regions: [{name: a, replication: 1, hosts: [{host: a1, kafka: {rack: "no"}}]}]`
 	notes := strings.Join(d.run().Notes, "\n")
 	c := d.node("a-1")
 	if c.Kafka.Rack != "no" || c.Kafka.SASL.Client.Secret != "file:/etc/watershed/secrets/kafka" || c.Access.OIDC.Audience != "rides" || c.Access.Tokens == "" {
@@ -379,6 +379,21 @@ func FuzzAnyFileIsRefusedOrStaysInItsFolder(f *testing.F) {
 			t.Error(p.Report())
 		}
 	})
+}
+
+func TestTheStateHasASecondCopyUnlessTheFileAsksForOne(t *testing.T) {
+	t.Parallel()
+	const alone = `{deployment: rides, kafka: {brokers: ["k:9092"]}, regions: [{name: us, hosts: [a]}]}`
+	for hosts, accepted := range map[string]bool{
+		"[a]": false, "[a, b]": false, "[a, b, c]": true, "[a], replication: 1": true,
+		"[a], checkpoints: {url: 's3://rides/us'}": true, "[a]}, {name: eu, hosts: [b]": true,
+	} {
+		d := newDesk(t)
+		d.text = alone
+		if _, err := d.try("[a]", hosts); (err == nil) != accepted || !accepted && !strings.Contains(err.Error(), "only copy of the state") {
+			t.Errorf("hosts: %s: %v", hosts, err)
+		}
+	}
 }
 
 func TestAPilotGetsMoreReplicas(t *testing.T) {
