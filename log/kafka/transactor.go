@@ -52,6 +52,8 @@ type Transactor struct {
 	fill    int // bytes in one flight
 	largest int // bytes in one record
 
+	coordinator *kgo.Broker // of the transactions; nil until sendEnd needs it
+
 	routes map[string]*route // by topic
 	queued []*batch          // for the next flight
 	bytes  int               // of that
@@ -249,7 +251,7 @@ func (t *Transactor) end(ctx context.Context, commit bool) error {
 	req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Commit = t.id, t.producer, t.epoch, commit
 	var resp *kmsg.EndTxnResponse
 	err := retryWhileConcurrent(ctx, func() (err error) {
-		if resp, err = req.RequestWith(ctx, t.cl); err != nil {
+		if resp, err = t.sendEnd(ctx, req); err != nil {
 			return err
 		}
 		return kerr.ErrorForCode(resp.ErrorCode)
