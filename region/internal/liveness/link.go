@@ -36,6 +36,8 @@ type link struct {
 	heard     time.Time
 	stopped   time.Time     // when a node last announced its shutdown
 	refused   bool          // the last attempt to connect has failed at every address
+	refusedAt time.Time     // since when
+	balanced  bool          // it has one address, behind which there may be several nodes
 	roundTrip time.Duration // the shortest one; 0 if it is unknown
 	pauses    []pause       // in order and without overlap, so memory/minPause bounds their number
 
@@ -63,8 +65,8 @@ func (l *link) hear(now time.Time) {
 		return
 	}
 	l.longest = max(l.longest, gap)
-	l.down = l.refused // its messages may come before the next attempt to connect
-	if !l.down && l.longest < timing.AutoPartial {
+	l.down = false
+	if l.longest < timing.AutoPartial {
 		l.alarms.False++
 	}
 }
@@ -81,6 +83,20 @@ func (l *link) measure(roundTrip time.Duration) {
 	if l.roundTrip == 0 || roundTrip < l.roundTrip {
 		l.roundTrip = roundTrip
 	}
+}
+
+// noteRefusals notes whether all of the region's addresses refuse connections.
+func (l *link) noteRefusals(now time.Time, all bool, addresses int) {
+	if all && !l.refused {
+		l.refusedAt = now
+	}
+	l.refused, l.balanced = all, addresses == 1
+}
+
+// refuses reports whether refusals show that no node runs. A later message outweighs them. Behind a load balancer, one crashed node can
+// cause them while the others run, so there they count only after a pause.
+func (l *link) refuses(now time.Time) bool {
+	return l.refused && (now.Sub(l.heard) >= minPause || !l.balanced && l.heard.Before(l.refusedAt))
 }
 
 func (l *link) stops(now time.Time) bool { return now.Sub(l.stopped) < stoppingFor }
@@ -106,7 +122,7 @@ func (l *link) state(now time.Time) (_ State, until time.Time) {
 	switch silence, patience := now.Sub(l.heard), l.patience(now); {
 	case l.stops(now):
 		return Stopping, until
-	case l.refused:
+	case l.refuses(now):
 		return Refusing, until
 	case l.heard.IsZero():
 		return Late, until

@@ -265,6 +265,6 @@ func (w *Watch) countRefusalsLocked(region crdt.RegionID) {
 		}
 	}
 	if l := w.links[region]; l != nil {
-		l.refused = refusing > 0 && refusing == nodes
+		l.noteRefusals(time.Now(), refusing > 0 && refusing == nodes, nodes)
 	}
 }

@@ -173,7 +173,8 @@ func TestFaultsGetTheirVerdicts(t *testing.T) {
 		"killed":                       {usual, func(w *world) { w.kill("b1", "b2", "b3") }, 170 * ms},
 		"frozen":                       {usual, func(w *world) { w.stall(long, "ba", "bw") }, 390 * ms},
 		"frozen, with a third region":  {three, func(w *world) { w.stall(long, "ba", "bc") }, 390 * ms},
-		"killed, without a third":      {two, func(w *world) { w.kill("b1") }, 130 * ms},
+		"killed, without a third":      {[]string{"a1", "b1", "b2"}, func(w *world) { w.kill("b1", "b2") }, 130 * ms},
+		"killed, behind one address":   {two, func(w *world) { w.kill("b1") }, 250 * ms},
 		"frozen, without a third":      {two, func(w *world) { w.stall(long, "ba") }, 0},
 		"killed, with the witness":     {usual, func(w *world) { w.kill("w1", "b1", "b2", "b3") }, 0},
 		"the link stalls":              {usual, func(w *world) { w.stall(long, "ba", "ab") }, 0},
@@ -251,13 +252,33 @@ func TestAnAlarmIsCountedOnceAndIsFalseIfThePlainTimeoutWouldHaveWaited(t *testi
 
 func TestARestartedRegionThatIsHeardBeforeItIsConnectedRaisesNoFurtherAlarm(t *testing.T) {
 	now := time.Now()
-	l := link{heard: now, refused: true}
+	l := link{heard: now}
+	l.noteRefusals(now.Add(time.Millisecond), true, 3)
+	l.foundDown()
 	for i := range 3 {
-		l.foundDown()
 		l.hear(now.Add(time.Minute + time.Duration(i)*beatEvery))
+		if state, _ := l.state(l.heard); state != Heard {
+			t.Errorf("a region that has just been heard is %s", state)
+		}
 	}
-	l.refused = false
-	if l.hear(l.heard.Add(beatEvery)); l.down || l.alarms != (Alarms{All: 1}) {
+	if l.down || l.alarms != (Alarms{All: 1}) {
 		t.Errorf("the link is %+v", l)
+	}
+}
+
+func TestOneCrashedNodeBehindALoadBalancerIsNoLostRegion(t *testing.T) {
+	now := time.Now()
+	l := link{heard: now}
+	l.noteRefusals(now.Add(time.Millisecond), true, 1)
+	for range 10 {
+		next := l.heard.Add(beatEvery)
+		if state, _ := l.state(next); state != Heard {
+			t.Fatalf("between two heartbeats of the other nodes, the region is %s", state)
+		}
+		l.hear(next)
+	}
+	_, until := l.state(l.heard)
+	if state, _ := l.state(until); state != Refusing || until.Sub(l.heard) != minPause {
+		t.Errorf("%s after the last heartbeat, the region is %s", until.Sub(l.heard), state)
 	}
 }
