@@ -36,10 +36,11 @@ func TestTheManifestsAreThoseOfTheChart(t *testing.T) {
 func TestValuesThatCannotWorkAreRefused(t *testing.T) {
 	needHelm(t)
 	for values, want := range map[string]string{
-		"config.shards=1":                   "set image",
-		"image=x":                           "give either config",
-		"image=x,config.shards=1,replica=5": "replica",
-		"image=x,config.shards=1,secrets.tls.ca=text": "--set-file secrets.tokens",
+		"image=x,config.shards=1":                             "config lacks tls",
+		"config.tls.mode=require":                             "set image",
+		"image=x":                                             "give either config",
+		"image=x,config.shards=1,replica=5":                   "replica",
+		"image=x,config.tls.mode=require,secrets.tls.ca=text": "--set-file secrets.tokens",
 	} {
 		said, err := exec.Command("helm", "template", "helm/watershed", "--set", values).CombinedOutput()
 		if err == nil || !strings.Contains(string(said), want) {
@@ -48,7 +49,7 @@ func TestValuesThatCannotWorkAreRefused(t *testing.T) {
 	}
 }
 
-const someValues = "image=x,config.region=a,link.enabled=true"
+const someValues = "image=x,config.region=a,config.tls.mode=require,link.enabled=true"
 
 func helm(t *testing.T, args ...string) string {
 	t.Helper()

@@ -100,7 +100,7 @@ heartbeat: 3s
 http: "0.0.0.0:7404"
 
 # TLS for the pages and towards `endpoints`, and who may read /metrics: both as in node.yaml. The certificate needs the role reader, and
-# must also be valid for a server: `watershed cert client --role reader --host NAME`. Default: plain text
+# must also be valid for a server: `watershed cert client --role reader --host NAME`. Required if `http` is not a loopback address
 tls:
   mode: require
   ca: /etc/watershed/tls/ca.crt

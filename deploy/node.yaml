@@ -92,8 +92,8 @@ nodes:
 #  api: true                   # Default: false
 #  hosts: [watershed.example.org]  # names by which callers without TLS reach the port, besides localhost and this node's own. Default: none
 
-# TLS on all ports, and towards other nodes (docs/operations/security.md). Without this section the ports take plain text, whoever reaches them
-# may do everything, and the node warns of it unless it listens only on loopback. The files may be replaced while the node runs.
+# TLS on all ports, and towards other nodes (docs/operations/security.md). A node that listens beyond loopback
+# does not start without this section. With the mode off, whoever reaches a port may do everything. The files may be replaced while the node runs.
 #tls:
 #  mode: require               # off | accept | prefer | require. A running deployment goes through the last three in order. No default
 #  ca: /etc/watershed/tls/ca.crt     # one or more trusted authorities

@@ -2,7 +2,6 @@ package region
 
 import (
 	"context"
-	"net"
 	"os"
 	"path/filepath"
 
@@ -60,13 +59,8 @@ func (n *Node) guardPorts() {
 	n.grpc = guard.GRPC(n.grpc, func() (func(), bool) { return func() { most.Give(1) }, most.Take(1) == nil })
 }
 
-// warnOfExposure logs a warning if strangers can reach the ports, or other users of the machine can read the data.
+// warnOfExposure logs a warning if other users of the machine can read the data.
 func (n *Node) warnOfExposure() {
-	addresses := []net.Addr{n.grpc.Addr(), n.host.Addr(), n.http.Addr()}
-	if n.sql != nil {
-		addresses = append(addresses, n.sql.Addr())
-	}
-	n.env.Guard.WarnOfPlainText(addresses...)
 	data := n.o.Config.Data
 	for _, path := range [...]string{data, filepath.Join(data, datadir.LockFile)} {
 		if info, err := os.Stat(path); err != nil || info.Mode().Perm()&0o055 == 0 {

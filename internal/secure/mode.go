@@ -9,8 +9,7 @@ import (
 // Mode is a deployment's stage in the move from plain text to TLS. Each step is a rolling restart of all regions.
 type Mode string
 
-// Unset is the mode of a configuration without a tls section. It acts like Off, with a warning if the node listens on more
-// than loopback.
+// Unset is the mode of a configuration without a tls section. It acts like Off, and is valid only on loopback addresses.
 const (
 	Unset   Mode = ""
 	Off     Mode = "off"     // plain text, said on purpose

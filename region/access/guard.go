@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -151,15 +150,3 @@ func (g *Guard) DialOptions(region string) []grpc.DialOption { return g.id.DialO
 
 // Identity returns the process's end of TLS connections, nil without TLS.
 func (g *Guard) Identity() *secure.Identity { return g.id }
-
-// WarnOfPlainText logs a warning if the configuration does not mention TLS, and other machines can reach one of the
-// addresses.
-func (g *Guard) WarnOfPlainText(listening ...net.Addr) {
-	for _, a := range listening {
-		if tcp, ok := a.(*net.TCPAddr); ok && g.Mode() == secure.Unset && !tcp.IP.IsLoopback() {
-			g.o.Logger.Warn("the ports take plain text, and whoever reaches them may do everything: configure tls (docs/operations/security.md), "+
-				"or say `tls: {mode: off}`", "address", a.String())
-			return
-		}
-	}
-}

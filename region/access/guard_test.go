@@ -467,18 +467,3 @@ func TestEditingKeepsComments(t *testing.T) {
 		}
 	}
 }
-
-func TestPlainTextIsWarnedOf(t *testing.T) {
-	for _, x := range []struct {
-		tls   *config.Security
-		ip    net.IP
-		lines int
-	}{{nil, net.IPv4zero, 1}, {nil, net.IPv4(127, 0, 0, 1), 0}, {&config.Security{Mode: secure.Off}, net.IPv4zero, 0}} {
-		p := &process{t: t}
-		g, err := Open(Options{TLS: x.tls, Logger: hclog.New(&hclog.LoggerOptions{Output: p})})
-		must(t, err)
-		if g.WarnOfPlainText(&net.TCPAddr{IP: x.ip}, &net.TCPAddr{IP: x.ip}); len(p.log) != x.lines {
-			t.Errorf("%+v: %q", x, p.log)
-		}
-	}
-}

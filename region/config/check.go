@@ -67,6 +67,7 @@ func (c Config) problems() []problem {
 		k.refuse(c.Pulsar != nil && c.Archive.URL != "", "archive.url", "no archive together with pulsar", "is given, but only Kafka topics can be archived")
 	}
 	k.security(c.TLS, c.Access)
+	k.exposure(c.TLS, c.Listen.ports()...)
 	k.edition(c.EditionChoice())
 	k.residency(c.Residency)
 	k.processors(c)

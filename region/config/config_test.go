@@ -149,6 +149,7 @@ data: /data
 shards: 1
 regions: [{name: r, member: 1}]
 nodes: [{id: n1, raft: "h:1", grpc: "h:2", http: "h:3"}]
+tls: {mode: off}
 `+text))
 		if (err == nil) != (want == "") || err != nil && (!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hush")) {
 			t.Errorf("%s gives %v, want %q", text, err, want)

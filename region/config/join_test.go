@@ -3,7 +3,7 @@ package config
 import "testing"
 
 func TestNodesShareAFile(t *testing.T) {
-	src := []byte(small + "join: auto\nzone: z0\nadvertise: {raft: '{node}.ws:1', grpc: '{node}.ws:2', http: '{node}.ws:3'}\n")
+	src := []byte(small + "tls: {mode: off}\njoin: auto\nzone: z0\nadvertise: {raft: '{node}.ws:1', grpc: '{node}.ws:2', http: '{node}.ws:3'}\n")
 	founder, err := ParseWith("n.yaml", src, Flags{})
 	if err != nil || founder.Joins() || founder.Zone != "z0" || len(founder.Known()) != 1 || founder.Listen.GRPC != "127.0.0.1:2" {
 		t.Errorf("%+v, %v", founder, err)

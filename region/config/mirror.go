@@ -189,6 +189,7 @@ func (m Mirror) problems() []problem {
 	between(k, "heartbeat", m.Heartbeat.D(), 10*time.Millisecond, time.Minute)
 	k.optionalAddress("http", m.HTTP)
 	k.security(m.TLS, m.Access)
+	k.exposure(m.TLS, port{"http", m.HTTP})
 	k.log(m.Log)
 	return k.list
 }

@@ -46,6 +46,9 @@ func (n *Node) WriteConfig() (string, error) {
 	if err != nil {
 		return "", err
 	}
+	if security == "" && n.host != nil {
+		security = "tls: {mode: off}\n"
+	}
 	name := filepath.Join(n.Dir(), "node.yaml")
 	return name, os.WriteFile(name, []byte(b.String()+security+r.More+n.More), 0o600)
 }

@@ -235,7 +235,6 @@ func serveMirrors(address string, mirrors mirror.Mirrors, writers archive.Writer
 		return nil, fmt.Errorf("serve HTTP: %w", err)
 	}
 	logger.Info("serving /metrics and /healthz", "address", listener.Addr())
-	guard.WarnOfPlainText(listener.Addr())
 	server := &http.Server{Handler: guard.Pages(mux), ConnContext: secure.ConnContext, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 30 * time.Second,
 		WriteTimeout: 30 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 64 << 10}
 	go func() {
