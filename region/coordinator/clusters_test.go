@@ -8,41 +8,41 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
-// Two regions that read one Kafka count every record twice: that begins with no job, and one that runs is warned of it.
-func TestTwoRegionsOnOneKafkaRefuseNewJobsAndWarnRunningOnes(t *testing.T) {
-	f := newFixture(t, "b", "c")
+type sharedCluster struct{ why []string }
+
+func (s *sharedCluster) SharedClusters() []string { return s.why }
+
+func (s *sharedCluster) CheckClusters(context.Context) error {
+	return errors.Join(lists.Map(s.why, errors.New)...)
+}
+
+func TestTwoRegionsOnOneKafkaRefuseEveryJobAndWarnRunningOnes(t *testing.T) {
+	f := newFixture(t, "b")
 	f.logs.set("events", log.Topic{ID: log.TopicID{1}, Partitions: 1, LogAppendTime: true})
-	clusters := map[crdt.RegionID]string{"b": "ours", "c": ""}
-	f.c.o.Clusters = func(context.Context) map[crdt.RegionID]string { return clusters }
+	clusters := new(sharedCluster)
+	f.c.o.Clusters = clusters
 	j, err := job.LoadJob("job", jobFile(""))
 	if err != nil {
 		t.Fatal(err)
 	}
-	named := func(warnings []string) bool {
-		return slices.ContainsFunc(warnings, func(s string) bool {
-			return strings.Contains(s, "regions a and b read the same Kafka cluster") && !strings.Contains(s, "c read")
-		})
-	}
-	if _, err := f.c.Check(t.Context(), j); err == nil || !named([]string{err.Error()}) {
-		t.Errorf("the first job: %v", err)
-	}
 	id := f.apply("")
-	if warnings, err := f.c.Check(t.Context(), j); err != nil || !named(warnings) {
-		t.Errorf("a job beside one that runs: %q, %v", warnings, err)
+	if _, err := f.c.Check(t.Context(), j); err != nil {
+		t.Errorf("with a cluster for each: %v", err)
 	}
-	clusters["b"] = "theirs"
-	if warnings, err := f.c.Check(t.Context(), j); err != nil || named(warnings) {
-		t.Errorf("with a cluster for each: %q, %v", warnings, err)
+	const why = "regions a and b read the same Kafka cluster"
+	clusters.why = []string{why}
+	if _, err := f.c.Check(t.Context(), j); err == nil || err.Error() != why {
+		t.Errorf("a job beside one that runs: %v", err)
 	}
-	clusters["b"] = "ours"
-	f.run()
-	f.await("the job that runs is warned of it", func() bool { return named(f.c.Warnings(id)) })
+	if warnings := f.c.Warnings(id); !slices.Contains(warnings, why) {
+		t.Errorf("the job that runs has the warnings %q", warnings)
+	}
 }
 
 // A topic that the region may not look at is named to who applies its job, and keeps no other job from starting.

@@ -44,8 +44,8 @@ type Options struct {
 	Changed func() <-chan struct{}
 	// NotLeader returns the status that redirects a worker to shard 0's leader.
 	NotLeader func() error
-	// Clusters returns the ids of the Kafka clusters that other regions read, without regions that don't tell. Default: none.
-	Clusters func(ctx context.Context) map[crdt.RegionID]string
+	// Clusters knows whether other regions read this region's Kafka cluster. It may be nil.
+	Clusters Clusters
 	// Elsewhere asks the other regions about topics, and leaves out regions that don't tell. Default: none does.
 	Elsewhere func(ctx context.Context, topics []string) []RegionTopics
 	// Reported lists the sources that other regions have of a generation, once that is known. Default: none.
@@ -121,9 +121,6 @@ func New(o Options) *Coordinator {
 	o.Tick, o.Look, o.Grace = cmp.Or(o.Tick, time.Second), cmp.Or(o.Look, 5*time.Second), cmp.Or(o.Grace, time.Second)
 	o.Lease, o.TakeoverAfter = cmp.Or(o.Lease, 10*time.Second), cmp.Or(o.TakeoverAfter, 30*time.Second)
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
-	if o.Clusters == nil {
-		o.Clusters = func(context.Context) map[crdt.RegionID]string { return nil }
-	}
 	if o.Elsewhere == nil {
 		o.Elsewhere = func(context.Context, []string) []RegionTopics { return nil }
 	}
@@ -186,7 +183,6 @@ func (c *Coordinator) Run(ctx context.Context) {
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	tasks.Go(func() { c.assignLoop(ctx) })
-	tasks.Go(func() { c.watchClusters(ctx) })
 	tasks.Go(func() { c.tickLoop(ctx) })
 	for {
 		changed, reg := c.o.Changed(), c.registry()

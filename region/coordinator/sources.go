@@ -343,8 +343,10 @@ func (c *Coordinator) Check(ctx context.Context, j *plan.Plan, before ...*plan.P
 			}
 		}
 	}
-	if warnings = c.shared(ctx); len(warnings) > 0 && fresh(c.registry()) {
-		return nil, errors.New(warnings[0])
+	if c.o.Clusters != nil {
+		if err := c.o.Clusters.CheckClusters(ctx); err != nil {
+			return nil, err
+		}
 	}
 	all, err := c.o.Logs.Names(ctx)
 	if err != nil {

@@ -18,9 +18,8 @@ type warningLog struct {
 
 	mu            sync.Mutex
 	of            map[crdt.GenerationID][]string
-	shared        []string // warnings for all jobs: see Coordinator.shared
-	describeError string   // why the log tells nothing about topics; "" if it does
-	tickError     error    // why the last tick was not written, or nil
+	describeError string // why the log tells nothing about topics; "" if it does
+	tickError     error  // why the last tick was not written, or nil
 	logged        *clock.LogLimiter
 
 	undecided map[crdt.GenerationID][]string // about records that crash their processors
@@ -29,7 +28,7 @@ type warningLog struct {
 func (n *warningLog) clear() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.of, n.shared, n.describeError, n.logged = map[crdt.GenerationID][]string{}, nil, "", &clock.LogLimiter{Lines: math.MaxInt}
+	n.of, n.describeError, n.logged = map[crdt.GenerationID][]string{}, "", &clock.LogLimiter{Lines: math.MaxInt}
 	n.undecided = nil
 }
 
@@ -75,9 +74,13 @@ func (n *warningLog) warn(id crdt.GenerationID, what string, args ...any) {
 // Warnings lists the problems with a generation's topics and functions, as this node's coordinator last saw them. None quotes a record.
 func (c *Coordinator) Warnings(id crdt.GenerationID) []string {
 	functions := append(c.functionWarnings(id), c.verdictWarnings(id)...)
+	var shared []string
+	if c.o.Clusters != nil {
+		shared = c.o.Clusters.SharedClusters()
+	}
 	c.warnings.mu.Lock()
 	defer c.warnings.mu.Unlock()
-	list := slices.Concat(c.warnings.of[id], c.warnings.shared, functions, c.warnings.undecided[id])
+	list := slices.Concat(c.warnings.of[id], shared, functions, c.warnings.undecided[id])
 	if c.warnings.describeError != "" {
 		list = append(list, c.warnings.describeError)
 	}

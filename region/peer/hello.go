@@ -23,7 +23,7 @@ import (
 func (id *Identity) Hello(at keyspace.ShardID) *peerv1.Hello {
 	self, _ := id.member(id.Self)
 	return &peerv1.Hello{Deployment: id.Deployment, Region: string(id.Self), Member: uint32(self.Number),
-		Shard: uint32(at), Shards: uint32(id.Shards), Version: Version}
+		Shard: uint32(at), Shards: uint32(id.Shards), Version: Version, Kafka: id.Cluster.ID()}
 }
 
 // Removed reports whether a region was removed from the deployment.

@@ -27,6 +27,7 @@ type Identity struct {
 	Members    []Member // all, Self among them
 	// Registry returns this node's copy of the registry, which says which regions were removed; nil if none ever is.
 	Registry func() *registry.Registry
+	Cluster  *Cluster // may be nil
 }
 
 // Member is a region of the deployment.

@@ -97,10 +97,16 @@ func (s *Server) Check(h *peerv1.Hello) error {
 	return s.refused.note(reason, text)
 }
 
+// Cluster returns the id of the Kafka cluster that this region reads, or "" if it is not known.
+func (s *Server) Cluster() string { return s.id.Cluster.ID() }
+
 // admit returns the shard that a caller means, if this node may answer for it.
 func (s *Server) admit(h *peerv1.Hello) (*Shard, error) {
 	if err := s.Check(h); err != nil {
 		return nil, err
+	}
+	if region := crdt.RegionID(h.Region); s.id.Cluster.sharedWith(region, h.Kafka) {
+		return nil, s.refused.note("kafka", SharedCluster(s.id.Self, region, h.Kafka))
 	}
 	sh, elsewhere := s.shard(h.Shard)
 	if sh == nil {
@@ -118,7 +124,7 @@ func (s *Server) Pull(stream grpc.BidiStreamingServer[peerv1.PullRequest, peerv1
 		return err
 	}
 	defer s.streams.Done()
-	ctx, cancel := context.WithCancel(stream.Context())
+	ctx, cancel := s.id.Cluster.bind(stream.Context())
 	defer cancel()
 	in := newRequestQueue(s.queue)
 	defer in.close()

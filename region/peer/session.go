@@ -93,7 +93,7 @@ type queuedMessage struct {
 func (s *session) run(ctx context.Context) (worked bool, err error) {
 	s.held = budget.Open(s.shard.o.Memory)
 	defer s.held.Close()
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := s.shard.o.Cluster.bind(ctx)
 	defer func() {
 		cancel()
 		s.running.Wait()

@@ -56,7 +56,7 @@ func (s peerService) Nodes(ctx context.Context, in *peerv1.NodesRequest) (*peerv
 	if err := s.o.Peers.Check(in.GetHello()); err != nil {
 		return nil, err
 	}
-	out := &peerv1.NodesResponse{Region: s.o.Region, Kafka: s.o.Coordinator.Cluster(ctx)}
+	out := &peerv1.NodesResponse{Region: s.o.Region, Kafka: s.o.Peers.Cluster()}
 	out.Met = s.o.Carrier.Met(in.GetHello().GetRegion(), in.GetHello().GetMember())
 	if table, revision, err := s.o.Carrier.Table(); err == nil && table != nil {
 		out.Revision = revision

@@ -146,27 +146,6 @@ func AskNodes(ctx context.Context, hello *peerv1.Hello, address string, securing
 	return peerv1.NewPeerServiceClient(conn).Nodes(ctx, &peerv1.NodesRequest{Hello: hello}, grpc.MaxCallRecvMsgSize(maxAddresses))
 }
 
-// KafkaClusters asks the other regions which Kafka clusters they read.
-func (p *Peers) KafkaClusters(ctx context.Context) map[crdt.RegionID]string {
-	var mu sync.Mutex
-	var asking sync.WaitGroup
-	out := map[crdt.RegionID]string{}
-	for _, region := range p.Directory.Regions() {
-		asking.Go(func() {
-			for _, address := range p.Directory.Addresses(region) {
-				if answer, err := p.Nodes(ctx, region, address); err == nil {
-					mu.Lock()
-					defer mu.Unlock()
-					out[region] = answer.GetKafka()
-					return
-				}
-			}
-		})
-	}
-	asking.Wait()
-	return out
-}
-
 // load reads the file's addresses of regions whose member numbers are unchanged.
 func (l *discoverer) load() {
 	book, err := readAddresses(l.o.Config.Data)

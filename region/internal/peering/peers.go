@@ -77,8 +77,10 @@ func New(o Options) *Peers {
 	for _, r := range c.Regions {
 		id.Members = append(id.Members, peer.Member{Region: crdt.RegionID(r.Name), Number: r.Member, Addresses: r.GRPC, Witness: r.Witness})
 	}
-	p := &Peers{copying: make(chan struct{}, copiesAtOnce), o: o, id: id, logger: o.Logger.Named("peer"),
+	p := &Peers{copying: make(chan struct{}, copiesAtOnce), o: o, logger: o.Logger.Named("peer"),
 		prove: peer.InTurns(o.Prove), began: time.Now()}
+	id.Cluster = peer.NewCluster(p.loadCluster())
+	p.id = id
 	if c.Peers.Compression != config.NoCompression {
 		p.Compressor = new(compression.Compressor)
 	}

@@ -100,7 +100,7 @@ func New(t testing.TB, o Options, names ...string) *World {
 func (w *World) start(name string, names []string, l net.Listener, o Options) *Region {
 	w.t.Helper()
 	r := &Region{World: w, Name: crdt.RegionID(name), Address: l.Addr().String(), Stopped: make(chan *shard.SourceStopped, 16)}
-	r.ID = peer.Identity{Deployment: "test", Self: r.Name, Shards: 1,
+	r.ID = peer.Identity{Deployment: "test", Self: r.Name, Shards: 1, Cluster: peer.NewCluster(""),
 		Registry: func() *registry.Registry { return r.Replica.State().Registry() }}
 	var members []crdt.RegionID
 	for i, other := range names {

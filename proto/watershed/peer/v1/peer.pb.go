@@ -89,6 +89,7 @@ type Hello struct {
 	Shard         uint32                 `protobuf:"varint,4,opt,name=shard,proto3" json:"shard,omitempty"`
 	Shards        uint32                 `protobuf:"varint,5,opt,name=shards,proto3" json:"shards,omitempty"`
 	Version       uint32                 `protobuf:"varint,6,opt,name=version,proto3" json:"version,omitempty"` // of this protocol
+	Kafka         string                 `protobuf:"bytes,7,opt,name=kafka,proto3" json:"kafka,omitempty"`      // id of the Kafka cluster that the region reads; "" if unknown
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -163,6 +164,13 @@ func (x *Hello) GetVersion() uint32 {
 		return x.Version
 	}
 	return 0
+}
+
+func (x *Hello) GetKafka() string {
+	if x != nil {
+		return x.Kafka
+	}
+	return ""
 }
 
 // Removed is attached to the refusal of a region that was removed from the deployment. It holds the command that told the
@@ -5570,7 +5578,7 @@ var File_watershed_peer_v1_peer_proto protoreflect.FileDescriptor
 
 const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\n" +
-	"\x1cwatershed/peer/v1/peer.proto\x12\x11watershed.peer.v1\x1a\x16watershed/v1/job.proto\"\x9f\x01\n" +
+	"\x1cwatershed/peer/v1/peer.proto\x12\x11watershed.peer.v1\x1a\x16watershed/v1/job.proto\"\xb5\x01\n" +
 	"\x05Hello\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +
@@ -5579,7 +5587,8 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x06member\x18\x03 \x01(\rR\x06member\x12\x14\n" +
 	"\x05shard\x18\x04 \x01(\rR\x05shard\x12\x16\n" +
 	"\x06shards\x18\x05 \x01(\rR\x06shards\x12\x18\n" +
-	"\aversion\x18\x06 \x01(\rR\aversion\"#\n" +
+	"\aversion\x18\x06 \x01(\rR\aversion\x12\x14\n" +
+	"\x05kafka\x18\a \x01(\tR\x05kafka\"#\n" +
 	"\aRemoved\x12\x18\n" +
 	"\aregions\x18\x01 \x01(\fR\aregions\"\xe7\x04\n" +
 	"\vPullRequest\x12.\n" +
