@@ -27,7 +27,7 @@ const (
 func View(local *router.Local) []*regionv1.GroupView {
 	var out []*regionv1.GroupView
 	for _, r := range local.All() {
-		v := &regionv1.GroupView{Shard: uint32(r.Shard()), Term: r.Term(), Leads: r.IsLeader()}
+		v := &regionv1.GroupView{Shard: uint32(r.Shard()), Term: r.Term(), Leads: r.IsLeader(), Fenced: r.Fenced()}
 		v.Commit, v.Last = r.Indexes()
 		if now, err := r.Membership(); err == nil {
 			v.Index = now.Index
@@ -90,7 +90,7 @@ func (c *Carrier) Observe(ctx context.Context, t *placement.Table) placement.Obs
 				v = groups[s]
 			}
 			caught := v != nil && v.GetTerm() == lead.GetTerm() && min(v.GetLast(), v.GetCommit())+slack >= lead.GetCommit() &&
-				v.GetIndex() > 0
+				v.GetIndex() > 0 && !v.GetFenced()
 			g.Members = append(g.Members, placement.Member{ID: seat.GetNode(), Voter: seat.GetVoter(), Caught: caught})
 		}
 	}

@@ -42,7 +42,11 @@ func (c *catchUp) deliver(rpc raft.RPC) {
 		}
 		return
 	case *raft.AppendEntriesRequest:
-		if err := c.g.fenceIfEmpty(args); err != nil {
+		err := c.g.fenceIfEmpty(args)
+		if err == nil {
+			err = c.g.lowerFence(args)
+		}
+		if err != nil {
 			rpc.Respond(nil, err)
 			return
 		}

@@ -53,3 +53,40 @@ func catchUpInPart(t *testing.T, end, commit uint64) {
 		c.join(0, configs[0])
 	}
 }
+
+func TestAFenceFallsToTheFirstEntryOfALaterLeader(t *testing.T) {
+	configs, listeners := testConfigs(t, 2, nil)
+	c := &cluster{t: t, configs: configs, nodes: make([]*node, 2)}
+	t.Cleanup(c.close)
+	listeners[1].Close()
+	configs[0].Listener = listeners[0]
+	c.join(0, configs[0])
+	g, self, leader := c.nodes[0].group, configs[0].Members[0], configs[0].Members[1]
+
+	fencedAfter := func(request raft.AppendEntriesRequest) bool {
+		t.Helper()
+		request.RPCHeader = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(leader.ID), Addr: []byte(leader.Address)}
+		responses := make(chan raft.RPCResponse, 1)
+		g.catchUp.deliver(raft.RPC{Command: &request, RespChan: responses})
+		if r := <-responses; r.Error != nil {
+			t.Fatal(r.Error)
+		}
+		return g.Fenced()
+	}
+	seats := raft.EncodeConfiguration(configurationOf([]Seat{{leader, true}, {self, false}}))
+	early := []*raft.Log{{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: seats}, {Index: 2, Term: 7, Type: raft.LogNoop}}
+	later := []*raft.Log{{Index: 3, Term: 8, Type: raft.LogNoop}}
+
+	if !fencedAfter(raft.AppendEntriesRequest{Term: 7, PrevLogEntry: 500, PrevLogTerm: 7}) {
+		t.Fatal("an empty member is not fenced")
+	}
+	if !fencedAfter(raft.AppendEntriesRequest{Term: 8, Entries: early}) {
+		t.Error("the fence has fallen although the later leader may have more entries of the earlier one")
+	}
+	if fencedAfter(raft.AppendEntriesRequest{Term: 8, PrevLogEntry: 2, PrevLogTerm: 7, Entries: later}) {
+		t.Error("a member with the whole log of a later leader gives no vote")
+	}
+	if _, until, err := readRebuild(g.stable); err != nil || until != 3 {
+		t.Errorf("the stored fence is at %d: %v", until, err)
+	}
+}

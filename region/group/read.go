@@ -252,7 +252,7 @@ func (g *Group) Status() Status {
 	}
 	s.FirstLog, s.Applied = g.LogBounds()
 	s.LeaderCommit = max(s.Commit, g.catchUp.leaderCommit.Load())
-	s.CatchingUp = role != raft.Leader && !g.catchUp.reached(s.Commit)
+	s.CatchingUp = role != raft.Leader && (!g.catchUp.reached(s.Commit) || g.Fenced())
 	switch contact := g.raft.LastContact(); {
 	case role == raft.Leader:
 		s.Staleness = 0

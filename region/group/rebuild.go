@@ -60,6 +60,13 @@ func (h *Host) Rebuild(shard uint32, drop func() error) error {
 	if err != nil {
 		return err
 	}
+	term, err := stable.CurrentTerm()
+	if err == nil {
+		err = stable.SetUint64(keyFenceTerm, term)
+	}
+	if err != nil {
+		return err
+	}
 	last, _ := log.LastIndex()
 	if err := writeRebuild(stable, rebuildDropping, max(before, last, snapshot.HighestIndex(h.groupDir(shard)))); err != nil {
 		return err

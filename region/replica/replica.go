@@ -415,6 +415,12 @@ func (r *Replica) Status() group.Status {
 	return group.Status{Shard: uint32(r.id), Role: "Damaged", Applied: r.State().Index, Staleness: math.MaxInt64}
 }
 
+// Fenced reports whether the replica gives no vote yet, since its log is still too short.
+func (r *Replica) Fenced() bool {
+	g := r.instance.Load().group
+	return g != nil && g.Fenced()
+}
+
 // Indexes returns Status().Commit and Status().LastLog, without the cost of the rest.
 func (r *Replica) Indexes() (commit, last uint64) {
 	if g := r.instance.Load().group; g != nil && r.damage.Load() == nil {

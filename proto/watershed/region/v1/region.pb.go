@@ -2321,6 +2321,7 @@ type GroupView struct {
 	Last          uint64                 `protobuf:"varint,5,opt,name=last,proto3" json:"last,omitempty"`   // last entry of the log
 	Index         uint64                 `protobuf:"varint,6,opt,name=index,proto3" json:"index,omitempty"` // of the configuration
 	Seats         []*Seat                `protobuf:"bytes,7,rep,name=seats,proto3" json:"seats,omitempty"`
+	Fenced        bool                   `protobuf:"varint,8,opt,name=fenced,proto3" json:"fenced,omitempty"` // it gives no vote until its log is longer
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2404,6 +2405,13 @@ func (x *GroupView) GetSeats() []*Seat {
 	return nil
 }
 
+func (x *GroupView) GetFenced() bool {
+	if x != nil {
+		return x.Fenced
+	}
+	return false
+}
+
 type Seat struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
@@ -2456,6 +2464,102 @@ func (x *Seat) GetVoter() bool {
 	return false
 }
 
+type CancelStatementRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Deployment    string                 `protobuf:"bytes,1,opt,name=deployment,proto3" json:"deployment,omitempty"`
+	Key           []byte                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"` // the process id and the secret of PostgreSQL's protocol
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CancelStatementRequest) Reset() {
+	*x = CancelStatementRequest{}
+	mi := &file_watershed_region_v1_region_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CancelStatementRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CancelStatementRequest) ProtoMessage() {}
+
+func (x *CancelStatementRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_region_v1_region_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CancelStatementRequest.ProtoReflect.Descriptor instead.
+func (*CancelStatementRequest) Descriptor() ([]byte, []int) {
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *CancelStatementRequest) GetDeployment() string {
+	if x != nil {
+		return x.Deployment
+	}
+	return ""
+}
+
+func (x *CancelStatementRequest) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+type CancelStatementResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Found         bool                   `protobuf:"varint,1,opt,name=found,proto3" json:"found,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CancelStatementResponse) Reset() {
+	*x = CancelStatementResponse{}
+	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CancelStatementResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CancelStatementResponse) ProtoMessage() {}
+
+func (x *CancelStatementResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CancelStatementResponse.ProtoReflect.Descriptor instead.
+func (*CancelStatementResponse) Descriptor() ([]byte, []int) {
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *CancelStatementResponse) GetFound() bool {
+	if x != nil {
+		return x.Found
+	}
+	return false
+}
+
 type AlterRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Deployment    string                 `protobuf:"bytes,1,opt,name=deployment,proto3" json:"deployment,omitempty"`
@@ -2470,7 +2574,7 @@ type AlterRequest struct {
 
 func (x *AlterRequest) Reset() {
 	*x = AlterRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[34]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2482,7 +2586,7 @@ func (x *AlterRequest) String() string {
 func (*AlterRequest) ProtoMessage() {}
 
 func (x *AlterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[34]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2495,7 +2599,7 @@ func (x *AlterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlterRequest.ProtoReflect.Descriptor instead.
 func (*AlterRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{34}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *AlterRequest) GetDeployment() string {
@@ -2548,7 +2652,7 @@ type AlterResponse struct {
 
 func (x *AlterResponse) Reset() {
 	*x = AlterResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2560,7 +2664,7 @@ func (x *AlterResponse) String() string {
 func (*AlterResponse) ProtoMessage() {}
 
 func (x *AlterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2573,7 +2677,7 @@ func (x *AlterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlterResponse.ProtoReflect.Descriptor instead.
 func (*AlterResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{35}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{37}
 }
 
 type PlacementRequest struct {
@@ -2588,7 +2692,7 @@ type PlacementRequest struct {
 
 func (x *PlacementRequest) Reset() {
 	*x = PlacementRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[36]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2600,7 +2704,7 @@ func (x *PlacementRequest) String() string {
 func (*PlacementRequest) ProtoMessage() {}
 
 func (x *PlacementRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[36]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2613,7 +2717,7 @@ func (x *PlacementRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementRequest.ProtoReflect.Descriptor instead.
 func (*PlacementRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{36}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *PlacementRequest) GetDeployment() string {
@@ -2657,7 +2761,7 @@ type PlacementResponse struct {
 
 func (x *PlacementResponse) Reset() {
 	*x = PlacementResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[37]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2669,7 +2773,7 @@ func (x *PlacementResponse) String() string {
 func (*PlacementResponse) ProtoMessage() {}
 
 func (x *PlacementResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[37]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2682,7 +2786,7 @@ func (x *PlacementResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementResponse.ProtoReflect.Descriptor instead.
 func (*PlacementResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{37}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *PlacementResponse) GetTable() []byte {
@@ -2735,7 +2839,7 @@ type WorkerReport struct {
 
 func (x *WorkerReport) Reset() {
 	*x = WorkerReport{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[38]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2747,7 +2851,7 @@ func (x *WorkerReport) String() string {
 func (*WorkerReport) ProtoMessage() {}
 
 func (x *WorkerReport) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[38]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2760,7 +2864,7 @@ func (x *WorkerReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerReport.ProtoReflect.Descriptor instead.
 func (*WorkerReport) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{38}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *WorkerReport) GetDeployment() string {
@@ -2823,7 +2927,7 @@ type WorkerFunction struct {
 
 func (x *WorkerFunction) Reset() {
 	*x = WorkerFunction{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[39]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2835,7 +2939,7 @@ func (x *WorkerFunction) String() string {
 func (*WorkerFunction) ProtoMessage() {}
 
 func (x *WorkerFunction) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[39]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2848,7 +2952,7 @@ func (x *WorkerFunction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerFunction.ProtoReflect.Descriptor instead.
 func (*WorkerFunction) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{39}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *WorkerFunction) GetSignature() string {
@@ -2890,7 +2994,7 @@ type SourceReport struct {
 
 func (x *SourceReport) Reset() {
 	*x = SourceReport{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[40]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2902,7 +3006,7 @@ func (x *SourceReport) String() string {
 func (*SourceReport) ProtoMessage() {}
 
 func (x *SourceReport) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[40]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2915,7 +3019,7 @@ func (x *SourceReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceReport.ProtoReflect.Descriptor instead.
 func (*SourceReport) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{40}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *SourceReport) GetGeneration() []byte {
@@ -3049,7 +3153,7 @@ type Sight struct {
 
 func (x *Sight) Reset() {
 	*x = Sight{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[41]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3061,7 +3165,7 @@ func (x *Sight) String() string {
 func (*Sight) ProtoMessage() {}
 
 func (x *Sight) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[41]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3074,7 +3178,7 @@ func (x *Sight) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sight.ProtoReflect.Descriptor instead.
 func (*Sight) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{41}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Sight) GetRecords() uint64 {
@@ -3110,7 +3214,7 @@ type Suspicion struct {
 
 func (x *Suspicion) Reset() {
 	*x = Suspicion{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[42]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3122,7 +3226,7 @@ func (x *Suspicion) String() string {
 func (*Suspicion) ProtoMessage() {}
 
 func (x *Suspicion) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[42]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3135,7 +3239,7 @@ func (x *Suspicion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Suspicion.ProtoReflect.Descriptor instead.
 func (*Suspicion) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{42}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Suspicion) GetWhat() string {
@@ -3171,7 +3275,7 @@ type Assignment struct {
 
 func (x *Assignment) Reset() {
 	*x = Assignment{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[43]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3183,7 +3287,7 @@ func (x *Assignment) String() string {
 func (*Assignment) ProtoMessage() {}
 
 func (x *Assignment) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[43]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3196,7 +3300,7 @@ func (x *Assignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assignment.ProtoReflect.Descriptor instead.
 func (*Assignment) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{43}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Assignment) GetRevision() uint64 {
@@ -3246,7 +3350,7 @@ type JobAssignment struct {
 
 func (x *JobAssignment) Reset() {
 	*x = JobAssignment{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[44]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3258,7 +3362,7 @@ func (x *JobAssignment) String() string {
 func (*JobAssignment) ProtoMessage() {}
 
 func (x *JobAssignment) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[44]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3271,7 +3375,7 @@ func (x *JobAssignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobAssignment.ProtoReflect.Descriptor instead.
 func (*JobAssignment) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{44}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *JobAssignment) GetGeneration() []byte {
@@ -3363,7 +3467,7 @@ type Original struct {
 
 func (x *Original) Reset() {
 	*x = Original{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[45]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3375,7 +3479,7 @@ func (x *Original) String() string {
 func (*Original) ProtoMessage() {}
 
 func (x *Original) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[45]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3388,7 +3492,7 @@ func (x *Original) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Original.ProtoReflect.Descriptor instead.
 func (*Original) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{45}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Original) GetGeneration() []byte {
@@ -3422,7 +3526,7 @@ type PinnedVersion struct {
 
 func (x *PinnedVersion) Reset() {
 	*x = PinnedVersion{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[46]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3434,7 +3538,7 @@ func (x *PinnedVersion) String() string {
 func (*PinnedVersion) ProtoMessage() {}
 
 func (x *PinnedVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[46]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3447,7 +3551,7 @@ func (x *PinnedVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PinnedVersion.ProtoReflect.Descriptor instead.
 func (*PinnedVersion) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{46}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *PinnedVersion) GetName() string {
@@ -3482,7 +3586,7 @@ type AssignedSource struct {
 
 func (x *AssignedSource) Reset() {
 	*x = AssignedSource{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[47]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3494,7 +3598,7 @@ func (x *AssignedSource) String() string {
 func (*AssignedSource) ProtoMessage() {}
 
 func (x *AssignedSource) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[47]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3507,7 +3611,7 @@ func (x *AssignedSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssignedSource.ProtoReflect.Descriptor instead.
 func (*AssignedSource) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{47}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *AssignedSource) GetSource() []byte {
@@ -3593,7 +3697,7 @@ type Upstream struct {
 
 func (x *Upstream) Reset() {
 	*x = Upstream{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[48]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3605,7 +3709,7 @@ func (x *Upstream) String() string {
 func (*Upstream) ProtoMessage() {}
 
 func (x *Upstream) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[48]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3618,7 +3722,7 @@ func (x *Upstream) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Upstream.ProtoReflect.Descriptor instead.
 func (*Upstream) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{48}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Upstream) GetPipe() string {
@@ -3663,7 +3767,7 @@ type UploadRequest struct {
 
 func (x *UploadRequest) Reset() {
 	*x = UploadRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[49]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3675,7 +3779,7 @@ func (x *UploadRequest) String() string {
 func (*UploadRequest) ProtoMessage() {}
 
 func (x *UploadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[49]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3688,7 +3792,7 @@ func (x *UploadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadRequest.ProtoReflect.Descriptor instead.
 func (*UploadRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{49}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *UploadRequest) GetDeployment() string {
@@ -3747,7 +3851,7 @@ type UploadResponse struct {
 
 func (x *UploadResponse) Reset() {
 	*x = UploadResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[50]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3759,7 +3863,7 @@ func (x *UploadResponse) String() string {
 func (*UploadResponse) ProtoMessage() {}
 
 func (x *UploadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[50]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3772,7 +3876,7 @@ func (x *UploadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadResponse.ProtoReflect.Descriptor instead.
 func (*UploadResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{50}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *UploadResponse) GetOutcome() UploadOutcome {
@@ -3827,7 +3931,7 @@ type VouchRequest struct {
 
 func (x *VouchRequest) Reset() {
 	*x = VouchRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[51]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3839,7 +3943,7 @@ func (x *VouchRequest) String() string {
 func (*VouchRequest) ProtoMessage() {}
 
 func (x *VouchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[51]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3852,7 +3956,7 @@ func (x *VouchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VouchRequest.ProtoReflect.Descriptor instead.
 func (*VouchRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{51}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *VouchRequest) GetDeployment() string {
@@ -3878,7 +3982,7 @@ type VouchResponse struct {
 
 func (x *VouchResponse) Reset() {
 	*x = VouchResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[52]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3890,7 +3994,7 @@ func (x *VouchResponse) String() string {
 func (*VouchResponse) ProtoMessage() {}
 
 func (x *VouchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[52]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3903,7 +4007,7 @@ func (x *VouchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VouchResponse.ProtoReflect.Descriptor instead.
 func (*VouchResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{52}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *VouchResponse) GetKnown() bool {
@@ -3931,7 +4035,7 @@ type UnflushedRequest_Read struct {
 
 func (x *UnflushedRequest_Read) Reset() {
 	*x = UnflushedRequest_Read{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[53]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3943,7 +4047,7 @@ func (x *UnflushedRequest_Read) String() string {
 func (*UnflushedRequest_Read) ProtoMessage() {}
 
 func (x *UnflushedRequest_Read) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[53]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4034,7 +4138,7 @@ type UnflushedResponse_Flush struct {
 
 func (x *UnflushedResponse_Flush) Reset() {
 	*x = UnflushedResponse_Flush{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[54]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4046,7 +4150,7 @@ func (x *UnflushedResponse_Flush) String() string {
 func (*UnflushedResponse_Flush) ProtoMessage() {}
 
 func (x *UnflushedResponse_Flush) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[54]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4095,7 +4199,7 @@ type CopyResponse_End struct {
 
 func (x *CopyResponse_End) Reset() {
 	*x = CopyResponse_End{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[55]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4107,7 +4211,7 @@ func (x *CopyResponse_End) String() string {
 func (*CopyResponse_End) ProtoMessage() {}
 
 func (x *CopyResponse_End) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[55]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4379,7 +4483,7 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x06groups\x18\x01 \x03(\v2\x1e.watershed.region.v1.GroupViewR\x06groups\x12\x1f\n" +
 	"\vreaches_log\x18\x02 \x01(\bR\n" +
 	"reachesLog\x12\x1b\n" +
-	"\tlacks_log\x18\x03 \x01(\bR\blacksLog\"\xbe\x01\n" +
+	"\tlacks_log\x18\x03 \x01(\bR\blacksLog\"\xd6\x01\n" +
 	"\tGroupView\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x14\n" +
 	"\x05leads\x18\x02 \x01(\bR\x05leads\x12\x12\n" +
@@ -4387,10 +4491,18 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x06commit\x18\x04 \x01(\x04R\x06commit\x12\x12\n" +
 	"\x04last\x18\x05 \x01(\x04R\x04last\x12\x14\n" +
 	"\x05index\x18\x06 \x01(\x04R\x05index\x12/\n" +
-	"\x05seats\x18\a \x03(\v2\x19.watershed.region.v1.SeatR\x05seats\"0\n" +
+	"\x05seats\x18\a \x03(\v2\x19.watershed.region.v1.SeatR\x05seats\x12\x16\n" +
+	"\x06fenced\x18\b \x01(\bR\x06fenced\"0\n" +
 	"\x04Seat\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
-	"\x05voter\x18\x02 \x01(\bR\x05voter\"\x98\x01\n" +
+	"\x05voter\x18\x02 \x01(\bR\x05voter\"J\n" +
+	"\x16CancelStatementRequest\x12\x1e\n" +
+	"\n" +
+	"deployment\x18\x01 \x01(\tR\n" +
+	"deployment\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\fR\x03key\"/\n" +
+	"\x17CancelStatementResponse\x12\x14\n" +
+	"\x05found\x18\x01 \x01(\bR\x05found\"\x98\x01\n" +
 	"\fAlterRequest\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +
@@ -4549,8 +4661,7 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x13UPLOAD_OUTCOME_DONE\x10\x01\x12\x1a\n" +
 	"\x16UPLOAD_OUTCOME_DEPOSED\x10\x02\x12\x19\n" +
 	"\x15UPLOAD_OUTCOME_BEHIND\x10\x03\x12\x19\n" +
-	"\x15UPLOAD_OUTCOME_FAILED\x10\x042\x92\n" +
-	"\n" +
+	"\x15UPLOAD_OUTCOME_FAILED\x10\x042\x80\v\n" +
 	"\fShardService\x12Q\n" +
 	"\x06Points\x12\".watershed.region.v1.PointsRequest\x1a#.watershed.region.v1.PointsResponse\x12T\n" +
 	"\aAdvance\x12#.watershed.region.v1.AdvanceRequest\x1a$.watershed.region.v1.AdvanceResponse\x12T\n" +
@@ -4566,7 +4677,8 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x05Alter\x12!.watershed.region.v1.AlterRequest\x1a\".watershed.region.v1.AlterResponse\x12K\n" +
 	"\x04Want\x12 .watershed.region.v1.WantRequest\x1a!.watershed.region.v1.WantResponse\x12^\n" +
 	"\tUnflushed\x12%.watershed.region.v1.UnflushedRequest\x1a&.watershed.region.v1.UnflushedResponse(\x010\x01\x12Z\n" +
-	"\tPlacement\x12%.watershed.region.v1.PlacementRequest\x1a&.watershed.region.v1.PlacementResponse2d\n" +
+	"\tPlacement\x12%.watershed.region.v1.PlacementRequest\x1a&.watershed.region.v1.PlacementResponse\x12l\n" +
+	"\x0fCancelStatement\x12+.watershed.region.v1.CancelStatementRequest\x1a,.watershed.region.v1.CancelStatementResponse2d\n" +
 	"\x12CoordinatorService\x12N\n" +
 	"\x04Work\x12!.watershed.region.v1.WorkerReport\x1a\x1f.watershed.region.v1.Assignment(\x010\x012\xb6\x01\n" +
 	"\x11CheckpointService\x12Q\n" +
@@ -4586,7 +4698,7 @@ func file_watershed_region_v1_region_proto_rawDescGZIP() []byte {
 }
 
 var file_watershed_region_v1_region_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_watershed_region_v1_region_proto_msgTypes = make([]protoimpl.MessageInfo, 56)
+var file_watershed_region_v1_region_proto_msgTypes = make([]protoimpl.MessageInfo, 58)
 var file_watershed_region_v1_region_proto_goTypes = []any{
 	(Outcome)(0),                    // 0: watershed.region.v1.Outcome
 	(UploadOutcome)(0),              // 1: watershed.region.v1.UploadOutcome
@@ -4624,72 +4736,74 @@ var file_watershed_region_v1_region_proto_goTypes = []any{
 	(*ObserveResponse)(nil),         // 33: watershed.region.v1.ObserveResponse
 	(*GroupView)(nil),               // 34: watershed.region.v1.GroupView
 	(*Seat)(nil),                    // 35: watershed.region.v1.Seat
-	(*AlterRequest)(nil),            // 36: watershed.region.v1.AlterRequest
-	(*AlterResponse)(nil),           // 37: watershed.region.v1.AlterResponse
-	(*PlacementRequest)(nil),        // 38: watershed.region.v1.PlacementRequest
-	(*PlacementResponse)(nil),       // 39: watershed.region.v1.PlacementResponse
-	(*WorkerReport)(nil),            // 40: watershed.region.v1.WorkerReport
-	(*WorkerFunction)(nil),          // 41: watershed.region.v1.WorkerFunction
-	(*SourceReport)(nil),            // 42: watershed.region.v1.SourceReport
-	(*Sight)(nil),                   // 43: watershed.region.v1.Sight
-	(*Suspicion)(nil),               // 44: watershed.region.v1.Suspicion
-	(*Assignment)(nil),              // 45: watershed.region.v1.Assignment
-	(*JobAssignment)(nil),           // 46: watershed.region.v1.JobAssignment
-	(*Original)(nil),                // 47: watershed.region.v1.Original
-	(*PinnedVersion)(nil),           // 48: watershed.region.v1.PinnedVersion
-	(*AssignedSource)(nil),          // 49: watershed.region.v1.AssignedSource
-	(*Upstream)(nil),                // 50: watershed.region.v1.Upstream
-	(*UploadRequest)(nil),           // 51: watershed.region.v1.UploadRequest
-	(*UploadResponse)(nil),          // 52: watershed.region.v1.UploadResponse
-	(*VouchRequest)(nil),            // 53: watershed.region.v1.VouchRequest
-	(*VouchResponse)(nil),           // 54: watershed.region.v1.VouchResponse
-	(*UnflushedRequest_Read)(nil),   // 55: watershed.region.v1.UnflushedRequest.Read
-	(*UnflushedResponse_Flush)(nil), // 56: watershed.region.v1.UnflushedResponse.Flush
-	(*CopyResponse_End)(nil),        // 57: watershed.region.v1.CopyResponse.End
-	(*v1.ScanRequest)(nil),          // 58: watershed.v1.ScanRequest
-	(*v1.ShardState)(nil),           // 59: watershed.v1.ShardState
-	(*v1.TableValue)(nil),           // 60: watershed.v1.TableValue
-	(*v1.GetValueResponse)(nil),     // 61: watershed.v1.GetValueResponse
-	(*v11.RepairOrder)(nil),         // 62: watershed.peer.v1.RepairOrder
-	(*v1.Stall)(nil),                // 63: watershed.v1.Stall
-	(*v11.Extent)(nil),              // 64: watershed.peer.v1.Extent
-	(*v1.SinkRepair)(nil),           // 65: watershed.v1.SinkRepair
-	(*v1.LeftOut)(nil),              // 66: watershed.v1.LeftOut
+	(*CancelStatementRequest)(nil),  // 36: watershed.region.v1.CancelStatementRequest
+	(*CancelStatementResponse)(nil), // 37: watershed.region.v1.CancelStatementResponse
+	(*AlterRequest)(nil),            // 38: watershed.region.v1.AlterRequest
+	(*AlterResponse)(nil),           // 39: watershed.region.v1.AlterResponse
+	(*PlacementRequest)(nil),        // 40: watershed.region.v1.PlacementRequest
+	(*PlacementResponse)(nil),       // 41: watershed.region.v1.PlacementResponse
+	(*WorkerReport)(nil),            // 42: watershed.region.v1.WorkerReport
+	(*WorkerFunction)(nil),          // 43: watershed.region.v1.WorkerFunction
+	(*SourceReport)(nil),            // 44: watershed.region.v1.SourceReport
+	(*Sight)(nil),                   // 45: watershed.region.v1.Sight
+	(*Suspicion)(nil),               // 46: watershed.region.v1.Suspicion
+	(*Assignment)(nil),              // 47: watershed.region.v1.Assignment
+	(*JobAssignment)(nil),           // 48: watershed.region.v1.JobAssignment
+	(*Original)(nil),                // 49: watershed.region.v1.Original
+	(*PinnedVersion)(nil),           // 50: watershed.region.v1.PinnedVersion
+	(*AssignedSource)(nil),          // 51: watershed.region.v1.AssignedSource
+	(*Upstream)(nil),                // 52: watershed.region.v1.Upstream
+	(*UploadRequest)(nil),           // 53: watershed.region.v1.UploadRequest
+	(*UploadResponse)(nil),          // 54: watershed.region.v1.UploadResponse
+	(*VouchRequest)(nil),            // 55: watershed.region.v1.VouchRequest
+	(*VouchResponse)(nil),           // 56: watershed.region.v1.VouchResponse
+	(*UnflushedRequest_Read)(nil),   // 57: watershed.region.v1.UnflushedRequest.Read
+	(*UnflushedResponse_Flush)(nil), // 58: watershed.region.v1.UnflushedResponse.Flush
+	(*CopyResponse_End)(nil),        // 59: watershed.region.v1.CopyResponse.End
+	(*v1.ScanRequest)(nil),          // 60: watershed.v1.ScanRequest
+	(*v1.ShardState)(nil),           // 61: watershed.v1.ShardState
+	(*v1.TableValue)(nil),           // 62: watershed.v1.TableValue
+	(*v1.GetValueResponse)(nil),     // 63: watershed.v1.GetValueResponse
+	(*v11.RepairOrder)(nil),         // 64: watershed.peer.v1.RepairOrder
+	(*v1.Stall)(nil),                // 65: watershed.v1.Stall
+	(*v11.Extent)(nil),              // 66: watershed.peer.v1.Extent
+	(*v1.SinkRepair)(nil),           // 67: watershed.v1.SinkRepair
+	(*v1.LeftOut)(nil),              // 68: watershed.v1.LeftOut
 }
 var file_watershed_region_v1_region_proto_depIdxs = []int32{
-	55, // 0: watershed.region.v1.UnflushedRequest.reads:type_name -> watershed.region.v1.UnflushedRequest.Read
-	56, // 1: watershed.region.v1.UnflushedResponse.flushes:type_name -> watershed.region.v1.UnflushedResponse.Flush
+	57, // 0: watershed.region.v1.UnflushedRequest.reads:type_name -> watershed.region.v1.UnflushedRequest.Read
+	58, // 1: watershed.region.v1.UnflushedResponse.flushes:type_name -> watershed.region.v1.UnflushedResponse.Flush
 	0,  // 2: watershed.region.v1.AdvanceResponse.outcome:type_name -> watershed.region.v1.Outcome
 	18, // 3: watershed.region.v1.ProposeResponse.result:type_name -> watershed.region.v1.Result
 	15, // 4: watershed.region.v1.ProposeManyRequest.proposals:type_name -> watershed.region.v1.Proposal
 	17, // 5: watershed.region.v1.ProposeManyResponse.answers:type_name -> watershed.region.v1.ProposalAnswer
 	18, // 6: watershed.region.v1.ProposalAnswer.result:type_name -> watershed.region.v1.Result
 	18, // 7: watershed.region.v1.Result.each:type_name -> watershed.region.v1.Result
-	58, // 8: watershed.region.v1.ReadRequest.scan:type_name -> watershed.v1.ScanRequest
-	59, // 9: watershed.region.v1.ReadResponse.state:type_name -> watershed.v1.ShardState
-	60, // 10: watershed.region.v1.ReadTableResponse.values:type_name -> watershed.v1.TableValue
-	61, // 11: watershed.region.v1.ReadTableResponse.answer:type_name -> watershed.v1.GetValueResponse
-	57, // 12: watershed.region.v1.CopyResponse.end:type_name -> watershed.region.v1.CopyResponse.End
-	62, // 13: watershed.region.v1.StandRequest.order:type_name -> watershed.peer.v1.RepairOrder
-	59, // 14: watershed.region.v1.StandResponse.state:type_name -> watershed.v1.ShardState
-	63, // 15: watershed.region.v1.StandResponse.stalls:type_name -> watershed.v1.Stall
-	64, // 16: watershed.region.v1.StandResponse.extent:type_name -> watershed.peer.v1.Extent
+	60, // 8: watershed.region.v1.ReadRequest.scan:type_name -> watershed.v1.ScanRequest
+	61, // 9: watershed.region.v1.ReadResponse.state:type_name -> watershed.v1.ShardState
+	62, // 10: watershed.region.v1.ReadTableResponse.values:type_name -> watershed.v1.TableValue
+	63, // 11: watershed.region.v1.ReadTableResponse.answer:type_name -> watershed.v1.GetValueResponse
+	59, // 12: watershed.region.v1.CopyResponse.end:type_name -> watershed.region.v1.CopyResponse.End
+	64, // 13: watershed.region.v1.StandRequest.order:type_name -> watershed.peer.v1.RepairOrder
+	61, // 14: watershed.region.v1.StandResponse.state:type_name -> watershed.v1.ShardState
+	65, // 15: watershed.region.v1.StandResponse.stalls:type_name -> watershed.v1.Stall
+	66, // 16: watershed.region.v1.StandResponse.extent:type_name -> watershed.peer.v1.Extent
 	31, // 17: watershed.region.v1.StandResponse.left_out:type_name -> watershed.region.v1.LeftOutRows
 	27, // 18: watershed.region.v1.StandResponse.copy:type_name -> watershed.region.v1.CopyStatus
-	65, // 19: watershed.region.v1.StandResponse.repairs:type_name -> watershed.v1.SinkRepair
+	67, // 19: watershed.region.v1.StandResponse.repairs:type_name -> watershed.v1.SinkRepair
 	30, // 20: watershed.region.v1.StandResponse.rejected:type_name -> watershed.region.v1.RejectedRows
 	34, // 21: watershed.region.v1.ObserveResponse.groups:type_name -> watershed.region.v1.GroupView
 	35, // 22: watershed.region.v1.GroupView.seats:type_name -> watershed.region.v1.Seat
-	42, // 23: watershed.region.v1.WorkerReport.sources:type_name -> watershed.region.v1.SourceReport
-	41, // 24: watershed.region.v1.WorkerReport.functions:type_name -> watershed.region.v1.WorkerFunction
-	66, // 25: watershed.region.v1.SourceReport.left_out:type_name -> watershed.v1.LeftOut
-	43, // 26: watershed.region.v1.SourceReport.sight:type_name -> watershed.region.v1.Sight
-	44, // 27: watershed.region.v1.Sight.suspicions:type_name -> watershed.region.v1.Suspicion
-	46, // 28: watershed.region.v1.Assignment.jobs:type_name -> watershed.region.v1.JobAssignment
-	49, // 29: watershed.region.v1.JobAssignment.sources:type_name -> watershed.region.v1.AssignedSource
-	48, // 30: watershed.region.v1.JobAssignment.pinned:type_name -> watershed.region.v1.PinnedVersion
-	47, // 31: watershed.region.v1.JobAssignment.original:type_name -> watershed.region.v1.Original
-	50, // 32: watershed.region.v1.AssignedSource.upstream:type_name -> watershed.region.v1.Upstream
+	44, // 23: watershed.region.v1.WorkerReport.sources:type_name -> watershed.region.v1.SourceReport
+	43, // 24: watershed.region.v1.WorkerReport.functions:type_name -> watershed.region.v1.WorkerFunction
+	68, // 25: watershed.region.v1.SourceReport.left_out:type_name -> watershed.v1.LeftOut
+	45, // 26: watershed.region.v1.SourceReport.sight:type_name -> watershed.region.v1.Sight
+	46, // 27: watershed.region.v1.Sight.suspicions:type_name -> watershed.region.v1.Suspicion
+	48, // 28: watershed.region.v1.Assignment.jobs:type_name -> watershed.region.v1.JobAssignment
+	51, // 29: watershed.region.v1.JobAssignment.sources:type_name -> watershed.region.v1.AssignedSource
+	50, // 30: watershed.region.v1.JobAssignment.pinned:type_name -> watershed.region.v1.PinnedVersion
+	49, // 31: watershed.region.v1.JobAssignment.original:type_name -> watershed.region.v1.Original
+	52, // 32: watershed.region.v1.AssignedSource.upstream:type_name -> watershed.region.v1.Upstream
 	1,  // 33: watershed.region.v1.UploadResponse.outcome:type_name -> watershed.region.v1.UploadOutcome
 	8,  // 34: watershed.region.v1.ShardService.Points:input_type -> watershed.region.v1.PointsRequest
 	10, // 35: watershed.region.v1.ShardService.Advance:input_type -> watershed.region.v1.AdvanceRequest
@@ -4702,33 +4816,35 @@ var file_watershed_region_v1_region_proto_depIdxs = []int32{
 	23, // 42: watershed.region.v1.ShardService.OldRows:input_type -> watershed.region.v1.OldRowsRequest
 	25, // 43: watershed.region.v1.ShardService.Copy:input_type -> watershed.region.v1.CopyRequest
 	32, // 44: watershed.region.v1.ShardService.Observe:input_type -> watershed.region.v1.ObserveRequest
-	36, // 45: watershed.region.v1.ShardService.Alter:input_type -> watershed.region.v1.AlterRequest
+	38, // 45: watershed.region.v1.ShardService.Alter:input_type -> watershed.region.v1.AlterRequest
 	4,  // 46: watershed.region.v1.ShardService.Want:input_type -> watershed.region.v1.WantRequest
 	6,  // 47: watershed.region.v1.ShardService.Unflushed:input_type -> watershed.region.v1.UnflushedRequest
-	38, // 48: watershed.region.v1.ShardService.Placement:input_type -> watershed.region.v1.PlacementRequest
-	40, // 49: watershed.region.v1.CoordinatorService.Work:input_type -> watershed.region.v1.WorkerReport
-	51, // 50: watershed.region.v1.CheckpointService.Upload:input_type -> watershed.region.v1.UploadRequest
-	53, // 51: watershed.region.v1.CheckpointService.Vouch:input_type -> watershed.region.v1.VouchRequest
-	9,  // 52: watershed.region.v1.ShardService.Points:output_type -> watershed.region.v1.PointsResponse
-	11, // 53: watershed.region.v1.ShardService.Advance:output_type -> watershed.region.v1.AdvanceResponse
-	13, // 54: watershed.region.v1.ShardService.Propose:output_type -> watershed.region.v1.ProposeResponse
-	16, // 55: watershed.region.v1.ShardService.ProposeMany:output_type -> watershed.region.v1.ProposeManyResponse
-	20, // 56: watershed.region.v1.ShardService.Read:output_type -> watershed.region.v1.ReadResponse
-	22, // 57: watershed.region.v1.ShardService.ReadTable:output_type -> watershed.region.v1.ReadTableResponse
-	3,  // 58: watershed.region.v1.ShardService.Chain:output_type -> watershed.region.v1.ChainResponse
-	29, // 59: watershed.region.v1.ShardService.Stand:output_type -> watershed.region.v1.StandResponse
-	24, // 60: watershed.region.v1.ShardService.OldRows:output_type -> watershed.region.v1.OldRowsResponse
-	26, // 61: watershed.region.v1.ShardService.Copy:output_type -> watershed.region.v1.CopyResponse
-	33, // 62: watershed.region.v1.ShardService.Observe:output_type -> watershed.region.v1.ObserveResponse
-	37, // 63: watershed.region.v1.ShardService.Alter:output_type -> watershed.region.v1.AlterResponse
-	5,  // 64: watershed.region.v1.ShardService.Want:output_type -> watershed.region.v1.WantResponse
-	7,  // 65: watershed.region.v1.ShardService.Unflushed:output_type -> watershed.region.v1.UnflushedResponse
-	39, // 66: watershed.region.v1.ShardService.Placement:output_type -> watershed.region.v1.PlacementResponse
-	45, // 67: watershed.region.v1.CoordinatorService.Work:output_type -> watershed.region.v1.Assignment
-	52, // 68: watershed.region.v1.CheckpointService.Upload:output_type -> watershed.region.v1.UploadResponse
-	54, // 69: watershed.region.v1.CheckpointService.Vouch:output_type -> watershed.region.v1.VouchResponse
-	52, // [52:70] is the sub-list for method output_type
-	34, // [34:52] is the sub-list for method input_type
+	40, // 48: watershed.region.v1.ShardService.Placement:input_type -> watershed.region.v1.PlacementRequest
+	36, // 49: watershed.region.v1.ShardService.CancelStatement:input_type -> watershed.region.v1.CancelStatementRequest
+	42, // 50: watershed.region.v1.CoordinatorService.Work:input_type -> watershed.region.v1.WorkerReport
+	53, // 51: watershed.region.v1.CheckpointService.Upload:input_type -> watershed.region.v1.UploadRequest
+	55, // 52: watershed.region.v1.CheckpointService.Vouch:input_type -> watershed.region.v1.VouchRequest
+	9,  // 53: watershed.region.v1.ShardService.Points:output_type -> watershed.region.v1.PointsResponse
+	11, // 54: watershed.region.v1.ShardService.Advance:output_type -> watershed.region.v1.AdvanceResponse
+	13, // 55: watershed.region.v1.ShardService.Propose:output_type -> watershed.region.v1.ProposeResponse
+	16, // 56: watershed.region.v1.ShardService.ProposeMany:output_type -> watershed.region.v1.ProposeManyResponse
+	20, // 57: watershed.region.v1.ShardService.Read:output_type -> watershed.region.v1.ReadResponse
+	22, // 58: watershed.region.v1.ShardService.ReadTable:output_type -> watershed.region.v1.ReadTableResponse
+	3,  // 59: watershed.region.v1.ShardService.Chain:output_type -> watershed.region.v1.ChainResponse
+	29, // 60: watershed.region.v1.ShardService.Stand:output_type -> watershed.region.v1.StandResponse
+	24, // 61: watershed.region.v1.ShardService.OldRows:output_type -> watershed.region.v1.OldRowsResponse
+	26, // 62: watershed.region.v1.ShardService.Copy:output_type -> watershed.region.v1.CopyResponse
+	33, // 63: watershed.region.v1.ShardService.Observe:output_type -> watershed.region.v1.ObserveResponse
+	39, // 64: watershed.region.v1.ShardService.Alter:output_type -> watershed.region.v1.AlterResponse
+	5,  // 65: watershed.region.v1.ShardService.Want:output_type -> watershed.region.v1.WantResponse
+	7,  // 66: watershed.region.v1.ShardService.Unflushed:output_type -> watershed.region.v1.UnflushedResponse
+	41, // 67: watershed.region.v1.ShardService.Placement:output_type -> watershed.region.v1.PlacementResponse
+	37, // 68: watershed.region.v1.ShardService.CancelStatement:output_type -> watershed.region.v1.CancelStatementResponse
+	47, // 69: watershed.region.v1.CoordinatorService.Work:output_type -> watershed.region.v1.Assignment
+	54, // 70: watershed.region.v1.CheckpointService.Upload:output_type -> watershed.region.v1.UploadResponse
+	56, // 71: watershed.region.v1.CheckpointService.Vouch:output_type -> watershed.region.v1.VouchResponse
+	53, // [53:72] is the sub-list for method output_type
+	34, // [34:53] is the sub-list for method input_type
 	34, // [34:34] is the sub-list for extension type_name
 	34, // [34:34] is the sub-list for extension extendee
 	0,  // [0:34] is the sub-list for field type_name
@@ -4741,16 +4857,16 @@ func file_watershed_region_v1_region_proto_init() {
 	}
 	file_watershed_region_v1_region_proto_msgTypes[7].OneofWrappers = []any{}
 	file_watershed_region_v1_region_proto_msgTypes[19].OneofWrappers = []any{}
-	file_watershed_region_v1_region_proto_msgTypes[40].OneofWrappers = []any{}
-	file_watershed_region_v1_region_proto_msgTypes[44].OneofWrappers = []any{}
-	file_watershed_region_v1_region_proto_msgTypes[47].OneofWrappers = []any{}
+	file_watershed_region_v1_region_proto_msgTypes[42].OneofWrappers = []any{}
+	file_watershed_region_v1_region_proto_msgTypes[46].OneofWrappers = []any{}
+	file_watershed_region_v1_region_proto_msgTypes[49].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_region_v1_region_proto_rawDesc), len(file_watershed_region_v1_region_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   56,
+			NumMessages:   58,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

@@ -21,21 +21,22 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	ShardService_Points_FullMethodName      = "/watershed.region.v1.ShardService/Points"
-	ShardService_Advance_FullMethodName     = "/watershed.region.v1.ShardService/Advance"
-	ShardService_Propose_FullMethodName     = "/watershed.region.v1.ShardService/Propose"
-	ShardService_ProposeMany_FullMethodName = "/watershed.region.v1.ShardService/ProposeMany"
-	ShardService_Read_FullMethodName        = "/watershed.region.v1.ShardService/Read"
-	ShardService_ReadTable_FullMethodName   = "/watershed.region.v1.ShardService/ReadTable"
-	ShardService_Chain_FullMethodName       = "/watershed.region.v1.ShardService/Chain"
-	ShardService_Stand_FullMethodName       = "/watershed.region.v1.ShardService/Stand"
-	ShardService_OldRows_FullMethodName     = "/watershed.region.v1.ShardService/OldRows"
-	ShardService_Copy_FullMethodName        = "/watershed.region.v1.ShardService/Copy"
-	ShardService_Observe_FullMethodName     = "/watershed.region.v1.ShardService/Observe"
-	ShardService_Alter_FullMethodName       = "/watershed.region.v1.ShardService/Alter"
-	ShardService_Want_FullMethodName        = "/watershed.region.v1.ShardService/Want"
-	ShardService_Unflushed_FullMethodName   = "/watershed.region.v1.ShardService/Unflushed"
-	ShardService_Placement_FullMethodName   = "/watershed.region.v1.ShardService/Placement"
+	ShardService_Points_FullMethodName          = "/watershed.region.v1.ShardService/Points"
+	ShardService_Advance_FullMethodName         = "/watershed.region.v1.ShardService/Advance"
+	ShardService_Propose_FullMethodName         = "/watershed.region.v1.ShardService/Propose"
+	ShardService_ProposeMany_FullMethodName     = "/watershed.region.v1.ShardService/ProposeMany"
+	ShardService_Read_FullMethodName            = "/watershed.region.v1.ShardService/Read"
+	ShardService_ReadTable_FullMethodName       = "/watershed.region.v1.ShardService/ReadTable"
+	ShardService_Chain_FullMethodName           = "/watershed.region.v1.ShardService/Chain"
+	ShardService_Stand_FullMethodName           = "/watershed.region.v1.ShardService/Stand"
+	ShardService_OldRows_FullMethodName         = "/watershed.region.v1.ShardService/OldRows"
+	ShardService_Copy_FullMethodName            = "/watershed.region.v1.ShardService/Copy"
+	ShardService_Observe_FullMethodName         = "/watershed.region.v1.ShardService/Observe"
+	ShardService_Alter_FullMethodName           = "/watershed.region.v1.ShardService/Alter"
+	ShardService_Want_FullMethodName            = "/watershed.region.v1.ShardService/Want"
+	ShardService_Unflushed_FullMethodName       = "/watershed.region.v1.ShardService/Unflushed"
+	ShardService_Placement_FullMethodName       = "/watershed.region.v1.ShardService/Placement"
+	ShardService_CancelStatement_FullMethodName = "/watershed.region.v1.ShardService/CancelStatement"
 )
 
 // ShardServiceClient is the client API for ShardService service.
@@ -78,6 +79,8 @@ type ShardServiceClient interface {
 	Unflushed(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[UnflushedRequest, UnflushedResponse], error)
 	// Placement returns the region's placement table as the node has it.
 	Placement(ctx context.Context, in *PlacementRequest, opts ...grpc.CallOption) (*PlacementResponse, error)
+	// CancelStatement passes on a request to cancel that has reached the SQL port of another node.
+	CancelStatement(ctx context.Context, in *CancelStatementRequest, opts ...grpc.CallOption) (*CancelStatementResponse, error)
 }
 
 type shardServiceClient struct {
@@ -262,6 +265,16 @@ func (c *shardServiceClient) Placement(ctx context.Context, in *PlacementRequest
 	return out, nil
 }
 
+func (c *shardServiceClient) CancelStatement(ctx context.Context, in *CancelStatementRequest, opts ...grpc.CallOption) (*CancelStatementResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CancelStatementResponse)
+	err := c.cc.Invoke(ctx, ShardService_CancelStatement_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // ShardServiceServer is the server API for ShardService service.
 // All implementations must embed UnimplementedShardServiceServer
 // for forward compatibility.
@@ -302,6 +315,8 @@ type ShardServiceServer interface {
 	Unflushed(grpc.BidiStreamingServer[UnflushedRequest, UnflushedResponse]) error
 	// Placement returns the region's placement table as the node has it.
 	Placement(context.Context, *PlacementRequest) (*PlacementResponse, error)
+	// CancelStatement passes on a request to cancel that has reached the SQL port of another node.
+	CancelStatement(context.Context, *CancelStatementRequest) (*CancelStatementResponse, error)
 	mustEmbedUnimplementedShardServiceServer()
 }
 
@@ -356,6 +371,9 @@ func (UnimplementedShardServiceServer) Unflushed(grpc.BidiStreamingServer[Unflus
 }
 func (UnimplementedShardServiceServer) Placement(context.Context, *PlacementRequest) (*PlacementResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Placement not implemented")
+}
+func (UnimplementedShardServiceServer) CancelStatement(context.Context, *CancelStatementRequest) (*CancelStatementResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CancelStatement not implemented")
 }
 func (UnimplementedShardServiceServer) mustEmbedUnimplementedShardServiceServer() {}
 func (UnimplementedShardServiceServer) testEmbeddedByValue()                      {}
@@ -612,6 +630,24 @@ func _ShardService_Placement_Handler(srv interface{}, ctx context.Context, dec f
 	return interceptor(ctx, in, info, handler)
 }
 
+func _ShardService_CancelStatement_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CancelStatementRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ShardServiceServer).CancelStatement(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ShardService_CancelStatement_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ShardServiceServer).CancelStatement(ctx, req.(*CancelStatementRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // ShardService_ServiceDesc is the grpc.ServiceDesc for ShardService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -662,6 +698,10 @@ var ShardService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Placement",
 			Handler:    _ShardService_Placement_Handler,
+		},
+		{
+			MethodName: "CancelStatement",
+			Handler:    _ShardService_CancelStatement_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{
