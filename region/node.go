@@ -293,7 +293,7 @@ func (n *Node) wire() (err error) {
 		Config: c, Version: n.o.Version, Router: n.env.Router, Conns: n.env.Conns, Coordinator: leads, Carrier: n.carrier,
 		Logger: n.o.Logger.Named("service"), Registerer: n.metrics.Now, Readers: n.readers, Bounds: n.bounds, Admission: n.admission,
 		Functions: n.o.Parts.Functions, Folds: n.o.Parts.Folds, Targets: n.o.Parts.checkSink, Fits: n.o.Parts.fitSink,
-		Places: n.o.Parts.placeOf, Guard: n.env.Guard, ProbeKey: n.prober.Key(), Stalls: n.openStalls(first, leads), Memory: n.bufferMemory,
+		CancelStatement: n.cancelStatement, Places: n.o.Parts.placeOf, Guard: n.env.Guard, ProbeKey: n.prober.Key(), Stalls: n.openStalls(first, leads), Memory: n.bufferMemory,
 	}
 	o.Layouts, _ = n.o.Parts.Sinks.(emit.Inspector)
 	o.Rules, o.Topics = n.rules, n.o.Parts.Topics
@@ -343,7 +343,7 @@ func (n *Node) newCoordinator(first *replica.Replica) *coordinator.Coordinator {
 		Logger: n.o.Logger.Named("coordinator"), Changed: first.Changed, Dead: n.dead, Slack: &n.slack, Isolated: n.carrier.Isolated,
 		Witnesses: c.Witnesses(),
 		Nodes:     n.nodeIDs,
-		Clusters:  n.peers.KafkaClusters,
+		Clusters:  n.peers,
 		Reported:  n.peers.Reported,
 		Holders:   n.peers.Holders,
 		FirstPointsIn: func(ctx context.Context, regions []crdt.RegionID, id crdt.GenerationID) (crdt.Frontier, error) {
@@ -372,7 +372,7 @@ func (n *Node) Run(ctx context.Context) error {
 	running, ctx := errgroup.WithContext(ctx)
 	running.Go(func() error { return n.server.Serve(n.grpc) })
 	running.Go(func() error {
-		n.peers.Discover(ctx, n.o.LearnEvery)
+		n.followPeers(ctx)
 		return nil
 	})
 	running.Go(func() error {

@@ -42,8 +42,12 @@ func (n *Node) newSQL() *pgwire.Server {
 		Running:       &n.server.Reporter.Running,
 		OldTypes:      n.o.Config.EditionChoice().Value().OldLayouts(),
 		API:           n.apiForSQL, DDL: n.o.Config.SQL.DDL,
+
+		CancelElsewhere: n.server.CancelElsewhere,
 	})
 }
+
+func (n *Node) cancelStatement(key []byte) bool { return n.sqlServer.Cancel(key) }
 
 // ddlPatience is how long a statement tries each call, as `watershed job apply` does.
 const ddlPatience = time.Minute

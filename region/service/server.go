@@ -55,6 +55,7 @@ import (
 
 // Peers serves other regions. peer.Server implements it.
 type Peers interface {
+	Cluster() string
 	// Check refuses callers that do not belong to this deployment.
 	Check(h *peerv1.Hello) error
 	Pull(stream grpc.BidiStreamingServer[peerv1.PullRequest, peerv1.PullResponse]) error
@@ -111,6 +112,8 @@ type Options struct {
 	// TrySink returns why this node could not write to a sink, as emit.Trier does. It may be nil, and so may Logs.
 	TrySink func(context.Context, emit.Spec) error
 	Logs    standby.Logs
+	// CancelStatement is pgwire.Server.Cancel. It may be nil.
+	CancelStatement func(key []byte) bool
 	// Topics reads the region's log for queries of sources. It may be nil.
 	Topics topicscan.Topics
 	// Check tries the services that the configuration in force names. It may be nil.
@@ -192,7 +195,8 @@ func New(o Options) *Server {
 	s := &Server{o: o, metrics: newCallMetrics(o.Registerer), stopped: make(chan struct{}), tableScans: make(chan struct{}, maxTableScans)}
 	s.Workflows = &workflow.Runner{Config: o.Config, Router: o.Router, Coordinator: o.Coordinator, Calls: s, Logger: o.Logger}
 	s.reads = read.New(read.Options{
-		Deployment: o.Deployment, Region: o.Region, Router: o.Router, Conns: o.Conns, Coordinator: o.Coordinator,
+		Deployment: o.Deployment, Region: o.Region, OnlyRegion: len(o.Others()) == len(o.Witnesses()),
+		Router: o.Router, Conns: o.Conns, Coordinator: o.Coordinator,
 		Workflows: s.Workflows, Readers: o.Readers, Bounds: o.Bounds, Registerer: o.Registerer, CheckStage: checkStage, Memory: o.Memory,
 	})
 	s.Auditor = audit.New(o.Audit, s.Workflows, o.Router, o.Registerer)

@@ -71,10 +71,31 @@ func (c *session) planFetch(ctx context.Context, f *sql.Fetch) (*plan, error) {
 				yield(nil, err)
 				return
 			}
-			cursor.take(ctx, f.Count, timeout)(yield)
+			cursor.take(ctx, f.Count, c.patience(cursor, f.Count, timeout))(yield)
 		}
 	}
 	return p, nil
+}
+
+const (
+	// psycopgPage is how many rows psycopg 3 fetches at once for a loop over a named cursor.
+	psycopgPage = 100
+	// wholeCount is a timeout with which a FETCH ends only at its count.
+	wholeCount = 100 * 365 * 24 * time.Hour
+)
+
+// patience returns the timeout of a FETCH. Psycopg 3 takes a page that is not full for the end of a cursor, and would leave a subscription
+// without an error. It is the driver that describes a cursor after DECLARE, so its pages wait until they are full.
+func (c *session) patience(cursor *portal, count int64, timeout time.Duration) time.Duration {
+	if cursor.plan.follow == nil || !cursor.described || count != psycopgPage || timeout != forever {
+		return timeout
+	}
+	if !cursor.warned {
+		cursor.warned = true
+		c.caller().Notice("this FETCH waits for 100 rows, since psycopg ends a loop at a shorter page: to get each row at once, " +
+			"set the cursor's itersize to 1, or use stream()")
+	}
+	return wholeCount
 }
 
 // cursor returns a portal of a SELECT. One of a FETCH could read itself.

@@ -16,12 +16,6 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 )
 
-// cancelRequest begins a connection that only cancels the statement of another. Its cancelKey follows.
-const cancelRequest = "\x04\xd2\x16\x2e"
-
-// cancelKey is what the protocol calls a process id and a secret. Both are random, since the request comes without a password.
-type cancelKey [8]byte
-
 // logIn reads the client's first messages, and returns the context of its reads. For a request to cancel, the error is io.EOF.
 func (c *session) logIn(ctx context.Context) (context.Context, error) {
 	first, err := c.in.body(maxGreeting)
@@ -29,7 +23,7 @@ func (c *session) logIn(ctx context.Context) (context.Context, error) {
 		return nil, err
 	}
 	if key, ok := strings.CutPrefix(string(first), cancelRequest); ok && len(key) == len(cancelKey{}) {
-		c.server.cancel(cancelKey([]byte(key)))
+		c.server.cancelAnywhere(ctx, []byte(key))
 		return nil, io.EOF
 	}
 	if err := c.start(ctx, first); err != nil {
@@ -107,18 +101,5 @@ func (c *session) welcome() (leave func()) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		delete(s.sessions, key)
-	}
-}
-
-// cancel ends the statement that a session is running, if there is one.
-func (s *Server) cancel(key cancelKey) {
-	s.mu.Lock()
-	c := s.sessions[key]
-	s.mu.Unlock()
-	if c == nil {
-		return
-	}
-	if cancel := c.running.Load(); cancel != nil {
-		(*cancel)(errCancelled)
 	}
 }

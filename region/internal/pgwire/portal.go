@@ -29,6 +29,8 @@ type portal struct {
 	feed        *feed                              // that next reads, for a SUBSCRIBE
 	fetched     time.Time
 	ended       bool
+	described   bool // by a message of the protocol
+	warned      bool // of a FETCH that waits for its whole count
 	held, lasts bool // it is a cursor WITH HOLD; and its transaction has committed
 }
 
@@ -122,7 +124,12 @@ func (c *session) sendRows(p *portal, most int, appendRow func([]byte, []crdt.Va
 	defer c.interruptible(p.cancel)()
 	defer c.server.o.Running.BeginSQL(c.server.o.Gate.User(p.ctx), c.out.conn.RemoteAddr().String(), p.of.text)()
 	meter := pace.NewMeter(p.ctx)
-	for ; most == 0 || n < most; n++ {
+	more := func() bool { return true }
+	if most > 0 && p.plan.follow != nil && !p.ended { // a driver hands over no row until its batch has ended
+		p.start()
+		more = p.feed.batch(forever)
+	}
+	for ; (most == 0 || n < most) && more(); n++ {
 		row, err := p.pull()
 		if row == nil {
 			return n, err

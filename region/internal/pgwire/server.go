@@ -19,6 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/pace"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	"github.com/watershed-db/watershed/region/internal/activity"
 	"github.com/watershed-db/watershed/region/internal/ddl"
@@ -67,6 +68,8 @@ type Options struct {
 	API func(ctx context.Context, conn net.Conn) (*ddl.API, error)
 	// DDL lets clients create, drop and inspect sources, views and sinks, and read sources.
 	DDL bool
+	// CancelElsewhere passes the key of a request to cancel on to the other nodes, for their Server.Cancel. It may be nil.
+	CancelElsewhere func(ctx context.Context, key []byte)
 }
 
 // Server serves one port.
@@ -74,6 +77,8 @@ type Server struct {
 	o       Options
 	seconds *prometheus.HistogramVec
 	slow    prometheus.Counter
+
+	forwarded pace.Bucket // of requests to cancel
 
 	mu        sync.Mutex
 	strangers list.List // of net.Conn, the oldest first

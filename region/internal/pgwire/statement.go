@@ -248,6 +248,7 @@ func (c *session) describe(m *pgproto3.Describe) error {
 	if m.ObjectType == ofPortal {
 		p, err := c.portal(m.Name)
 		if err == nil {
+			p.described = true
 			c.out.describe(p.fields)
 		}
 		return err

@@ -2,7 +2,9 @@ package pgwire
 
 import (
 	"context"
+	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -154,6 +156,57 @@ func TestAPortalOfASubscriptionIsSuspendedAtItsLimit(t *testing.T) {
 		c.round("(upsert|a|3) (upsert|a|4) PortalSuspended ready:T", execute("p", 2))
 		c.ask("COMMIT", "<COMMIT> ready:I")
 		p.holds(1, 0)
+	})
+}
+
+func TestAFetchSizeHoldsNoRowBack(t *testing.T) {
+	inBubble(t, func(t *testing.T, p *port) {
+		c := p.logIn()
+		c.ask("BEGIN", "<BEGIN> ready:T")
+		c.round("ParseComplete BindComplete (upsert|a|1) (upsert|b|2) PortalSuspended ready:T", parse("", "SUBSCRIBE totals"), bind("p", ""), execute("p", 100))
+		time.AfterFunc(time.Hour, func() { p.changes <- 3 })
+		c.round("(upsert|a|3) PortalSuspended ready:T", execute("p", 100))
+	})
+}
+
+func TestALoopOfPsycopgGetsNoShortPage(t *testing.T) {
+	inBubble(t, func(t *testing.T, p *port) {
+		const columns = "[_op shop total] "
+		c := p.logIn()
+		c.ask("BEGIN; DECLARE c CURSOR FOR SUBSCRIBE totals", "<BEGIN> <DECLARE CURSOR> ready:T")
+		c.round(columns+"ready:T", &pgproto3.Describe{ObjectType: ofPortal, Name: "c"})
+		want := columns + "NoticeResponse (upsert|a|1) (upsert|b|2) "
+		for total := int64(3); total <= psycopgPage; total++ {
+			time.AfterFunc(time.Duration(total)*time.Second, func() { p.changes <- total })
+			want += fmt.Sprintf("(upsert|a|%d) ", total)
+		}
+		c.ask("FETCH FORWARD 100 FROM c", want+"<FETCH 100> ready:T")
+		p.changes <- 0
+		c.ask("FETCH FORWARD 50 FROM c", columns+"(upsert|a|0) <FETCH 1> ready:T")
+	})
+}
+
+func TestARequestToCancelReachesItsSessionThroughAnotherNodeAtABoundedRate(t *testing.T) {
+	inBubble(t, func(t *testing.T, p *port) {
+		other := serve(t)
+		var forwarded atomic.Int64
+		other.o.CancelElsewhere = func(_ context.Context, key []byte) {
+			forwarded.Add(1)
+			p.Cancel(key)
+		}
+		c := p.logIn()
+		c.send(&pgproto3.Query{String: "SUBSCRIBE totals"})
+		c.hears("[_op shop total]", "(upsert|a|1)", "(upsert|b|2)")
+		other.cancel(c)
+		c.expect("ERROR:57014 ready:I")
+
+		const burst = int64(forwardBurst / forwardEvery)
+		for range 2 * burst {
+			other.cancelAnywhere(t.Context(), []byte("stranger"))
+		}
+		if n := forwarded.Load(); n < burst || n > burst+1 {
+			t.Errorf("%d requests were passed on at once", n)
+		}
 	})
 }
 
