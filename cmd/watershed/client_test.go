@@ -172,7 +172,7 @@ func TestWatchPrintsChangesUntilItIsInterrupted(t *testing.T) {
 		out, errs := &signals{text: "retracted", seen: seen}, &bytes.Buffer{}
 		done := make(chan int, 1)
 		go func() {
-			done <- execute(ctx, []string{"watch", "surge", "--output", format, "--endpoint", endpoint}, out, errs)
+			done <- execute(ctx, []string{"watch", "surge", "--snapshot=false", "--output", format, "--endpoint", endpoint}, out, errs)
 		}()
 		<-seen
 		interrupt()
@@ -194,8 +194,8 @@ func TestWatchOutlivesACutButFailsWhenTheJobIsGone(t *testing.T) {
 		return status.Error(codes.NotFound, "the job was deleted")
 	}}
 	endpoint := n.serve(t)
-	out, stderr, code := watershed(t, "watch", "surge", "--endpoint", endpoint)
-	if want := "watershed: the watch was cut, changes may be missing: going away\nwatershed: watch surge: the job was deleted\n"; code != 1 ||
+	out, stderr, code := watershed(t, "watch", "surge", "--snapshot=false", "--endpoint", endpoint)
+	if want := "watershed: the watch was cut, retractions may be missing: going away\nwatershed: watch surge: the job was deleted\n"; code != 1 ||
 		stderr != want || bytes.Count(out, []byte("\n")) != 4 {
 		t.Errorf("status %d, %s%s", code, out, stderr)
 	}

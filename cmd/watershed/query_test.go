@@ -102,7 +102,7 @@ func TestAWatchPrintsTheColumnsThatItGetsAfterASwitch(t *testing.T) {
 		})
 		return status.Error(codes.NotFound, "the job was deleted")
 	}}
-	if out, stderr, _ := watershed(t, "watch", "surge", "--endpoint", n.serve(t)); !bytes.Contains(out, []byte(`"key":{},"tips":7`)) {
+	if out, stderr, _ := watershed(t, "watch", "surge", "--snapshot=false", "--endpoint", n.serve(t)); !bytes.Contains(out, []byte(`"key":{},"tips":7`)) {
 		t.Errorf("%s%s", out, stderr)
 	}
 }

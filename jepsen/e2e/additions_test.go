@@ -129,7 +129,7 @@ func regionalTrial(u *upgradeRun) upgradeJob {
 	}, func(step int) {
 		for _, region := range u.regions() {
 			await(u.t, settleWithin, "the regional job's row in "+region, func() (bool, string) {
-				rows := string(watershed(u.t, nil, append([]string{"query", "apart"}, u.endpoint(region)...)...).stdout)
+				rows := string(watershed(u.t, nil, append([]string{"query", "apart", "--region", region}, u.endpoint(region)...)...).stdout)
 				return strings.Count(rows, "\n") == 1 && strings.Contains(rows, fmt.Sprintf(`{"at":%q},"n":%d,`, region, step+1)), rows
 			})
 		}

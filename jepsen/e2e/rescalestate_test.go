@@ -82,7 +82,7 @@ func (w *twins) agree() {
 			if len(sources) == 0 || !lists.All(sources, func(s jobview.Source) bool { return s.Offset == int64(w.rounds*mixRound) }) {
 				return nil
 			}
-			return valuesUpTo(string(watershed(w.t, nil, append([]string{"query", job, "--output", "jsonl"}, w.endpoint(region)...)...).stdout), "99")
+			return valuesUpTo(string(watershed(w.t, nil, append([]string{"query", job, "--region", region, "--output", "jsonl"}, w.endpoint(region)...)...).stdout), "99")
 		}
 		for _, job := range w.jobs {
 			await(w.t, settleWithin, job+" to have the rows of its twin in "+region, func() (bool, string) {

@@ -189,7 +189,7 @@ func TestARegionalPipeAndACopiedTableRunInARegionOnceTheyNameIt(t *testing.T) {
 		t.Errorf("the pipe has run in %s: %v, %v", east, ends, err)
 	}
 	apply(west + ", " + east)
-	d.says(d.abroad, `"n":1,"last":"amy"`, "query", "known")
+	d.says(d.abroad, `"n":1,"last":"amy"`, "query", "known", "--region", east)
 	d.search()
 }
 
@@ -354,7 +354,7 @@ func TestOnlyChangedRulesNeedAResponseFromTheRegion(t *testing.T) {
 	expect("orders", "note    residency")
 }
 
-func TestEveryClientSaysOrIsToldWhoseRowsItReads(t *testing.T) {
+func TestEveryClientMustSayWhoseRowsItReads(t *testing.T) {
 	t.Parallel()
 	each := strings.Replace(eventsJob, "NAME", "each", 1) + "scope: region"
 	western := strings.Replace(eventsJob, "NAME", "western", 1) + inTheWest
@@ -363,19 +363,20 @@ func TestEveryClientSaysOrIsToldWhoseRowsItReads(t *testing.T) {
 		must(t, "produce", region+"/events", writeJob(t, `{"ts":1700000000000,"customer":"of-`+region+`"}`), "--data", d.dir)
 	}
 	both := d.Regions[east].GRPC[0] + "," + d.Regions[west].GRPC[0]
-	reads := func(region string, told bool, args ...string) {
+	reads := func(region string, args ...string) {
 		t.Helper()
 		await(t, settleWithin, fmt.Sprint(args, " to read in ", region), func() (bool, string) {
 			r := watershed(t, nil, append(args, "--endpoint", both)...)
-			return bytes.Contains(r.stdout, []byte("of-"+region)) && bytes.Contains(r.stderr, []byte("rows of "+region)) == told, string(r.stdout) + string(r.stderr)
+			return bytes.Contains(r.stdout, []byte("of-"+region)), string(r.stdout) + string(r.stderr)
 		})
 	}
-	reads(east, true, "query", "each")
-	reads(west, false, "query", "each", "--region", west)
-	reads(west, true, "query", "western")
-	reads(east, true, "sql", "SELECT * FROM each")
-	reads(west, false, "sql", "SELECT * FROM each", "--region", west)
-	reads(west, true, "sql", "SELECT * FROM western")
+	reads(west, "query", "each", "--region", west)
+	reads(west, "query", "western")
+	reads(west, "sql", "SELECT * FROM each", "--region", west)
+	reads(west, "sql", "SELECT * FROM western")
+	for _, args := range [][]string{{"query", "each"}, {"watch", "each"}, {"sql", "SELECT * FROM each"}} {
+		watershed(t, nil, append(args, "--endpoint", both)...).refused(t, 1, "name the region")
+	}
 
 	get := func(path, lastEvent string) (status int, region string) {
 		request, err := http.NewRequestWithContext(t.Context(), http.MethodHead, "http://"+d.Regions[east].HTTP[0]+"/v1/jobs/each/"+path, nil)
@@ -386,22 +387,20 @@ func TestEveryClientSaysOrIsToldWhoseRowsItReads(t *testing.T) {
 		defer response.Body.Close()
 		return response.StatusCode, response.Header.Get("Watershed-Region")
 	}
-	for _, c := range [][3]string{{"rows", "", east}, {"rows?region=" + west, "", ""}, {"watch", east, east}, {"watch", west, ""}} {
+	for _, c := range [][3]string{{"rows", "", ""}, {"rows?region=" + east, "", east}, {"rows?region=" + west, "", ""}, {"watch", east, east}, {"watch", west, ""}} {
 		if status, region := get(c[0], c[1]); region != c[2] || (status == http.StatusOK) != (region != "") {
 			t.Errorf("%q: status %d from %q", c, status, region)
 		}
 	}
 
-	for options, want := range map[string]string{"": "of-" + east + " told", "?options=-cregion%3D" + west: "of-" + west} {
+	for options, want := range map[string]string{"": "", "?options=-cregion%3D" + west: "of-" + west} {
 		config, err := pgconn.ParseConfig("postgres://ana@" + d.Regions[east].SQL[0] + "," + d.Regions[west].SQL[0] + "/shop" + options)
 		noError(t, err)
-		told := ""
-		config.OnNotice = func(*pgconn.PgConn, *pgconn.Notice) { told += " told" }
 		conn, err := pgconn.ConnectConfig(t.Context(), config)
 		noError(t, err)
 		var rows strings.Builder
 		_, err = conn.CopyTo(t.Context(), &rows, "COPY each (customer) TO STDOUT")
-		if got := strings.TrimSpace(rows.String()) + told; got != want || err != nil {
+		if got := strings.TrimSpace(rows.String()); got != want || (err != nil) != (want == "") {
 			t.Errorf("SQL with %q gives %q: %v", options, got, err)
 		}
 		conn.Close(t.Context())

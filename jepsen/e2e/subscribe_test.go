@@ -266,14 +266,14 @@ func (s *subscribers) byProgram(name, program string, args ...string) {
 
 func (s *subscribers) byOthers() {
 	s.byLines("HTTP", func() (io.Reader, func() error) {
-		request, _ := http.NewRequestWithContext(s.ctx, http.MethodGet, "http://"+s.Regions[east].HTTP[s.home]+"/v1/jobs/totals/watch?snapshot=true", nil)
+		request, _ := http.NewRequestWithContext(s.ctx, http.MethodGet, "http://"+s.Regions[east].HTTP[s.home]+"/v1/jobs/totals/watch", nil)
 		answer, err := http.DefaultClient.Do(request)
 		if err != nil {
 			return strings.NewReader(""), func() error { return err }
 		}
 		return answer.Body, answer.Body.Close
 	})
-	s.byProgram("the command", binary(s.t), append([]string{"watch", "totals", "--snapshot", "--output", "jsonl"}, s.endpoint(east)...)...)
+	s.byProgram("the command", binary(s.t), append([]string{"watch", "totals", "--output", "jsonl"}, s.endpoint(east)...)...)
 	if _, err := exec.LookPath("psql"); err == nil { // it buffers what goes into a pipe
 		s.byProgram("psql", "stdbuf", "-oL", "psql", "-X", s.url(s.home), "-c", "COPY (SUBSCRIBE totals) TO STDOUT")
 	} else {

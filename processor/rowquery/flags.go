@@ -72,7 +72,7 @@ type Watch struct {
 // Flags adds the flags to a set.
 func (w *Watch) Flags(f *pflag.FlagSet) {
 	w.Filter.Flags(f)
-	f.BoolVar(&w.Snapshot, "snapshot", false, "begin with all rows, and make up for what an interruption misses")
+	f.BoolVar(&w.Snapshot, "snapshot", true, "begin with all rows; with --snapshot=false, an interruption may miss that a row has vanished")
 }
 
 // Query holds the flags of a query.

@@ -35,7 +35,6 @@ type options struct {
 	slow               func()
 	access             string
 	region             string
-	regionNotice       func(job, region string)
 }
 
 // slowAfter is how long a call goes unanswered before it is called slow.
@@ -87,7 +86,6 @@ type Client struct {
 	o         options
 	endpoints []string
 	writer    writer
-	chosen    chosenRegions
 
 	mu struct {
 		sync.Mutex
@@ -111,7 +109,7 @@ func New(endpoints []string, opts ...Option) (*Client, error) {
 	}
 	c := &Client{endpoints: append([]string(nil), endpoints...)}
 	c.o = options{patience: defaultPatience, minPause: 50 * time.Millisecond, maxPause: time.Second, access: os.Getenv(AccessVariable)}
-	c.o.region, c.o.regionNotice = os.Getenv(RegionVariable), logRegion
+	c.o.region = os.Getenv(RegionVariable)
 	for _, opt := range opts {
 		opt(&c.o)
 	}

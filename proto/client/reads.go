@@ -25,9 +25,6 @@ func (c *Client) Get(ctx context.Context, selection *watershedv1.Selection) (out
 		if complete && !answer.GetComplete() {
 			return errCantWait
 		}
-		if err := c.settleRegion(in.Selection, answer.GetColumns()); err != nil {
-			return err
-		}
 		name := seenAs(selection.GetJob(), answer.GetColumns().GetRegion())
 		if err := c.sessionOf(selection).see(name, append(answer.GetOtherShards(), answer.GetShard())...); err != nil {
 			return err

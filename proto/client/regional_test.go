@@ -1,8 +1,6 @@
 package client
 
 import (
-	"errors"
-	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -71,31 +69,6 @@ var regionReads = map[string]func(*testing.T, *Client, *watershedv1.Selection) (
 	},
 }
 
-func TestAClientTellsOfTheRegionThatItChoosesAndKeepsToIt(t *testing.T) {
-	for name, read := range regionReads {
-		synctest.Test(t, func(t *testing.T) {
-			w, told := world{}, ""
-			first, _, second := w.startIn(t, a, "west"), w.startIn(t, b, "east"), w.startIn(t, c, "west")
-			cl := w.client(t, []string{a, b, c}, WithRegionNotice(func(job, region string) { told += fmt.Sprintln(job, region) }))
-			gets := func(job, want string) {
-				t.Helper()
-				if got, err := read(t, cl, &watershedv1.Selection{Job: job}); got != want || (want == "") != errors.Is(err, ErrNoAnswer) {
-					t.Errorf("a %s of %s is answered in %q, want %q: %v", name, job, got, want, err)
-				}
-			}
-			gets("sales", "west")
-			gets("sales-v2", "east")
-			first.server.Stop()
-			gets("sales", "west")
-			second.server.Stop()
-			gets("sales", "")
-			if told != "sales west\nsales-v2 east\n" {
-				t.Errorf("a %s has told of\n%s", name, told)
-			}
-		})
-	}
-}
-
 func TestANamedRegionIsFoundAmongTheEndpoints(t *testing.T) {
 	t.Setenv(RegionVariable, "east")
 	for name, read := range regionReads {
@@ -103,8 +76,7 @@ func TestANamedRegionIsFoundAmongTheEndpoints(t *testing.T) {
 			w, began := world{}, time.Now()
 			w.startIn(t, a, "west")
 			w.startIn(t, b, "east")
-			cl := w.client(t, []string{a, b}, WithSession(NewSession()),
-				WithRegionNotice(func(string, string) { t.Errorf("a %s tells of a region that was named", name) }))
+			cl := w.client(t, []string{a, b}, WithSession(NewSession()))
 			for named, want := range map[string]string{"": "east", "west": "west", "north": ""} {
 				got, err := read(t, cl, &watershedv1.Selection{Job: "sales", Region: named})
 				if got != want || (want == "") != (status.Code(err) == codes.FailedPrecondition) || time.Since(began) > 0 {
@@ -120,7 +92,7 @@ func TestAWatchOfARegionalJobWaitsForItsRegion(t *testing.T) {
 		w := world{}
 		home := w.startIn(t, a, "west")
 		w.startIn(t, b, "east")
-		watch, err := w.client(t, []string{a, b}, WithRegionNotice(nil)).Watch(t.Context(), &watershedv1.Selection{Job: "sales"}, nil)
+		watch, err := w.client(t, []string{a, b}).Watch(t.Context(), &watershedv1.Selection{Job: "sales"}, nil)
 		if err != nil || !watch.Next() {
 			t.Fatal(err)
 		}

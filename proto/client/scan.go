@@ -89,7 +89,7 @@ func (s *Scan) begin(ctx context.Context, in *watershedv1.ScanRequest, cc *grpc.
 	if in.GetSelection().GetComplete() != nil && !first.GetComplete() {
 		return errCantWait
 	}
-	return s.client.settleRegion(in.GetSelection(), s.columns)
+	return nil
 }
 
 // brokeOff is the error of a stream that has ended before it should.

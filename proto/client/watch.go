@@ -28,17 +28,14 @@ type Watch struct {
 	cuts    int
 	err     error
 
-	keys    *subscriber.Keys // nil unless it is a subscription
-	synced  func()
-	resends bool
+	keys   *subscriber.Keys // nil unless it is a subscription
+	synced func()
 }
 
-// reasonSwitched is the ErrorDetail.reason of a read that a switch to another generation has ended.
-const reasonSwitched = "switched"
-
 // Watch streams a row for each change from now on. It returns once a node has begun to answer. If the stream breaks, the
-// watch continues at the next node that answers, until ctx ends. Changes in between are missed. Before it looks for that
-// node, Next calls cut, if not nil, with the reason. The watch of a regional job continues only in its region.
+// watch continues at the next node that answers, until ctx ends, and gives all present rows, since any may have changed.
+// Only Subscribe also retracts those that have vanished in between. Before it looks for that node, Next calls cut, if not nil,
+// with the reason. The watch of a regional job continues only in its region.
 func (c *Client) Watch(ctx context.Context, selection *watershedv1.Selection, cut func(error)) (*Watch, error) {
 	return c.watch(ctx, selection, &Watch{cut: cut})
 }
@@ -83,9 +80,6 @@ func (c *Client) watch(ctx context.Context, selection *watershedv1.Selection, w 
 	return w, nil
 }
 
-// ResendAfterSwitch makes the watch give all rows of the job after it has switched to another generation, since any may have changed.
-func (w *Watch) ResendAfterSwitch() { w.resends = true }
-
 // find makes a node answer, before opening ends.
 func (w *Watch) find(opening context.Context) error {
 	return w.client.each(opening, func(_ context.Context, part time.Duration, cc *grpc.ClientConn) error {
@@ -101,9 +95,6 @@ func (w *Watch) find(opening context.Context) error {
 		}
 		if err == nil && first.GetColumns() == nil {
 			err = status.Error(codes.Internal, "protocol error: the node's response does not begin with the column list")
-		}
-		if err == nil {
-			err = w.client.settleRegion(in.Selection, first.GetColumns())
 		}
 		if err == nil {
 			w.request.Selection.Region = cmp.Or(in.Selection.Region, first.GetColumns().GetRegion())
@@ -187,7 +178,7 @@ func (w *Watch) Next() bool {
 			if w.cut != nil {
 				w.cut(inWords(err))
 			}
-			w.request.Resend = w.resends && Detail(err).GetReason() == reasonSwitched
+			w.request.Resend = w.keys == nil
 			w.err = w.find(w.ctx)
 		}
 	}

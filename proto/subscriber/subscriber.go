@@ -26,7 +26,7 @@ const (
 var (
 	// ErrForgotten ends a subscription that needs keys which did not fit into its Memory.
 	ErrForgotten = status.Error(codes.ResourceExhausted, "rows may have vanished or expired, and the node can't name them, since the subscriber has more "+
-		"than it can remember. Discard the rows and subscribe again, to fewer keys if possible; or use `watershed watch --snapshot` or a client library, "+
+		"than it can remember. Discard the rows and subscribe again, to fewer keys if possible; or use `watershed watch` or a client library, "+
 		"which remember keys themselves")
 	// errNoSnapshot has the code after which clients try another node.
 	errNoSnapshot = status.Error(codes.Unavailable, "the node's build can't begin a watch with all rows: upgrade it, or ask another node")

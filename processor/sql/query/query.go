@@ -46,8 +46,8 @@ type Session struct {
 	Zone                    *time.Location    // one of internal/zone; nil for UTC
 	Midnights               bool              // the text of a date has its time, 00:00:00
 	Settings                map[string]string // for current_setting and pg_settings
-	// KnowsRegion says that the caller has named the region of regional jobs, or is told of it in another way. Otherwise a notice names it.
-	KnowsRegion bool
+	// Region is the one whose rows the caller wants of regional jobs, or "".
+	Region string
 	// Set runs set_config, and returns the new value. It may be nil.
 	Set func(name, value string, local bool) (string, error)
 	// Notice takes what the caller should show beside the rows, such as a region that can't be reached. It may be nil. It is called only

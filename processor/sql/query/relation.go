@@ -146,7 +146,7 @@ func candidates(ctx context.Context, source Source, name string) ([]Relation, er
 func undashed(name string) string { return strings.ReplaceAll(name, "-", "_") }
 
 func (p *planner) scan(r Relation, at sql.Node, asked request) error {
-	s := Scan{Bounds: make([]Bound, len(r.Columns)), Notice: p.notice, KnowsRegion: p.session.KnowsRegion, EdgesOnly: asked.edgesOnly}
+	s := Scan{Bounds: make([]Bound, len(r.Columns)), Notice: p.notice, Region: p.session.Region, EdgesOnly: asked.edgesOnly}
 	for i, b := range asked.bounds {
 		s.Bounds[i] = b.tidied()
 	}

@@ -62,8 +62,8 @@ type Scan struct {
 	Bounds []Bound                  // one for each column
 	Row    func([]crdt.Value) error // neither changes nor keeps the row
 	Notice func(text string)        // takes what the reader should know about the rows
-	// KnowsRegion is that of the Session.
-	KnowsRegion bool
+	// Region is that of the Session.
+	Region string
 	// EdgesOnly lets the relation leave out any rows, as long as the others have the least and greatest values of its Edges columns.
 	EdgesOnly bool
 }

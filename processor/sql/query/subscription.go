@@ -25,10 +25,10 @@ type Changes struct {
 
 // Following is what a subscription asks of a relation.
 type Following struct {
-	Bounds      []Bound // as in a Scan
-	Notice      func(text string)
-	KnowsRegion bool
-	Memory      subscriber.Memory // may be nil
+	Bounds []Bound // as in a Scan
+	Notice func(text string)
+	Region string
+	Memory subscriber.Memory // may be nil
 	// Judge is a subscriber.Judge.
 	Judge func(row []crdt.Value) (sum uint64, wanted bool, err error)
 	// Upsert gives the subscriber the row that was judged last.
@@ -143,7 +143,7 @@ func (s *Subscription) Run(ctx context.Context, session Session, args []crdt.Val
 	relation := s.relation
 	relation.Scan = func(ctx context.Context, scan Scan) error {
 		return relation.Changes.Follow(ctx, Following{
-			Bounds: scan.Bounds, Notice: scan.Notice, KnowsRegion: scan.KnowsRegion, Memory: memory,
+			Bounds: scan.Bounds, Notice: scan.Notice, Region: scan.Region, Memory: memory,
 			Judge:  func(row []crdt.Value) (uint64, bool, error) { return r.judge(scan, row) },
 			Upsert: r.upsert, Delete: r.delete, Synced: r.synced,
 			Interrupted: func(why error) {

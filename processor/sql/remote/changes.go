@@ -42,7 +42,7 @@ func (j *job) changes() *query.Changes {
 		Follow: func(ctx context.Context, asked query.Following) error {
 			f := &following{Following: asked, places: places, shown: make([]crdt.Value, len(places))}
 			f.reading = reading{job: j, row: make([]crdt.Value, len(j.columns))}
-			f.reading.Scan = query.Scan{Bounds: make([]query.Bound, len(j.columns)), Notice: asked.Notice, KnowsRegion: asked.KnowsRegion}
+			f.reading.Scan = query.Scan{Bounds: make([]query.Bound, len(j.columns)), Notice: asked.Notice, Region: asked.Region}
 			for i, place := range places {
 				f.reading.Bounds[place] = asked.Bounds[i]
 			}
@@ -110,7 +110,7 @@ func (f *following) take(m *watershedv1.WatchResponse) error {
 		f.broken = time.Time{}
 	} else if c.GetGlobal() != f.reading.listed.GetGlobal() {
 		return query.ErrChanged
-	} else if err := f.reading.begin(c); err != nil {
+	} else if err := f.reading.check(c); err != nil {
 		return err
 	}
 	for _, cut := range m.GetShard().GetCut() {

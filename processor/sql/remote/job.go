@@ -3,7 +3,6 @@ package remote
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 	"sync/atomic"
@@ -40,7 +39,7 @@ type job struct {
 	stage   string // "" for the job's own rows
 	listed  *watershedv1.Columns
 	columns []query.Column
-	region  string // whose rows are read of a regional job; "" for those of the node
+	region  string // whose rows are read of a regional job, unless the session names one
 }
 
 func (s source) job(ctx context.Context, listed *watershedv1.Job) (query.Relation, error) {
@@ -253,14 +252,6 @@ func (r *reading) run(ctx context.Context) error {
 	return nil
 }
 
-// begin takes the columns of an answer.
-func (r *reading) begin(c *watershedv1.Columns) error {
-	if c.GetRegion() != "" && !r.KnowsRegion {
-		r.Notice(fmt.Sprintf("job %s is regional, and these are only the rows of %s", r.name, c.GetRegion()))
-	}
-	return r.check(c)
-}
-
 // get reads the rows of one key.
 func (r *reading) get(ctx context.Context, sel *watershedv1.Selection) error {
 	var header metadata.MD
@@ -272,7 +263,7 @@ func (r *reading) get(ctx context.Context, sel *watershedv1.Selection) error {
 	if err != nil {
 		return err
 	}
-	if err := r.begin(answer.GetColumns()); err != nil {
+	if err := r.check(answer.GetColumns()); err != nil {
 		return err
 	}
 	r.note(answer.GetShard())
@@ -291,7 +282,7 @@ func (r *reading) stream(ctx context.Context, sel *watershedv1.Selection) error 
 		m, err = stream.Recv()
 		switch part := m.GetPart().(type) {
 		case *watershedv1.ScanResponse_Columns:
-			err = r.begin(part.Columns)
+			err = r.check(part.Columns)
 		case *watershedv1.ScanResponse_Rows:
 			err = r.pass(part.Rows.GetRows())
 		case *watershedv1.ScanResponse_Summary:

@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -12,7 +13,7 @@ import (
 // selection returns the selection of a key's rows in the windows that a scan asks for.
 func (j *job) selection(s query.Scan, key []*watershedv1.KeyFilter) *watershedv1.Selection {
 	bounds := s.Bounds
-	sel := &watershedv1.Selection{Job: j.name, Stage: j.stage, Region: j.region, Key: key, OmitPoints: true, EdgesOnly: s.EdgesOnly}
+	sel := &watershedv1.Selection{Job: j.name, Stage: j.stage, Region: cmp.Or(s.Region, j.region), Key: key, OmitPoints: true, EdgesOnly: s.EdgesOnly}
 	if ms, ok := query.Millis(bounds[windowStart].Low); ok {
 		sel.FromMs = &ms
 	}

@@ -24,7 +24,7 @@ var largeAnswers = grpc.MaxCallRecvMsgSize(64 << 20)
 // New returns the jobs and tables of the node behind conn. A token travels in the outgoing metadata of each call's context, or in conn.
 func New(conn grpc.ClientConnInterface) query.Source { return NewLocating(conn, nil) }
 
-// Locate returns a connection to a node that has the wanted rows of a regional job, and its region. probe selects no rows of that job.
+// Locate returns a connection to a node that has the wanted rows of a regional job, and the region that the caller has named. probe selects no rows of that job.
 type Locate func(ctx context.Context, probe *watershedv1.Selection) (conn grpc.ClientConnInterface, region string, err error)
 
 // NewLocating is New for a caller with nodes in several regions. It reads each regional job where locate says, unless that is nil.

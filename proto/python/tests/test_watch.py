@@ -24,7 +24,7 @@ def test_a_watch_continues_when_its_node_is_killed(deployment: Deployment) -> No
     cuts: list[Error] = []
     changed = threading.Event()
 
-    def keep_ordering() -> None:  # changes are missed until the watch has found its next node
+    def keep_ordering() -> None:
         while not changed.wait(0.05):
             deployment.produce("east/orders", order)
 
@@ -66,7 +66,7 @@ def test_a_watch_with_a_snapshot_has_the_rows_of_the_query_through_changes_of_th
     until("the rows", lambda: len(list(client.query("kept"))) == 2)
     rows: dict[str, int] = {}
     synced: list[int] = []
-    with client.watch("kept", snapshot=True, on_synced=lambda: synced.append(len(rows))) as watch:
+    with client.watch("kept", on_synced=lambda: synced.append(len(rows))) as watch:
         follow({"{'shop': 'a'}": 1, "{'shop': 'b'}": 2})
         apply("SELECT shop, sum(2 * price) AS total FROM kept_sales WHERE price > 1 GROUP BY shop")
         follow({"{'shop': 'b'}": 4})

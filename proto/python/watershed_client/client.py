@@ -10,7 +10,6 @@ from .errors import Error
 from .nodes import Nodes
 from .pb import state_pb2 as pb
 from .reads import Rows, Watch
-from .regions import Regions
 from .registry import Jobs, Tables
 from .session import Session
 from .table import Table
@@ -31,7 +30,7 @@ class Client:
         timeout: the seconds for which a call keeps trying. For a query or a watch it bounds only the beginning.
         session: makes sure that no query shows less than an earlier one did.
         region: whose rows are read of regional jobs. Endpoints of other regions still serve all other calls.
-            Default: $WATERSHED_REGION, or else the first region that answers for a job, which is logged as a warning.
+            Default: $WATERSHED_REGION.
     """
 
     def __init__(
@@ -56,7 +55,7 @@ class Client:
         self._nodes = Nodes(endpoints, Folder(access) if access else None, timeout)
         self._writer = Writer(self._nodes)
         self._session = session
-        self._regions = Regions(os.environ.get("WATERSHED_REGION", "") if region is None else region)
+        self._region = os.environ.get("WATERSHED_REGION", "") if region is None else region
         self.jobs = Jobs(self._nodes)
         self.tables = Tables(self._nodes)
 
@@ -105,12 +104,12 @@ class Client:
             to_ms=ms_of(until) if until else None,
             closed=closed,
             stage=stage,
-            region=region,
+            region=region or self._region,
             consistency=CONSISTENCIES[consistency],
             complete=pb.Completeness(to_ms=ms_of(complete_to), regions=regions) if complete_to else None,
         )
         request = pb.ScanRequest(selection=selection, top=top, by=by)
-        return Rows(self._nodes, self._regions, request, self._session, timeout)
+        return Rows(self._nodes, request, self._session, timeout)
 
     def watch(
         self,
@@ -120,23 +119,24 @@ class Client:
         stage: str = "",
         region: str = "",
         on_cut: Callable[[Error], object] | None = None,
-        snapshot: bool = False,
+        snapshot: bool = True,
         on_synced: Callable[[], object] | None = None,
     ) -> Watch:
-        """Returns the rows of a job that change from now on. A slow reader gets a key's latest row, not every change.
+        """Returns all rows of a job, and then those that change. A slow reader gets a key's latest row, not every change.
 
-        When the watch is interrupted, it calls on_cut with the reason, or else logs a warning. Then it looks for
-        another node for as long as it takes. Changes in between are missed. A regional job stays in its region.
+        The last row of each window and key is that of a query. It calls on_synced when it has given all, and for a
+        consistent job also after each cut of its inputs. A reader that falls too far behind gets an Error.
 
-        With snapshot, it gives all rows first, and again after each interruption, and retracts those that have vanished
-        or expired. So the last row of each window and key is that of a query. It calls on_synced when it has given all,
-        and for a consistent job also after each cut of its inputs. A reader that falls too far behind gets an Error.
+        When the watch is interrupted, it calls on_cut with the reason, and looks for another node for as long as it
+        takes. It then gives all rows again, and retracts those that have vanished. A regional job stays in its region.
+
+        Without snapshot, it begins with the next change, and can't retract what vanishes during an interruption.
         """
         if on_synced and not snapshot:
             raise ValueError("on_synced needs snapshot")
-        selection = pb.Selection(job=job, key=filters(key), stage=stage, region=region, omit_points=True)
+        selection = pb.Selection(job=job, key=filters(key), stage=stage, region=region or self._region, omit_points=True)
         request = pb.WatchRequest(selection=selection, snapshot=snapshot)
-        return Watch(self._nodes, self._regions, request, on_cut, on_synced)
+        return Watch(self._nodes, request, on_cut, on_synced)
 
     def table(self, name: str) -> Table:
         """Returns a table by name. If it does not exist, its calls raise NotFound."""

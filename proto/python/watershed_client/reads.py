@@ -12,7 +12,6 @@ from .errors import Error, Incomplete, NoAnswer, cut_short, malformed
 from .keys import Keys
 from .nodes import Nodes, Stream, Try
 from .pb import state_pb2 as pb
-from .regions import Regions
 from .session import Session, seen_as
 from .values import FIRST_MS, Columns, Row, time_of
 
@@ -32,7 +31,7 @@ class Rows:
     """
 
     def __init__(
-        self, nodes: Nodes, regions: Regions, request: pb.ScanRequest, session: Session | None, timeout: float | None
+        self, nodes: Nodes, request: pb.ScanRequest, session: Session | None, timeout: float | None
     ) -> None:
         self.region: str | None = None
         """The region whose rows these are, if the job is regional."""
@@ -47,7 +46,6 @@ class Rows:
         request = pb.ScanRequest(stream_states=True)
         request.MergeFrom(self._request)
         selection, left = request.selection, node.left()
-        self._regions.fill(selection)
         selection.omit_points = self._session is None
         name = seen_as(selection.job, selection.region)
         if self._session:  # a selection may name a region for a global job too
@@ -62,7 +60,6 @@ class Rows:
                     raise malformed("it does not begin with its columns")
                 if selection.HasField("complete") and not first.complete:
                     raise Incomplete("the node can't wait for a complete answer: upgrade it", reason="incomplete")
-                self._regions.settle(selection, first.columns)
             self._columns, self.region = Columns(first.columns), first.columns.region or None
             with self._stream.within(node.left()):
                 self._receive()
@@ -146,7 +143,6 @@ class Watch:
     def __init__(
         self,
         nodes: Nodes,
-        regions: Regions,
         request: pb.WatchRequest,
         on_cut: Callable[[Error], object] | None,
         on_synced: Callable[[], object] | None = None,
@@ -154,8 +150,8 @@ class Watch:
         self.region: str | None = None
         """The region whose rows these are, if the job is regional."""
         self.cuts = 0
-        """How often the watch was interrupted. Without a snapshot, changes in between are missed."""
-        self._nodes, self._regions, self._request, self._on_cut = nodes, regions, request, on_cut
+        """How often the watch was interrupted. Without a snapshot, retractions in between are missed."""
+        self._nodes, self._request, self._on_cut = nodes, request, on_cut
         self._rows: deque[tuple[Columns, pb.Row]] = deque()
         self._keys = Keys() if request.snapshot else None
         self._columns: Columns | None = None
@@ -167,7 +163,6 @@ class Watch:
 
     def _open(self, node: Try) -> None:
         selection = self._request.selection
-        self._regions.fill(selection)
         self._stream = stream = node.stream("StateService/Watch", self._request, pb.WatchResponse)
         if self._closed:  # close may have seen the stream before
             stream.close()
@@ -178,7 +173,6 @@ class Watch:
                 raise malformed("it does not begin with its columns")
             if self._keys and not first.snapshot:
                 raise Error("the node's build can't begin a watch with all rows: upgrade it", StatusCode.UNAVAILABLE)
-            self._regions.settle(selection, first.columns)
         selection.region = selection.region or first.columns.region
         self.region = first.columns.region or None
         self._take(first)
@@ -218,12 +212,13 @@ class Watch:
         if not why.temporary:
             raise why from None
         self.cuts += 1
+        self._request.resend = not self._keys
         if self._on_cut:
             self._on_cut(why)
         elif self._keys:
             log.info("the watch of %s was cut, and will give all rows again: %s", self._request.selection.job, why)
         else:
-            log.warning("the watch of %s was cut, changes may be missing: %s", self._request.selection.job, why)
+            log.warning("the watch of %s was cut, retractions may be missing: %s", self._request.selection.job, why)
         while not self._ended():
             try:
                 return self._nodes.search(self._open)

@@ -41,6 +41,7 @@ type liveRows struct {
 
 	state   watershedv1.StateServiceClient
 	job     string
+	region  string // of the node, which the page names
 	columns *watershedv1.Columns
 	step    int64
 }
@@ -54,7 +55,8 @@ func (r *liveRows) Filtered() bool {
 func (v *visit) liveRows(shown *watershedv1.ShowJobResponse, step int64) *liveRows {
 	ctx, cancel := context.WithTimeout(v.ctx, partWait)
 	defer cancel()
-	r := &liveRows{state: watershedv1.NewStateServiceClient(v.api), job: shown.GetJob().GetName(), columns: shown.GetJob().GetColumns(), step: step}
+	r := &liveRows{state: watershedv1.NewStateServiceClient(v.api), job: shown.GetJob().GetName(), region: v.who.GetRegion(),
+		columns: shown.GetJob().GetColumns(), step: step}
 	if shown.GetJob().GetRegional() != nil {
 		r.Notes = append(r.Notes, "The job is regional: these are only the rows of "+v.who.GetRegion()+".")
 	}
@@ -135,7 +137,7 @@ func (r *liveRows) scan(ctx context.Context, key []*watershedv1.KeyFilter, after
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stream, err := r.state.Scan(ctx, &watershedv1.ScanRequest{Selection: &watershedv1.Selection{
-		Job: r.job, Key: key, EndsAfterMs: after, Consistency: watershedv1.Consistency_CONSISTENCY_LOCAL, OmitPoints: true,
+		Job: r.job, Region: r.region, Key: key, EndsAfterMs: after, Consistency: watershedv1.Consistency_CONSISTENCY_LOCAL, OmitPoints: true,
 	}})
 	for bytes := 0; err == nil; {
 		var m *watershedv1.ScanResponse

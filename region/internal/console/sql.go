@@ -214,7 +214,7 @@ func (p *sqlPage) query(v *visit, statement *sql.Select) error {
 	began := time.Now()
 	here := func(context.Context, *watershedv1.Selection) (grpc.ClientConnInterface, string, error) {
 		p.regional.Store(true)
-		return v.api, "", nil // a node has only its own region's rows
+		return v.api, v.who.GetRegion(), nil // a node has only its own region's rows
 	}
 	q, err := query.Prepare(v.ctx, remote.NewLocating(v.api, here), statement, nil)
 	if err != nil {

@@ -29,5 +29,5 @@ func newClient(options ...client.Option) (*client.Client, error) {
 		return callersConn(ctx).NewStream(ctx, d, method, o...)
 	}
 	redirect := client.WithDialOptions(grpc.WithUnaryInterceptor(unary), grpc.WithStreamInterceptor(stream))
-	return client.New([]string{"node:0"}, append(options, client.WithAccess(""), client.WithRegion(""), client.WithRegionNotice(nil), redirect)...)
+	return client.New([]string{"node:0"}, append(options, client.WithAccess(""), client.WithRegion(""), redirect)...)
 }

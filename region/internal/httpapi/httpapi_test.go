@@ -161,7 +161,7 @@ func TestAWatchOutlivesTheServersTimeoutsAndTellsOfCutsAndOfItsEnd(t *testing.T)
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
 		n.stream <- &watershedv1.WatchResponse{Columns: columns}
-		events := bufio.NewReader(n.open(t, request("GET /v1/jobs/j/watch", "")).Body)
+		events := bufio.NewReader(n.open(t, request("GET /v1/jobs/j/watch?snapshot=false", "")).Body)
 		time.AfterFunc(time.Hour, func() {
 			n.stream <- &watershedv1.WatchResponse{Rows: rowOf("x\n\nevent: end")}
 			n.stream <- status.Error(codes.Unavailable, "switched")
@@ -187,7 +187,7 @@ func TestAWatchThatNobodyReadsGivesItsPlaceBack(t *testing.T) {
 		for range 4 { // half of the connections
 			n.stream = make(chan any, 1)
 			n.stream <- &watershedv1.WatchResponse{Columns: columns}
-			n.open(t, request("GET /v1/jobs/j/watch", ""))
+			n.open(t, request("GET /v1/jobs/j/watch?snapshot=false", ""))
 		}
 		if w := n.answer(request("GET /", "")); w.Code != 429 || w.Header().Get("Retry-After") != "1" {
 			t.Errorf("beside them: %d %v", w.Code, w.Header())
@@ -203,7 +203,7 @@ func TestASubscriberThatStallsIsToldWhyItWasCutOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
 		n.stream <- &watershedv1.WatchResponse{Columns: columns, Snapshot: true}
-		body := n.open(t, request("GET /v1/jobs/j/watch?snapshot=true", "")).Body
+		body := n.open(t, request("GET /v1/jobs/j/watch", "")).Body
 		<-time.After(toldWithin / 2)
 		events, err := io.ReadAll(body)
 		if err != nil || !strings.Contains(string(events), "event: end\n"+`data: {"code":"resource_exhausted","message":"the subscriber is too slow`) {

@@ -142,9 +142,6 @@ func (a *API) serveWatch(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	defer watch.Close()
-	if !r.URL.Query().Has("snapshot") {
-		watch.ResendAfterSwitch()
-	}
 	w.Header().Set("Content-Type", eventsType)
 	w.Header().Set("X-Accel-Buffering", "no") // nginx would hold the events back
 	nameRegion(w, watch.Columns())

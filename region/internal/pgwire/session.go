@@ -241,7 +241,7 @@ func (c *session) caller() query.Session {
 	return query.Session{
 		User: c.user, Database: c.database, Version: "PostgreSQL " + serverVersion + " (Watershed " + c.server.o.Version + ")",
 		Now: time.Now(), Zone: c.settings.zone(), Midnights: c.settings.hasOnlyInstants(), Settings: c.settings.now, Set: c.settings.setConfig,
-		KnowsRegion: c.settings.now[regionSetting] != "",
+		Region: c.settings.now[regionSetting],
 		Notice: func(text string) {
 			c.out.send(&pgproto3.NoticeResponse{Severity: "WARNING", SeverityUnlocalized: "WARNING", Code: "01000", Message: withoutZeros(text)})
 		},

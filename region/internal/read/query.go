@@ -34,7 +34,7 @@ func (s *Server) withQuery(ctx context.Context, scan *watershedv1.ScanRequest, r
 	for plans := 1; ; plans++ {
 		v, err := s.view(ctx, scan.GetSelection().GetJob())
 		if err == nil {
-			err = s.checkRegion(v, scan.GetSelection().GetRegion())
+			err = s.checkRegion(v, scan.GetSelection())
 		}
 		if err == nil {
 			v, err = v.ofStage(scan.GetSelection().GetStage())

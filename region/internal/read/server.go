@@ -19,6 +19,7 @@ import (
 type Options struct {
 	Deployment  string
 	Region      string
+	OnlyRegion  bool // no other region of the deployment holds data
 	Router      *router.Router
 	Conns       *router.Conns
 	Coordinator *coordinator.Coordinator

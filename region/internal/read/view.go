@@ -153,13 +153,26 @@ func (s *Server) checkRunsHere(v view) error {
 	return nil
 }
 
-// checkRegion refuses a read that wants another region's rows of a regional job.
-func (s *Server) checkRegion(v view, wanted string) error {
-	if g := v.serving(); g.Regional() && wanted != "" && wanted != s.o.Region {
+// checkRegion refuses a read that wants another region's rows of a regional job, or does not say whose. Behind a load balancer, such a
+// read would get other rows each time.
+func (s *Server) checkRegion(v view, selection *watershedv1.Selection) error {
+	g, wanted := v.serving(), selection.GetRegion()
+	switch {
+	case !g.Regional() || wanted == s.o.Region:
+		return nil
+	case wanted != "":
 		return router.WithReason(codes.FailedPrecondition, reasonOtherRegion, "job %s is regional, and this node has the rows of %s, not of %.64s: ask a node there",
 			v.lineage.Job, s.o.Region, wanted)
+	case s.o.OnlyRegion || len(g.Plan.Scope.Regions) == 1 || selectsNoWindow(selection):
+		return nil
 	}
-	return nil
+	return status.Errorf(codes.InvalidArgument, "job %s is regional, so each region has other rows: name the region to read, as with --region %s, "+
+		"WATERSHED_REGION or SET region = '%[2]s'", v.lineage.Job, s.o.Region)
+}
+
+// selectsNoWindow reports whether a selection asks only for columns and positions.
+func selectsNoWindow(s *watershedv1.Selection) bool {
+	return s.GetEndsAfterMs() == crdt.MaxTime || s.FromMs != nil && s.ToMs != nil && *s.FromMs >= *s.ToMs
 }
 
 // columns returns the columns of an answer, which for a regional job say whose rows it has.

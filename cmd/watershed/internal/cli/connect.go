@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,13 +42,8 @@ func (c *Connection) AddRegionFlag(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&c.region, "region", "", rowquery.RegionUsage)
 }
 
-// tellOfRegions makes a client say whose rows it reads of a regional job, if nobody has told it.
-func tellOfRegions(cmd *cobra.Command) client.Option {
-	return client.WithRegionNotice(func(job, region string) {
-		fmt.Fprintf(cmd.ErrOrStderr(), "watershed: warning: job %s is regional, and these are only the rows of %s; --region or %s chooses the region\n",
-			output.Printable(job), output.Printable(region), client.RegionVariable)
-	})
-}
+// Region returns the region that the flag names, or else the environment.
+func (c *Connection) Region() string { return cmp.Or(c.region, os.Getenv(client.RegionVariable)) }
 
 // Addresses returns the endpoints from the flag, or else from the environment.
 func (c *Connection) Addresses() []string {
@@ -71,7 +67,7 @@ func (c *Connection) With(cmd *cobra.Command, f func(context.Context, *client.Cl
 	if c.Timeout <= 0 {
 		return Usagef("--timeout %s: want more than 0", c.Timeout)
 	}
-	options := append([]client.Option{client.WithPatience(c.Timeout), tellOfRegions(cmd)}, c.Options...)
+	options := append([]client.Option{client.WithPatience(c.Timeout)}, c.Options...)
 	if c.region != "" {
 		options = append(options, client.WithRegion(c.region))
 	}

@@ -139,7 +139,7 @@ func (d *Diff) look(ctx context.Context, c *client.Client) error {
 			return err
 		}
 		s.Columns, s.horizon, s.watermark = scan.Columns(), crdt.MinTime, crdt.MaxTime
-		if region := s.Columns.GetRegion(); region != "" { // the client would choose one for each name
+		if region := s.Columns.GetRegion(); region != "" { // both sides are read where the first has answered
 			d.Old.region, d.New.region = region, region
 		}
 		for _, shard := range scan.Summary().GetShards() {

@@ -33,7 +33,7 @@ func TestBothGenerationsAreReadInOneRegion(t *testing.T) {
 	watershedv1.RegisterStateServiceServer(server, wandering{})
 	go func() { _ = server.Serve(l) }() // it fails when it is stopped
 	defer server.Stop()
-	c, err := client.New([]string{l.Addr().String()}, client.WithAccess(""), client.WithRegion(""), client.WithRegionNotice(nil))
+	c, err := client.New([]string{l.Addr().String()}, client.WithAccess(""), client.WithRegion(""))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -58,7 +58,7 @@ func (s *Shell) run(ctx context.Context, text string) error {
 		case *sql.CreateSource, *sql.CreateView, *sql.CreateSink:
 			err = sql.Errorf(st, sql.Unsupported, "it in a file, for `watershed job apply FILE.sql`", "CREATE is not run here")
 		case *sql.Subscribe:
-			err = sql.Errorf(st, sql.Unsupported, "`watershed watch JOB --snapshot`, or a client of the SQL port", "SUBSCRIBE is not run here")
+			err = sql.Errorf(st, sql.Unsupported, "`watershed watch JOB`, or a client of the SQL port", "SUBSCRIBE is not run here")
 		case *sql.Copy:
 			err = sql.Errorf(st, sql.Unsupported, "SELECT with --output csv, or a client of the SQL port", "COPY is not run here")
 		default:
@@ -86,7 +86,7 @@ func (s *Shell) query(ctx context.Context, st *sql.Select) error {
 			fmt.Fprintf(s.Stderr, "watershed: warning: %s\n", output.Printable(n))
 		}
 	}()
-	session := query.Session{User: cmp.Or(s.User, "watershed"), Database: "watershed", Version: "Watershed " + s.Version, Now: time.Now(), KnowsRegion: true,
+	session := query.Session{User: cmp.Or(s.User, "watershed"), Database: "watershed", Version: "Watershed " + s.Version, Now: time.Now(),
 		Notice: func(text string) { notices = append(notices, text) }}
 	out, rows := output.NewValues(s.Stdout, s.Format, lists.Map(q.Columns, func(c query.Column) string { return c.Name })), 0
 	for row, err := range q.Rows(ctx, session, nil) {

@@ -180,7 +180,7 @@ func (w *workload) count(s side, region string, key func(order) string) map[stri
 
 func (w *workload) settle(ctx context.Context, region, job string, want map[string]int64) {
 	stream.Settle(ctx, w.stage, verdict.Residency, "the rows of "+job+" in "+region, func(ctx context.Context) (int, error) {
-		a, err := stream.Scan(ctx, w.clients[region], &watershedv1.Selection{Job: job})
+		a, err := stream.Scan(ctx, w.clients[region], &watershedv1.Selection{Job: job, Region: region})
 		got := map[string]int64{}
 		for _, r := range a.Rows {
 			got[r.GetKey()[0].GetText()] += r.GetValues()[0].GetInt()

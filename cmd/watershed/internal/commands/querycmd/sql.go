@@ -105,7 +105,7 @@ func readInSQL(cmd *cobra.Command, o *cli.Connection, version string, args []str
 				return nil, "", err
 			}
 			scan.Close()
-			return scanned, scan.Columns().GetRegion(), nil
+			return scanned, o.Region(), nil
 		}
 		shell.Connect = func(ctx context.Context) (sqlquery.Source, error) {
 			_, err := c.ListTables(ctx)

@@ -23,17 +23,17 @@ func NewWatch() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "watch JOB",
 		Short: "Stream the changes to a job's rows, until interrupted",
-		Long: "Print the rows of a job as they change, until interrupted. If a row changes quickly, not every change is printed. If\n" +
-			"the node fails, another endpoint takes over; changes in between are not printed, and a line on standard error says so.\n" +
-			"A printed row is retracted when `having` hides it, or when its session grows or merges. A row of a table or of a\n" +
-			"downstream stage is retracted when it is deleted. When the job switches to another generation, the watch begins again\n" +
-			"in the same way, with that generation's columns.\n\n" +
-			"With --snapshot, it prints all rows first, and again after each interruption, and retracts those that have vanished\n" +
-			"or expired. So the last row of each window and key is that of a query. A line on standard error says when all are\n" +
-			"printed. If the output is read too slowly, the watch fails.",
+		Long: "Print all rows of a job, and then each row as it changes, until interrupted. So the last row of each window and key is\n" +
+			"that of a query. A line on standard error says when all are printed. If a row changes quickly, not every change is\n" +
+			"printed. If the output is read too slowly, the watch fails.\n\n" +
+			"A printed row is retracted when it is deleted or has expired, when `having` hides it, or when its session grows or\n" +
+			"merges. If the node fails, another endpoint takes over. Then, and when the job switches to another generation, the\n" +
+			"watch prints all rows again, and retracts those that have vanished.\n\n" +
+			"With --snapshot=false, it begins with the next change, and remembers no rows. So after an interruption it can't\n" +
+			"retract those that have vanished meanwhile.",
 		Example: "  watershed watch surge --endpoint 127.0.0.1:7401\n" +
 			"  watershed watch surge --key cell=dr5reg --output jsonl\n" +
-			"  watershed watch surge --snapshot",
+			"  watershed watch surge --snapshot=false",
 		Args:              cli.ExactArgs(1),
 		ValidArgsFunction: cli.CompleteJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -59,7 +59,7 @@ func NewWatch() *cobra.Command {
 func begin(ctx context.Context, stderr io.Writer, c *client.Client, s *watershedv1.Selection, snapshot bool) (*client.Watch, error) {
 	if !snapshot {
 		return c.Watch(ctx, s, func(reason error) {
-			fmt.Fprintf(stderr, "watershed: the watch was cut, changes may be missing: %s\n", cli.OneLine(reason))
+			fmt.Fprintf(stderr, "watershed: the watch was cut, retractions may be missing: %s\n", cli.OneLine(reason))
 		})
 	}
 	told := false
