@@ -2,7 +2,6 @@ package region
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/watershed-db/watershed/internal/edition"
@@ -19,8 +18,8 @@ func TestAJobKeepsItsEditionUnlessItsFileNamesAnother(t *testing.T) {
 	check := func(name, after, want string) {
 		t.Helper()
 		shown, err := jobs.Show(t.Context(), &watershedv1.ShowJobRequest{Name: name})
-		if j := shown.GetJob(); j.GetEdition() != want || j.GetTranslation() == "" {
-			t.Errorf("after %s, %s has the edition %q and the translation %q, want the edition %q: %v", after, name, j.GetEdition(), j.GetTranslation(), want, err)
+		if j := shown.GetJob(); j.GetEdition() != want {
+			t.Errorf("after %s, %s has the edition %q, want the edition %q: %v", after, name, j.GetEdition(), want, err)
 		}
 	}
 	const plain = "retention = '9d'"
@@ -39,18 +38,5 @@ func TestAJobKeepsItsEditionUnlessItsFileNamesAnother(t *testing.T) {
 			t.Fatal(err)
 		}
 		check(name+"-v2", "a replay", want)
-	}
-}
-
-func TestCompatibilityAcceptsTheScriptsOfItsRelease(t *testing.T) {
-	t.Parallel()
-	const script = "SET 'execution.savepoint.path' = '/a';" +
-		"CREATE TABLE s (n INT) WITH ('connector' = 'kafka', 'topic' = 's', 'format' = 'json'); SELECT SUM(n) AS x FROM s"
-	for release, want := range map[edition.Edition]string{edition.FourthRelease: "the translation of release 23dfad1a", edition.FifthRelease: "or compatibility: 23dfad1a"} {
-		c := newClustersWith(t, 1, 1, func(o *Options) { o.Config.Compatibility = release }, "a")[0]
-		out, err := watershedv1.NewJobServiceClient(c.conn(0)).Apply(t.Context(), &watershedv1.ApplyJobRequest{FileName: "x.sql", File: []byte(script)})
-		if said := fmt.Sprint(out.GetWarnings(), err); !strings.Contains(said, want) {
-			t.Errorf("with %s: %s", release, said)
-		}
 	}
 }

@@ -295,7 +295,6 @@ func (n *Node) wire() (err error) {
 		Functions: n.o.Parts.Functions, Folds: n.o.Parts.Folds, Targets: n.o.Parts.checkSink, Fits: n.o.Parts.fitSink,
 		CancelStatement: n.cancelStatement, Places: n.o.Parts.placeOf, Guard: n.env.Guard, ProbeKey: n.prober.Key(), Stalls: n.openStalls(first, leads), Memory: n.bufferMemory,
 	}
-	o.Layouts, _ = n.o.Parts.Sinks.(emit.Inspector)
 	o.Rules, o.Topics = n.rules, n.o.Parts.Topics
 	o.TrySink, o.Check = n.o.Parts.trySink, n.check
 	o.Logs, _ = n.o.Parts.Logs.(standby.Logs)

@@ -36,12 +36,10 @@ func (n *Node) listenForSQL() error {
 func (n *Node) newSQL() *pgwire.Server {
 	return pgwire.New(pgwire.Options{
 		Gate: sqlGate{n.env.Guard, n.server}, Region: n.o.Config.Region, Version: n.o.Version, Registerer: n.metrics.Now, Logger: n.o.Logger.Named("sql"),
-		Connections:   n.bounds.Add(limit.New("sql_connections", "connections", int64(n.o.Config.Limits.SQL), connectionWait)),
-		InitialFormat: func() uint32 { return n.server.Workflows.InitialFormat() },
-		Subscribed:    n.subscribed,
-		Running:       &n.server.Reporter.Running,
-		OldTypes:      n.o.Config.EditionChoice().Value().OldLayouts(),
-		API:           n.apiForSQL, DDL: n.o.Config.SQL.DDL,
+		Connections: n.bounds.Add(limit.New("sql_connections", "connections", int64(n.o.Config.Limits.SQL), connectionWait)),
+		Subscribed:  n.subscribed,
+		Running:     &n.server.Reporter.Running,
+		API:         n.apiForSQL, DDL: n.o.Config.SQL.DDL,
 
 		CancelElsewhere: n.server.CancelElsewhere,
 	})

@@ -37,12 +37,6 @@ func (e Edition) rank() int {
 	return slices.Index(ordered, e)
 }
 
-// OldLayouts reports whether sinks and the SQL port have the columns, types and keys of the ThirdRelease.
-func (e Edition) OldLayouts() bool { return e.Before(FourthRelease) }
-
-// IgnoresOptions reports whether a script may have options that are ignored although they affect its rows, as in the FourthRelease.
-func (e Edition) IgnoresOptions() bool { return e.Before(FifthRelease) }
-
 // Autoscales reports whether a job's parallelism is auto by default, and not all.
 func (e Edition) Autoscales() bool { return !e.Before(Of2027) }
 

@@ -47,8 +47,6 @@ func (s MySQLSink) Target() string {
 
 func (s MySQLSink) traits() Traits { return Traits{Flat: s.Flat} }
 
-func (MySQLSink) typing() Typing { return Converting }
-
 func (MySQLSink) nameWarnings(*Job) []string { return nil }
 
 func (s MySQLSink) overlap(sink Sink, place func(Sink) string) Overlap {

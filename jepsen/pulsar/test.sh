@@ -15,7 +15,7 @@ case "${1:-}" in
   ;;
 "")
   WATERSHED_PULSAR_MANY=1 go test -count=1 -p 1 -parallel 8 -timeout 30m ./log/pulsar ./processor/emit/pulsar
-  go test -count=1 -timeout 30m -run 'Pulsar|TestOutputLayoutsMatchEachRelease' ./jepsen/e2e
+  go test -count=1 -timeout 30m -run 'Pulsar' ./jepsen/e2e
   ;;
 *) sed -n '2,/^set/s/^# \{0,1\}//p' "$0" >&2 && exit 2 ;;
 esac

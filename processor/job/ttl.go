@@ -67,8 +67,7 @@ func (j *Job) keepsDeletes(emit strict.Pair) string {
 	case len(tables) == 0:
 		return "a global window never ends. A ttl in its place lets old events go"
 	case !j.versions.has(plan.DeletesPin):
-		return "the job keeps its tables' deletes, as it did when it began. A replay into new targets drops them, " +
-			"unless the nodes have compatibility: 139ff7e5"
+		return "the job keeps its tables' deletes, as it did when it began. A replay into new targets drops them"
 	case !slices.ContainsFunc(tables, func(in Input) bool { return plan.HasOwnTimes(&in) }):
 		return "the retractions of another job have no time, and are kept"
 	case j.number > 0:

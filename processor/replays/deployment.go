@@ -1,9 +1,9 @@
 package replays
 
 import (
-	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -20,29 +20,24 @@ import (
 // Deployment lets sqljob.OpenAt ask a client's nodes, so that unchanged SQL needs no replay.
 func Deployment(ctx context.Context, c *client.Client) sqljob.Deployment {
 	return sqljob.Deployment{
-		Running: func(j *plan.Plan) (sqljob.Running, error) {
-			running, err := runningAs(ctx, c, j)
-			return sqljob.Running{File: running.GetFile(), SQL: running.GetSql(), Version: running.GetTranslation()}, err
-		},
-		LacksDelivery: func(j *plan.Plan) (bool, error) {
-			validate := c.ValidatePipe
-			if j.Needs().Shards {
-				validate = c.ValidateJob
+		Running: func(name string, pipe bool) ([]byte, error) { return storedFile(ctx, c, name, pipe) },
+		WithSQL: func(text string) (files [][]byte) {
+			all, _ := c.ListCatalog(ctx, false) // the caller has the mistakes of the text to report
+			for _, d := range all {
+				if d.GetSql() != text || (d.GetKind() != "job" && d.GetKind() != "pipe") {
+					continue
+				}
+				file, err := storedFile(ctx, c, d.GetName(), d.GetKind() == "pipe")
+				if err != nil {
+					return nil
+				}
+				files = append(files, file)
 			}
-			answer, err := validate(ctx, j.Name, j.File)
-			return answer.GetFindings().GetLacksDelivery(), err
+			return files
 		},
 		Edition: func(j *plan.Plan) (edition.Edition, error) {
 			answer, err := c.ValidateJob(ctx, j.Name, j.File)
 			return edition.Edition(answer.GetFindings().GetEdition()), err
-		},
-		Accepts: func(j *plan.Plan) (bool, error) {
-			validate := c.ValidatePipe
-			if j.Needs().Shards {
-				validate = c.ValidateReplay
-			}
-			answer, err := validate(ctx, j.Name, j.File)
-			return sqljob.Accepted(cmp.Or(answer.GetFindings(), new(watershedv1.Findings)).TooNew, answer.GetProblems()), err
 		},
 	}
 }
@@ -84,20 +79,22 @@ func Catalog(ctx context.Context, c *client.Client, latest bool) (*project.Catal
 	})), nil
 }
 
-// runningAs returns the job or pipe with j's name, or nil. Lists lack its SQL.
-func runningAs(ctx context.Context, c *client.Client, j *plan.Plan) (*watershedv1.Job, error) {
-	list := c.ListPipes
-	if j.Needs().Shards {
-		list = c.ListJobs
+// storedFile implements sqljob.Deployment.Running. Lists lack source maps.
+func storedFile(ctx context.Context, c *client.Client, name string, pipe bool) ([]byte, error) {
+	list := c.ListJobs
+	if pipe {
+		list = c.ListPipes
 	}
 	all, err := list(ctx)
-	running, _ := lists.Find(all, func(r *watershedv1.Job) bool { return r.GetName() == j.Name })
+	running, _ := lists.Find(all, func(r *watershedv1.Job) bool { return r.GetName() == name })
 	switch {
 	case !running.GetFromSql():
-		return running, err
-	case running.GetPipe():
-		return c.ShowPipe(ctx, j.Name)
+	case pipe:
+		running, err = c.ShowPipe(ctx, name)
+	default:
+		var shown *watershedv1.ShowJobResponse
+		shown, err = c.ShowJobBriefly(ctx, name)
+		running = shown.GetJob()
 	}
-	shown, err := c.ShowJobBriefly(ctx, j.Name)
-	return shown.GetJob(), err
+	return slices.Concat(running.GetFile(), running.GetSourceMap()), err
 }

@@ -38,9 +38,33 @@ type Map struct {
 	// Parts says which files the lines of the SQL are from.
 	Parts Parts `json:"parts,omitempty"`
 
-	Version string `json:"version,omitempty"` // of the translation; "" from builds before format 18
+	Version string `json:"version,omitempty"` // Version, or a lower one or "" from an earlier release
 	// Edition is the one whose defaults the translation has spelled out, if any.
 	Edition edition.Edition `json:"edition,omitempty"`
+}
+
+// Version is that of new maps.
+const Version = "8"
+
+// HasDocumentsInKeys reports whether the job's sinks take the JSON in its keys as documents, and not as texts.
+func (m *Map) HasDocumentsInKeys() bool { return m.Version >= Version }
+
+// WithSQLOf returns the map of the same job file for an edited text, which has its own map. A mark goes to where the member with its
+// path is from there, or else follows the mark before it.
+func (m Map) WithSQLOf(edited *Map) Map {
+	m.File, m.SQL = edited.File, edited.SQL
+	m.Parts, m.Dialect = edited.Parts, edited.Dialect
+	places := map[string]Place{}
+	for _, mark := range slices.Backward(edited.Marks) {
+		places[mark.Path] = mark.From
+	}
+	m.Marks = slices.Clone(m.Marks)
+	from := edited.Marks[0].From
+	for i, mark := range m.Marks {
+		from = cmp.Or(places[mark.Path], from)
+		m.Marks[i] = Mapping{At: mark.At, From: from, Path: mark.Path}
+	}
+	return m
 }
 
 // Place is a line and a column, both from 1.
@@ -94,6 +118,9 @@ func Strip(file []byte) []byte {
 	translation, _ := cut(file)
 	return translation
 }
+
+// Line returns the last line of a file if that is its map, and else nothing.
+func Line(file []byte) []byte { return file[len(Strip(file)):] }
 
 // Has reports whether a file has a map, without reading it.
 func Has(file []byte) bool { return len(Strip(file)) < len(file) }

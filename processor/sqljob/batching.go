@@ -1,9 +1,5 @@
 package sqljob
 
-import (
-	"github.com/watershed-db/watershed/processor/sql/translation"
-)
-
 // batchOption is window.every for a view whose author can't tell whether it has a global window, as in a script.
 const batchOption = "batch_interval"
 
@@ -11,7 +7,7 @@ const batchOption = "batch_interval"
 func (s *script) sendInBatches(root *node) {
 	interval := optionAt(s.view.Options, batchOption)
 	global := globalStages(s.stages)[s.stages[len(s.stages)-1]]
-	if interval == nil || !s.version.Has(translation.Batching) || !global || s.sinks == nil || s.wantsFinalRows() {
+	if interval == nil || !global || s.sinks == nil || s.wantsFinalRows() {
 		return
 	}
 	if root.part("window") == nil {

@@ -5,7 +5,6 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file makes values of the bounds of windows. A stage can't read the bounds of the windows that it cuts, but the next one can. And
@@ -124,7 +123,7 @@ func (p *planner) windowsAsColumns(s *stage, r *relation, w *windowing, time sql
 
 // readBounds returns the rows of a stage with aggregates whose HAVING may name the bounds of its windows. more is as for close.
 func (s *stage) readBounds(more []*sql.Expr) (*stage, error) {
-	if s.plain || !s.version.Has(translation.WindowBounds) {
+	if s.plain {
 		return s, nil
 	}
 	s.computeBounds()
@@ -174,7 +173,7 @@ func (w *windowing) decides(e sql.Expr) bool {
 
 // needsReader reports whether only a further stage can give an item of the last one.
 func (s *stage) needsReader(item sql.Item) bool {
-	if !s.version.Has(translation.WindowBounds) || s.plain || s.isOwnBound(item) || !s.combines() || (s.union != nil && !s.grouped) {
+	if s.plain || s.isOwnBound(item) || !s.combines() || (s.union != nil && !s.grouped) {
 		return false
 	}
 	return s.needsBounds(item.Expr) || (isBound(item.As.Text) && (!s.grouped || s.windows != nil))

@@ -7,7 +7,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // A join without an equality is a broadcast join. Each row of its large side goes to one bucket, and each row of its small side to all
@@ -68,7 +67,7 @@ func (p *planner) keyOfKeyless(j *sql.Join, sides [2]*operand, open []*condition
 	}
 	known := map[*stage]extent{}
 	extents := [2]extent{sides[0].rows.extent(known), sides[1].rows.extent(known)}
-	if !p.version.Has(translation.BroadcastJoins) || min(extents[0], extents[1]) == ofEvents {
+	if min(extents[0], extents[1]) == ofEvents {
 		return nil, false, nil
 	}
 	small := 1

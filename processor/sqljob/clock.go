@@ -8,7 +8,6 @@ import (
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // A condition with now() is a join with the one row of a stage that has the latest time of all regions.
@@ -48,9 +47,6 @@ func (p *planner) filterByClock(o *operand, where sql.Expr) error {
 	}
 	return nil
 }
-
-// timed reports whether a condition needs filterByClock.
-func (p *planner) timed(e sql.Expr) bool { return p.version.Has(translation.Clock) && readsClock(e) }
 
 // typedValue binds an expression over an operand's rows.
 func (p *planner) typedValue(o *operand, written sql.Expr) (sql.Expr, scalar.Type, error) {
@@ -137,7 +133,7 @@ func comparesClock(e sql.Expr) bool {
 
 // clockValues returns a SELECT with a column in place of each comparison with the clock in its items, GROUP BY and HAVING.
 func (o outer) clockValues(q *sql.Select) (_ *sql.Select, err error) {
-	if !o.version.Has(translation.ClockValues) || o.inPipe {
+	if o.inPipe {
 		return q, nil
 	}
 	var written, values []sql.Expr // equal comparisons share a join, so GROUP BY can repeat an item
@@ -248,7 +244,7 @@ func (p *planner) latestTick(at sql.Node) (*stage, error) {
 func (p *planner) takeTimed(o *operand, open ...*conditions) (timed sql.Expr) {
 	for _, c := range open {
 		var own []sql.Expr
-		c.list, own = take(c.list, func(e sql.Expr) bool { return p.timed(e) && c.within(e, o) })
+		c.list, own = take(c.list, func(e sql.Expr) bool { return readsClock(e) && c.within(e, o) })
 		timed = sql.And(timed, allOf(own))
 	}
 	return timed

@@ -16,11 +16,11 @@ func ColumnsOf(ctx context.Context, name, text string, view *sql.CreateView) ([]
 		Materialized: true, Name: sql.Name{Text: "all_columns_of_a_view", Written: "all_columns_of_a_view"}, Options: view.Options,
 		Select: &sql.Select{Items: []sql.Item{{Expr: &sql.Star{}}}, From: &sql.From{Name: view.Name}},
 	}
-	t, err := dialect.TranslateContext(ctx, newest.Version, text+"\n;"+sql.Format(reader))
+	t, err := dialect.TranslateContext(ctx, text+"\n;"+sql.Format(reader))
 	if err != nil {
 		return nil, inFile(name, text, err)
 	}
-	s, err := scriptOf(ctx, newest, t.Statements, strict.JobName(reader.Name.Text))
+	s, err := scriptOf(ctx, t.Statements, strict.JobName(reader.Name.Text))
 	if err != nil {
 		return nil, inFile(name, text, err)
 	}

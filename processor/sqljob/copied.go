@@ -7,7 +7,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // A database has values that no expression can compute with, such as NaN and infinity. A column that the job only passes on carries them
@@ -64,5 +63,5 @@ func copied(e sql.Expr, x scalar.Expr) scalar.Expr {
 func (s *source) readsDatabase() bool {
 	envelope := s.node.part("envelope")
 	ofTable := s.readsDebezium() || (envelope != nil && envelope.value == "upsert")
-	return s.version.Has(translation.DatabaseTypes) && ofTable && s.node.part("mistyped") == nil && s.node.part("read_as") == nil
+	return ofTable && s.node.part("mistyped") == nil && s.node.part("read_as") == nil
 }

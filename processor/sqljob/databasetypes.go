@@ -13,7 +13,6 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file lets a source declare its columns as PostgreSQL and MySQL do.
@@ -30,9 +29,6 @@ var synonyms = map[string]string{
 
 // ownType returns a declared type under the name that expressions know it by.
 func (s *source) ownType(t sql.Type) sql.Type {
-	if !s.version.Has(translation.DatabaseTypes) {
-		return t
-	}
 	t.Name = cmp.Or(synonyms[t.Name], t.Name)
 	switch {
 	case t.Parts != nil:
@@ -62,11 +58,9 @@ func (s *source) wideColumn(def sql.ColumnDef) *column {
 	var name string
 	x := scalar.Call("decimal", scalar.Type{Kind: scalar.Decimal}, s.reference(field), scalar.Whole(0))
 	switch {
-	case !s.version.Has(translation.DatabaseTypes):
-		return nil
 	case isWide(t):
 		name = fmt.Sprintf("decimal(%d,%d)", t.Args[0], slices.Concat(t.Args, []int{0})[1])
-		x = s.version.OfField(s.reference(field).As(scalar.Type{Kind: scalar.Decimal, Scale: -1}))
+		x = scalar.OfField(s.reference(field).As(scalar.Type{Kind: scalar.Decimal, Scale: -1}))
 	case t.Name == "bigint unsigned" && s.format == "csv":
 		name = "decimal(20,0)"
 	case t.Name == "bigint unsigned":

@@ -15,7 +15,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/processor/sql/translation"
+	"github.com/watershed-db/watershed/processor/sourcemap"
 )
 
 const copyOfV = `CREATE TABLE parcels (id INT PRIMARY KEY, v %s) WITH (format = 'json', envelope = 'debezium');
@@ -93,18 +93,21 @@ func TestARunningJobsDocumentsAreKnownFromItsSQL(t *testing.T) {
 	const text = `CREATE SOURCE s (k JSONB, doc JSONB, note TEXT, docs JSONB[]) WITH (format = 'json');
 		CREATE MATERIALIZED VIEW v (PRIMARY KEY (k)) AS SELECT k, doc, note, docs, jsonb_build_object('a', note) AS built FROM s;
 		CREATE SINK FROM v WITH (postgres.target = 'db', postgres.table = 'v');`
-	for v, want := range map[translation.Version][]string{translation.SixthRelease: {"built", "doc", "docs"}, translation.Newest: {"built", "doc", "docs", "k"}} {
-		f, err := result{ctx: t.Context(), file: "x.sql", text: text, kept: text, name: "v"}.open(version{Version: v})
+	for v, want := range map[string][]string{"7": {"built", "doc", "docs"}, sourcemap.Version: {"built", "doc", "docs", "k"}} {
+		f, err := Open("x.sql", []byte(text), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
+		source := sourcemap.Of(f.Text)
+		source.Version = v
+		f.Text = source.Attach(f.Translation(), job.MaxFileBytes)
 		p, err := f.Plan()
 		if err != nil {
 			t.Fatal(err)
 		}
 		got := lists.Map(Documents(t.Context(), p), func(c sinks.FlatColumn) string { return c.From })
 		if slices.Sort(got); !slices.Equal(got, want) {
-			t.Errorf("version %d has the documents %q", v, got)
+			t.Errorf("version %s has the documents %q", v, got)
 		}
 	}
 }

@@ -56,7 +56,7 @@ func (s *stage) assign(e sql.Expr, to sql.Type) (sql.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	want, err := s.version.TypeOf(to)
+	want, err := scalar.ColumnType(to)
 	if err != nil {
 		return nil, err
 	}

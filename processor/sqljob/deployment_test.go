@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/sqljob"
 )
 
@@ -15,7 +14,7 @@ func TestJobsOfOneFileCannotReplaceEachOthersRows(t *testing.T) {
 		CREATE MATERIALIZED VIEW b AS SELECT k, max(n) AS n FROM s GROUP BY k;
 		CREATE SINK FROM a WITH (postgres.target = 'shop', postgres.table = 'one');
 		CREATE SINK FROM b WITH (postgres.target = 'shop', postgres.table = '%s');`
-	d := sqljob.OfNode(format.Newest, func(string) []byte { return nil })
+	d := sqljob.Deployment{}
 	for table, want := range map[string]string{"one": "and job a both write to table one", "two": "<nil>"} {
 		if _, err := sqljob.OpenAt(t.Context(), d, "x.sql", fmt.Appendf(nil, file, table), nil); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("with table %s: %v, want %s", table, err, want)

@@ -6,7 +6,6 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // deriveKey gives a view without a key that of its rows, if a sink asks for upserts: a table's primary key or a GROUP BY, which may have
@@ -14,7 +13,7 @@ import (
 func (s *script) deriveKey(rows *stage) {
 	asks := func(c *sql.CreateSink) bool { return c.Upserts() && !slices.Contains(s.formless, c) }
 	hasOwn := rows.grouped && !slices.ContainsFunc(rows.items, rows.needsReader) // the job's parser finds that
-	if !s.version.Has(translation.DerivedKeys) || s.view.Key != nil || !slices.ContainsFunc(s.sinks, asks) || hasOwn || rows.ranking.pending() {
+	if s.view.Key != nil || !slices.ContainsFunc(s.sinks, asks) || hasOwn || rows.ranking.pending() {
 		return
 	}
 	s.view.Key = lists.Map(rows.uniqueItems(), func(item sql.Item) sql.Name {

@@ -8,8 +8,6 @@ import (
 
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/sinks"
-	"github.com/watershed-db/watershed/processor/sourcemap"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 const (
@@ -25,8 +23,8 @@ func TestADatabaseIsToldWhichColumnsAreDocuments(t *testing.T) {
 		if c[0].JSON || !c[1].JSON || c[1].Type != "text" || !c[2].Parts[0].JSON || c[3].JSON || !c[4].JSON {
 			t.Errorf("%s gets the columns %+v", kind, c)
 		}
-		if p, _ := f.Plan(); formatOf(p) != format.Documents {
-			t.Errorf("the sink to %s needs only format %d", kind, formatOf(p))
+		if p, _ := f.Plan(); p.Review.SinkFormat != format.Documents {
+			t.Errorf("the sink to %s needs only format %d", kind, p.Review.SinkFormat)
 		}
 	}
 }
@@ -47,10 +45,6 @@ func TestATopicGetsDocumentsOnlyWithItsOption(t *testing.T) {
 			t.Errorf("with %q the topic gets %s", c.option, got)
 		}
 	}
-	plain := profilesToTopic + ")"
-	if released, ok := (result{ctx: t.Context(), file: "x.sql", text: plain, name: "v"}).candidate(version{Version: translation.SixthRelease}, mustOpen(t, plain)); ok {
-		t.Errorf("without the option the job differs from\n%s", released.Translation())
-	}
 }
 
 func TestATimestampThatMayBeMeantAsAnInstantIsReported(t *testing.T) {
@@ -66,23 +60,6 @@ func TestATimestampThatMayBeMeantAsAnInstantIsReported(t *testing.T) {
 		warnings := strings.Join(mustOpen(t, mixedJob("SELECT "+column+" AS x FROM s")).Warnings, "\n")
 		if (strings.HasPrefix(warnings, "x.sql:1:") && strings.Contains(warnings, "declare it TIMESTAMPTZ")) != warns {
 			t.Errorf("%s has the warnings %q", column, warnings)
-		}
-	}
-}
-
-func TestARunningJobKeepsComparingJSONAsText(t *testing.T) {
-	text := mixedJob("SELECT doc, count(*) FROM s GROUP BY doc")
-	running := translated(t, version{Version: translation.SixthRelease}, text)
-	for says, d := range map[string]Deployment{
-		"keeps an earlier translation": OfNode(format.Newest, func(string) []byte { return running }),
-		"needs format 19":              OfNode(format.Documents-1, func(string) []byte { return nil }),
-	} {
-		f, err := only(OpenAt(t.Context(), d, "x.sql", []byte(text), beside))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if !sourcemap.Same(f.Text, running) || !strings.Contains(strings.Join(f.Warnings, ""), says) {
-			t.Errorf("it is applied as\n%s%q", f.Translation(), f.Warnings)
 		}
 	}
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // A subquery is grouped or ranked by what equalities tie it to. One that is tied by other comparisons too is first joined to its domain:
@@ -14,7 +13,7 @@ import (
 
 // overDomain returns a subquery as one over its domain, or nil if it needs none or can't have one. inner has its own relations,
 // and seek may be nil.
-func (l *link) overDomain(q *sql.Select, inner namespace, seek *seek, version translation.Version) *sql.Select {
+func (l *link) overDomain(q *sql.Select, inner namespace, seek *seek) *sql.Select {
 	trial := *l
 	_, _ = trial.detach(q, inner) // the caller's own call reports a mistake
 	if trial.loose == nil || (!groups(q) && !l.ordered && !l.isValue) || l.hasViews || (selectsStar(q) && !l.isValue) {
@@ -54,7 +53,7 @@ func (l *link) overDomain(q *sql.Select, inner namespace, seek *seek, version tr
 		return nil
 	}
 	// An outer join makes rows of nulls that the domain lacks.
-	if len(blocking) < len(sql.Conjuncts(q.Where)) && (owners[0].mayLack || !version.Has(translation.OuterConditions)) {
+	if len(blocking) < len(sql.Conjuncts(q.Where)) && owners[0].mayLack {
 		return nil
 	}
 	domain.From = owners[0].from

@@ -10,7 +10,6 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file gives a view and its sinks the defaults of an edition, as if their author had written them. The job's parser can't do that for SQL: a flat
@@ -24,14 +23,14 @@ type editionDefaults struct {
 	sorted            bool   // joins sort although that shows in the rows; see openSorted
 }
 
-// open returns the translation in a version, with the first defaults of the job's edition that suit it.
-func (r result) open(v version) (*File, error) {
-	plain, s, err := r.openWithDefaults(v)
-	if s == nil || s.view == nil || !v.Has(translation.SinkDefaults) {
+// open returns the translation, with the first defaults of the job's edition that suit it.
+func (r result) open() (*File, error) {
+	plain, s, err := r.openWithDefaults()
+	if s == nil || s.view == nil {
 		return plain, err
 	}
 	for _, r.defaults = range s.defaultsIn(r.editionOf(s)) {
-		if f, tried, err := r.openWithDefaults(v); err == nil && tried.suits(r.defaults, f) {
+		if f, tried, err := r.openWithDefaults(); err == nil && tried.suits(r.defaults, f) {
 			return r.withKeptJoins(f, tried), nil
 		}
 	}
@@ -147,7 +146,7 @@ func (d Deployment) inEdition(r result) (_ result, err error) {
 // planWithDefaults returns the plan in the newest edition, or nil if that sets no option.
 func (r result) planWithDefaults() *plan.Plan {
 	r.edition = edition.Newest
-	f, err := r.openNewest()
+	f, err := r.open()
 	if err != nil || !f.hasDefaults {
 		return nil
 	}

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/internal/edition"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 )
@@ -38,7 +37,7 @@ func TestAnEditionTranslatesAsIfItsDefaultsWereWritten(t *testing.T) {
 		var running []byte
 		open := func(e edition.Edition, options string) []*File {
 			text := source + c.view + "; CREATE SINK FROM v WITH (kafka.topic = 'out'" + options + ");"
-			files, err := OpenAt(t.Context(), OfNode(format.Newest, func(string) []byte { return running }).WithEdition(e), "v.sql", []byte(text), nil)
+			files, err := OpenAt(t.Context(), runs(running).WithEdition(e), "v.sql", []byte(text), nil)
 			if err != nil {
 				t.Fatal(text, err)
 			}
@@ -51,8 +50,8 @@ func TestAnEditionTranslatesAsIfItsDefaultsWereWritten(t *testing.T) {
 			}
 		}
 		running = got[0].Text
-		again, anew := open(edition.Of2027, c.written)[0], Retranslate(t.Context(), &plan.Plan{Name: "v", File: running})
-		if !sourcemap.Same(again.Text, running) || !sourcemap.Same(anew.File, running) {
+		anew, err := Retranslate(t.Context(), &plan.Plan{Name: "v", File: running})
+		if again := open(edition.Of2027, c.written)[0]; err != nil || !sourcemap.Same(again.Text, running) || !sourcemap.Same(anew.Text, running) {
 			t.Errorf("%+v changes when it is translated again", c)
 		}
 	}

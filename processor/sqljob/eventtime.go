@@ -9,7 +9,6 @@ import (
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // setTime says where the event time is, and how far the watermark stays behind it.
@@ -41,7 +40,7 @@ func (s *source) watermark(w *sql.Watermark) error {
 	switch {
 	case c == nil:
 		return s.unknown(w.Column)
-	case c.Type.Kind != scalar.Time || c.given || (c.field == "" && !s.version.Has(translation.ComputedTime)):
+	case c.Type.Kind != scalar.Time || c.given:
 		return sql.Errorf(w.Column, sql.WrongType, "a column of the type TIMESTAMP; if it holds numbers, say their unit: WITH (time.unit = 'ms')",
 			"the event time %s is of another type, or needs the source's function", w.Column.Written)
 	case c.field == "":
@@ -71,7 +70,7 @@ func (s *source) asDeclared(t scalar.Type, written sql.Type) scalar.Type {
 	if zone := s.clock.part("zone"); zone != nil && zone.value != "UTC" {
 		return t
 	}
-	return s.version.AsDeclared(t, s.ownType(written))
+	return scalar.AsDeclared(t, s.ownType(written))
 }
 
 // requireEventTime checks the column that a window or a lookup goes by.

@@ -1,7 +1,7 @@
 // Package sqljob translates a job in SQL into a job file, which is what nodes run. It checks only what SQL adds: the job's
 // parser checks the rest, and points into the SQL by the file's source map. The package is pure.
 //
-// A running job is applied again by a later build. So a version of the translation never changes, and a job records its own.
+// Nodes run the stored file, so the translation may change. SQL that is applied again keeps that file; see kept.go.
 package sqljob
 
 import (
@@ -25,14 +25,13 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // File is a job file as nodes get it, in whichever language it was written.
 type File struct {
 	Name     string
 	Text     []byte   // YAML; that of SQL ends with an sourcemap.Map
-	Warnings []string // why OpenAt has chosen an earlier translation; and with a file's first job, the report of what was ignored or replaced
+	Warnings []string // how a kept file differs from a new translation; and with a file's first job, the report of what was ignored or replaced
 
 	// Only SQL has the rest.
 	Job                   string // the name of the job or pipe
@@ -43,16 +42,13 @@ type File struct {
 	Reads                 []string // the jobs of the materialized views that it reads, also through others
 	Columns               []Column // if the view declares them, or a primary key
 	AcceptsMissingHistory bool     // its sender sets it; see watershedv1.ApplyJobRequest
+	Kept                  bool     // Text is the running job's, and a new translation would differ
 	OnlyOrder             bool     // as of a dialect.Translation
 
-	types        map[string]scalar.Type // of the members of its rows, as far as they are known
-	keyJobs      []sinkKey
-	version      version
-	hasDefaults  bool           // an edition has set some of its options
-	sorts        bool           // a join has a range
-	keepsViews   bool           // see imported
-	mayKeepOrder bool           // a job with this query may run with keep_order
-	report       []dialect.Note // of the whole text in that version, and of its own plan
+	types       map[string]scalar.Type // of the members of its rows, as far as they are known
+	keyJobs     []sinkKey
+	hasDefaults bool           // an edition has set some of its options
+	report      []dialect.Note // of the whole text, and of its own plan
 
 	unfuse func() (*File, *script, error) // translates it without fuseDistinct; nil if that has done nothing
 }
@@ -77,30 +73,9 @@ func OpenAll(name string, written []byte, beside func(name string) ([]byte, erro
 
 // OpenAllIn is OpenAll for a caller that has been told an edition.
 func OpenAllIn(e edition.Edition, name string, written []byte, beside func(name string) ([]byte, error)) ([]*File, error) {
-	d := Deployment{}.WithEdition(e)
 	return openEach(context.Background(), name, written, beside, func(r result) (*File, error) {
 		r.edition = e
-		f, refusal := r.openNewest()
-		return d.orReleased(r, f, refusal)
-	})
-}
-
-// OpenInAnyVersion is OpenAll for a caller that can't ask its deployment yet. It also takes SQL that only a running job may have, so
-// the files that are applied must come from OpenAt.
-func OpenInAnyVersion(name string, written []byte, beside func(name string) ([]byte, error)) ([]*File, error) {
-	return openEach(context.Background(), name, written, beside, func(r result) (*File, error) {
-		f, refusal := r.openNewest()
-		if refusal == nil && isValid(f) {
-			return f, nil
-		}
-		if earlier, ok := r.latestCandidate(f); ok {
-			return earlier.File, nil
-		}
-		r.edition = edition.Newest
-		if later, err := r.openNewest(); err == nil && later.hasDefaults {
-			return later, nil
-		}
-		return f, refusal
+		return r.open()
 	})
 }
 
@@ -127,7 +102,7 @@ func openEach(ctx context.Context, name string, written []byte, beside func(name
 		return []*File{{Name: name, Text: job.Bundle(written, beside)}}, nil
 	}
 	text := Decode(written)
-	results, err := resultsInAnyVersion(ctx, text)
+	results, err := resultsIn(ctx, text)
 	if err != nil {
 		return nil, cmp.Or(ctx.Err(), inFile(name, text, err))
 	}
@@ -154,19 +129,16 @@ func openEach(ctx context.Context, name string, written []byte, beside func(name
 	return files, nil
 }
 
-// resultsInAnyVersion returns the names of a text's jobs and pipes. Those of a script that is now refused may still be running.
-func resultsInAnyVersion(ctx context.Context, text string) (_ []string, refusal error) {
-	for v := translation.Newest; v.Has(translation.MistypedNulls); v-- {
-		t, err := dialect.TranslateContext(ctx, v, text)
-		if err == nil {
-			return resultsOf(t.Statements, sourcemap.PartsOf(text))
-		}
-		refusal = cmp.Or(refusal, err)
+// resultsIn returns the names of a text's jobs and pipes.
+func resultsIn(ctx context.Context, text string) ([]string, error) {
+	t, err := dialect.TranslateContext(ctx, text)
+	if err != nil {
+		return nil, err
 	}
-	return nil, refusal
+	return resultsOf(t.Statements, sourcemap.PartsOf(text))
 }
 
-// mergedReport returns the report of a script whose jobs may have different versions, with each line once.
+// mergedReport returns the report of all jobs of a script, with each line once.
 func mergedReport(text string, files []*File) []string {
 	notes := map[dialect.Note]bool{}
 	for _, f := range files {
@@ -177,26 +149,23 @@ func mergedReport(text string, files []*File) []string {
 	return reportOf(files[0].Name, text, dialect.InOrder(notes))
 }
 
-// openNewest returns the translation that a new job gets.
-func (r result) openNewest() (*File, error) { return r.open(newest) }
-
 // openWithDefaults is open with one choice of defaults. It also returns the script, if the text has been read.
-func (r result) openWithDefaults(v version) (*File, *script, error) {
-	f, s, err := r.openEitherTiming(v, timing{})
-	if err != nil && s != nil && s.mayGainBySorting() {
-		return r.openEitherTiming(v, timing{sorts: true})
+func (r result) openWithDefaults() (*File, *script, error) {
+	f, s, err := r.openEitherTiming(timing{})
+	if err != nil && s != nil && s.timing.hasOver { // it may be accepted if its window functions sort their rows
+		return r.openEitherTiming(timing{sorts: true})
 	}
 	return f, s, err
 }
 
 // openEitherTiming is openSorted that lets rows keep their event time if the job needs that.
-func (r result) openEitherTiming(v version, chosen timing) (*File, *script, error) {
-	f, s, err := r.openSorted(v, chosen)
+func (r result) openEitherTiming(chosen timing) (*File, *script, error) {
+	f, s, err := r.openSorted(chosen)
 	if s == nil || !s.mayGainByEventTime() || (err == nil && isValid(f)) {
 		return f, s, err
 	}
 	chosen.keeps = true
-	timed, ofTimed, errOfTimed := r.openSorted(v, chosen)
+	timed, ofTimed, errOfTimed := r.openSorted(chosen)
 	if err == nil && (errOfTimed != nil || !isValid(timed)) {
 		return f, s, nil
 	}
@@ -210,13 +179,13 @@ func isValid(f *File) bool {
 }
 
 // openTimed is openWithDefaults with one choice of timing.
-func (r result) openTimed(v version, chosen timing) (_ *File, s *script, _ error) {
+func (r result) openTimed(chosen timing) (_ *File, s *script, _ error) {
 	var t *dialect.Translation
 	s, root, err := r.translate(func() (s *script, err error) {
-		if t, err = dialect.TranslateContext(r.ctx, v.Version, r.text); err != nil {
+		if t, err = dialect.TranslateContext(r.ctx, r.text); err != nil {
 			return nil, err
 		}
-		if s, err = scriptOf(r.ctx, v, t.Statements, r.name); err != nil {
+		if s, err = scriptOf(r.ctx, t.Statements, r.name); err != nil {
 			return nil, err
 		}
 		s.imported = imported{parts: sourcemap.PartsOf(r.text), running: r.runningPlan}
@@ -230,11 +199,11 @@ func (r result) openTimed(v version, chosen timing) (_ *File, s *script, _ error
 		return nil, s, inFile(r.file, r.text, err)
 	}
 	text, marks := write(root)
-	source := sourcemap.Map{File: filepath.Base(r.file), SQL: r.kept, Pipe: s.pipe != nil, Marks: marks, Dates: s.dates, Version: nameOf(v)}
+	source := sourcemap.Map{File: filepath.Base(r.file), SQL: r.kept, Pipe: s.pipe != nil, Marks: marks, Dates: s.dates, Version: sourcemap.Version}
 	source.Documents, source.Reads = s.documents, s.reads
 	source.Parts, source.Dialect = s.imported.parts, r.dialect
 	source.Sources, source.Times = sourceNames(s.stages), packedTimes(s.stages)
-	f := &File{Name: r.file, Job: r.jobName(), Pipe: source.Pipe, keyJobs: s.keyJobs, OnlyOrder: t.OnlyOrder, version: v}
+	f := &File{Name: r.file, Job: r.jobName(), Pipe: source.Pipe, keyJobs: s.keyJobs, OnlyOrder: t.OnlyOrder}
 	f.report = slices.Concat(t.Report, s.fallbackNotes(dialect.IsScript(r.text)), s.sortNotes(), root.notes(), s.orderNotes)
 	if r.defaults.joinTTL {
 		f.report = append(f.report, s.stateTTLNote())
@@ -242,11 +211,9 @@ func (r result) openTimed(v version, chosen timing) (_ *File, s *script, _ error
 	f.Reads = s.reads
 	f.Several = s.several || s.keyJobs != nil || r.key != nil
 	f.hasDefaults = r.defaults != editionDefaults{}
-	f.sorts, f.keepsViews = s.sorting.used, s.imported.kept
 	if s.stages != nil {
 		f.types = s.stages[len(s.stages)-1].types
 	}
-	f.mayKeepOrder = s.pipe == nil && v.Has(translation.KeyOrder) && s.mayKeepOrder()
 	if f.hasDefaults {
 		source.Edition = r.edition
 	}
@@ -254,7 +221,7 @@ func (r result) openTimed(v version, chosen timing) (_ *File, s *script, _ error
 	if s.fused != nil {
 		plain, timed := r, chosen
 		plain.unfused = true
-		f.unfuse = func() (*File, *script, error) { return plain.openTimed(v, timed) }
+		f.unfuse = func() (*File, *script, error) { return plain.openTimed(timed) }
 		if _, invalid := f.Plan(); invalid != nil { // an optimization must not reject a query, nor change its error
 			return f.unfuse()
 		}
@@ -271,7 +238,7 @@ func (r result) openTimed(v version, chosen timing) (_ *File, s *script, _ error
 	}
 	if s.needsEachVersion(p) {
 		chosen.updating = true
-		return r.openTimed(v, chosen)
+		return r.openTimed(chosen)
 	}
 	if err := s.checkFinal(p); err != nil {
 		return nil, s, inFile(r.file, r.text, err)

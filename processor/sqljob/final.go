@@ -7,7 +7,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file follows EMIT ON WINDOW CLOSE, and the options by which a sink asks for final rows only. The job's plan.Properties tell
@@ -55,14 +54,14 @@ func (s *script) emitsOnClose() bool { return s.view.OnClose != (sql.Pos{}) }
 
 // wantsFinalRows reports whether any sink of the view shall get no provisional rows.
 func (s *script) wantsFinalRows() bool {
-	return s.version.Has(translation.Delivery) && s.view != nil && (s.emitsOnClose() || slices.ContainsFunc(s.sinks, func(c *sql.CreateSink) bool {
+	return s.view != nil && (s.emitsOnClose() || slices.ContainsFunc(s.sinks, func(c *sql.CreateSink) bool {
 		return s.rejectsCorrections(c) || c.Option("early").Text == "false"
 	}))
 }
 
 // showsAppendOnly reports whether stages whose rows never change shall have the aggregates by which the plan knows that.
 func (s *script) showsAppendOnly() bool {
-	return s.version.Has(translation.Delivery) && (s.wantsFinalRows() || s.timing.keeps || s.hasForm("append"))
+	return s.wantsFinalRows() || s.timing.keeps || s.hasForm("append")
 }
 
 // sendOnClose gives the sinks of a view with EMIT ON WINDOW CLOSE the options that it stands for.
@@ -71,9 +70,6 @@ func (s *script) sendOnClose(root *node) error {
 		return nil
 	}
 	at := s.view.OnClose
-	if !s.version.Has(translation.Delivery) {
-		return sql.Errorf(at, sql.Unsupported, "", "earlier translations have no EMIT ON WINDOW CLOSE")
-	}
 	global := globalStages(s.stages)[s.stages[len(s.stages)-1]]
 	for i, c := range s.sinks {
 		emit := root.part("emit")

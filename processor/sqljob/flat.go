@@ -9,7 +9,6 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file tells flat sinks the view's columns and key, which the job's rows have in another order and without SQL's types.
@@ -26,9 +25,6 @@ func (s *script) isShaped() bool { return declares(s.view) || s.hasForm("append"
 func (s *script) shape(last *stage) (*stage, error) {
 	if !s.isShaped() {
 		return last, nil
-	}
-	if !s.version.Has(translation.FlatRows) { // no job runs with it
-		return nil, sql.Errorf(s.view, sql.Unsupported, "", "the first translation has no flat rows")
 	}
 	last, bounds, err := s.keyRows(last)
 	if err != nil {
@@ -75,7 +71,7 @@ func (s *script) flatten(fields *node, c *sql.CreateSink) error {
 		fields.parts = lists.Filter(fields.parts, func(n *node) bool { return n.name != "key" })
 		fields.add(list(key[0], "key", lists.Map(key, s.spelled)...))
 	}
-	documents := s.version.Has(translation.Documents) && takesDocuments(fields)
+	documents := takesDocuments(fields)
 	fields.add(tall(mapping(c, "columns", lists.Map(s.outputs, func(o output) *node { return o.node(documents) })...)))
 	tall(fields)
 	return nil

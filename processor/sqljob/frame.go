@@ -176,7 +176,7 @@ func numberOfRows(e sql.Expr) (int64, error) {
 
 // translate returns the function as one of the values of a stage's `over`, and tells its column how to read that.
 func (f *windowFunction) translate(s *stage, name string) (*node, error) {
-	a, err := s.version.TranslateAggregate(f.aggregate, s.in.scope)
+	a, err := scalar.TranslateAggregate(f.aggregate, s.in.scope)
 	if err != nil {
 		return nil, err
 	}

@@ -11,8 +11,6 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // Bounds of the work on one file. Views that name each other's columns twice would double it each time.
@@ -25,7 +23,6 @@ const (
 // planner turns queries into a graph of stages.
 type planner struct {
 	ctx       context.Context
-	version   scalar.Version
 	inPipe    bool
 	options   []sql.Option // of the view
 	joinTTL   int64
@@ -71,7 +68,7 @@ func stagesOf(file *script, q *sql.Select, inPipe bool) ([]*stage, error) {
 		for view := range shared {
 			shared[view] = nil
 		}
-		p := &planner{version: file.version, inPipe: inPipe, read: map[sql.Name]bool{}, shared: shared, once: map[*sql.Select]bool{}}
+		p := &planner{inPipe: inPipe, read: map[sql.Name]bool{}, shared: shared, once: map[*sql.Select]bool{}}
 		stages, err := p.try(file, q)
 		if call := unlimited(err); call != nil && len(numbered) < plan.MaxStages { // by event time it needs none
 			numberAll(call)
@@ -103,7 +100,7 @@ func (p *planner) try(file *script, q *sql.Select) ([]*stage, error) {
 		p.options = file.view.Options
 		p.joinTTL, _ = file.joinTTL() // followJoinTTL reports a mistake
 	}
-	if err := p.sorting.follow(p.version, p.options); err != nil {
+	if err := p.sorting.follow(p.options); err != nil {
 		return nil, err
 	}
 	if err := p.defineAll(file.relations); err != nil {
@@ -146,10 +143,10 @@ func (p *planner) checkUnread(file *script) error {
 	for _, d := range p.defined {
 		switch {
 		case p.read[d.name] || file.several:
-		case d.source == nil || d.source.Options == nil || !p.version.Has(translation.UnusedSources): // a bare table was meant as a sink
+		case d.source == nil || d.source.Options == nil: // a bare table was meant as a sink
 			return sql.Errorf(d.name, sql.Unsupported, "only what the job reads; CREATE SINK says where rows go", "nothing reads %s", d.name.Written)
 		default:
-			if _, err := newSource(p.version, d.source, false); err != nil {
+			if _, err := newSource(d.source, false); err != nil {
 				return err
 			}
 		}
@@ -255,12 +252,12 @@ func (r *relation) show(s *stage) { r.items, r.windows = s.items, s.windows }
 
 // topic returns the records of a source.
 func (p *planner) topic(c *sql.CreateSource, f *sql.From) (*stage, error) {
-	in, err := newSource(p.version, c, p.inPipe)
+	in, err := newSource(c, p.inPipe)
 	if err != nil {
 		return nil, err
 	}
 	items := lists.Map(in.columns, func(c *column) sql.Item { return sql.Item{Expr: c.at(f.Name), As: sql.Name{Text: c.name}} })
-	return &stage{Pos: f.Name.Pos, version: p.version, in: in, items: items}, nil
+	return &stage{Pos: f.Name.Pos, in: in, items: items}, nil
 }
 
 // view returns the rows of a view. A stage that ends in it gets its name.

@@ -141,7 +141,7 @@ func (f *function) process(call *sql.Call) ([]sql.Item, error) {
 	}
 	takes, with := mapping(f, "takes"), mapping(call, "with")
 	for i, def := range f.Takes {
-		x, err := s.version.Translate(call.Args[i], scalar.Type{}, s.scope)
+		x, err := scalar.Translate(call.Args[i], scalar.Type{}, s.scope)
 		if err != nil {
 			return nil, err
 		}

@@ -8,7 +8,6 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // A window join of two stages that only drop duplicates would store each row twice, and shuffle it in between. With `distinct` the join
@@ -17,7 +16,7 @@ import (
 
 // fuseDistinct merges such stages into their joins.
 func (s *script) fuseDistinct(root *node) {
-	if !s.version.Has(translation.DistinctJoins) || s.unfused || root.part("ttl") != nil {
+	if s.unfused || root.part("ttl") != nil {
 		return
 	}
 	for _, joined := range slices.Clone(s.stages) {
@@ -115,20 +114,4 @@ func (r result) like(running *plan.Plan) result {
 	r.running = orderOf(running)
 	r.runningPlan = running
 	return r
-}
-
-// likeRunning is result.like for the job that runs under the name of a translation, if there is one.
-func (d Deployment) likeRunning(r result, f *File) (result, error) {
-	p, invalid := f.Plan()
-	if d.Running == nil || invalid != nil {
-		return r, nil
-	}
-	stored, err := d.Running(p)
-	if running, invalid := job.LoadEither(r.name, stored.File); invalid == nil {
-		r = r.like(running)
-		if d.Replay && !bindsReplay(running, p) {
-			r.running = nil
-		}
-	}
-	return r, err
 }

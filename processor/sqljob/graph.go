@@ -10,7 +10,7 @@ import (
 // fork returns one more reader of the rows that s reads, with its condition and items, and what rewrites an expression of s to be over
 // that reader. The bounds of the windows of s become those of w, or plain values if w is nil.
 func (s *stage) fork(w *windowing) (*stage, func(sql.Expr) sql.Expr) {
-	in := &source{version: s.version, before: s.in.before, node: tall(mapping(s, ""))}
+	in := &source{before: s.in.before, node: tall(mapping(s, ""))}
 	copied := func(e sql.Expr) sql.Expr {
 		return sql.Rewrite(e, func(e sql.Expr) sql.Expr {
 			if c := columnOf(e); c != nil && (w == nil || w.nameOf(e) == "") {
@@ -20,7 +20,7 @@ func (s *stage) fork(w *windowing) (*stage, func(sql.Expr) sql.Expr) {
 		})
 	}
 	move := func(e sql.Expr) sql.Expr { return copied(s.windows.as(w, e)) }
-	other := &stage{Pos: s.Pos, version: s.version, in: in, windows: w, where: copied(s.where)}
+	other := &stage{Pos: s.Pos, in: in, windows: w, where: copied(s.where)}
 	for _, item := range s.items {
 		other.items = append(other.items, sql.Item{Expr: move(item.Expr), As: item.As})
 	}

@@ -7,8 +7,6 @@ import (
 	"runtime"
 	"strings"
 	"testing"
-
-	"github.com/watershed-db/watershed/internal/format"
 )
 
 // eventsIn has a source v0 and the beginning of a result, in each dialect.
@@ -21,7 +19,7 @@ var eventsIn = map[string][2]string{
 func checkBounded(t *testing.T, text string) {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	_, err := result{ctx: t.Context(), file: "x.sql", text: text, name: "v", beside: beside}.openNewest()
+	_, err := result{ctx: t.Context(), file: "x.sql", text: text, name: "v", beside: beside}.open()
 	runtime.ReadMemStats(&after)
 	if mib := (after.TotalAlloc - before.TotalAlloc) >> 20; mib > 64 {
 		t.Errorf("%d MiB were allocated: %v", mib, err)
@@ -81,7 +79,7 @@ func TestATranslationEndsWithItsCaller(t *testing.T) {
 	for dialect, parts := range eventsIn {
 		text := parts[0] + parts[1] + "SELECT a FROM v0" + strings.Repeat(" UNION ALL SELECT a + 1 FROM v0", 10)
 		ctx := &impatient{t.Context(), 15}
-		_, err := OpenAt(ctx, OfNode(format.Newest, func(string) []byte { return nil }), "x.sql", []byte(text), beside)
+		_, err := OpenAt(ctx, Deployment{}, "x.sql", []byte(text), beside)
 		if !errors.Is(err, context.Canceled) || ctx.left < -10 {
 			t.Errorf("%s: %d more steps, and then %v", dialect, -ctx.left, err)
 		}

@@ -17,7 +17,6 @@ import (
 type imported struct {
 	parts   sourcemap.Parts
 	running *plan.Plan // nil for a new job. Another keeps the stages that it has
-	kept    bool       // some view has kept one
 }
 
 // keepStage returns the rows of a view, after a stage that stores what the view's own job does, if it needs one.
@@ -30,7 +29,6 @@ func (im *imported) keepStage(d *definition, s *stage) (*stage, error) {
 	if im.running != nil && !slices.ContainsFunc(im.running.Stages, func(old *plan.Stage) bool { return old.Name == plainName(d.name.Text) }) {
 		return s, nil
 	}
-	im.kept = true
 	s.name, s.storesItems = d.name.Text, true
 	return s.close()
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 const lookupExample = "FROM orders o JOIN rates FOR SYSTEM_TIME AS OF o.ts AS r ON o.currency = r.currency"
@@ -105,7 +104,7 @@ func (p *planner) join(written *sql.Join, left, right *operand, open []*conditio
 		j.typ = "left"
 		j.swap()
 	}
-	s := &stage{Pos: j.Pos, version: p.version, join: j, windows: w}
+	s := &stage{Pos: j.Pos, join: j, windows: w}
 	return &operand{from: &sql.From{Name: sql.Name{Pos: j.Pos}}, names: b.names, rows: s}, j.checkLookup()
 }
 
@@ -119,7 +118,7 @@ func (j *join) newSide(o *operand, w *windowing) (_ *side, err error) {
 	side := &side{stage: s, as: freeName(plainName(cmp.Or(o.from.As.Text, o.from.Name.Text, s.kind())), taken), asOf: o.from.AsOf}
 	move := func(e sql.Expr) sql.Expr { return s.windows.as(w, e) }
 	if s.readsTopic() {
-		side.inPair, err = newSource(s.version, s.in.create, false, side.as)
+		side.inPair, err = newSource(s.in.create, false, side.as)
 	} else {
 		side.stage, move = s.fork(w)
 	}
@@ -135,7 +134,7 @@ func (s *side) orNull(e sql.Expr, at sql.Pos, asValue bool) sql.Expr {
 	if before := s.in.before; before != nil && before.ranking != nil && c != nil {
 		computed = c.original() == before.ranking.place
 	}
-	if computed || (asValue && isWindow(e) && s.version.Has(translation.WindowBounds)) {
+	if computed || (asValue && isWindow(e)) {
 		return &sql.Case{Pos: at, When: []sql.Expr{isNotNull(s.in.always().at(at))}, Then: []sql.Expr{e}}
 	}
 	return e
@@ -147,7 +146,7 @@ func (s *source) always() *column {
 		c, _ := before.newColumn(&before.next.in.columns, truthAt(before), "present") // a constant has its type, and the job's parser counts columns
 		return s.copyOf(c, before)
 	}
-	if s.version.Has(translation.OuterSides) && (s.table || s.time == recordTime || s.computedTime != nil) { // a file has no timestamps, and a table's row may lack its time
+	if s.table || s.time == recordTime || s.computedTime != nil { // a file has no timestamps, and a table's row may lack its time
 		return s.find(sql.Name{Written: "$partition"})
 	}
 	return s.find(sql.Name{Written: s.time})
@@ -362,7 +361,7 @@ func (s *stage) writeJoin(items []sql.Item) error {
 // isKey reports whether an expression is a member of the key in every row, also in those that lack a side.
 func (j *join) isKey(member int, e sql.Expr) bool {
 	a, b := j.sides[0].key[member], j.sides[1].key[member]
-	if c := columnOf(e); c != nil && j.fed() && !j.sides[0].version.OfKey(c.Expr).Equal(c.Expr) { // a key would lose its type
+	if c := columnOf(e); c != nil && j.fed() && !scalar.OfKey(c.Expr).Equal(c.Expr) { // a key would lose its type
 		return false
 	}
 	either := func(x, y sql.Expr) bool { return sql.Equal(e, &sql.Call{Name: "coalesce", Args: []sql.Expr{x, y}}) }

@@ -10,7 +10,6 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file lets the state of regular joins expire while their rows stay in sinks. Such a join is planned as an interval join, so
@@ -29,7 +28,7 @@ const orTTL = "; or ttl, which also deletes expired rows from sinks"
 // joinTTL returns how far apart the records of a regular join may be, in milliseconds, or 0 for any distance.
 func (s *script) joinTTL() (int64, error) {
 	set := optionAt(s.view.Options, joinTTLOption)
-	if set == nil || set.Text == "forever" || !s.version.Has(translation.JoinTTL) {
+	if set == nil || set.Text == "forever" {
 		return 0, nil
 	}
 	ms, err := strict.ParseDuration(set.Text)
@@ -149,7 +148,7 @@ func (r result) withKeptJoins(f *File, s *script) *File {
 	if p, err := f.Plan(); err != nil || p.TTL > 0 || p.ExpiresByClock() {
 		return f
 	}
-	text := fmt.Sprintf("ignored: the state TTL in this join, so %s keeps its state forever. %s", s.result, r.whyKept(f.version))
+	text := fmt.Sprintf("ignored: the state TTL in this join, so %s keeps its state forever. %s", s.result, r.whyKept())
 	for _, own := range kept {
 		f.report = append(f.report, dialect.Note{Pos: own.join.Pos, Text: text})
 	}
@@ -157,9 +156,9 @@ func (r result) withKeptJoins(f *File, s *script) *File {
 }
 
 // whyKept says why the edition has not set joinTTLOption, and names the nearest form that works.
-func (r result) whyKept(v version) string {
+func (r result) whyKept() string {
 	r.defaults.joinTTL = true
-	f, _, err := r.openWithDefaults(v)
+	f, _, err := r.openWithDefaults()
 	if err == nil {
 		_, err = f.Plan()
 	}

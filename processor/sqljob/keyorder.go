@@ -11,7 +11,6 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file keeps the rows of each key in time order in a view's append topics. They must share a shard for that, and a last stage that
@@ -73,7 +72,7 @@ func appendsToTopic(c *sql.CreateSink) bool { return isTopic(c) && c.Option("for
 
 // orderRows finds the order that the view's topics need. It returns the last stage, or one after it if duplicates must meet first.
 func (s *script) orderRows(last *stage) (*stage, error) {
-	if !s.version.Has(translation.KeyOrder) || !slices.ContainsFunc(s.sinks, appendsToTopic) || last.ranking.pending() {
+	if !slices.ContainsFunc(s.sinks, appendsToTopic) || last.ranking.pending() {
 		return last, nil
 	}
 	if last.join != nil && last.join.lookup {
@@ -323,17 +322,8 @@ func (s *stage) canKeepOrder() bool {
 	return !s.dropsCopies() && s.makesEvents()
 }
 
-// mayKeepOrder reports whether the job file has keep_order, or would have with a topic that the view has lost.
-func (s *script) mayKeepOrder() bool {
-	last := s.stages[len(s.stages)-1]
-	return s.order.sink != nil || (last.canKeepOrder() && last.maker().makesEvents() && (s.sinks != nil || !last.isStateless()))
-}
-
 // writeOrder adds keep_order to the job file, and notes what leaves a topic without its order.
 func (s *script) writeOrder(root *node, last *stage) {
-	if !s.version.Has(translation.KeyOrder) {
-		return
-	}
 	wanted := s.wantedOrder(last)
 	chosen := wanted
 	if running := s.running; running.holdsFor(last) {

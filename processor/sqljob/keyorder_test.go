@@ -3,15 +3,12 @@ package sqljob
 import (
 	"bytes"
 	"fmt"
-	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/watershed-db/watershed/internal/edition"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 const (
@@ -116,10 +113,6 @@ func TestTheRowsOfATopicsKeyShareAShard(t *testing.T) {
 		if got := orderIn(t, f, err); got != c.want {
 			t.Errorf("%s by %s: %s, want %s", c.query, c.keys, got, c.want)
 		}
-		f, err = open(translation.SixthRelease, "x.sql", file, nil)
-		if got := orderIn(t, f, err); strings.Contains(got, " by ") {
-			t.Errorf("%s by %s: a released translation has %s", c.query, c.keys, got)
-		}
 	}
 }
 
@@ -160,33 +153,30 @@ func TestTheCopiesOfARecordMeetBeforeItsRowMoves(t *testing.T) {
 
 func TestARunningJobKeepsTheShardsOfItsRows(t *testing.T) {
 	changes, counts := "SELECT * FROM "+lagged+" WHERE n <> was", "SELECT window_start, shop, n, count(*) AS c FROM "+minutely+", n"
+	unordered := new(runningOrder)
 	anew := func(file []byte) []byte { return bytes.Replace(file, []byte("out0"), []byte("new"), 1) }
 	for name, c := range map[string]struct {
-		version       translation.Version
+		running       *runningOrder // that of an earlier release keeps none
 		before, after []byte
 		replay        bool
 		want          string
 	}{
-		"the same file":                 {translation.Newest, appended(changes, "shop"), appended(changes, "shop"), false, "[row] by [shop]"},
-		"a released translation":        {translation.SixthRelease, appended(changes, "shop"), appended(changes, "shop"), false, "[row] warns"},
-		"a replay into its topic":       {translation.SixthRelease, appended(changes, "shop"), appended(changes, "shop"), true, "[row] warns"},
-		"a replay into another":         {translation.SixthRelease, appended(changes, "shop"), anew(appended(changes, "shop")), true, "[row] by [shop]"},
-		"released aggregates":           {translation.SixthRelease, appended(counts, "shop"), appended(counts, "shop"), false, "[shop n] warns"},
-		"aggregates into another":       {translation.SixthRelease, appended(counts, "shop"), anew(appended(counts, "shop")), true, "[shop n] by [shop] placed 1"},
-		"aggregates that share a sink":  {translation.SixthRelease, appended(counts, "shop", "rows"), anew(appended(counts, "shop", "rows")), true, "[shop n] warns"},
-		"aggregates without their sink": {translation.Newest, appended(counts, "shop"), appended(counts), false, "[shop n] by [shop] placed 1"},
-		"a first sink":                  {translation.Newest, appended(changes), appended(changes, "shop"), false, "[row] warns"},
-		"no sink any more":              {translation.Newest, appended(changes, "shop"), appended(changes), false, "[row] by [shop]"},
-		"another key":                   {translation.Newest, appended(changes, "shop"), appended(changes, "n"), false, "[row] by [shop] warns"},
-		"another key beside its own":    {translation.Newest, appended("SELECT * FROM "+lagged, "n"), appended("SELECT * FROM "+lagged, "shop"), false, "[shop row] by [n] warns"},
-		"a stateless job's further":     {translation.Newest, appended("SELECT shop FROM s", "shop"), appended("SELECT shop FROM s", "shop", "rows"), false, "[row] warns"},
-		"a lookup for one":              {translation.Newest, appended("SELECT n FROM s", "n"), appended("SELECT * FROM "+lookedUp, "n"), true, "[shop row] by [n]"},
+		"the same file":                 {nil, appended(changes, "shop"), appended(changes, "shop"), false, "[row] by [shop]"},
+		"a released translation":        {unordered, appended(changes, "shop"), appended(changes, "shop"), false, "[row] warns"},
+		"a replay into its topic":       {unordered, appended(changes, "shop"), appended(changes, "shop"), true, "[row] warns"},
+		"a replay into another":         {unordered, appended(changes, "shop"), anew(appended(changes, "shop")), true, "[row] by [shop]"},
+		"released aggregates":           {unordered, appended(counts, "shop"), appended(counts, "shop"), false, "[shop n] warns"},
+		"aggregates into another":       {unordered, appended(counts, "shop"), anew(appended(counts, "shop")), true, "[shop n] by [shop] placed 1"},
+		"aggregates that share a sink":  {unordered, appended(counts, "shop", "rows"), anew(appended(counts, "shop", "rows")), true, "[shop n] warns"},
+		"aggregates without their sink": {nil, appended(counts, "shop"), appended(counts), false, "[shop n] by [shop] placed 1"},
+		"a first sink":                  {nil, appended(changes), appended(changes, "shop"), false, "[row] warns"},
+		"no sink any more":              {nil, appended(changes, "shop"), appended(changes), false, "[row] by [shop]"},
+		"another key":                   {nil, appended(changes, "shop"), appended(changes, "n"), false, "[row] by [shop] warns"},
+		"another key beside its own":    {nil, appended("SELECT * FROM "+lagged, "n"), appended("SELECT * FROM "+lagged, "shop"), false, "[shop row] by [n] warns"},
+		"a stateless job's further":     {nil, appended("SELECT shop FROM s", "shop"), appended("SELECT shop FROM s", "shop", "rows"), false, "[row] warns"},
+		"a lookup for one":              {nil, appended("SELECT n FROM s", "n"), appended("SELECT * FROM "+lookedUp, "n"), true, "[shop row] by [n]"},
 	} {
-		running, err := open(c.version, "x.sql", c.before, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		d := OfNode(format.Newest, func(string) []byte { return running.Text })
+		d := runs(translated(t, result{running: c.running}, string(c.before)))
 		d.Replay = c.replay
 		f, err := only(OpenAt(t.Context(), d, "x.sql", c.after, nil))
 		if got := orderIn(t, f, err); got != c.want {
@@ -264,12 +254,5 @@ func TestARankedDecimalWithoutAScaleCanBeAKey(t *testing.T) {
 				t.Errorf("%s with p %s: %v", query, places, err)
 			}
 		}
-	}
-	text := []byte(fmt.Sprintf(latest, "= 1", "SELECT * FROM l"))
-	now, _ := Open("x.sql", text, nil)
-	released, _ := open(translation.SixthRelease, "x.sql", text, nil)
-	unmarked := regexp.MustCompile(`copied\((numeric\(fee\)|fee|best\[0\])\)`).ReplaceAll(now.Translation(), []byte("$1"))
-	if string(unmarked) != string(released.Translation()) {
-		t.Errorf("a column that is in no key has changed its type:\n%s", now.Translation())
 	}
 }

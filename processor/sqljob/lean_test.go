@@ -19,7 +19,6 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // leanJoin is a query of testdata/lean.
@@ -100,8 +99,8 @@ func TestLeanJoinsGiveTheRowsThatPostgreSQLGives(t *testing.T) {
 	}
 }
 
-func inFifthRelease(t *testing.T, file string) *job.Job {
-	j, err := job.ParsePinned("x.sql", translated(t, version{Version: translation.FifthRelease}, file), job.BuiltinsAt(format.LeanJoins-1))
+func unfused(t *testing.T, file string) *job.Job {
+	j, err := job.ParsePinned("x.sql", translated(t, result{unfused: true}, file), job.BuiltinsAt(format.LeanJoins-1))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -118,7 +117,7 @@ func readableStages(j *job.Job) map[string]string {
 }
 
 // Many records are late. The rows include their keys, ids and windows.
-func TestLeanJoinsKeepTheRowsAndTheLayoutOfTheFifthRelease(t *testing.T) {
+func TestLeanJoinsKeepTheRowsAndTheLayoutOfPlainOnes(t *testing.T) {
 	dir := t.TempDir()
 	writeDisordered(t, dir, 7)
 	layout := func(j *job.Job) []any {
@@ -132,7 +131,7 @@ func TestLeanJoinsKeepTheRowsAndTheLayoutOfTheFifthRelease(t *testing.T) {
 		if l.pin == "none" {
 			continue
 		}
-		plain := inFifthRelease(t, l.file())
+		plain := unfused(t, l.file())
 		if got, want := readableStages(j), readableStages(plain); !reflect.DeepEqual(got, want) {
 			t.Errorf("%s\nhas the stages\n%+v, want\n%+v", l.query, got, want)
 		}
@@ -147,24 +146,22 @@ func TestLeanJoinsKeepTheRowsAndTheLayoutOfTheFifthRelease(t *testing.T) {
 
 func TestOnlyANewJobHasItsJoinsFused(t *testing.T) {
 	l, _ := lists.Find(leanJoins(t), func(l leanJoin) bool { return l.pin == plan.DistinctPin })
-	released := version{Version: translation.FifthRelease}
+	fused, plain := result{}, result{unfused: true}
 	for name, c := range map[string]struct {
 		running []byte
-		inForce uint32
-		gets    version
+		gets    result
 	}{
-		"new":            {nil, format.Newest, newest},
-		"earlier format": {nil, format.LeanJoins - 1, released},
-		"fused":          {translated(t, newest, l.file()), format.Newest, newest},
-		"with stages":    {translated(t, released, l.file()), format.Newest, released},
+		"new":         {nil, fused},
+		"fused":       {translated(t, fused, l.file()), fused},
+		"with stages": {translated(t, plain, l.file()), plain},
 	} {
 		for _, text := range []string{l.file(), replace(l.file(), `p\.t FROM`, "upper(p.t) AS t FROM")} {
-			f, err := only(OpenAt(t.Context(), OfNode(c.inForce, func(string) []byte { return c.running }), "x.sql", []byte(text), beside))
+			f, err := only(OpenAt(t.Context(), runs(c.running), "x.sql", []byte(text), beside))
 			if err != nil {
 				t.Fatal(err)
 			}
-			if !sourcemap.Same(f.Text, translated(t, c.gets, text)) || Outdated(t.Context(), f.Text) != nil {
-				t.Errorf("%s: it is applied as\n%s%q", name, f.Translation(), Outdated(t.Context(), f.Text))
+			if !sourcemap.Same(f.Text, translated(t, c.gets, text)) || outdated(t, f.Text) != nil {
+				t.Errorf("%s: it is applied as\n%s%q", name, f.Translation(), outdated(t, f.Text))
 			}
 		}
 	}
@@ -173,15 +170,15 @@ func TestOnlyANewJobHasItsJoinsFused(t *testing.T) {
 func TestAReplayKeepsTheStagesWhoseStateItCanCopy(t *testing.T) {
 	l, _ := lists.Find(leanJoins(t), func(l leanJoin) bool { return l.pin == plan.DistinctPin })
 	edited := replace(l.file(), `p\.t FROM`, "upper(p.t) AS t FROM")
-	for _, v := range []version{{Version: translation.FifthRelease}, newest} {
-		d := OfNode(format.Newest, func(string) []byte { return translated(t, v, l.file()) })
+	for _, v := range []result{{unfused: true}, {}} {
+		d := runs(translated(t, v, l.file()))
 		d.Replay = true
 		f, err := only(OpenAt(t.Context(), d, "x.sql", []byte(edited), beside))
 		if err != nil {
 			t.Fatal(err)
 		}
 		if !sourcemap.Same(f.Text, translated(t, v, edited)) {
-			t.Errorf("a job of translation %s is replayed as\n%s", nameOf(v), f.Translation())
+			t.Errorf("a job with unfused=%t is replayed as\n%s", v.unfused, f.Translation())
 		}
 	}
 }
@@ -197,7 +194,7 @@ func TestDistinctJoinsWithoutAKeyOrWithARepeatedColumnKeepTheirRows(t *testing.T
 	} {
 		file := leanJoin{query: query}.file()
 		f, j := mustParse(t, "x.sql", file)
-		if got, want := flatRows(t, asOnANode(t, f, j), dir), flatRows(t, inFifthRelease(t, file), dir); len(want) == 0 || !reflect.DeepEqual(got, want) {
+		if got, want := flatRows(t, asOnANode(t, f, j), dir), flatRows(t, unfused(t, file), dir); len(want) == 0 || !reflect.DeepEqual(got, want) {
 			t.Errorf("%s\ngives\n%v, want\n%v", query, got, want)
 		}
 	}

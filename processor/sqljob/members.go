@@ -11,7 +11,6 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // knownTypes returns the types of some results. Only write can tell that of a name that is not bound yet.
@@ -29,8 +28,8 @@ func (s *stage) knownTypes(items []sql.Item) map[string]scalar.Type {
 	return types
 }
 
-// Documents returns the members of a running job's rows that hold JSON, by its SQL. A job file tells only flat sinks of them, and only
-// since translation.Documents. The keys of an earlier job are left out, since a table would then have each row under two.
+// Documents returns the members of a running job's rows that hold JSON, by its SQL. A job file tells only flat sinks of them.
+// Keys that a job has begun to write as texts are left out, since a table would then have each row under two.
 //
 // All texts of a script may, since its engine has the database parse them.
 func Documents(ctx context.Context, running *plan.Plan) (members []sinks.FlatColumn) {
@@ -39,27 +38,20 @@ func Documents(ctx context.Context, running *plan.Plan) (members []sinks.FlatCol
 		return nil
 	}
 	r := result{ctx: ctx, file: source.File, text: source.SQL, edition: source.Edition, name: running.Name, beside: schemasOf(running.File)}
-	v, known := lists.Find(versionsOf(r.text), func(v version) bool { return nameOf(v) == source.Version })
-	if !known {
-		v, known = r.runningAs(running, source.Version)
+	types := map[string]scalar.Type{}
+	for _, name := range source.Documents {
+		types[name] = scalar.JSON
 	}
-	if !known {
-		return nil
-	}
-	f, err := r.like(running).openNewest() // which knows of more documents, as those in an aggregate's list
-	if err != nil {
-		f, err = r.like(running).open(v)
-	}
-	if err != nil {
-		return nil
+	if f, err := r.like(running).open(); err == nil { // which knows of more documents, as those in an aggregate's list
+		types = f.types
 	}
 	columns := running.Last().ValueColumns()
-	if v.Has(translation.Documents) {
+	if source.HasDocumentsInKeys() {
 		columns = slices.Concat(running.Last().KeyColumns(), columns)
 	}
 	isScript := dialect.IsScript(r.text)
 	for _, c := range columns {
-		member := documentsIn(f.types[c.Name])
+		member := documentsIn(types[c.Name])
 		member.From = c.Name
 		if isScript && c.Type == plan.RowText && !member.JSON {
 			member.Type, member.JSON = "text", true

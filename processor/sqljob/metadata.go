@@ -51,15 +51,15 @@ func (s *source) ofMetadata(def sql.ColumnDef) (*column, error) {
 
 // castColumn returns a column in the type that it is declared with. A time as a number is its milliseconds.
 func (s *source) castColumn(c *column, to sql.Type) (*column, error) {
-	t, err := s.version.TypeOf(to)
+	t, err := scalar.ColumnType(to)
 	switch {
 	case err != nil || (t.Kind == c.Type.Kind && !t.IsDate() && !t.IsTextual()):
 		return c, err
 	case c.Type.Kind == scalar.Time && t.Kind == scalar.Int:
 		return &column{Expr: scalar.Pack(c.Expr)}, nil
 	}
-	x, err := s.version.Translate(&sql.Cast{Pos: to.Pos, X: c.at(to), To: s.version.AsRead(to)}, scalar.Type{}, s.scope)
-	return &column{Expr: x.As(s.version.AsDeclared(x.Type, to))}, err
+	x, err := scalar.Translate(&sql.Cast{Pos: to.Pos, X: c.at(to), To: scalar.AsRead(to)}, scalar.Type{}, s.scope)
+	return &column{Expr: x.As(scalar.AsDeclared(x.Type, to))}, err
 }
 
 // takeFromKey has a field read from the record's key, unless it is already.

@@ -6,7 +6,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file plans a subquery that asks for the nearest row, as ASOF JOIN does:
@@ -61,7 +60,7 @@ func selectsStar(q *sql.Select) bool {
 
 // seekOf returns how the link's subquery asks for the nearest row, or nil if it does not. inner has its own relations.
 func (p *planner) seekOf(l *link, q *sql.Select, inner namespace) *seek {
-	if l.firstBy == nil || hasAggregates(q) || q.SelectsOver() || !p.version.Has(translation.NearestJoins) {
+	if l.firstBy == nil || hasAggregates(q) || q.SelectsOver() {
 		return nil
 	}
 	isInner := func(e sql.Expr) bool { return inner.having(e) != nil }

@@ -11,7 +11,6 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // nestedColumn declares a column of a type with parts, or of another that is read from the record as it is written.
@@ -55,7 +54,7 @@ func (s *source) typeNode(name string, written sql.Type, t scalar.Type) (*node, 
 		if t.Micros {
 			form.name = "time_us"
 		}
-		if unit, _ := s.debeziumUnit(sql.ColumnDef{Name: sql.Name{Text: name}, Type: written}); form.parts == nil && unit != "" && s.version.Has(translation.DatabaseTypes) {
+		if unit, _ := s.debeziumUnit(sql.ColumnDef{Name: sql.Name{Text: name}, Type: written}); form.parts == nil && unit != "" {
 			form.add(text(written, "unit", unit))
 		}
 		if form.parts == nil {
@@ -66,7 +65,7 @@ func (s *source) typeNode(name string, written sql.Type, t scalar.Type) (*node, 
 		return text(written, name, "numeric"), nil
 	case t.Kind == scalar.Decimal:
 		return text(written, name, fmt.Sprintf("decimal(%d,%d)", written.Args[0], t.Scale)), nil
-	case name == "array" && slices.Contains(shortIntegers, written.Name) && s.readsDebezium() && s.version.Has(translation.DatabaseTypes):
+	case name == "array" && slices.Contains(shortIntegers, written.Name) && s.readsDebezium():
 		return text(written, name, "smallint"), nil
 	case scalar.IsPadded(written):
 		return nil, sql.Errorf(written, sql.Unsupported, "VARCHAR, and a cast where spaces at its end must not count", "a nested CHAR is not supported")
@@ -120,7 +119,7 @@ func membersOf(rows []sql.Item, name sql.Name) (members []sql.Item) {
 	for _, row := range rows {
 		if c := columnOf(row.Expr).member(name.Written); c != nil {
 			members = append(members, sql.Item{Expr: c.at(name), As: name})
-		} else if t, _ := (&stage{version: scalar.Newest}).typeOf(row.Expr); t.Member(name.Written) >= 0 {
+		} else if t, _ := (&stage{}).typeOf(row.Expr); t.Member(name.Written) >= 0 {
 			members = append(members, sql.Item{Expr: sql.MemberOf(row.Expr, name), As: name})
 		}
 	}

@@ -194,7 +194,7 @@ func (p *planner) test(o *operand, open []*conditions) error {
 
 // filter keeps the operand's rows for which a condition is true. That is as it is written, or nil.
 func (p *planner) filter(o *operand, where sql.Expr) error {
-	if p.timed(where) {
+	if readsClock(where) {
 		return p.filterByClock(o, where)
 	}
 	b := &binder{planner: p, names: o.names}

@@ -6,7 +6,6 @@ import (
 
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file keeps rows in the order of their events where the engine's own order, by millisecond and offset, is not enough.
@@ -103,7 +102,7 @@ func (s *stage) ordered() []*sql.Call { return s.calls(slices.Collect(maps.Keys(
 
 // followEvents has the stages before s hand on the event time, if its aggregates go by the order of events.
 func (s *stage) followEvents() {
-	if s.version.Has(translation.RecordOrder) && s.grouped && s.union == nil && s.ordered() != nil {
+	if s.grouped && s.union == nil && s.ordered() != nil {
 		s.eventTime = s.in.fineTime(s)
 		use(s.eventTime)
 	}
@@ -165,7 +164,7 @@ func (s *stage) byMicros(call sql.Call) sql.Call {
 	if byValue[call.Name] == "" || !hasMicros(s.eventTime) || listed {
 		return call
 	}
-	a, err := s.version.TranslateAggregate(&call, s.in.scope)
+	a, err := scalar.TranslateAggregate(&call, s.in.scope)
 	if err != nil { // the call's own translation reports it
 		return call
 	}
@@ -184,7 +183,7 @@ func (s *stage) byMicros(call sql.Call) sql.Call {
 // filler returns the aggregate of a stage that asks for none, as with DISTINCT. If a later stage goes by the order of events, it is
 // one that gives each row the place of its first record.
 func (s *stage) filler() *sql.Call {
-	if s.version.Has(translation.RecordOrder) && len(s.groups) > 0 && s.inOrder {
+	if len(s.groups) > 0 && s.inOrder {
 		return &sql.Call{Pos: s.Pos, Name: "first", Args: []sql.Expr{number(s, 1)}}
 	}
 	if s.showsAppendOnly && len(s.groups) > 0 && s.windows == nil {

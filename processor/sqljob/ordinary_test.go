@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 func TestOnConflictIsAcceptedWhereItMeansWhatTheSinkDoes(t *testing.T) {
@@ -13,7 +11,7 @@ func TestOnConflictIsAcceptedWhereItMeansWhatTheSinkDoes(t *testing.T) {
 		CREATE TABLE v (k INT, n BIGINT, PRIMARY KEY (k) NOT ENFORCED) WITH ('connector' = 'upsert-kafka', 'topic' = 'v', 'key.format' = 'json', 'value.format' = 'json');
 		INSERT INTO v `
 	open := func(query string) (*File, error) {
-		return result{ctx: t.Context(), file: "x.sql", text: tables + query, name: "v"}.openNewest()
+		return result{ctx: t.Context(), file: "x.sql", text: tables + query, name: "v"}.open()
 	}
 	for query, accepted := range map[string]string{
 		"SELECT k, n FROM t":                      "DEDUPLICATE",
@@ -50,14 +48,9 @@ func TestBothFormsOfTheNearestRowSeekIt(t *testing.T) {
 		fmt.Sprintf(lateral, "n", "ASC"):                                false, // that is the furthest row
 	} {
 		r := result{ctx: t.Context(), file: "x.sql", text: sources + join, name: "v"}
-		f, err := r.openNewest()
+		f, err := r.open()
 		if err != nil || !isValid(f) || strings.Contains(string(f.Translation()), "nearest: true") != seeks {
 			t.Fatalf("%s: %v, or the wrong plan", join, err)
-		}
-		if released, ok := r.candidate(version{Version: translation.SixthRelease}, nil); ok {
-			if p, _ := f.Plan(); fmt.Sprint(p.Last().Key) != fmt.Sprint(released.plan.Last().Key) {
-				t.Errorf("%s has the key %v, and had %v", join, p.Last().Key, released.plan.Last().Key)
-			}
 		}
 	}
 }
@@ -66,7 +59,7 @@ func TestADeclaredFunctionKeepsANameThatWasBuiltInLater(t *testing.T) {
 	const text = `CREATE SOURCE s (n INT) WITH (format = 'json');
 		CREATE MATERIALIZED VIEW v AS SELECT corr(n, n) + generate_series(n) AS x FROM s;
 		CREATE FUNCTION corr(a INT, b INT) RETURNS INT RETURN a * b; CREATE FUNCTION generate_series(a INT) RETURNS INT RETURN -a`
-	f, err := result{ctx: t.Context(), file: "x.sql", text: text, name: "v"}.openNewest()
+	f, err := result{ctx: t.Context(), file: "x.sql", text: text, name: "v"}.open()
 	if err != nil || !strings.Contains(string(f.Translation()), "n * n") {
 		t.Errorf("the functions are not the file's: %v", err)
 	}
@@ -93,7 +86,7 @@ func TestWhatWouldHaveNoCertainRowsIsRejected(t *testing.T) {
 		"id FROM s WHERE id > ALL (SELECT id, n FROM t)":                                             "too many columns",
 		"a.id FROM s a ASOF JOIN s b ON b.k <= a.k AND b.k > a.id":                                   "this condition of ASOF JOIN",
 	} {
-		if _, err := (result{ctx: t.Context(), file: "x.sql", text: sources + query, name: "v"}).openNewest(); !strings.Contains(fmt.Sprint(err), want) {
+		if _, err := (result{ctx: t.Context(), file: "x.sql", text: sources + query, name: "v"}).open(); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: %v", query, err)
 		}
 	}

@@ -234,11 +234,11 @@ func (s *stage) writeOrder(q *sequence, over *node) error {
 	}
 	var terms []scalar.Expr
 	for i, o := range q.order {
-		x, err := s.version.Translate(o.Expr, scalar.Type{}, s.in.scope)
+		x, err := scalar.Translate(o.Expr, scalar.Type{}, s.in.scope)
 		if err != nil {
 			return err
 		}
-		packed, ok := s.version.SortKey(x), true
+		packed, ok := scalar.SortKey(x), true
 		if i == 0 {
 			if x.Type.Micros {
 				over.add(formula(o.Expr, "micros", packed))

@@ -11,16 +11,10 @@ import (
 	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file plans the window functions that can't go by event time. Their stage sorts its input, keeps all of it, and gives updating rows.
 // So that is the last resort: only a query that is rejected without it is planned with it.
-
-// mayGainBySorting reports whether a script that was refused may be accepted if its window functions can sort their rows.
-func (s *script) mayGainBySorting() bool {
-	return s.version.Has(translation.SortedOver) && s.timing.hasOver
-}
 
 // isRank reports whether a call is of a function that tells a row's place, other than row_number.
 func isRank(call *sql.Call) bool {
@@ -84,11 +78,11 @@ func (s *stage) sortsRows() bool { return s.over != nil && s.over.sorted }
 func (s *stage) writeOrderBy(q *sequence, over *node) error {
 	keys := list(q, "order_by")
 	for _, o := range q.order {
-		x, err := s.version.Translate(o.Expr, scalar.Type{}, s.in.scope)
+		x, err := scalar.Translate(o.Expr, scalar.Type{}, s.in.scope)
 		if err != nil {
 			return err
 		}
-		key := mapping(o.Expr, "", formula(o.Expr, "by", s.version.SortKey(x)))
+		key := mapping(o.Expr, "", formula(o.Expr, "by", scalar.SortKey(x)))
 		if o.Descending {
 			key.add(text(o.Expr, "order", "descending"))
 		}

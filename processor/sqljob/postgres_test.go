@@ -59,7 +59,7 @@ func TestJSONAndTimesGiveTheRowsThatPostgreSQLGives(t *testing.T) {
 		if err := json.Unmarshal([]byte(answer), &want); err != nil {
 			t.Fatalf("%s: PostgreSQL gives %q", query, answer)
 		}
-		f, err := result{ctx: t.Context(), file: "x.sql", text: mixedJob(query), name: "v"}.openNewest()
+		f, err := result{ctx: t.Context(), file: "x.sql", text: mixedJob(query), name: "v"}.open()
 		if err == nil {
 			_, err = f.Plan()
 		}

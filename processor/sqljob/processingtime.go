@@ -5,7 +5,6 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file keeps "first" and "last" by processing time in the order of offsets. The engine's order of records does that for a source
@@ -69,7 +68,7 @@ func (r *ranking) byArrival(s *stage) bool {
 // keepTimestampOrder opts out of processing time, which is the job file's default where the log's timestamp only orders records. It is
 // for a query that asks for the order of those timestamps.
 func (s *source) keepTimestampOrder(at sql.Node) {
-	if s.version.Has(translation.ProcessingTime) && s.time == recordTime && !s.table && s.node.part(processingTime) == nil {
+	if s.time == recordTime && !s.table && s.node.part(processingTime) == nil {
 		s.node.add(bare(at, processingTime, "false"))
 	}
 }
@@ -82,7 +81,7 @@ var eventTimeOptions = []string{"ttl", "start", "unique", "time.zone", "max_past
 func (s *script) dropUnusedWatermark(stages []*stage) bool {
 	first := stages[0]
 	keepsLast := first.ranking != nil && first.ranking.ofKey && first.windows == nil && first.in.create != nil
-	if !s.version.Has(translation.ProcessingTime) || len(stages) > 1 || !keepsLast || first.in.create.Watermark == nil {
+	if len(stages) > 1 || !keepsLast || first.in.create.Watermark == nil {
 		return false
 	}
 	options := slices.Concat(s.view.Options, first.in.create.Options)

@@ -79,7 +79,7 @@ func (s *stage) findMovingBound() {
 // isNeededBy reports whether a condition is known to be null in a row that lacks the side.
 func (s *side) isNeededBy(condition sql.Expr) bool {
 	missing, record := untyped("\x00missing"), new(source).scope // no column has a zero in its name
-	x, err := s.version.Translate(condition, scalar.Type{}, func(e sql.Expr, want scalar.Type) (scalar.Expr, bool, error) {
+	x, err := scalar.Translate(condition, scalar.Type{}, func(e sql.Expr, want scalar.Type) (scalar.Expr, bool, error) {
 		if c := columnOf(e); s.has(c) {
 			return missing.As(c.Type), true, nil
 		}
@@ -198,7 +198,7 @@ func (s *stage) addRange(to *node) (on sql.Expr, _ error) {
 	for _, c := range r.comparisons {
 		operands, names = append(operands, c.bound), append(names, boundNames[c.op])
 	}
-	values, err := s.version.TranslateCompared(operands, j.scope)
+	values, err := scalar.TranslateCompared(operands, j.scope)
 	if err != nil {
 		return nil, err
 	}

@@ -10,12 +10,10 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/internal/edition"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 const (
@@ -61,11 +59,9 @@ func TestReleasedSQLSortsOnlyIfThatCannotShowOrInAnEdition(t *testing.T) {
 		"SELECT k, count(*), max(ts) FROM a WHERE ts > (SELECT max(ts) FROM a) - INTERVAL '10 seconds' GROUP BY k":      false,
 		"SELECT a.k, min(b.t::timestamptz(6))" + pairs + " GROUP BY a.k":                                                false,
 		"SELECT a.k, min_by(b.t, b.t::timestamptz(6))" + pairs + " GROUP BY a.k":                                        true,
-		"SELECT id FROM a WHERE t::timestamp > now() - INTERVAL '1' HOUR AND t::timestamp < now()":                      false,
-		"SELECT a.id FROM a JOIN c ON a.x < c.x":                                                                        false, // no release accepts these two
 	} {
 		for _, e := range []edition.Edition{edition.None, edition.Of2027} {
-			d := OfNode(format.Newest, func(string) []byte { return nil }).WithEdition(e)
+			d := Deployment{}.WithEdition(e)
 			f, err := only(OpenAt(t.Context(), d, "x.sql", []byte(fileOf(query)), beside))
 			if err != nil {
 				t.Fatal(err)
@@ -75,10 +71,10 @@ func TestReleasedSQLSortsOnlyIfThatCannotShowOrInAnEdition(t *testing.T) {
 				t.Fatal(err)
 			}
 			keeps := shows && e == edition.None
-			if keeps != (rangesOf(j) == "") || (keeps && !sourcemap.Same(f.Text, translated(t, version{Version: translation.FifthRelease}, fileOf(query)))) {
+			if keeps != (rangesOf(j) == "") || (keeps && !sourcemap.Same(f.Text, translated(t, result{sorting: sorting{never: true}}, fileOf(query)))) {
 				t.Errorf("%s\nis in the edition %q:\n%s", query, e, f.Translation())
 			}
-			if again := Retranslate(t.Context(), j.Plan()); again == nil || again.Meaning() != j.Plan().Meaning() {
+			if again, err := Retranslate(t.Context(), j.Plan()); err != nil || !sourcemap.Same(again.Text, f.Text) {
 				t.Errorf("%s\nforgets the edition %q", query, e)
 			}
 		}
@@ -177,24 +173,23 @@ func TestAKeyWithMillionsOfPairsKeepsTheRowsOfItsRanges(t *testing.T) {
 }
 
 func TestARunningJoinKeepsItsTopicsWhereTheyAre(t *testing.T) {
-	released, file := version{Version: translation.FifthRelease}, fileOf("SELECT id, sum(other) FROM ("+rangeQuery+") GROUP BY id")
+	file := fileOf("SELECT id, sum(other) FROM (" + rangeQuery + ") GROUP BY id")
+	sorted, inPlace := result{}, result{sorting: sorting{never: true}}
 	for name, c := range map[string]struct {
 		running []byte
-		inForce uint32
-		gets    version
+		gets    result
 	}{
-		"new":            {nil, format.Newest, newest},
-		"earlier format": {nil, format.SortedInput - 1, released},
-		"sorted":         {translated(t, newest, file), format.Newest, newest},
-		"in place":       {translated(t, released, file), format.Newest, released},
+		"new":      {nil, sorted},
+		"sorted":   {translated(t, sorted, file), sorted},
+		"in place": {translated(t, inPlace, file), inPlace},
 	} {
 		for _, text := range []string{file, strings.Replace(file, "b.id AS", "-b.id AS", 1)} {
-			f, err := only(OpenAt(t.Context(), OfNode(c.inForce, func(string) []byte { return c.running }), "x.sql", []byte(text), beside))
+			f, err := only(OpenAt(t.Context(), runs(c.running), "x.sql", []byte(text), beside))
 			if err != nil {
 				t.Fatal(err)
 			}
-			if !sourcemap.Same(f.Text, translated(t, c.gets, text)) || Outdated(t.Context(), f.Text) != nil {
-				t.Errorf("%s: it is applied as\n%s%q", name, f.Translation(), Outdated(t.Context(), f.Text))
+			if !sourcemap.Same(f.Text, translated(t, c.gets, text)) || outdated(t, f.Text) != nil {
+				t.Errorf("%s: it is applied as\n%s%q", name, f.Translation(), outdated(t, f.Text))
 			}
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // ranking is ROW_NUMBER() or RANK(). Its stage groups by the partition, and keeps the first rows of each in one aggregate. If that is more
@@ -167,7 +166,7 @@ func (r *ranking) addTo(row *row) error {
 		return err
 	}
 	if row.counts != nil {
-		r.where, err = row.version.Translate(row.counts, scalar.Type{Kind: scalar.Bool}, row.in.scope)
+		r.where, err = scalar.Translate(row.counts, scalar.Type{Kind: scalar.Bool}, row.in.scope)
 		if err != nil {
 			return err
 		}
@@ -194,8 +193,8 @@ func (r *ranking) addTo(row *row) error {
 			c.Expr = scalar.Typed(item)
 		}
 		// Typed leaves a decimal without a scale. Only a key needs its type, and sinks have given it columns of any type.
-		if !r.explodes() && c.inKey && c.Equal(item) && row.version.Has(translation.TypedRankings) {
-			c.Expr = row.version.OfKey(item)
+		if !r.explodes() && c.inKey && c.Equal(item) {
+			c.Expr = scalar.OfKey(item)
 		}
 	}
 	if r.explodes() {
@@ -255,7 +254,7 @@ func (r *ranking) aggregate(s *stage, x, by scalar.Expr, greatest bool) scalar.A
 	case len(r.order) == 1 && s.in.isEventTime(r.order[0].Expr):
 		s.in.keepTimestampOrder(r.call)
 		return either("last", "first", x)
-	case len(r.order) == 1 && s.version.Has(translation.RecordOrder) && s.in.before != nil && wasEventTime(r.order[0].Expr):
+	case len(r.order) == 1 && s.in.before != nil && wasEventTime(r.order[0].Expr):
 		by = scalar.Row(by, untyped("$order")) // equal times go by the order of the records, as in the first stage
 	}
 	return either("argmax", "argmin", by, x)
@@ -283,10 +282,10 @@ func (r *ranking) by(s *stage) (_ scalar.Expr, greatest bool, err error) {
 	terms := make([]scalar.Expr, len(order))
 	greatest = slices.ContainsFunc(order, func(o sql.Order) bool { return o.Descending })
 	for i, o := range slices.Backward(order) {
-		if terms[i], err = s.version.Translate(o.Expr, scalar.Type{}, s.in.scope); err != nil {
+		if terms[i], err = scalar.Translate(o.Expr, scalar.Type{}, s.in.scope); err != nil {
 			return scalar.Expr{}, false, err
 		}
-		terms[i] = s.version.SortKey(terms[i])
+		terms[i] = scalar.SortKey(terms[i])
 		if _, ok := scalar.Reversed(terms[i]); !ok { // the others follow its direction
 			greatest = o.Descending
 		}

@@ -9,7 +9,6 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // MaxResults bounds the results of a file: its materialized views, and its sinks with queries. Each is a job or pipe of its own.
@@ -66,8 +65,8 @@ func checkSinks(sinks []*sql.CreateSink, views []sql.Name) error {
 }
 
 // scriptOf returns what one result needs of a file's statements.
-func scriptOf(ctx context.Context, v scalar.Version, statements []sql.Statement, result string) (*script, error) {
-	s := &script{ctx: ctx, version: v, result: result}
+func scriptOf(ctx context.Context, statements []sql.Statement, result string) (*script, error) {
+	s := &script{ctx: ctx, result: result}
 	for _, statement := range statements {
 		if err := s.add(statement); err != nil {
 			return nil, err

@@ -10,7 +10,6 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // A query is planned in one pass, so some choices are made before it is known whether they do. The cheapest is tried first. An error
@@ -46,7 +45,7 @@ func (a avoidable) Unwrap() error { return a.error }
 func (p *planner) revise(err error) bool {
 	c := p.choices
 	c.revised++
-	if !p.version.Has(translation.SecondTries) || c.revised > maxRetries {
+	if c.revised > maxRetries {
 		return false
 	}
 	if p.wasPlain {
@@ -131,20 +130,13 @@ func withDefault(options []sql.Option, at sql.Node, name, value string) []sql.Op
 // viewOptions returns the options of the view that go into the job file. Without a watermark a record counts while its rows are kept.
 func (s *script) viewOptions() []sql.Option {
 	options := lists.Filter(s.view.Options, func(o sql.Option) bool {
-		name := strings.Join(o.Path, ".")
-		if name == joinTTLOption || name == stateTTLOption {
-			return !s.version.Has(translation.JoinTTL)
+		switch strings.Join(o.Path, ".") {
+		case joinTTLOption, stateTTLOption, sortedOption, batchOption, inclusiveOption, eventTimeOption:
+			return false
+		case uniqueKeyOption:
+			return s.view.Key == nil || o.Value.Kind != sql.Bool // the job's parser rejects those
 		}
-		if name == sortedOption {
-			return !s.version.Has(translation.RangeJoins)
-		}
-		if name == uniqueKeyOption {
-			return !s.version.Has(translation.UniqueKeys) || s.view.Key == nil || o.Value.Kind != sql.Bool // the job's parser rejects those
-		}
-		if name == batchOption {
-			return !s.version.Has(translation.Batching)
-		}
-		return name != inclusiveOption && (name != eventTimeOption || !s.version.Has(translation.KeptEventTime))
+		return true
 	})
 	if s.choices.unwatermarked == nil {
 		return options

@@ -13,7 +13,6 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // row sorts the items of a SELECT with aggregates into the members of a stage's rows.
@@ -53,10 +52,10 @@ func (s *stage) writeGroups(items []sql.Item) error {
 			groups = slices.Delete(groups, i, i+1)
 			rest = append(rest, item)
 			item.As.Text = r.freeName(plainName(item.As.Text))
-			err = addKeyMember(r.version, &r.keys, item, s.in.scope)
+			err = addKeyMember(&r.keys, item, s.in.scope)
 		case i >= 0:
 			groups = slices.Delete(groups, i, i+1)
-			err = addKeyMember(r.version, &r.keys, item, s.in.scope)
+			err = addKeyMember(&r.keys, item, s.in.scope)
 		case scalar.Aggregates(item.Expr):
 			err = r.addAggregate(item.Expr.(*sql.Call), item.As)
 		default:
@@ -70,7 +69,7 @@ func (s *stage) writeGroups(items []sql.Item) error {
 		return err
 	}
 	for _, item := range rest {
-		if err := addMember(r.version, &r.derived, item, r.scope); err != nil {
+		if err := addMember(&r.derived, item, r.scope); err != nil {
 			return err
 		}
 	}
@@ -91,15 +90,15 @@ func (r *row) addKeys(groups []sql.Expr) error {
 	}
 	for _, e := range groups {
 		name := sql.Name{Pos: e.Place(), Text: r.freeName(stemOf(e))}
-		if err := addKeyMember(r.version, &r.keys, sql.Item{Expr: e, As: name}, r.in.scope); err != nil {
+		if err := addKeyMember(&r.keys, sql.Item{Expr: e, As: name}, r.in.scope); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func addMember(v scalar.Version, to *[]member, item sql.Item, scope scalar.Scope) error {
-	x, err := v.Translate(item.Expr, scalar.Type{}, scope)
+func addMember(to *[]member, item sql.Item, scope scalar.Scope) error {
+	x, err := scalar.Translate(item.Expr, scalar.Type{}, scope)
 	if err == nil {
 		x = copied(item.Expr, x)
 	}
@@ -110,12 +109,12 @@ func addMember(v scalar.Version, to *[]member, item sql.Item, scope scalar.Scope
 }
 
 // addKeyMember is addMember for a member of a key, in which equal values must have equal bytes.
-func addKeyMember(v scalar.Version, to *[]member, item sql.Item, scope scalar.Scope) error {
-	if err := addMember(v, to, item, scope); err != nil {
+func addKeyMember(to *[]member, item sql.Item, scope scalar.Scope) error {
+	if err := addMember(to, item, scope); err != nil {
 		return err
 	}
 	added := (*to)[len(*to)-1]
-	added.expr = v.Key(added.expr)
+	added.expr = scalar.Key(added.expr)
 	return nil
 }
 
@@ -126,7 +125,7 @@ func (r *row) addAggregate(call *sql.Call, as sql.Name) error {
 	}
 	filtered := r.byMicros(*call)
 	filtered.Filter = sql.And(r.counts, filtered.Filter)
-	a, err := r.version.TranslateAggregate(&filtered, r.in.scope)
+	a, err := scalar.TranslateAggregate(&filtered, r.in.scope)
 	if err != nil {
 		return err
 	}
@@ -134,7 +133,7 @@ func (r *row) addAggregate(call *sql.Call, as sql.Name) error {
 	if !a.Where.IsZero() {
 		n = mapping(call, as.Text, formula(call, "of", a.Call()), formula(cmp.Or[sql.Expr](call.Filter, call), "where", a.Where))
 	}
-	if a.Name == "quantile" && r.version.Has(translation.BoundedQuantiles) {
+	if a.Name == "quantile" {
 		least, most := scalar.Extremes(call)
 		r.extremes = append(r.extremes, least, most)
 	}
@@ -178,7 +177,7 @@ func (r *row) scope(e sql.Expr, _ scalar.Type) (scalar.Expr, bool, error) {
 	if alias, ok := e.(*sql.Column); ok {
 		members, is = slices.Concat(r.keys, r.aggregates, r.derived), func(m member) bool { return m.shown && len(alias.Path) == 1 && m.name == alias.Path[0].Text }
 	} else if scalar.Aggregates(e) {
-		if x, ok, err := r.version.ExactMean(e.(*sql.Call), r.in.scope, r.scope); ok {
+		if x, ok, err := scalar.ExactMean(e.(*sql.Call), r.in.scope, r.scope); ok {
 			return x, true, err
 		}
 		if !slices.ContainsFunc(r.aggregates, is) {
@@ -192,7 +191,7 @@ func (r *row) scope(e sql.Expr, _ scalar.Type) (scalar.Expr, bool, error) {
 	if i := slices.IndexFunc(members, is); i >= 0 && !constant {
 		x := scalar.Field(members[i].typ, members[i].name)
 		if slices.ContainsFunc(r.keys, is) {
-			x = r.version.OfKey(x)
+			x = scalar.OfKey(x)
 		}
 		return x, true, nil
 	}
@@ -200,7 +199,7 @@ func (r *row) scope(e sql.Expr, _ scalar.Type) (scalar.Expr, bool, error) {
 		return scalar.Expr{}, false, misplacedBound(e, bound)
 	}
 	_, isColumn, err := r.in.scope(e, scalar.Type{})
-	if isColumn && r.version.Has(translation.KeyedGroups) && r.ranking == nil && r.followsKey(r.groups, e) {
+	if isColumn && r.ranking == nil && r.followsKey(r.groups, e) {
 		return r.scope(callAt(e, "any_value", e), scalar.Type{})
 	}
 	if isColumn {
@@ -245,7 +244,7 @@ func (r *row) write() error {
 // looksLikeRanking reports whether the stage is a total whose aggregates all choose a record in the same way. A job takes that for a
 // ranking, which has no row without records. With a count beside them it has one.
 func (r *row) looksLikeRanking() bool {
-	if !r.version.Has(translation.EmptyTotals) || r.ops == nil || r.ranking != nil || r.windows != nil || r.keys != nil {
+	if r.ops == nil || r.ranking != nil || r.windows != nil || r.keys != nil {
 		return false
 	}
 	spec := r.ops[0].Spec()

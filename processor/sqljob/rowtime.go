@@ -7,7 +7,6 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file lets rows keep their event time through the global stages whose rows are append-only: keep-first deduplication, and OVER
@@ -39,9 +38,6 @@ func (t *timing) keepsTime() bool {
 // asksForEventTime reports whether the view's rows shall keep their event time. With a ttl only the option itself says so, since a
 // job whose rows have windows can have no ttl.
 func (s *script) asksForEventTime() (bool, error) {
-	if !s.version.Has(translation.KeptEventTime) {
-		return false, nil
-	}
 	if set := optionAt(s.view.Options, eventTimeOption); set != nil {
 		if set.Kind != sql.Bool {
 			return false, sql.Errorf(set, sql.WrongValue, "true or false", "%s is %q", eventTimeOption, strict.Shorten(set.Text))
@@ -54,7 +50,7 @@ func (s *script) asksForEventTime() (bool, error) {
 
 // mayGainByEventTime reports whether a script that was refused may be accepted if its rows keep their event time.
 func (s *script) mayGainByEventTime() bool {
-	return s.version.Has(translation.KeptEventTime) && s.timing.matters && !s.timing.keeps && optionAt(s.view.Options, eventTimeOption) == nil
+	return s.timing.matters && !s.timing.keeps && optionAt(s.view.Options, eventTimeOption) == nil
 }
 
 // keepsFirst reports whether the stage keeps the first row of each key for all time, by event time or by arrival.

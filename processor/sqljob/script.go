@@ -9,7 +9,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // Directives say how a script is read, where its text does not.
@@ -41,12 +40,8 @@ func (d Directives) AddTo(name string, written []byte) []byte {
 func Import(e edition.Edition, name string, written []byte) (text string, report []string, _ error) {
 	// Only the jobs' plans tell what rows wait for. A job that is refused, or lacks its schema, adds nothing to the report.
 	files, _ := OpenAllIn(e, name, written, func(string) ([]byte, error) { return nil, fs.ErrNotExist })
-	v := translation.Newest
-	for _, f := range files {
-		v = min(v, f.version.Version)
-	}
 	text = Decode(written)
-	t, err := dialect.TranslateAs(v, text)
+	t, err := dialect.Translate(text)
 	if err != nil {
 		return "", nil, inFile(name, text, err)
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // query returns the rows of a query. l is as for nested.
@@ -39,7 +38,7 @@ func (p *planner) selection(q *sql.Select, sees []*definition, outermost bool, l
 	o, err := p.gather(q.From, q.Where, sees)
 	if err == nil && l != nil {
 		seek := p.seekOf(l, q, o.names)
-		switch over := l.overDomain(q, o.names, seek, p.version.Version); {
+		switch over := l.overDomain(q, o.names, seek); {
 		case over != nil:
 			return p.selection(over, sees, outermost, l)
 		case seek != nil:
@@ -92,7 +91,7 @@ func (p *planner) fromWhere(o *operand, where sql.Expr) error {
 		return p.build(o, []*conditions{open})
 	case o.from.AsOf != nil:
 		return sql.Errorf(o.from.AsOf, sql.Unsupported, lookupExample, "FOR SYSTEM_TIME outside a join is not supported")
-	case o.from.Window == nil && o.rows.cutsSessions() && p.version.Has(translation.LaterStages):
+	case o.from.Window == nil && o.rows.cutsSessions():
 		b := &binder{planner: p, names: o.names}
 		o.rows.counts = sql.And(o.rows.counts, b.record(where))
 		return b.err
@@ -106,7 +105,7 @@ func refuseClauses(q *sql.Select) error {
 		return sql.Errorf(q, sql.Syntax, "FROM and the name of a source", "a query without FROM is not supported in a job")
 	case joinsGroups(q) && q.SelectsOver():
 		return sql.Errorf(q, sql.Unsupported, "the aggregates in a view, and OVER in a query of it", "OVER beside both aggregates and a subquery is not supported")
-	case q.Distinct && (groups(q) || q.SelectsOver()): // package bind has left it in an earlier version, or beside HAVING alone
+	case q.Distinct && (groups(q) || q.SelectsOver()): // package bind has left it beside HAVING alone
 		return sql.Errorf(q, sql.Unsupported, "SELECT DISTINCT from a subquery that has them", "DISTINCT beside aggregates or OVER is not supported here")
 	}
 	return nil
@@ -156,7 +155,7 @@ func (b *binder) bind(whole sql.Expr) sql.Expr {
 		case *sql.Subquery:
 			b.err = sql.Errorf(e, sql.Unsupported, "it in SELECT, WHERE or HAVING, also of a view that this query reads", "a subquery can't be used here")
 		case *sql.Call:
-			if composed := b.version.Composed(e); composed != nil {
+			if composed := scalar.ComposedInJob(e); composed != nil {
 				return b.bind(composed)
 			}
 			b.timing.hasOver = b.timing.hasOver || e.Over != nil
@@ -298,7 +297,7 @@ func (b *binder) mayFollowKey(star *sql.Star, q *sql.Select) bool {
 		_, ok := bind.WholeNumber(key)
 		return ok
 	}
-	return b.version.Has(translation.KeyedGroups) && star.Of.Text != "" && !slices.ContainsFunc(q.GroupBy, isPosition)
+	return star.Of.Text != "" && !slices.ContainsFunc(q.GroupBy, isPosition)
 }
 
 // items returns the items of a SELECT, each with its name if it has one. The ranking's stays as it is.
@@ -376,7 +375,7 @@ func (s *stage) group(at sql.Node, by []sql.Expr) error {
 		by = rest
 	}
 	for _, e := range by {
-		if _, err := s.version.Translate(e, scalar.Type{}, s.in.scope); err != nil {
+		if _, err := scalar.Translate(e, scalar.Type{}, s.in.scope); err != nil {
 			return err
 		}
 		if indexOf(s.groups, e) < 0 {

@@ -10,7 +10,6 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // settle sorts the conditions of a stage's join: into its key, its bounds of time, the sources' own conditions, and the rest. In s.where
@@ -36,11 +35,7 @@ func (s *stage) settle() error {
 	if j.typ == "inner" && j.fed() {
 		on, after = take(on, s.needsBounds)
 	}
-	boundless := on
-	if !s.version.Has(translation.WindowBounds) { // its missing sides have bounds
-		boundless = slices.Concat(on, after)
-	}
-	if e, ok := lists.Find(boundless, s.needsBounds); ok {
+	if e, ok := lists.Find(on, s.needsBounds); ok {
 		return orAsColumns(sql.Errorf(e, sql.Unsupported, "a condition on the event time",
 			"a join can only ask that the bounds of its windows are equal"), s.windows)
 	}
@@ -112,7 +107,7 @@ func (j *join) pair(e sql.Expr) (pair [2]sql.Expr, ok bool) {
 // says, so that is the key if it can be. Otherwise the table gets a stage, whose rows go to any key.
 func (s *stage) findKey(on []sql.Expr) ([]sql.Expr, error) {
 	j := s.join
-	if j.lookup && s.version.Has(translation.MoreLookups) {
+	if j.lookup {
 		on = j.withConstantKeys(on)
 	}
 	rest, all := take(on, func(e sql.Expr) bool { _, ok := j.pair(e); return ok })
@@ -184,7 +179,7 @@ func (j *join) withConstantKeys(on []sql.Expr) []sql.Expr {
 // constant returns a column that has a constant in each record, with the type of another column. It is nil if that would change the value.
 func (s *source) constant(e, like sql.Expr) *column {
 	want := columnOf(like).Type
-	both, err := s.version.Common([]sql.Expr{e, like}, new(source).scope, "=")
+	both, err := scalar.Common([]sql.Expr{e, like}, new(source).scope, "=")
 	if err != nil || both.Kind != want.Kind || both.Scale != want.Scale {
 		return nil
 	}
@@ -199,7 +194,7 @@ func (s *source) constant(e, like sql.Expr) *column {
 		}
 		return s.copyOf(c, e)
 	}
-	x, err := s.version.Translate(typed, want, s.scope)
+	x, err := scalar.Translate(typed, want, s.scope)
 	if err != nil {
 		return nil
 	}
@@ -239,7 +234,7 @@ func (s *stage) checkKey(at sql.Node, pair [2]sql.Expr) (err error) {
 		}
 	}
 	a, b := types[0], types[1]
-	mixesJSON := a.HasJSON() != b.HasJSON() && s.version.Has(translation.Documents)
+	mixesJSON := a.HasJSON() != b.HasJSON()
 	if mixesJSON || a.IsTextual() != b.IsTextual() || (a.Kind != scalar.Any && b.Kind != scalar.Any && (a.Kind != b.Kind || a.Scale != b.Scale)) {
 		return sql.Errorf(at, sql.WrongType, "one type on both sides, with the same places; CAST makes it", "JOIN types %s and %s cannot be matched", a, b)
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // An upsert sink gets the last row of each of its keys, and all sinks and queries of a job have the same rows. So a sink whose key may
@@ -122,7 +121,7 @@ func (s *script) keyRows(rows *stage) (_ *stage, bounds []string, err error) {
 
 // noteMisfit notes the first key whose positions among the items don't fit. An unknown column is reported later.
 func (s *script) noteMisfit(rows *stage, key sinkKey, fits func(positions []int) bool) {
-	if !s.version.Has(translation.SinkKeys) || s.jobKey != nil || s.misfit != nil {
+	if s.jobKey != nil || s.misfit != nil {
 		return
 	}
 	if at, err := rows.positions(key); err == nil && !fits(at) {

@@ -5,9 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // withKeys returns a file whose view v has an upsert sink for each key.
@@ -58,18 +56,6 @@ func TestOnlyAKeyThatMayHideRowsGetsAJobOfItsOwn(t *testing.T) {
 		if got := strings.Join(sinks, " "); got != c.want {
 			t.Errorf("%s by %s: jobs and sinks are %s, want %s: %v", c.query, c.keys, got, c.want, err)
 		}
-	}
-}
-
-func TestARunningJobKeepsTheKeyOfItsSink(t *testing.T) {
-	text := withKeys("SELECT shop, n FROM s", "shop")
-	running, err := open(translation.FourthRelease, "x.sql", text, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	files, err := OpenAt(t.Context(), OfNode(format.Newest, func(string) []byte { return running.Text }), "x.sql", text, nil)
-	if err != nil || len(files) != 1 || string(files[0].Translation()) != string(running.Translation()) {
-		t.Errorf("it is applied again as %s: %v", jobsOf(files), err)
 	}
 }
 

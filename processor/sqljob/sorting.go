@@ -9,7 +9,6 @@ import (
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // sortedOption makes all of a view's joins that have a range sort their sides, or none.
@@ -24,10 +23,8 @@ type sorting struct {
 }
 
 // follow takes the choice of a view's options, if they have one.
-func (s *sorting) follow(v version, options []sql.Option) error {
+func (s *sorting) follow(options []sql.Option) error {
 	switch set := optionAt(options, sortedOption); {
-	case !v.Has(translation.RangeJoins):
-		s.never = true
 	case set == nil:
 	case set.Kind != sql.Bool:
 		return sql.Errorf(set, sql.WrongValue, "true or false", "%s is %q", sortedOption, strict.Shorten(set.Text))
@@ -80,34 +77,30 @@ func joinedInPlace(running *plan.Plan) (topics []string) {
 
 // openSorted is openTimed that does without sorting if that is rejected, as it may be for its further stages, or if it would change the
 // rows of released SQL unasked.
-func (r result) openSorted(v version, chosen timing) (*File, *script, error) {
-	f, s, err := r.openTimed(v, chosen)
+func (r result) openSorted(chosen timing) (*File, *script, error) {
+	f, s, err := r.openTimed(chosen)
 	switch {
 	case s == nil || !s.sorting.used:
 		return f, s, err
 	case err != nil || !isValid(f):
 		r.sorting.never = true
-	case s.sorting.always || !showsSorting(f) || !r.ranBeforeSorting():
+	case s.sorting.always || !showsSorting(f):
 		return f, s, nil
 	case r.editionOf(s).SortsJoins():
 		r.defaults.sorted = true
 	default:
 		r.sorting.never = true
 	}
-	return r.openTimed(v, chosen)
-}
-
-// ranBeforeSorting reports whether the last release without sorted joins accepts the SQL.
-func (r result) ranBeforeSorting() bool {
-	r.defaults = editionDefaults{}
-	_, ok := r.candidate(version{Version: translation.FifthRelease}, nil)
-	return ok
+	return r.openTimed(chosen)
 }
 
 // showsSorting reports whether the rows of a valid file may depend on whether its joins sort. Sorting gives a join's rows other ids,
 // which are part of later keys, and break ties.
 func showsSorting(f *File) bool {
 	p, _ := f.Plan()
+	if p.ReadsClock() { // its joins with the clock have always sorted
+		return false
+	}
 	otherIDs := make([]bool, len(p.Stages))
 	for i, s := range p.Stages {
 		join, reads := s.Join(), slices.ContainsFunc(s.Edges, func(e plan.Edge) bool { return otherIDs[e.From] })

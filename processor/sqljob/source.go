@@ -12,13 +12,11 @@ import (
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // source is what a stage reads: its entry in the job file, and the columns that expressions can name. It is a CREATE SOURCE, or the rows
 // of the stage before.
 type source struct {
-	version scalar.Version
 	node    *node
 	columns []*column
 
@@ -89,8 +87,8 @@ func untyped(path ...string) scalar.Expr { return scalar.Field(scalar.Type{Kind:
 var typeNames = map[scalar.Kind]string{scalar.Bool: "bool", scalar.Int: "int", scalar.Float: "float", scalar.Text: "text"}
 
 // newSource returns the source of a topic. A pipe's has no event time.
-func newSource(v scalar.Version, c *sql.CreateSource, inPipe bool, prefix ...string) (*source, error) {
-	s := &source{version: v, create: c, names: []string{c.Name.Text}, metadata: map[string]*column{}, prefix: prefix, time: recordTime}
+func newSource(c *sql.CreateSource, inPipe bool, prefix ...string) (*source, error) {
+	s := &source{create: c, names: []string{c.Name.Text}, metadata: map[string]*column{}, prefix: prefix, time: recordTime}
 	s.clock = mapping(c, "time", text(c, "field", recordTime))
 	s.node = tall(mapping(c, "", s.clock))
 	if err := setOptions(s.node, c.Options, sourcemap.SourceSays); err != nil {
@@ -170,7 +168,7 @@ func (s *source) computed(def sql.ColumnDef) (*column, error) {
 			return new(*c), nil
 		}
 	}
-	x, err := s.version.Translate(def.As, scalar.Type{}, s.scope)
+	x, err := scalar.Translate(def.As, scalar.Type{}, s.scope)
 	return &column{Expr: x, given: s.needsFunction(def.As) != nil}, err
 }
 
@@ -185,7 +183,7 @@ func (s *source) stored(def sql.ColumnDef) (*column, error) {
 	if c := s.wideColumn(def); c != nil {
 		return c, nil
 	}
-	t, err := s.version.TypeOf(def.Type)
+	t, err := scalar.ColumnType(def.Type)
 	if err != nil {
 		return nil, ofColumn(def, err)
 	}
@@ -206,12 +204,12 @@ func (s *source) stored(def sql.ColumnDef) (*column, error) {
 	case t.Kind == scalar.Decimal && len(def.Type.Args) > 0:
 		name = fmt.Sprintf("decimal(%d,%d)", def.Type.Args[0], t.Scale)
 	case t.Kind == scalar.Decimal, t.IsDate(): // columns has no such types
-		c.Expr = s.orNull(def, s.version.OfField(c.Expr))
+		c.Expr = s.orNull(def, scalar.OfField(c.Expr))
 		if s.format != "csv" {
 			return c, nil
 		}
 		name = "text"
-	case t.IsTimeOfDay() && s.version.Has(translation.DatabaseTypes) && s.readsDebezium(): // whose schema may name another unit
+	case t.IsTimeOfDay() && s.readsDebezium(): // whose schema may name another unit
 		c, err = s.nestedColumn(def, t)
 		if err == nil {
 			c.Expr = s.orNull(def, scalar.Canonical(c.Expr, t, ""))
@@ -286,7 +284,7 @@ func (s *source) debeziumUnit(def sql.ColumnDef) (unit string, sure bool) {
 	option := func(of *node, name string) string { return cmp.Or(of.part(name), new(node)).value }
 	declared := option(s.clock, "unit")
 	switch {
-	case !s.version.Has(translation.DebeziumTables), s.format != "json", !s.readsDebezium():
+	case s.format != "json", !s.readsDebezium():
 		return "", false
 	case def.Name.Text == s.watermarked, declared == "s", option(s.clock, "layout") != "", option(s.clock, "zone") != "":
 		return "", false
@@ -319,8 +317,6 @@ func (s *source) timeOfDayUnit(t sql.Type) string {
 // bound, or of a coarser unit or layout.
 func (s *source) keepsMicros(def sql.ColumnDef) bool {
 	switch {
-	case !s.version.HasTimeTypes():
-		return false
 	case len(def.Type.Args) > 0:
 		return def.Type.Args[0] > 3
 	}
@@ -452,7 +448,7 @@ func (s *source) setKey(names []sql.Name) error {
 			"the table has no envelope that tells its changes")
 	case names == nil && envelope != nil && envelope.value == "upsert":
 		return sql.Errorf(envelope, sql.WrongValue, "PRIMARY KEY after the columns that the records' keys have", "a table of upserts needs a primary key")
-	case names == nil && envelope != nil && envelope.value == "debezium" && s.create.Table && s.version.Has(translation.DebeziumTables):
+	case names == nil && envelope != nil && envelope.value == "debezium" && s.create.Table:
 		return sql.Errorf(envelope, sql.WrongValue, "PRIMARY KEY after the columns that name a row; or CREATE SOURCE, to count each change as an event",
 			"a table of Debezium's changes needs a primary key")
 	case names != nil || readsRows(envelope):
@@ -471,11 +467,11 @@ func (s *source) setUnique() error {
 	var x scalar.Expr
 	e, err := sql.ParseExpr("(" + n.value + ")")
 	if err == nil {
-		x, err = s.version.Translate(e, scalar.Type{}, s.scope)
+		x, err = scalar.Translate(e, scalar.Type{}, s.scope)
 	}
 	if wrong, ok := errors.AsType[*sql.Error](err); ok {
 		return sql.Errorf(n, wrong.Code, "the columns of a record's id: 'order_id', or 'shop, number'", "unique: %s", wrong.What)
 	}
-	n.value = s.version.Key(x).String() // no formula: its places are within the option's value
+	n.value = scalar.Key(x).String() // no formula: its places are within the option's value
 	return err
 }

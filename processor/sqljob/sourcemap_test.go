@@ -55,11 +55,3 @@ CREATE MATERIALIZED VIEW v (PRIMARY KEY (k)) AS SELECT k, a FROM s`
 		t.Error(got)
 	}
 }
-
-func TestAProblemFromAnOlderNodePointsIntoTheSQL(t *testing.T) {
-	f, _, want := parse("x.sql", strings.Replace(twoStages, "'json'", "'json', max_past = 'long'", 1))
-	_, older := job.Parse("x.sql", f.Translation())
-	if got := f.FromOlderNode(older.Error()); got != want.Error() || !strings.HasPrefix(got, "x.sql:1:77: max_past") {
-		t.Errorf("%v\nbecomes %s\nwant %v", older, got, want)
-	}
-}

@@ -2,7 +2,6 @@ package sqljob
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"io/fs"
 	"os"
@@ -20,7 +19,6 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 const root = "../../"
@@ -39,11 +37,6 @@ func parse(name, text string) (*File, *job.Job, error) {
 	}
 	j, err := f.ParseEither()
 	return f, j, err
-}
-
-// open returns one version of a file's only translation.
-func open(v translation.Version, name string, written []byte, beside func(string) ([]byte, error)) (*File, error) {
-	return only(openEach(context.Background(), name, written, beside, func(r result) (*File, error) { return r.open(version{Version: v}) }))
 }
 
 func only(files []*File, err error) (*File, error) {
@@ -71,35 +64,13 @@ func read(t testing.TB, name string) string {
 	return string(text)
 }
 
-// translations returns the first translation of a file, and those of later versions that differ.
-func translations(t *testing.T, text string) (all string) {
-	mustParse(t, "x.sql", text)
-	var last string
-	names := map[translation.Version]string{translation.FifthRelease: "corrected", 7: "version 7", 8: "version 8"}
-	for _, v := range []translation.Version{translation.ThirdRelease, translation.FifthRelease, 7, 8} {
-		f, err := open(v, "x.sql", []byte(text), beside)
-		switch {
-		case err != nil || string(f.Translation()) == last:
-			continue
-		case last != "":
-			all += "# " + names[v] + ":\n"
-		case v != translation.ThirdRelease:
-			all += "# only " + names[v] + ":\n"
-		}
-		last = string(f.Translation())
-		all += last
-	}
-	return all
-}
-
-// A running job is applied again with a later build. If that translated it otherwise, it would be refused for another meaning.
 func TestFilesKeepTheirTranslations(t *testing.T) {
 	datadriven.RunTest(t, "testdata/translations", func(t *testing.T, d *datadriven.TestData) string {
 		f, j := mustParse(t, "x.sql", d.Input)
 		if _, err := job.ParsePinned("x.sql", f.Text, j.Builtins()); err != nil {
 			t.Errorf("a node can't read it with its pins: %v", err)
 		}
-		return strings.ReplaceAll(translations(t, d.Input), "\n\n", "\n")
+		return strings.ReplaceAll(string(f.Translation()), "\n\n", "\n")
 	})
 }
 

@@ -9,14 +9,12 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // stage is a stage of the job while the queries add to it. Its expressions are over what it reads: a view's column is replaced by what the
 // view computes for it. So a projection or a filter costs no stage.
 type stage struct {
 	sql.Pos
-	version     scalar.Version
 	name        string
 	in          *source // nil with a join
 	join        *join
@@ -71,7 +69,7 @@ func (s *stage) filter(where sql.Expr) (_ *stage, err error) {
 	} else {
 		s.where = sql.And(s.where, where)
 	}
-	if s.readsTopic() && !s.cuts() && s.in.needsFunction(where) != nil && s.version.Has(translation.LaterStages) {
+	if s.readsTopic() && !s.cuts() && s.in.needsFunction(where) != nil {
 		where = s.afterFunction()
 		if s, err = s.close(&where); err != nil {
 			return nil, err
@@ -102,8 +100,8 @@ func (s *stage) close(more ...*sql.Expr) (*stage, error) {
 			return nil, err
 		}
 	}
-	rows := &source{version: s.version, before: s, node: tall(mapping(s, ""))}
-	next := &stage{Pos: s.Pos, version: s.version, in: rows, windows: s.windows.next(), items: slices.Clone(s.items)}
+	rows := &source{before: s, node: tall(mapping(s, ""))}
+	next := &stage{Pos: s.Pos, in: rows, windows: s.windows.next(), items: slices.Clone(s.items)}
 	s.next = next
 	if s.join != nil { // what is left of WHERE comes after the join
 		next.where, s.where = s.where, nil
@@ -166,7 +164,7 @@ func (s *stage) newColumn(to *[]*column, e sql.Expr, stem string) (*column, erro
 	typ, err := s.typeOf(e)
 	c := &column{Expr: scalar.Field(typ, name), name: name, of: e, notNull: s.neverNull(e)}
 	if indexOf(s.groups, e) >= 0 {
-		c.Expr = s.version.OfKey(c.Expr)
+		c.Expr = scalar.OfKey(c.Expr)
 	}
 	if *to = append(*to, c); len(*to) > job.MaxFields {
 		err = sql.Errorf(e, sql.TooComplex, "", "more than %d columns", job.MaxFields)
@@ -180,7 +178,7 @@ func isConstant(e sql.Expr) bool {
 
 // typeOf returns the type of an expression of the stage.
 func (s *stage) typeOf(e sql.Expr) (scalar.Type, error) {
-	x, err := s.version.Translate(e, scalar.Type{}, s.typesIn(e))
+	x, err := scalar.Translate(e, scalar.Type{}, s.typesIn(e))
 	return x.Type, err
 }
 
@@ -191,10 +189,10 @@ func (s *stage) typesIn(whole sql.Expr) scalar.Scope {
 		if !scalar.Aggregates(e) {
 			return record(e, want)
 		}
-		if x, ok, err := s.version.ExactMean(e.(*sql.Call), record, s.typesIn(nil)); ok && e != whole {
+		if x, ok, err := scalar.ExactMean(e.(*sql.Call), record, s.typesIn(nil)); ok && e != whole {
 			return x, true, err
 		}
-		a, err := s.version.TranslateAggregate(e.(*sql.Call), record)
+		a, err := scalar.TranslateAggregate(e.(*sql.Call), record)
 		return scalar.Field(a.Type, a.Name), true, err
 	}
 }
@@ -221,7 +219,7 @@ func (s *stage) finish(showsAppendOnly bool) (stages []*stage, err error) {
 			bound := s.windows.nameOf(item.Expr)
 			return (bound == "" || (s.join.fed() && (bound != item.As.Text || bound == windowTime))) && s.needsBounds(item.Expr)
 		}
-		if err = s.settle(); err == nil && (s.where != nil || s.join.filtered || (s.version.Has(translation.LaterStages) && slices.ContainsFunc(s.items, computes))) {
+		if err = s.settle(); err == nil && (s.where != nil || s.join.filtered || slices.ContainsFunc(s.items, computes)) {
 			s, err = s.close()
 		}
 	}
@@ -271,8 +269,8 @@ func (s *stage) finish(showsAppendOnly bool) (stages []*stage, err error) {
 		return nil, err
 	}
 	last.types = last.knownTypes(items)
-	isDate := func(name string) bool { return last.version.Has(translation.TimeTypes) && last.types[name].IsDate() }
-	isJSON := func(name string) bool { return last.version.Has(translation.Documents) && last.types[name].IsJSON() }
+	isDate := func(name string) bool { return last.types[name].IsDate() }
+	isJSON := func(name string) bool { return last.types[name].IsJSON() }
 	results := lists.Map(items, func(item sql.Item) string { return item.As.Text })
 	last.dates, last.documents = lists.Filter(results, isDate), lists.Filter(results, isJSON)
 	return stages, nil
@@ -374,8 +372,6 @@ func (s *stage) results() (items []sql.Item, _ error) {
 			return nil, sql.Errorf(item.As, sql.Unsupported, "no AS here; a query of the rows can rename it", "%s has this name in every row", bound)
 		case name == "" || name == sql.Anonymous:
 			return nil, sql.Errorf(item.Expr, sql.Syntax, "AS and a name after it", "this column has no name")
-		case isBound(name) && !s.version.Has(translation.WindowBounds) && !isName(item.Expr):
-			return nil, sql.Errorf(item.As, sql.Syntax, "AS and another name", "every row has a %s of its own", name)
 		case slices.ContainsFunc(items, func(other sql.Item) bool { return other.As.Text == name }):
 			return nil, sql.Errorf(item.As, sql.Syntax, "AS and a name of its own", "column %q specified more than once", name)
 		case len(items) == most:

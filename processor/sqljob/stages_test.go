@@ -47,7 +47,7 @@ var declarations = regexp.MustCompile(`(?m)^ *(name|nulls|format|columns|time): 
 
 func TestQueriesKeepTheirStages(t *testing.T) {
 	datadriven.RunTest(t, "testdata/stages", func(t *testing.T, d *datadriven.TestData) string {
-		return declarations.ReplaceAllString(translations(t, fileOf(d.Input)), "")
+		return declarations.ReplaceAllString(string(mustOpen(t, fileOf(d.Input)).Translation()), "")
 	})
 }
 

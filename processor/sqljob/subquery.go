@@ -10,7 +10,6 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // link is what ties a subquery to the query around it. The subquery is planned without the conditions that name both, and selects what those
@@ -131,7 +130,7 @@ func (o outer) where(e sql.Expr) error {
 	if err := o.filter(o.operand, e); err != nil {
 		return err
 	}
-	if o.version.Has(translation.SubqueryKeys) && !readsClock(e) && o.rows.equatesValue() {
+	if !readsClock(e) && o.rows.equatesValue() {
 		o.rows.join.typ = "inner"
 	}
 	return nil
@@ -298,7 +297,7 @@ func (o outer) planAs(at sql.Node, q *sql.Select, isValue bool) (*stage, *link, 
 	if err := o.countJoin(at); err != nil {
 		return nil, nil, err
 	}
-	l := &link{Pos: at.Place(), outer: o.names, hasViews: q.With != nil, isValue: isValue && o.version.Has(translation.OuterConditions)}
+	l := &link{Pos: at.Place(), outer: o.names, hasViews: q.With != nil, isValue: isValue}
 	o.around = append(o.around, o.names)
 	s, err := o.nested(q, o.sees, l)
 	o.around = o.around[:len(o.around)-1]

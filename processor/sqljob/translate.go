@@ -10,14 +10,11 @@ import (
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // script has the statements of a file, as one of its results sees them.
 type script struct {
 	ctx       context.Context
-	version   scalar.Version
 	result    string          // the name of the job or pipe
 	relations []sql.Statement // sources, functions, and all other views
 	several   bool            // there are other results, which may read what this one does not
@@ -126,7 +123,7 @@ func (s *script) jobFile() (*node, error) {
 	if err == nil && s.beginsFreezing(stages) {
 		stages, err = stagesOf(s, s.view.Select, false)
 	}
-	if err == nil && (s.dropUnusedWatermark(stages) || (s.version.HasTimeTypes() && refineEventTimes(stages))) {
+	if err == nil && (s.dropUnusedWatermark(stages) || refineEventTimes(stages)) {
 		stages, err = stagesOf(s, s.view.Select, false)
 	}
 	if err != nil {
@@ -155,15 +152,9 @@ func (s *script) jobFile() (*node, error) {
 	s.sendInBatches(root)
 	// The job file has this default only where there are stages or a select.
 	if w := root.part("window"); len(stages) == 1 && last.grouped && last.windows == nil && len(w.parts) == 1 && s.sinks != nil {
-		every := "1s"
-		if s.version.Has(translation.Delivery) {
-			every = "change"
-		}
-		w.add(text(s.view, "every", every))
+		w.add(text(s.view, "every", "change"))
 	}
-	if s.version.Has(translation.TimeTypes) {
-		followZone(stages)
-	}
+	followZone(stages)
 	s.fuseDistinct(root)
 	for _, s := range stages {
 		s.placeByStart()

@@ -31,7 +31,7 @@ func (p *planner) compound(c *sql.Compound, sees []*definition) (*stage, error) 
 		return nil, err
 	}
 	u := &union{op: c.Op, branches: branches, timed: map[*column]bool{}}
-	s := &stage{Pos: c.Pos, version: p.version, in: &source{version: p.version}, union: u}
+	s := &stage{Pos: c.Pos, in: &source{}, union: u}
 	if w := branches[0].windows; lists.All(branches, func(b *stage) bool { return w.same(b.windows) }) {
 		s.windows = w.next()
 	}
@@ -126,7 +126,7 @@ func (s *stage) unite(i int) (*column, error) {
 		c.given = c.given || b.in.needsFunction(e) != nil
 	}
 	u.columns = append(u.columns, c)
-	typ, err := s.version.Common(each.Args, s.in.scope, "column "+strconv.Itoa(i+1)+" of "+u.op)
+	typ, err := scalar.Common(each.Args, s.in.scope, "column "+strconv.Itoa(i+1)+" of "+u.op)
 	c.Expr = scalar.Field(typ, c.name)
 	return c, err
 }
@@ -153,7 +153,7 @@ func (u *union) gives(c *column) bool { return u != nil && slices.Contains(u.cou
 func (s *stage) eachBranch(write func(i int, b *stage) error) (err error) {
 	for i, b := range s.union.branches {
 		for _, c := range s.union.columns {
-			c.Expr, err = s.version.TranslateAs(c.inBranch(i), c.Type, b.in.scope)
+			c.Expr, err = scalar.TranslateAs(c.inBranch(i), c.Type, b.in.scope)
 			if err != nil {
 				return err
 			}

@@ -9,7 +9,6 @@ import (
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // explode returns a row for each element of a list in each row of a stage, and that element. A topic's records are exploded as they
@@ -23,7 +22,7 @@ func (p *planner) explode(s *stage, list sql.Expr, more ...*sql.Expr) (_ *stage,
 	case s.windows != nil && s.windows.call.Kind == "session":
 		return nil, nil, sql.Errorf(list, sql.Unsupported, "a second job that reads the sessions", "several rows for one of a session are not supported")
 	case s.readsTopic() && !s.in.table && !s.in.sharesOffsets():
-		x, err := s.version.Translate(list, scalar.Type{}, s.in.scope)
+		x, err := scalar.Translate(list, scalar.Type{}, s.in.scope)
 		s.in.node.add(mapping(list, "explode", formula(list, "of", x)))
 		c := &column{Expr: scalar.OfPart(untyped(plan.ItemField), x.Type.Element()), name: "element", field: plan.ItemField}
 		return s, s.in.derive(c.field, c).at(list), err
@@ -163,8 +162,6 @@ func (p *planner) mayUnnest(q *sql.Select, calls []sql.Expr) bool {
 	}
 	items := allOf(expressions(q.Items))
 	switch {
-	case !p.version.Has(translation.SetFunctions):
-		return len(calls) == 1 && !groups(q) && first(items, sql.HasOver) == nil
 	case first(items, sql.HasOver) != nil || !lists.All(calls, isPlain):
 		return false
 	}

@@ -6,7 +6,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file lets FOR SYSTEM_TIME read a versioned view: one that keeps the last record of each key of a topic. A stage has no earlier
@@ -16,9 +15,6 @@ const versionedExample = "a table from a topic; or a view of one topic with ROW_
 
 // lookedUpView is view for one that FOR SYSTEM_TIME reads. It shares no stage with other readers of the view.
 func (p *planner) lookedUpView(d *definition, f *sql.From) (*stage, error) {
-	if !p.version.Has(translation.VersionedViews) {
-		return p.view(d, f)
-	}
 	shared, once := p.shared, p.once
 	p.shared, p.once = map[*sql.Select]*stage{}, map[*sql.Select]bool{}
 	defer func() { p.shared, p.once = shared, once }()
@@ -75,7 +71,7 @@ func (s *stage) asTable(envelope string) (*stage, error) {
 		}
 		return nil
 	}
-	table := &stage{Pos: s.Pos, version: s.version, in: in, where: s.where, versions: &versions{shown: sql.Rewrite(s.having, ofRecord)}}
+	table := &stage{Pos: s.Pos, in: in, where: s.where, versions: &versions{shown: sql.Rewrite(s.having, ofRecord)}}
 	for _, item := range s.items {
 		table.items = append(table.items, sql.Item{Expr: sql.Rewrite(item.Expr, ofRecord), As: item.As})
 	}

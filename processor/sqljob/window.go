@@ -10,7 +10,6 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // windows has the field of the job file for each interval of a window's call. Only the offset may be left out.
@@ -163,7 +162,7 @@ func (w *windowing) within(outer *windowing) bool {
 // within them. Otherwise a row's last millisecond gives the same.
 func (s *stage) placeByStart() {
 	w := s.windows
-	if !s.version.Has(translation.WindowBounds) || w == nil || w.ofStarts == nil {
+	if w == nil || w.ofStarts == nil {
 		return
 	}
 	inner := w.ofStarts.call.Args[0].(*sql.Interval).Millis
@@ -232,7 +231,7 @@ func (p *planner) cut(s *stage, r *relation, call *sql.Window) (*stage, error) {
 // times to be.
 func (p *planner) typeOfBounds(s *stage, time sql.Expr) scalar.Type {
 	t, err := s.typeOfItem(time)
-	if err != nil || !p.version.Has(translation.LocalTimes) || optionAt(p.options, "window.zone") != nil {
+	if err != nil || optionAt(p.options, "window.zone") != nil {
 		return timestamp
 	}
 	return timestamp.ZonedAs(t)

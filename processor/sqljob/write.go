@@ -67,7 +67,7 @@ func (s *stage) addCondition(to *node, name, clause string, e sql.Expr, scope sc
 	if e == nil {
 		return nil
 	}
-	x, err := s.version.Translate(e, scalar.Type{Kind: scalar.Bool}, scope)
+	x, err := scalar.Translate(e, scalar.Type{Kind: scalar.Bool}, scope)
 	if k := x.Type.Kind; err == nil && k != scalar.Bool && k != scalar.Unknown && k != scalar.Any {
 		err = sql.Errorf(e, sql.WrongType, "a condition such as x > 0", "argument of %s must be type boolean, not type %s", clause, x.Type)
 	}
@@ -104,7 +104,7 @@ func takeKey(items []sql.Item, key []sql.Expr, is func(member int, e sql.Expr) b
 func (s *source) addKey(names []sql.Name, key []sql.Expr) error {
 	var members []member
 	for i, e := range key {
-		if err := addKeyMember(s.version, &members, sql.Item{Expr: e, As: names[i]}, s.scope); err != nil {
+		if err := addKeyMember(&members, sql.Item{Expr: e, As: names[i]}, s.scope); err != nil {
 			return err
 		}
 	}
@@ -116,7 +116,7 @@ func (s *source) addKey(names []sql.Name, key []sql.Expr) error {
 func (s *stage) writeSelect(to *node, items []sql.Item, scope scalar.Scope) error {
 	var values []member
 	for _, item := range items {
-		if err := addMember(s.version, &values, item, scope); err != nil {
+		if err := addMember(&values, item, scope); err != nil {
 			return err
 		}
 		if m := values[len(values)-1]; s.next != nil {

@@ -59,7 +59,7 @@ func TestTheExampleIsValid(t *testing.T) {
 }
 
 // instead are fields that exclude others, or mean nothing to a mirror: the node's example has them in a comment.
-var instead = []string{"token", "extensions", "client", "role", "rack", "racks", "pulsar", "compatibility"}
+var instead = []string{"token", "extensions", "client", "role", "rack", "racks", "pulsar"}
 
 // The examples describe every field: with what is commented out none is left at its zero value.
 func TestExamplesHaveEveryField(t *testing.T) {

@@ -24,9 +24,7 @@ func (c EditionChoice) Value() edition.Edition { return cmp.Or(c.Edition, c.Comp
 func (c Config) EditionChoice() EditionChoice { return EditionChoice{c.Compatibility, c.Edition} }
 
 func (k *checker) edition(c EditionChoice) {
-	k.refuse(c.Compatibility != "" && !slices.Contains(edition.Releases, c.Compatibility), "compatibility", "139ff7e5, 23dfad1a or cb6af059",
-		"(or %s) is %.40q", CompatibilityVariable, c.Compatibility)
+	k.refuse(c.Compatibility != "", "compatibility", "no such setting: running jobs keep their columns without it, and a new one gets other types by CAST",
+		"(or %s) is not supported", CompatibilityVariable)
 	k.refuse(c.Edition != "" && !slices.Contains(edition.Years, c.Edition), "edition", "2027 or none", "(or %s) is %.40q", EditionVariable, c.Edition)
-	k.refuse(c.Edition != "" && c.Compatibility != "", "edition", "only one of them, since each chooses the defaults of new jobs",
-		"and compatibility (or %s and %s) are both set", EditionVariable, CompatibilityVariable)
 }

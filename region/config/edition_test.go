@@ -21,11 +21,10 @@ func TestEditionAndCompatibilityAreOneSetting(t *testing.T) {
 		want  string
 	}{
 		{"", newest, "2027<nil>"},
-		{"compatibility: cb6af059", newest, "cb6af059<nil>"},
+		{"compatibility: cb6af059", newest, "is not supported"},
 		{"edition: 2027", Flags{Environment: EditionChoice{Compatibility: edition.ThirdRelease}}, "2027<nil>"},
 		{"compatibility: 139ff7e5", Flags{Edition: edition.None}, "none<nil>"},
 		{"edition: 2026", Flags{}, "expected 2027 or none"},
-		{"edition: 2027\ncompatibility: 23dfad1a", Flags{}, "both set"},
 	} {
 		parsed, err := ParseWith("node.yaml", []byte(strings.Replace(string(example), "\nedition: 2027", "\n"+c.lines, 1)), c.flags)
 		if got := fmt.Sprint(parsed.EditionChoice().Value(), err); !strings.Contains(got, c.want) {

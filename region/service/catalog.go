@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sqljob"
 	"github.com/watershed-db/watershed/processor/sqljob/project"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -98,7 +99,7 @@ func (d definition) message() *watershedv1.Definition {
 		m.Sql = string(d.text)
 		return m
 	}
-	m.Sql = sqljob.RunningOf(d.text).SQL
+	m.Sql = sourcemap.Of(d.text).Text()
 	if m.Sql != "" {
 		m.Schemas = sqljob.Schemas(d.text)
 	}

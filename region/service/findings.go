@@ -22,21 +22,18 @@ const (
 
 // findings is what the check of a file has found.
 type findings struct {
-	job                   string // its name, if the file can be parsed
-	problems, warnings    []string
-	uncallable            []string  // which functions a node can't call; check adds them to either
-	crossing              []string  // what other regions get of a valid file's records
-	reason                string    // of the refusal, if there are problems; "" if no program can act on them
-	tooNew, lacksDelivery bool      // as in watershedv1.Findings
-	denied                error     // the status for a caller who lacks a grant
-	beginning             beginning // of a new job
+	job                string // its name, if the file can be parsed
+	problems, warnings []string
+	uncallable         []string  // which functions a node can't call; check adds them to either
+	crossing           []string  // what other regions get of a valid file's records
+	reason             string    // of the refusal, if there are problems; "" if no program can act on them
+	tooNew             bool      // as in watershedv1.Findings
+	denied             error     // the status for a caller who lacks a grant
+	beginning          beginning // of a new job
 }
 
 // needsReplay is the error of a file that is wrong only with the versions that its job runs with.
-type needsReplay struct {
-	error
-	lacksDelivery bool // they are older than plan.DeliveryPin
-}
+type needsReplay struct{ error }
 
 // tooNew is the error of a file that this build can't read, or that needs a newer format in force.
 type tooNew struct{ error }
@@ -47,10 +44,9 @@ func (e tooNew) Unwrap() error { return e.error }
 func findingsOf(err error) findings {
 	f := findings{problems: strings.Split(err.Error(), "\n")}
 	_, f.tooNew = errors.AsType[tooNew](err)
-	if pinned, ok := errors.AsType[needsReplay](err); ok {
+	if _, ok := errors.AsType[needsReplay](err); ok {
 		f.reason = reasonOtherMeaning
 		f.tooNew = true
-		f.lacksDelivery = pinned.lacksDelivery
 	}
 	if status.Code(err) == codes.PermissionDenied {
 		f.denied = err

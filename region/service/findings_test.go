@@ -9,14 +9,14 @@ import (
 func TestAFileIsTooNewByTheTypeOfItsError(t *testing.T) {
 	misleading := errors.New("x.sql:1:1: run watershed upgrade")
 	for _, c := range []struct {
-		err                   error
-		tooNew, lacksDelivery bool
+		err    error
+		tooNew bool
 	}{
-		{misleading, false, false},
-		{fmt.Errorf("wrapped: %w", tooNew{errors.New("any words")}), true, false},
-		{needsReplay{misleading, true}, true, true},
+		{misleading, false},
+		{fmt.Errorf("wrapped: %w", tooNew{errors.New("any words")}), true},
+		{needsReplay{misleading}, true},
 	} {
-		if f := findingsOf(c.err); f.tooNew != c.tooNew || f.lacksDelivery != c.lacksDelivery {
+		if f := findingsOf(c.err); f.tooNew != c.tooNew {
 			t.Errorf("%v gives %+v", c.err, f)
 		}
 	}

@@ -130,14 +130,14 @@ func (s jobService) pin(ctx context.Context, name string, j *plan.Plan, format u
 		return nil, tooNew{fmt.Errorf("%s: pipes (topic-to-topic jobs) need the newest format, which is not in force in every region: run watershed upgrade to raise the storage format", name)}
 	}
 	pins, warnings := s.withEdition(pins, j.Name, format)
-	pinned, err := s.loadWithLayout(ctx, name, j, pins)
+	pinned, err := job.Load(name, j.File, pins)
 	if err == nil {
 		pinned.Review.Warnings = append(warnings, pinned.Review.Warnings...)
 		return pinned, s.checkFile(ctx, pinned)
 	}
 	err = fmt.Errorf("%s: %s with those versions the job file is invalid:\n%w", name, why, err)
 	if runs && !s.replay {
-		return nil, needsReplay{err, sqljob.LacksDelivery(live.Pinned)}
+		return nil, needsReplay{err}
 	}
 	return nil, tooNew{err}
 }
@@ -171,7 +171,7 @@ func (s jobService) validate(ctx context.Context, name string, file []byte) (*wa
 	}
 	out := &watershedv1.ValidateJobResponse{Problems: found.problems, Warnings: found.warnings}
 	out.Findings = &watershedv1.Findings{Uncallable: found.uncallable, Starting: found.reason == reasonStarting,
-		TooNew: &found.tooNew, LacksDelivery: found.lacksDelivery, Edition: string(s.editionOf(ctx, found.job))}
+		TooNew: &found.tooNew, Edition: string(s.editionOf(ctx, found.job))}
 	if j != nil {
 		out.Name = j.Name
 		out.Crossing = found.crossing
@@ -371,8 +371,7 @@ func (s jobService) show(ctx context.Context, in *watershedv1.ShowJobRequest) (o
 			if warning, _ := s.o.Coordinator.ReadsNothing(e.Generation); warning != "" && len(s.Workflows.Holders()) > 1 {
 				warn(out.Job, warning)
 			}
-			running := sqljob.RunningOf(e.File)
-			out.Job.Sql, out.Job.Translation = running.SQL, running.Version
+			out.Job.Sql, out.Job.SourceMap = sourcemap.Of(e.File).Text(), sourcemap.Line(e.File)
 			out.Job.Cut = s.cutOf(ctx, e.Generation)
 			s.addPauses(ctx, out.Job)
 			s.addStalls(ctx, e.Generation, out.Job, true)
@@ -380,7 +379,9 @@ func (s jobService) show(ctx context.Context, in *watershedv1.ShowJobRequest) (o
 			if e.Generation == ref.lineage.Serving().ID {
 				out.Job.Autoscale = s.Autoscaler.show(e.Generation)
 				addDependencies(out.Job, s.o.Router.State(0), ref.lineage)
-				warnOfFile(out.Job, sqljob.Outdated(ctx, e.File)...)
+				if g := s.o.Router.State(0).Generation(e.Generation); g != nil {
+					warnOfFile(out.Job, sqljob.Outdated(ctx, g.Plan)...)
+				}
 			}
 		}
 		out.Shards, out.NextShard = s.shardStates(ctx, e.Generation, in, stands)

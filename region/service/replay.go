@@ -1,6 +1,7 @@
 package service
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -18,6 +19,7 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sqljob"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/access"
@@ -171,6 +173,24 @@ func (c replayCall) file(serving registry.Entry) []byte {
 	return c.in.GetFile()
 }
 
+// translatedAnew returns the file of the request, or else a new translation of the serving generation's SQL, or else its file.
+func (c replayCall) translatedAnew(ctx context.Context, serving *plan.Plan) (*sqljob.File, error) {
+	if len(c.in.GetFile()) > 0 {
+		return &sqljob.File{Text: c.in.GetFile()}, nil
+	}
+	f, err := sqljob.Retranslate(ctx, serving)
+	switch {
+	case ctx.Err() != nil:
+		return nil, ctx.Err()
+	case err != nil:
+		return nil, status.Errorf(codes.FailedPrecondition, "the SQL of job %s is refused for a new generation, as `watershed job show %[1]s` explains: "+
+			"correct it, and pass it with --job", serving.Name)
+	case f == nil || sourcemap.Same(f.Text, serving.File):
+		return &sqljob.File{Text: serving.File}, nil
+	}
+	return f, nil
+}
+
 // needless reports whether the request wants a replay only for a new meaning, and the file has none. It then fills in the answer.
 func (c replayCall) needless(l registry.Lineage) bool {
 	e, _ := c.o.Router.State(0).Registry().Job(l.Serving().Name)
@@ -287,10 +307,13 @@ func (c replayCall) plan(ctx context.Context, l registry.Lineage) (_ *plan.Plan,
 	if err != nil {
 		return nil, plan, err
 	}
-	e, _ := a.reg.Job(l.Serving().Name)
+	file, err := c.translatedAnew(ctx, a.serving.Plan)
+	if err != nil {
+		return nil, plan, err
+	}
 	var found findings
-	a.job, found = c.checkAgain(ctx, l.Job, c.file(e))
-	c.out.Warnings = found.warnings
+	a.job, found = c.checkAgain(ctx, l.Job, file.Text)
+	c.out.Warnings = append(found.warnings, file.Warnings...)
 	if a.job == nil {
 		return nil, plan, found.refusal(codes.InvalidArgument)
 	}
@@ -298,7 +321,9 @@ func (c replayCall) plan(ctx context.Context, l registry.Lineage) (_ *plan.Plan,
 		return nil, plan, status.Errorf(codes.InvalidArgument, "the file %s defines job %s, but the replay is for job %s", c.fileName(), a.job.Name, l.Job)
 	}
 	if a.checkStartups() != nil { // an earlier translation lacks the startups of its SQL
-		a.anew = sqljob.Retranslate(ctx, a.serving.Plan)
+		if f, _ := sqljob.Retranslate(ctx, a.serving.Plan); f != nil {
+			a.anew, _ = f.Plan()
+		}
 	}
 	if plan, err = a.plan(l); err != nil {
 		return nil, plan, status.Error(codes.FailedPrecondition, err.Error())
@@ -308,7 +333,7 @@ func (c replayCall) plan(ctx context.Context, l registry.Lineage) (_ *plan.Plan,
 	}
 	c.out.Generation, c.out.Begun = plan.replay.Name, plan.begins()
 	c.out.Warnings = append(c.out.Warnings, a.rateWarnings(l, plan)...)
-	if old := a.serving.Plan; len(c.in.GetFile()) == 0 && old.SQLNulls && !hasCorrectedSQL(old) && hasCorrectedSQL(a.job) {
+	if old := a.serving.Plan; bytes.Equal(file.Text, old.File) && !sourcemap.Has(old.File) && old.SQLNulls && old.Versions["nulls"] < a.job.Versions["nulls"] {
 		c.out.Warnings = append(c.out.Warnings, "if the job is written in SQL, this replay keeps its earlier translation: --job FILE.sql --abandon gives it the corrected one")
 	}
 	c.out.Changes, c.out.Updates = a.serving.Plan.Changes(a.job)

@@ -105,8 +105,6 @@ type Options struct {
 	Targets func(job.Sink) error
 	// Rules returns the rules of residency that are in force on this node.
 	Rules func() residency.Rules
-	// Layouts tells which layouts targets already have. It may be nil.
-	Layouts emit.Inspector
 	// Fits asks whether a shared sink can take a job's rows, as emit.Fitter does. It may be nil.
 	Fits func(context.Context, emit.Spec) error
 	// TrySink returns why this node could not write to a sink, as emit.Trier does. It may be nil, and so may Logs.

@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sqljob"
 	"github.com/watershed-db/watershed/processor/sqljob/project"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -25,16 +26,21 @@ import (
 
 // translate returns the jobs and pipes of SQL.
 func (s jobService) translate(ctx context.Context, name string, text []byte) ([]*sqljob.File, error) {
-	d := sqljob.OfNode(s.Workflows.CommonFormat(ctx), func(name string) []byte {
-		live, _ := s.o.Router.State(0).Registry().Serving(name)
-		return live.File
-	})
-	d.LacksDelivery = func(j *plan.Plan) (bool, error) {
-		live, _ := s.o.Router.State(0).Registry().Serving(j.Name)
-		return sqljob.LacksDelivery(live.Pinned), nil
+	catalog := s.o.Router.State(0).Registry()
+	d := sqljob.Deployment{Replay: s.replay}
+	d.Running = func(name string, _ bool) ([]byte, error) {
+		live, _ := catalog.Serving(name)
+		return live.File, nil
+	}
+	d.WithSQL = func(text string) (files [][]byte) {
+		for _, stored := range definitionsOf(catalog) {
+			if stored.visibleTo(access.RightsOf(ctx)) && sourcemap.Of(stored.text).Text() == text {
+				files = append(files, stored.text)
+			}
+		}
+		return files
 	}
 	d.Edition = func(j *plan.Plan) (edition.Edition, error) { return s.editionOf(ctx, j.Name), nil }
-	d.Replay = s.replay
 	var wanted string
 	p := project.Project{Files: []project.File{{Name: name, Text: text}}, Deployed: func(job string) (string, error) { return s.deployedSQL(ctx, job) }}
 	p.Catalog = func() (*project.Catalog, error) { return s.catalogFor(ctx), nil }
@@ -56,7 +62,7 @@ func (s *Server) deployedSQL(ctx context.Context, name string) (string, error) {
 		return "", g.Refuse(secure.Reader, access.Jobs, name)
 	}
 	live, runs := s.o.Router.State(0).Registry().Serving(name)
-	if text := sqljob.RunningOf(live.File).SQL; text != "" || !runs {
+	if text := sourcemap.Of(live.File).Text(); text != "" || !runs {
 		return text, nil
 	}
 	return "", project.ErrNoSQL

@@ -20,6 +20,9 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 )
 
+// schemaFile holds the schema of a path.
+const schemaFile = "_watershed/schema.json"
+
 // maxGathered is about how many bytes of rows an outlet holds. With more, it stages files before the batch ends. It does so
 // sooner if the node's memory has no room, but not below emit.BufferBytes.
 const maxGathered = 16 << 20

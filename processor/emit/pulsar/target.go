@@ -53,13 +53,3 @@ func (t *target) Scan(ctx context.Context, after int64, see func(*emit.Held) err
 func (t *target) Expect(_ context.Context, rows []job.Row) ([]emit.Expected, error) {
 	return stored.ExpectJSON(t.spec.Stage, rows), nil
 }
-
-// Inspect implements emit.Inspector.
-func (o *Opener) Inspect(ctx context.Context, spec emit.Spec) (emit.Layout, error) {
-	t, err := o.Read(ctx, spec)
-	if err != nil {
-		return nil, err
-	}
-	defer t.Close()
-	return t.(*target).Layout(ctx, spec.Stage.Plan.Name)
-}

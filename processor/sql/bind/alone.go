@@ -6,7 +6,6 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file rewrites the rows that depend on no record: a SELECT without FROM, and VALUES or a function that no join attaches to other
@@ -30,7 +29,7 @@ func (p *Pass) listsRows(c *sql.Call) bool {
 
 // mayStandAlone reports whether the scope's query can have such rows. In a subquery they may depend on the outer row.
 func (sc *Scope) mayStandAlone() bool {
-	return sc.Outer == nil && !sc.asWritten && sc.Version.Has(translation.ConstantRows)
+	return sc.Outer == nil && !sc.asWritten
 }
 
 // needsNoRows reports whether a relation has the same rows whatever the records are, provided that none stands before it.

@@ -7,14 +7,13 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/meaning"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file rewrites PostgreSQL's UNNEST of several arrays, and subqueries that make or read an array.
 
 // zips reports whether a call, which may be nil, is UNNEST of several arrays.
 func (p *Pass) zips(c *sql.Call) bool {
-	return c != nil && c.Name == "unnest" && len(c.Args) > 1 && p.Engine != meaning.Flink && p.Version.Has(translation.SetFunctions)
+	return c != nil && c.Name == "unnest" && len(c.Args) > 1 && p.Engine != meaning.Flink
 }
 
 // zip translates that into UNNEST of the longest array's positions, and gives its relation a column for the element of each array.
@@ -48,7 +47,7 @@ func (sc *Scope) zip(f *sql.From, r *Relation, out *sql.From) {
 // collect translates ARRAY(SELECT ...). The rows of a job have no order, so the query must name one, or be those of one array.
 func (sc *Scope) collect(e *sql.Subquery) meaning.Typed {
 	q := *e.Query
-	if !sc.isNative() || !sc.Version.Has(translation.SetFunctions) || !selectsOneOfEach(&q) {
+	if !sc.isNative() || !selectsOneOfEach(&q) {
 		refuse(e, "(SELECT array_agg(x ORDER BY y) FROM ...)", "ARRAY of this subquery is not supported")
 	}
 	item := q.Items[0]
@@ -73,7 +72,7 @@ func (sc *Scope) collect(e *sql.Subquery) meaning.Typed {
 // withFrom returns SELECT unnest(x), which has no FROM, as SELECT e FROM unnest(x) AS e. It does the same for a set-returning function of
 // one column. Other queries stay.
 func (p *Pass) withFrom(q *sql.Select) *sql.Select {
-	if q.From != nil || q.Where != nil || q.OrderBy != nil || !selectsOneOfEach(q) || !p.Version.Has(translation.SetFunctions) {
+	if q.From != nil || q.Where != nil || q.OrderBy != nil || !selectsOneOfEach(q) {
 		return q
 	}
 	c, ok := q.Items[0].Expr.(*sql.Call)

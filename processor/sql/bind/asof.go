@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file rewrites a ASOF JOIN b ON a.k = b.k AND a.ts >= b.ts into the form that the planner knows:
@@ -16,8 +15,6 @@ const asOfCondition = "equalities between the sides, and one inequality such as 
 // asOfJoin completes out, which has the translated sides of an ASOF JOIN. Those are the scope's relations from first on.
 func (sc *Scope) asOfJoin(j, out *sql.Join, first int) *sql.Join {
 	switch f := j.Right; {
-	case !sc.Version.Has(translation.NearestJoins):
-		refuse(j, "JOIN LATERAL (SELECT ... ORDER BY ts DESC LIMIT 1)", "ASOF JOIN is not supported")
 	case f.Join != nil || f.Lateral || f.AsOf != nil:
 		refuse(f.Name, "a source, a view or a subquery", "this right side of ASOF JOIN is not supported")
 	}

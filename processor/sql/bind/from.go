@@ -9,7 +9,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/meaning"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // from translates what stands after FROM, and adds its relations to the scope.
@@ -181,7 +180,7 @@ func (sc *Scope) join(j *sql.Join) *sql.Join {
 		return sc.asOfJoin(j, out, first)
 	}
 	out.On = sc.among(sc.Relations[first:]).condition(j.On)
-	if j.Type == "inner" && sql.HasPart(out.On, isNode[*sql.Subquery]) && sc.Version.Has(translation.OuterConditions) {
+	if j.Type == "inner" && sql.HasPart(out.On, isNode[*sql.Subquery]) {
 		out.On = sc.withoutSubqueries(out.On)
 	}
 	using := j.Using
@@ -291,7 +290,7 @@ func (sc *Scope) asOf(e sql.Expr, table *Relation) sql.Expr {
 		events = sc.among(lists.Filter(sc.Relations, func(r *Relation) bool { return r.alias != "" })[:1])
 		events.Stamps = true
 	}
-	if by := events.ColumnOf(e).windowsBy; by != nil && sc.Version.Has(translation.MoreLookups) && !sc.isNative() {
+	if by := events.ColumnOf(e).windowsBy; by != nil && !sc.isNative() {
 		sc.Note(e, "the processing time of a window's row by its window_time")
 		sc.dialect.LookUp(table, by, true)
 		return sql.Reference(sql.NameAt(e, events.relationOf(e).alias), sql.NameAt(e, WindowTime))

@@ -8,14 +8,13 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // needsOverAfter reports whether a query has window functions over groups that take several stages: those of grouping sets, or those that
 // are joined to a subquery.
 func (p *Pass) needsOverAfter(q *sql.Select) bool {
 	isStar := func(item sql.Item) bool { return isNode[*sql.Star](item.Expr) }
-	if !p.Version.Has(translation.OverAfterGroups) || !q.SelectsOver() || !isGrouped(q) || q.DistinctOn != nil || slices.ContainsFunc(q.Items, isStar) {
+	if !q.SelectsOver() || !isGrouped(q) || q.DistinctOn != nil || slices.ContainsFunc(q.Items, isStar) {
 		return false
 	}
 	if q.Sets != nil {

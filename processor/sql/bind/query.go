@@ -9,7 +9,6 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/meaning"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // withQuery is an entry of WITH, and through before all others that a query can read. It becomes a plain view.
@@ -63,8 +62,8 @@ func (b *Binder) query(q *sql.Select, with *withQuery, outer *Scope) Rows {
 		}
 		sc = &Scope{Binder: b, Relations: []*Relation{{opaque: true}}, Grouped: true}
 	}
-	if q.Distinct && (sc.Grouped || b.digestsEarly(out) || q.SelectsOver()) {
-		out = b.distinctAfter(out)
+	if q.Distinct && (sc.Grouped || q.SelectsOver()) {
+		out = distinctAfter(out)
 		sc = &Scope{Binder: b, Relations: []*Relation{{Columns: out.Columns}}}
 	}
 	switch {
@@ -148,7 +147,7 @@ func (sc *Scope) selection(q *sql.Select) Rows {
 // unambiguous returns the item of a SELECT that RisingWave groups by for a name that several relations have. Other keys stay.
 func (sc *Scope) unambiguous(key sql.Expr, items []sql.Item) sql.Expr {
 	item := sc.itemNamed(key, items)
-	if item == nil || sc.Engine != meaning.RisingWave || !sc.Version.Has(translation.SelectedKeys) {
+	if item == nil || sc.Engine != meaning.RisingWave {
 		return key
 	}
 	found := 0

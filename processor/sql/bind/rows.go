@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // Rows is a translated query with its columns. It has no *, and no two columns of one name.
@@ -131,7 +130,7 @@ func (b *Binder) Combined(c sql.Compound, left, right Rows) Rows {
 	}
 	if c.Op != "UNION" || !c.All {
 		b.UseAsKeys(out.Columns...)
-	} else if b.Version.Has(translation.UnionArrival) {
+	} else {
 		out.Arrival = arrivalOfUnion(left.Arrival, right.Arrival)
 	}
 	return out

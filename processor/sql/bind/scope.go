@@ -9,7 +9,6 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/meaning"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // Column is a column of a relation. It has the same name in the dialect and in the translation.
@@ -307,7 +306,7 @@ func (sc *Scope) part(e sql.Expr) (none meaning.Typed) {
 
 // itemwise returns a comparison of rows as one of their items, and nil for other expressions. A script's engine has its own rules.
 func (p *Pass) itemwise(e sql.Expr) sql.Expr {
-	if !p.isNative() || !p.Version.Has(translation.ComparedRows) {
+	if !p.isNative() {
 		return nil
 	}
 	return sql.Itemwise(e)

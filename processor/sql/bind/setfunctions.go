@@ -9,7 +9,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/meaning"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file rewrites PostgreSQL's set-returning functions into UNNEST of an array that has their rows.
@@ -46,7 +45,7 @@ func setFunctionOf(c *sql.Call) setFunction {
 
 // givesRows reports whether an expression is a call of a set-returning function that the file's dialect has.
 func (p *Pass) givesRows(e sql.Expr) bool {
-	return sql.IsSetFunction(e) && p.Engine != meaning.Flink && p.Version.Has(translation.SetFunctions)
+	return sql.IsSetFunction(e) && p.Engine != meaning.Flink
 }
 
 // setCall is a translated call of a set-returning function.

@@ -10,7 +10,6 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/meaning"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // maxSets bounds the grouping sets of a query. Each takes a stage.
@@ -18,7 +17,7 @@ const maxSets = 32
 
 // ofSets translates a query with ROLLUP, CUBE or GROUPING SETS.
 func (b *Binder) ofSets(q *sql.Select, with *withQuery, outer *Scope) Rows {
-	if b.Version.Has(translation.SelectedKeys) && b.Engine != meaning.Flink {
+	if b.Engine != meaning.Flink {
 		q = b.withSelectedKeys(q)
 	}
 	all := unionOfSets(q)

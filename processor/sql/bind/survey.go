@@ -5,7 +5,6 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // Survey tells which jobs of a file in Watershed's own SQL have a form that the planner lacks. Binding gives any job other trees, and
@@ -23,13 +22,12 @@ func (p *Pass) NewSurvey(views map[string]*sql.CreateView) *Survey {
 
 // Rewriting reports whether a query needs it, or anything within it, or a plain view that it reads.
 func (s *Survey) Rewriting(q *sql.Select) bool {
-	return q != nil && ((isBare(q) && s.Version.Has(translation.ConstantRows)) || s.inSubquery(q))
+	return q != nil && (isBare(q) || s.inSubquery(q))
 }
 
 // inSubquery is Rewriting for a query that may name the columns of another, and so needs no FROM.
 func (s *Survey) inSubquery(q *sql.Select) bool {
-	// The planner accepts such calls in a column that nothing reads, so those jobs are not rewritten and keep their versions.
-	if hasOwnClause(q) || s.needsOverAfter(q) || (s.Version.Has(translation.SharedRewrites) && hasOwnCall(q)) {
+	if hasOwnClause(q) || s.needsOverAfter(q) || hasOwnCall(q) {
 		return true
 	}
 	if c := q.Compound; c != nil && (s.Rewriting(c.Left) || s.Rewriting(c.Right)) {
@@ -45,7 +43,7 @@ func (s *Survey) inSubquery(q *sql.Select) bool {
 // beginsWithList reports whether a query's FROM begins with UNNEST of constants.
 func (s *Survey) beginsWithList(q *sql.Select) bool {
 	all := q.From.Relations()
-	return all != nil && s.listsRows(all[0].Call) && !namesColumns(all[0].Call) && s.Version.Has(translation.ConstantRows)
+	return all != nil && s.listsRows(all[0].Call) && !namesColumns(all[0].Call)
 }
 
 func hasOwnClause(q *sql.Select) bool {
@@ -85,7 +83,7 @@ func (s *Survey) inFrom(f *sql.From) bool {
 
 func (s *Survey) inOn(on sql.Expr) bool {
 	return sql.HasPart(on, func(e sql.Expr) bool {
-		return s.itemwise(e) != nil || (isNode[*sql.Subquery](e) && s.Version.Has(translation.OuterConditions))
+		return s.itemwise(e) != nil || isNode[*sql.Subquery](e)
 	})
 }
 

@@ -9,7 +9,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/meaning"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // Rows that a file writes out are in no log, so they are joined to rows that are; see also alone.go. Each of those lists the numbers of its
@@ -63,7 +62,7 @@ func (b *Binder) constantsIn(v *sql.CreateView, with *withQuery) (c *Constants) 
 			}
 			c.Names = append(c.Names, sql.NameAt(q, name))
 		}
-	case selectsConstants(q) && b.Version.Has(translation.ConstantRows):
+	case selectsConstants(q):
 		row := lists.Map(q.Items, func(item sql.Item) sql.Expr { return item.Expr })
 		c = &Constants{Rows: [][]sql.Expr{row}, Names: lists.Map(q.Items, func(item sql.Item) sql.Name { return item.As })}
 	case selectsAll(q):

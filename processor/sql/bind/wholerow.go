@@ -6,7 +6,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/meaning"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file rewrites to_jsonb(t) and jsonb_agg(t), where t names a relation, into the object of its columns.
@@ -16,7 +15,7 @@ var writesJSON = []string{"to_json", "to_jsonb", "row_to_json", "json_agg", "jso
 // rowNamed returns the name that such a call has for its argument, or nil.
 func (p *Pass) rowNamed(e sql.Expr) *sql.Column {
 	c, ok := e.(*sql.Call)
-	if !ok || c.Declared || len(c.Args) != 1 || !slices.Contains(writesJSON, c.Name) || !p.isNative() || !p.Version.Has(translation.WholeRows) {
+	if !ok || c.Declared || len(c.Args) != 1 || !slices.Contains(writesJSON, c.Name) || !p.isNative() {
 		return nil
 	}
 	if name, ok := c.Args[0].(*sql.Column); ok && len(name.Path) == 1 {

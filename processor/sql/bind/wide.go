@@ -5,7 +5,6 @@ import (
 
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // A SELECT DISTINCT groups by its items. If those are too many for a key, it groups by their digests.
@@ -52,23 +51,10 @@ func Digest(at sql.Node, values []sql.Expr) sql.Expr {
 	return sql.Fill(at, "sha256($1)", whole)
 }
 
-// digestsEarly reports whether the pass calls DistinctKey for some rows itself, as scripts of earlier versions need. Otherwise
-// the planner calls it, since that knows which items are the same or depend on the window.
-func (p *Pass) digestsEarly(q Rows) bool {
-	return len(q.Columns) > job.MaxKeyParts && !p.isNative() && !p.Version.Has(translation.SharedRewrites)
-}
-
 // distinctAfter returns the rows of a SELECT DISTINCT, with that in a query of its own.
-func (p *Pass) distinctAfter(q Rows) Rows {
+func distinctAfter(q Rows) Rows {
 	q.Distinct = false
 	out := q.Selecting(q.Columns)
-	if !p.digestsEarly(q) {
-		out.Distinct = true
-		return out
-	}
-	out.GroupBy = DistinctKey(q, out.Items, func(sql.Expr) bool { return false })
-	for i, c := range out.Columns {
-		out.Items[i].As = sql.NameAt(q, c.Name)
-	}
+	out.Distinct = true
 	return out
 }

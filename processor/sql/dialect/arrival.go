@@ -6,7 +6,6 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/meaning"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file has Kafka's timestamp stand for the time at which another engine would compute a row.
@@ -29,7 +28,7 @@ func (s *source) addArrival() *bind.Column {
 
 // goesByProcessingTime reports whether the source's time is that of arrival. A table's changes are in the order of their log anyway.
 func (s *source) goesByProcessingTime() bool {
-	return s.Version.Has(translation.ProcessingTime) && s.byArrival && !s.byTimestamp && s.changes == ""
+	return s.byArrival && !s.byTimestamp && s.changes == ""
 }
 
 // stamp translates a call of a clock.
@@ -47,15 +46,14 @@ func (r *result) stamp(sc *bind.Scope, c *sql.Call) meaning.Typed {
 // instant returns the time that a clock shows. RisingWave's now() goes on after a row is computed, and takes it back, as Watershed's does.
 // Flink reads its clock once for each record.
 func (r *result) instant(sc *bind.Scope, c *sql.Call) meaning.Typed {
-	filters := sc.Filters && r.Version.Has(translation.Clock)
 	goesOn := !r.isFlink() && c.Name != "proctime"
 	switch {
-	case goesOn && filters:
+	case goesOn && sc.Filters:
 		return meaning.Typed{Expr: sql.Fill(c, "now()"), Type: r.TypeNamed("timestamptz", 3)}
 	case goesOn:
 		refuse(c, "a comparison with it in WHERE, ON or HAVING; or a time of the records, such as a column AS PROCTIME()",
 			"%s is not supported here: every row would have to be computed again each second", strings.ToUpper(c.Name))
-	case sc.Arriving() == nil || (!sc.Stamps && !(filters && r.isFlink())):
+	case sc.Arriving() == nil || (!sc.Stamps && !(sc.Filters && r.isFlink())):
 		refuse(c, "a time of the records, such as a column AS PROCTIME(); or a comparison with now() when the rows are read",
 			"%s is not supported here: every region must compute the same rows", strings.ToUpper(c.Name))
 	}

@@ -3,7 +3,6 @@ package dialect
 import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file has the options by which Flink holds changes back, so that a sink gets only the last of each key.
@@ -19,7 +18,7 @@ const (
 
 // setBatching gives a view the longest interval for which Flink would hold back its changes.
 func (r *result) setBatching(v *sql.CreateView) {
-	if !r.Version.Has(translation.Batching) || !r.isFlink() || !r.hasSink() {
+	if !r.isFlink() || !r.hasSink() {
 		return
 	}
 	o := r.sinkOptions(r.of)

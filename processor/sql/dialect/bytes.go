@@ -8,14 +8,13 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/meaning"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 func hasBytes(c *bind.Column) bool { return c.Type.IsBytes() || c.Type.HasPart(meaning.Type.IsBytes) }
 
 // withEncodedBytes returns the rows of a table or a view as its sinks take them. RisingWave's JSON has bytes in base64.
 func (r *result) withEncodedBytes(of *object, q bind.Rows) bind.Rows {
-	if !r.Version.Has(translation.EngineValues) || !slices.ContainsFunc(q.Columns, hasBytes) {
+	if !slices.ContainsFunc(q.Columns, hasBytes) {
 		return q
 	}
 	sinks := lists.Filter(r.all, func(o *object) bool {

@@ -11,7 +11,6 @@ import (
 	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/meaning"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // Node translates the calls and names that depend on the script's declarations or on its records.
@@ -84,7 +83,7 @@ func (r *result) ordered(sc *bind.Scope, c *sql.Call) meaning.Typed {
 	}
 	switch frame := c.Over.Frame; {
 	case !r.isFlink() || r.batch || len(c.Over.OrderBy) > 1:
-	case c.Name == "lag" && (!r.Version.Has(translation.SortedOver) || ascendsInTime(sc, c.Over.OrderBy[0])):
+	case c.Name == "lag" && ascendsInTime(sc, c.Over.OrderBy[0]):
 		return r.flinkLag(sc, c, by)
 	case isArrival(by) && scalar.IsAggregate(c) && (frame == nil || (frame.Range && frame.From.Side < 0 && frame.From.Distance == nil && frame.To.Side == 0)):
 		// Each row is computed as it arrives, so it has no peers.

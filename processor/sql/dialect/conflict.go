@@ -2,7 +2,6 @@ package dialect
 
 import (
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // followOnConflict follows Flink's clause for rows that share a table's primary key. DEDUPLICATE is what a view with that key does: it keeps
@@ -11,8 +10,6 @@ func (r *result) followOnConflict(o *object, v *sql.CreateView) {
 	for _, in := range o.inserts {
 		switch action := in.OnConflict; {
 		case action.Text == "":
-		case !r.Version.Has(translation.UniqueKeys):
-			refuse(action, "", "earlier translations have no ON CONFLICT")
 		case o.table.Key == nil:
 			refuse(action, "a PRIMARY KEY in CREATE TABLE, or no such clause", "ON CONFLICT needs a primary key, and %s has none", o.written)
 		case action.Text != "deduplicate":

@@ -6,7 +6,6 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file follows keep-first deduplication, whose rows are append-only and keep their event time.
@@ -16,7 +15,7 @@ import (
 func (r *result) noteOrder(sc *bind.Scope, c *sql.Call, by *bind.Column) {
 	byTime := isArrival(by) || slices.ContainsFunc(fieldsOf(by), (*field).hasWatermark)
 	inWindows := slices.ContainsFunc(c.Over.PartitionBy, func(e sql.Expr) bool { return bind.IsBound(sc.ColumnOf(e).Name) })
-	if !r.Version.Has(translation.KeptEventTime) || c.Name != "row_number" || !byTime || c.Over.OrderBy[0].Descending || inWindows || r.batch {
+	if c.Name != "row_number" || !byTime || c.Over.OrderBy[0].Descending || inWindows || r.batch {
 		r.stateful = true
 		r.UseAsTime(by)
 		return
@@ -58,7 +57,7 @@ func (r *result) settleNumberings() {
 // keepEventTime has what follows a deduplication or OVER go by the watermark. With a ttl that is left to the planner, since a job
 // whose rows have windows can have none.
 func (r *result) keepEventTime(v *sql.CreateView) {
-	if r.Version.Has(translation.KeptEventTime) && r.keepsTime && r.optionOfJob("ttl") == nil {
+	if r.keepsTime && r.optionOfJob("ttl") == nil {
 		r.set(v, "keep_event_time", "true")
 	}
 }
@@ -77,12 +76,9 @@ func (r *result) followStateTTL() {
 	switch {
 	case !r.stateful && !r.groups && len(r.binder.Numberings) == 1 && !readsTable && appends:
 		r.expires = ttl
-	case r.Version.Has(translation.KeptKeys): // Flink's TTL is only a minimum
+	default: // Flink's TTL is only a minimum
 		r.note(ttl, "replaced: %s for the ROW_NUMBER in line %d by keeping its keys forever, so none passes again, and the state of %s is unbounded. "+
 			"For one row of each key and day, add the day to PARTITION BY", stateTTL, line, r.name.Text)
-	default:
-		refuse(ttl, "no such setting, to keep one row of each key for ever; or a day or a window in PARTITION BY; or the deduplication in a script of its own, into a topic",
-			"%s is not supported for the deduplication in line %d, beside other state or into a table: a key would never pass again", stateTTL, line)
 	}
 }
 
@@ -102,7 +98,7 @@ func (r *result) setStateTTL(v *sql.CreateView) {
 // offerStateTTL leaves it to the job's edition whether joins expire. A hint may give a side a longer TTL, so with one they don't.
 func (r *result) offerStateTTL(v *sql.CreateView) {
 	ttl := r.setting(stateTTL)
-	if r.Version.Has(translation.JoinTTL) && r.relates && !r.batch && !r.hintsTTL && millisOf(ttl) > 0 {
+	if r.relates && !r.batch && !r.hintsTTL && millisOf(ttl) > 0 {
 		v.Options = override(v.Options, option(ttl, "state_ttl", strict.FormatDuration(max(millisOf(ttl), minTTL))))
 	}
 }

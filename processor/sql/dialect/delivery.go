@@ -7,7 +7,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file has sinks get a result's rows when its engine would send them, and as often.
@@ -69,9 +68,6 @@ func (r *result) sendsEarly() bool {
 // setDelivery says which versions of its rows a sink gets. Its kind and form are translated before. forced is RisingWave's
 // force_append_only.
 func (r *result) setDelivery(o *options, forced bool) {
-	if !r.Version.Has(translation.Delivery) {
-		return
-	}
 	if o.translated("kafka.topic") == "" {
 		if r.sendsEarly() {
 			kind := "postgres"

@@ -8,8 +8,6 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/processor/plan"
-	"github.com/watershed-db/watershed/processor/sql/dialect"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 const (
@@ -139,9 +137,6 @@ func TestNoTopicOfAppendsGetsProvisionalRows(t *testing.T) {
 	} {
 		if _, _, err := open(text); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: the error is %v, want %q", text, err, want)
-		}
-		if _, err := dialect.TranslateAs(translation.FourthRelease, text); err != nil {
-			t.Errorf("%s, as a running job: %v", text, err)
 		}
 	}
 }

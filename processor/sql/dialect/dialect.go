@@ -14,7 +14,6 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // The dialects, as users name them.
@@ -142,25 +141,22 @@ type Note struct {
 }
 
 // Translate reads a text in any dialect. An error is an *sql.Error.
-func Translate(text string) (*Translation, error) { return TranslateAs(translation.Newest, text) }
-
-// TranslateAs is Translate by the rules of a version.
-func TranslateAs(version translation.Version, text string) (*Translation, error) {
-	return TranslateContext(context.Background(), version, text)
+func Translate(text string) (*Translation, error) {
+	return TranslateContext(context.Background(), text)
 }
 
-// TranslateContext is TranslateAs that stops when its context ends, with the context's error.
-func TranslateContext(ctx context.Context, version translation.Version, text string) (*Translation, error) {
+// TranslateContext is Translate that stops when its context ends, with the context's error.
+func TranslateContext(ctx context.Context, text string) (*Translation, error) {
 	full := bind.FullRanks{}
 	for {
-		t, err := translateOnce(ctx, version, text, full)
-		if !version.Has(translation.SortedOver) || !full.Learn(err) {
+		t, err := translateOnce(ctx, text, full)
+		if !full.Learn(err) {
 			return t, err
 		}
 	}
 }
 
-func translateOnce(ctx context.Context, version translation.Version, text string, full bind.FullRanks) (t *Translation, err error) {
+func translateOnce(ctx context.Context, text string, full bind.FullRanks) (t *Translation, err error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -169,21 +165,21 @@ func translateOnce(ctx context.Context, version translation.Version, text string
 		return nil, err
 	}
 	if name == watershed {
-		return translateNative(ctx, version, text, full)
+		return translateNative(ctx, text, full)
 	}
 	parsed, err := sql.ParseScript(text)
 	if err != nil {
 		return nil, WithoutSecrets(text, err)
 	}
 	err = bind.Catch(ctx, func() {
-		s := newScript(ctx, name, version, parsed)
+		s := newScript(ctx, name, parsed)
 		s.followRedirects(text)
 		s.FullRanks = full
 		t = s.translate()
-		if (len(s.shown) == 0 && len(s.needsArrival) == 0 && len(s.needsEventTime) == 0) || !version.Has(translation.EngineValues) {
+		if len(s.shown) == 0 && len(s.needsArrival) == 0 && len(s.needsEventTime) == 0 {
 			return
 		}
-		again := newScript(ctx, name, version, must(sql.ParseScript(text))) // now it is known which jobs must check for -0
+		again := newScript(ctx, name, must(sql.ParseScript(text))) // now it is known which jobs must check for -0
 		again.followRedirects(text)
 		again.checked = s.shown
 		again.reinserts = s.needsArrival

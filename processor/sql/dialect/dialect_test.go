@@ -22,7 +22,6 @@ import (
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 	"github.com/watershed-db/watershed/processor/sqljob"
 )
 
@@ -144,19 +143,11 @@ func TestScriptsKeepTheirTranslationsAndReports(t *testing.T) {
 			return err.Error()
 		}
 		checkTwins(t, d.Input, files)
-		var printed, last string
-		headings := map[translation.Version]string{3: "-- corrected:\n", 4: "-- faithful:\n", 6: "-- lossless:\n", 7: "-- version 7:\n"}
-		for v := translation.Version(translation.Scripts); v <= translation.Newest; v++ {
-			script, err := dialect.TranslateAs(v, d.Input)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if script.String() != last {
-				last = script.String()
-				printed += headings[v] + last
-			}
+		script, err := dialect.Translate(d.Input)
+		if err != nil {
+			t.Fatal(err)
 		}
-		return strings.ReplaceAll(printed, "\n\n", "\n") + strings.Join(files[0].Warnings, "\n")
+		return strings.ReplaceAll(script.String(), "\n\n", "\n") + strings.Join(files[0].Warnings, "\n")
 	})
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file has what looks like tuning or the details of a connection, but changes what consumers get.
@@ -70,9 +69,6 @@ func (list effects) check(at sql.Node, name, value string) {
 
 // refuseEffective checks the options that nothing has taken. Of several with one name the last counts.
 func (o *options) refuseEffective(list effects) {
-	if !o.Version.Has(translation.EffectiveOptions) {
-		return
-	}
 	seen := map[string]bool{}
 	for _, option := range slices.Backward(o.left) {
 		if name := nameOf(option); !seen[name] {
@@ -87,11 +83,9 @@ func (s *script) addHint(h sql.Hint) {
 	s.hints[h.After] = append(s.hints[h.After], h.Options...)
 	switch {
 	case h.Options != nil:
-	case s.Version.Has(translation.ReplacedReads) && strings.Contains(h.Text, "early_fire"):
+	case strings.Contains(h.Text, "early_fire"):
 		s.note(h, "ignored: the hint EARLY_FIRE. A row without a partner waits for the watermark")
-	case s.Version.Has(translation.EffectiveOptions) && strings.Contains(h.Text, "early_fire"):
-		refuse(h, "no such hint, if a row without a partner may wait for the watermark", "the hint EARLY_FIRE is not supported")
-	case s.Version.Has(translation.EffectiveOptions) && strings.Contains(h.Text, "state_ttl"):
+	case strings.Contains(h.Text, "state_ttl"):
 		s.hintsTTL = true
 		s.note(h, "replaced: the hint STATE_TTL %s", keptState)
 	default:
@@ -104,9 +98,6 @@ var ofClient = pattern(`properties\..*|scan\.(parallelism|startup\.mode|watermar
 
 // checkHints refuses options that would not reach a connector: those after an alias, a view, or a table that the script inserts into.
 func (r *result) checkHints(f *sql.From) {
-	if !r.Version.Has(translation.EffectiveOptions) {
-		return
-	}
 	if misplaced := r.hints[f.As.Pos]; f.As.Text != "" && misplaced != nil {
 		refuse(misplaced[0], "it right after the table's name", "the hint OPTIONS stands after an alias")
 	}
@@ -121,7 +112,7 @@ func (r *result) SkipOrder(sc *bind.Scope, q *sql.Select, out bind.Rows) {
 	by := q.OrderBy[0].Expr
 	sorts := slices.ContainsFunc(r.of.inserts, func(in *sql.Insert) bool { return in.Select.Pos == q.Pos }) ||
 		slices.ContainsFunc(r.all, func(o *object) bool { return o.view != nil && o.view.Select == q })
-	if r.Version.Has(translation.EffectiveOptions) && r.isFlink() && sorts && r.showsOrder(sc) && !r.isArrivalOrder(sc, q, out) {
+	if r.isFlink() && sorts && r.showsOrder(sc) && !r.isArrivalOrder(sc, q, out) {
 		refuse(by, "no ORDER BY, if consumers don't need the order; for the latest row of each key, ROW_NUMBER() OVER (PARTITION BY key ORDER BY ts DESC)",
 			"ORDER BY without LIMIT is not supported: %s would get its rows in another order", r.of.written)
 	}
@@ -143,9 +134,6 @@ func (r *result) isArrivalOrder(sc *bind.Scope, q *sql.Select, out bind.Rows) bo
 
 // onClose returns the place of the EMIT ON WINDOW CLOSE that the result or one of its sinks has, or zero. The planner checks it.
 func (r *result) onClose() (at sql.Pos) {
-	if !r.Version.Has(translation.Delivery) {
-		return at
-	}
 	if r.of.view != nil {
 		at = r.of.view.OnClose
 	}

@@ -5,9 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
-	"github.com/watershed-db/watershed/processor/sqljob"
 )
 
 const (
@@ -54,7 +52,7 @@ func TestWhatChangesRowsIsFollowed(t *testing.T) {
 	}
 }
 
-func TestWhatChangesRowsIsRefusedWithoutCompatibility(t *testing.T) {
+func TestWhatChangesRowsIsRefused(t *testing.T) {
 	for engine, scripts := range map[string]map[string]string{
 		"flink": {
 			strings.Replace(intoCatalog, "iceberg", "paimon", 1) + allOrders:                 "written nowhere",
@@ -80,10 +78,6 @@ func TestWhatChangesRowsIsRefusedWithoutCompatibility(t *testing.T) {
 		for script, want := range scripts {
 			if _, _, err := open(preludes[engine] + script); !strings.Contains(fmt.Sprint(err), want) {
 				t.Errorf("%s: the error is %v, want %q", script, err, want)
-			}
-			files, err := sqljob.OpenAllIn(edition.FourthRelease, "x.sql", []byte(preludes[engine]+script), nil)
-			if err != nil || !strings.Contains(files[0].Warnings[0], want) {
-				t.Errorf("%s is not accepted with a warning for compatibility: %v", script, err)
 			}
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // A source has one clock. If a lookup or a deduplication needs it for PROCTIME(), windows by the WATERMARK never close, and no sink can
@@ -22,7 +21,7 @@ func (r *result) noteOpenWindows() {
 	corrections := sink.Option("corrections").Text
 	takesOnce := corrections == "auto" || corrections == "reject" || appendsFiles || r.closes
 	losesWatermark := func(s *source) bool { return s.byWatermark && (s.byArrival || (s.firstByArrival && len(s.topics) > 1)) }
-	if r.Version.Has(translation.MoreLookups) && takesOnce && r.onWatermark && slices.ContainsFunc(r.sources, losesWatermark) {
+	if takesOnce && r.onWatermark && slices.ContainsFunc(r.sources, losesWatermark) {
 		r.needsEventTime[r.name.Text] = true
 	}
 }

@@ -7,10 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
-	"github.com/watershed-db/watershed/processor/sql/translation"
-	"github.com/watershed-db/watershed/processor/sqljob"
 )
 
 // Scripts that take the type of v, and an expression.
@@ -110,31 +107,6 @@ func TestMinusZeroInCSVIsInvalidWhereItWouldShow(t *testing.T) {
 	rows, leftOut := runOn(t, "id,f\n1,-0.0\n2,0\n3,\n", "CREATE TABLE t (id INT, f DOUBLE) WITH ('connector' = 'kafka', 'topic' = 't', 'format' = 'csv'); SELECT id, CAST(f AS STRING) AS s FROM t")
 	if rows != "(id=2 s=0.0) (id=3 s=null)" || !strings.Contains(leftOut, "-0") {
 		t.Error(rows, leftOut)
-	}
-}
-
-func TestARunningScriptKeepsItsVersion(t *testing.T) {
-	for expr, warning := range map[string]string{"sum(v)": "job replay", "sum(ln(v * 1.5))": "a new one would be refused"} {
-		script := fmt.Sprintf(risingWaveJSON, "INT", expr)
-		apply := func(running []byte) ([]*sqljob.File, error) {
-			return sqljob.OpenAt(t.Context(), sqljob.OfNode(format.Newest, func(string) []byte { return running }), "x.sql", []byte(script), nil)
-		}
-		for _, version := range []translation.Version{2, 3} {
-			earlier, err := dialect.TranslateAs(version, script)
-			if err != nil {
-				t.Fatal(err)
-			}
-			old, _, err := open(earlier.String())
-			if err != nil {
-				t.Fatal(err)
-			}
-			if files, err := apply(old[0].Text); err != nil || !sourcemap.Same(files[0].Text, old[0].Text) || !strings.Contains(files[0].Warnings[0], warning) {
-				t.Errorf("%s does not keep version %d with a warning: %v", expr, version, err)
-			}
-			if files, err := apply(nil); err == nil && sourcemap.Same(files[0].Text, old[0].Text) {
-				t.Errorf("a new job of %s gets version %d", expr, version)
-			}
-		}
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file has the sinks into Iceberg. They become flat files, which a committer adds to the table.
@@ -21,8 +20,6 @@ func (o *options) icebergTable(connector string) (_ icebergTable, ok bool) {
 	t := icebergTable{parts[0], parts[1], parts[2]}
 	catalog, _ := lists.Find(o.catalogs, func(c sql.Catalog) bool { return c.Name == t.catalog })
 	switch {
-	case !o.Version.Has(translation.IcebergSinks):
-		return t, false
 	case connector == "iceberg":
 		t.catalog = cmp.Or(o.take("catalog-name", "catalog.name").Text, "iceberg")
 		t.database = cmp.Or(o.take("catalog-database", "database.name").Text, t.database)

@@ -4,9 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-
-	"github.com/watershed-db/watershed/internal/edition"
-	"github.com/watershed-db/watershed/processor/sqljob"
 )
 
 const toIceberg = " WITH (connector = 'iceberg', type = 'append-only', catalog.name = 'demo', database.name = 'db', table.name = 't', s3.secret.key = 'hush')"
@@ -29,34 +26,6 @@ func TestAnIcebergTableBecomesFlatFiles(t *testing.T) {
 		files, _, _ := open(script)
 		if said := fmt.Sprint(files[0].Warnings); !strings.Contains(said, "watershed-iceberg commit") || strings.Contains(said, "hush") {
 			t.Errorf("%s is reported as %s", script, said)
-		}
-	}
-}
-
-func TestAnIcebergCatalogHasNoSinkWithCompatibility(t *testing.T) {
-	for _, query := range []string{allOrders, byMinute} {
-		script := preludes["flink"] + intoCatalog + query
-		imported, _, err := sqljob.Import(edition.None, "x.sql", []byte(script))
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, c := range []struct {
-			release edition.Edition
-			text    string
-			sink    bool
-		}{
-			{edition.FourthRelease, script, false},
-			{edition.FourthRelease, imported, true},
-			{edition.FifthRelease, script, true},
-		} {
-			files, err := sqljob.OpenAllIn(c.release, "x.sql", []byte(c.text), nil)
-			if err != nil {
-				t.Fatal(err)
-			}
-			got, said := string(files[0].Translation()), fmt.Sprint(files[0].Warnings)
-			if strings.Contains(got, "files:") != c.sink || strings.Contains(said, "job import x.sql") == c.sink {
-				t.Errorf("%s in %s: want sink=%t, and a warning only without it; got %s\n%s", query, c.release, c.sink, said, got)
-			}
 		}
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/meaning"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file reads a table that the script inserts into. Its rows never were records of its topic, so the time at which they have
@@ -21,7 +20,7 @@ import (
 func (r *result) insertedInput(o *object) *bind.Input {
 	in := &bind.Input{Name: o.name, Columns: o.result.columns}
 	switch {
-	case !r.Version.Has(translation.InsertedTables) || !o.result.arrives:
+	case !o.result.arrives:
 	case r.reinserts[r.name.Text]:
 		return r.AddView(r.FreeName(o.name, o.name.Text+"_rows"), r.reinserted(o))
 	default:
@@ -75,7 +74,7 @@ func (r *result) withUnwritten(o *object, in *bind.Input) *bind.Input {
 	sc.Stamps = true
 	virtual := map[string]sql.ColumnDef{}
 	for _, def := range o.table.Columns {
-		if def.Virtual && r.Version.Has(translation.InsertedTables) {
+		if def.Virtual {
 			name := r.Spelled(def.Name).Text
 			virtual[name] = def
 			metadata.Columns = append(metadata.Columns, &bind.Column{Name: name, Type: r.Engine.TypeOf(def.Type)})
@@ -89,9 +88,6 @@ func (r *result) withUnwritten(o *object, in *bind.Input) *bind.Input {
 
 	var columns []*bind.Column
 	for _, def := range o.table.Columns {
-		if def.Virtual && !r.Version.Has(translation.InsertedTables) {
-			continue
-		}
 		e := cmp.Or[sql.Expr](def.As, sql.Reference(def.Name))
 		c := &bind.Column{Name: r.Spelled(def.Name).Text}
 		c.Translate = func() {

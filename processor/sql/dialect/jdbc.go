@@ -12,7 +12,6 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file has a sink find the table of PostgreSQL that its engine finds. Flink writes names into its statements as they stand, so
@@ -20,10 +19,6 @@ import (
 
 // setTable adds the options that name a sink's table. address is its JDBC URL, or nil for RisingWave's own connector.
 func (o *options) setTable(table, address *sql.Literal, database string) {
-	if !o.Version.Has(translation.EngineSinks) {
-		o.setFrom("postgres.table", table)
-		return
-	}
 	folds := false
 	if o.isFlink() && table.Text != "" {
 		table, folds = flinkTable(table, database)
@@ -155,7 +150,7 @@ type sinkTable struct{ kind, target, searchPath, name string }
 
 // checkServer refuses a sink whose table would become that of an earlier sink on another server: a target is named after the database alone.
 func (o *options) checkServer(address *sql.Literal) {
-	if !o.Version.Has(translation.EngineSinks) || o.has(ownPrefix+"postgres.target", ownPrefix+"postgres.table", ownPrefix+"postgres.search_path") {
+	if o.has(ownPrefix+"postgres.target", ownPrefix+"postgres.table", ownPrefix+"postgres.search_path") {
 		return
 	}
 	given := options{script: o.script, table: o.table, left: slices.Concat(o.left, o.native)} // a copy, since take removes
@@ -178,7 +173,7 @@ func (o *options) claimTable(table sinkTable, server string) {
 
 // zoneOfSessions returns the zone in which Flink's driver takes a local time for an instant, or "" for UTC.
 func (o *options) zoneOfSessions() string {
-	if !o.Version.Has(translation.SinkZones) || !o.isFlink() || o.Zone == "UTC" {
+	if !o.isFlink() || o.Zone == "UTC" {
 		return ""
 	}
 	return o.Zone
@@ -207,7 +202,7 @@ func (o *options) setBase64(columns []*bind.Column) {
 			names = append(names, c.Name)
 		}
 	}
-	if names != nil && o.Version.Has(translation.SinkZones) {
+	if names != nil {
 		o.set("postgres.base64", strings.Join(names, ", "))
 	}
 }

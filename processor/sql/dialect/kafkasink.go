@@ -7,15 +7,11 @@ import (
 
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // kafkaRecords follows or refuses the options of a Kafka sink that choose the bytes and partitions of records. The sink's form, key
 // and formats are translated before. An engine's defaults set nothing: keys follow those that the topic already has.
 func (o *options) kafkaRecords() {
-	if !o.Version.Has(translation.EngineSinks) {
-		return
-	}
 	keyed := o.translated("kafka.form") == "upsert" || o.translated("kafka.key") != ""
 	if o.isFlink() {
 		o.flinkPartitioner(keyed)

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/processor/sql/dialect"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 func TestTheOptionsOfKafkasRecordsAreFollowedOrRefused(t *testing.T) {
@@ -45,9 +44,6 @@ func TestTheOptionsOfKafkasRecordsAreFollowedOrRefused(t *testing.T) {
 		{script: sink("properties.partitioner = 'fnv1a'"), refuses: "fnv1a"},
 		{script: sink("schema.registry.name.strategy = 'record_name_strategy'"), refuses: "record_name_strategy"},
 	} {
-		if _, err := dialect.TranslateAs(translation.FourthRelease, c.script); err != nil {
-			t.Errorf("a running job's script is refused: %v", err)
-		}
 		files, _, err := open(c.script)
 		if c.refuses != "" {
 			if !strings.Contains(fmt.Sprint(err), c.refuses) {

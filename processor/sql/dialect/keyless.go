@@ -7,7 +7,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file has Flink's tables of Debezium's changes without a primary key. Such a table is a multiset: a change adds the row after it
@@ -18,7 +17,7 @@ const copiesInBlock = 1000
 
 // isMultiset reports whether the source is such a table. A topic that needs a copy is compacted, so its records' keys do name its rows.
 func (s *source) isMultiset() bool {
-	return s.Version.Has(translation.KeylessTables) && s.isFlink() && s.changes == "debezium" && s.table.Key == nil && !hasOption(s.reading.options, "copy")
+	return s.isFlink() && s.changes == "debezium" && s.table.Key == nil && !hasOption(s.reading.options, "copy")
 }
 
 // multiset returns the table's rows. Their query is written last, when it is known which columns are read.

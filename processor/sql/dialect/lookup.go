@@ -6,7 +6,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file has what FOR SYSTEM_TIME reads besides a table of changes: a view, and a topic of events with a primary key.
@@ -30,9 +29,6 @@ func (r *result) sourcesOf(table *bind.Relation) (sources []*source) {
 	if s := r.sourceOf[table.Input]; s != nil {
 		return []*source{s}
 	}
-	if !r.Version.Has(translation.VersionedViews) {
-		return nil
-	}
 	for _, c := range table.Columns {
 		for _, f := range fieldsOf(c) {
 			if !slices.Contains(sources, f.source) {
@@ -47,7 +43,7 @@ func (r *result) sourcesOf(table *bind.Relation) (sources []*source) {
 // RisingWave's tables are read so anyway.
 func (r *result) versionsOf(in *bind.Input) *bind.Input {
 	s := r.sourceOf[in]
-	if !r.Version.Has(translation.VersionedViews) || s == nil || s.changes != "" || s.table.Key == nil {
+	if s == nil || s.changes != "" || s.table.Key == nil {
 		return in
 	}
 	s.keyed = true

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/strict"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 var (
@@ -19,7 +18,7 @@ var (
 // isMySQL reports whether a JDBC sink writes to MySQL or MariaDB.
 func (o *options) isMySQL() bool {
 	kind := jdbcKind.FindString(o.take("url", "jdbc.url", "connector.url").Text)
-	return o.Version.Has(translation.MySQLSinks) && (kind == "jdbc:mysql" || kind == "jdbc:mariadb")
+	return kind == "jdbc:mysql" || kind == "jdbc:mariadb"
 }
 
 func (o *options) mysql() {

@@ -11,7 +11,6 @@ import (
 	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/meaning"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file is the dialect of Watershed's own SQL. Its sources need no translation, and its expressions no rules.
@@ -30,14 +29,14 @@ type nativeFile struct {
 
 // translateNative rewrites each job that has a form which the planner lacks. The other jobs stay as they are written, and are
 // bound by CheckNames.
-func translateNative(ctx context.Context, version translation.Version, text string, full bind.FullRanks) (*Translation, error) {
+func translateNative(ctx context.Context, text string, full bind.FullRanks) (*Translation, error) {
 	statements, err := sql.Parse(text)
 	if err != nil {
 		return nil, WithoutSecrets(text, err)
 	}
 	notes := map[Note]bool{}
 	f := newNativeFile(statements)
-	f.pass = bind.NewPass(ctx, meaning.Rewriter{Engine: meaning.Watershed, Version: version, Note: func(at sql.Node, text string) {
+	f.pass = bind.NewPass(ctx, meaning.Rewriter{Engine: meaning.Watershed, Note: func(at sql.Node, text string) {
 		notes[Note{at.Place(), "replaced: " + text}] = true
 	}})
 	f.pass.FullRanks = full

@@ -7,7 +7,6 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // The methods in this file implement bind.Observer: bind calls them while it binds the job's queries.
@@ -44,7 +43,7 @@ func (r *result) EndSelect(sc *bind.Scope, q *sql.Select, out *bind.Rows) {
 		}
 	}
 	// A total has no row in Flink's streams while it reads none. A subquery has a value all the same.
-	if r.isFlink() && !r.batch && r.Version.Has(translation.EmptyTotals) && sc.Grouped && q.GroupBy == nil && sc.Outer == nil {
+	if r.isFlink() && !r.batch && sc.Grouped && q.GroupBy == nil && sc.Outer == nil {
 		out.Having = sql.And(out.Having, sql.Fill(q, "count(*) > 0"))
 	}
 	checkSessions(q)

@@ -10,7 +10,6 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // reading is how a source's connector reads its topics.
@@ -22,7 +21,6 @@ type reading struct {
 
 	reader      recordformat.Reader // of its values; "" if Watershed's own does
 	skipsErrors bool                // Flink's JSON gives null for a field that it can't read
-	isoTimes    bool                // it reads times with a T, and else those with a space
 	lenientCSV  bool                // Flink's CSV gives null for a field that it can't read
 	keepsEmpty  bool                // an empty field of CSV is an empty text
 	nullText    string              // what else stands for null there
@@ -79,7 +77,7 @@ func (o *options) reading() (r reading) {
 		o.set("envelope", r.changes)
 	}
 	// Digits that could be base64 would else be mistyped, and so null.
-	nullsUpserts := r.changes == "upsert" && (r.skipsErrors || !o.isFlink()) && o.Version.Has(translation.MistypedNulls)
+	nullsUpserts := r.changes == "upsert" && (r.skipsErrors || !o.isFlink())
 	if r.format == "json" && (r.changes == "debezium" || nullsUpserts) {
 		o.set("decimals", "text")
 	}
@@ -90,10 +88,10 @@ func (o *options) reading() (r reading) {
 		o.set("copy", r.topics[0].Text+".copy")
 	}
 	o.startup(&r)
-	if o.Version.Has(translation.EffectiveOptions) && o.has(tableIdleTimeout) {
+	if o.has(tableIdleTimeout) {
 		r.idleTimeout = o.take(tableIdleTimeout)
 	}
-	if o.Version.Has(translation.ReplacedReads) && o.has(isolationLevel) {
+	if o.has(isolationLevel) {
 		if level := o.take(isolationLevel); !strings.EqualFold(level.Text, "read_committed") {
 			o.note(level, "replaced: this isolation level by read_committed. Records of aborted transactions are never read")
 		}
@@ -114,12 +112,12 @@ func (o *options) flinkFormat(r *reading, upserts bool) {
 	o.setFormat(r.format)
 	switch plain {
 	case "json":
-		r.isoTimes = o.oneOf([]string{"sql", "iso-8601"}, ofValue(written+".timestamp-format.standard")...) != "sql"
+		isoTimes := o.oneOf([]string{"sql", "iso-8601"}, ofValue(written+".timestamp-format.standard")...) != "sql"
 		o.take(ofValue(written + ".schema-include")...)
 		r.skipsErrors = o.isSet(ofValue(written + ".ignore-parse-errors")...)
 		o.requireFields(r, debezium || upserts)
 		if r.skipsErrors {
-			o.readAs(r, flinkReader(r.isoTimes))
+			o.readAs(r, flinkReader(isoTimes))
 		} else {
 			o.set("mistyped", "convert")
 		}
@@ -153,7 +151,7 @@ func (o *options) flinkFormat(r *reading, upserts bool) {
 // requireFields follows json.fail-on-missing-field. Flink itself refuses it together with json.ignore-parse-errors.
 func (o *options) requireFields(r *reading, changes bool) {
 	names := ofValue("json.fail-on-missing-field")
-	if changes || r.skipsErrors || !o.Version.Has(translation.RequiredFields) {
+	if changes || r.skipsErrors {
 		o.requireDefault("false", names...)
 	} else if o.isSet(names...) {
 		o.set("read_as.missing", "invalid")
@@ -169,10 +167,6 @@ func flinkReader(isoTimes bool) recordformat.Reader {
 
 // readAs has JSON read by an engine that gives null for what it can't read.
 func (o *options) readAs(r *reading, reader recordformat.Reader) {
-	if !o.Version.Has(translation.EngineReaders) {
-		o.set("mistyped", "null")
-		return
-	}
 	if slices.ContainsFunc(o.left, says(ownPrefix+"mistyped", "null")) {
 		o.note(o.take(ownPrefix+"mistyped"), "ignored: %smistyped. A field is null already where %s can't read it", ownPrefix, o.Engine)
 	}
@@ -201,7 +195,7 @@ func (o *options) requireSchema(format string) {
 }
 
 func (o *options) setKeyFormat(r *reading) {
-	if r.keyFormat == "json" && o.Version.Has(translation.EngineReaders) && o.isSet("key.json.ignore-parse-errors") {
+	if r.keyFormat == "json" && o.isSet("key.json.ignore-parse-errors") {
 		o.set("read_as.key", string(flinkReader(o.oneOf([]string{"sql", "iso-8601"}, "key.json.timestamp-format.standard") != "sql")))
 	}
 	if r.keyFormat == "json" || r.keyFormat == "avro" {
@@ -232,12 +226,9 @@ func (o *options) flinkCSV(r *reading) {
 	hasNull := o.has(ofValue("csv.null-literal")...)
 	r.nullText = o.take(ofValue("csv.null-literal")...).Text
 	r.keepsEmpty = !hasNull || r.nullText != ""
-	switch lenient := o.isSet(ofValue("csv.ignore-parse-errors")...); {
-	case lenient && o.Version.Has(translation.EffectiveOptions):
+	if o.isSet(ofValue("csv.ignore-parse-errors")...) {
 		r.lenientCSV = true
 		o.note(o.table.Name, "replaced: csv.ignore-parse-errors for a line with too few or too many fields. It is counted as invalid, and left out")
-	case lenient:
-		o.note(o.table.Name, "replaced: csv.ignore-parse-errors. A record with a field that can't be read is counted as invalid, and left out")
 	}
 	o.requireDefault("false", ofValue("csv.allow-comments")...)
 }
@@ -246,7 +237,7 @@ func (o *options) risingWaveFormat(r *reading) {
 	r.changes = strings.TrimPrefix(o.oneOf([]string{"plain", "upsert", "debezium"}, "FORMAT"), "plain")
 	r.format = strings.Replace(o.oneOf([]string{"", "json", "avro", "protobuf", "csv", "bytes"}, "ENCODE"), "bytes", "raw", 1)
 	r.keeps = o.oneOf([]string{"overwrite", "ignore", "nothing"}, "ON CONFLICT")
-	if o.table.AppendOnly && o.Version.Has(translation.EffectiveOptions) {
+	if o.table.AppendOnly {
 		r.keeps = "nothing"
 	}
 	o.setFormat(r.format)
@@ -306,13 +297,11 @@ func (o *options) startup(r *reading) {
 		}
 		r.since = &sql.Literal{Pos: since.Pos, Kind: sql.Number, Text: since.Text}
 	case name == "earliest" || (name == "" && (!o.isFlink() || r.changes == "upsert")):
-	case (name == "latest" || name == "group-offsets") && r.changes != "" && o.Version.Has(translation.ReplacedReads):
+	case (name == "latest" || name == "group-offsets") && r.changes != "":
 		o.noteWholeTable(mode)
-	case (name == "latest" || name == "group-offsets") && r.changes != "" && o.Version.Has(translation.StartupOffsets):
-		refuse(mode, "the earliest offset", "the startup mode %q is not supported for a table of changes, which is read from its first record", mode.Text)
-	case name == "group-offsets" && o.Version.Has(translation.StartupOffsets) && o.has(groupID...):
+	case name == "group-offsets" && o.has(groupID...):
 		o.startAtGroup(mode)
-	case name == "" && r.changes == "" && o.Version.Has(translation.StartupOffsets) && o.has(groupID...):
+	case name == "" && r.changes == "" && o.has(groupID...):
 		r.impliedGroup = mode
 		o.startAtGroup(mode)
 	case name == "" || name == "group-offsets":
@@ -324,7 +313,5 @@ func (o *options) startup(r *reading) {
 	default:
 		refuse(mode, "the earliest or latest offset, or a timestamp: offsets differ between regions", "the startup mode %q is not supported", strict.Shorten(mode.Text))
 	}
-	if o.Version.Has(translation.StartupOffsets) {
-		o.startAtOffsets(r)
-	}
+	o.startAtOffsets(r)
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file has the sinks that Watershed can't write, and the tables that it can't read. They are refused, or on request become topics.
@@ -56,7 +55,7 @@ func (r *result) hasSink() bool { return r.of.table != nil && !r.sinkOptions(r.o
 func (o *options) needsNoSink() bool {
 	connector := o.connector().Text
 	if connector == "" {
-		return (!o.isFlink() && o.table.Table) || (!o.Version.Has(translation.EffectiveOptions) && o.redirect == "")
+		return !o.isFlink() && o.table.Table
 	}
 	return discards(connector)
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/meaning"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // result is a materialized view of the translation: one job. It has its own translations of the tables and views that it reads, so
@@ -101,7 +100,7 @@ func (s *script) resultOf(o *object) *result {
 
 // takeKeyOfSink gives the key of the sink that was just added to a view that exists for that sink alone. Otherwise it would take two jobs.
 func (r *result) takeKeyOfSink(v *sql.CreateView) {
-	if sink, ok := r.statements[len(r.statements)-1].(*sql.CreateSink); ok && r.Version.Has(translation.SinkKeys) && v.Key == nil && sink.Upserts() {
+	if sink, ok := r.statements[len(r.statements)-1].(*sql.CreateSink); ok && v.Key == nil && sink.Upserts() {
 		for _, name := range sink.Key() {
 			if r.ColumnsNamed(r.columns, name) == nil { // a column in quotes
 				name.Text = name.Written
@@ -261,9 +260,6 @@ func (r *result) inserted(o *object, v *sql.CreateView) (all bind.Rows) {
 	}
 	defs := lists.Filter(o.table.Columns, isWritten)
 	for _, def := range defs {
-		if def.Metadata != nil && !r.Version.Has(translation.EngineSinks) {
-			r.note(def.Name, "replaced: the metadata that %s sets by a field of the record's value", strict.Shorten(def.Name.Written))
-		}
 		inKey := slices.ContainsFunc(o.table.Key, func(n sql.Name) bool { return n.Written == def.Name.Written })
 		v.Columns = append(v.Columns, sql.ColumnDef{Name: r.Spelled(def.Name), Type: r.Engine.Declare(def.Type), NotNull: def.NotNull || inKey})
 	}

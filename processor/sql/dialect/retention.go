@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // discardedRetention is that of a stateless job whose engine keeps none of its rows. It equals the default of one that has a sink.
@@ -14,7 +13,7 @@ const discardedRetention = "1h"
 // rows, also if it has a sink. Print and blackhole keep none, although they become no sink.
 func (r *result) setRetention(v *sql.CreateView) {
 	limited := hasOption(v.Options, "retention") || hasOption(v.Options, "ttl") || hasOption(v.Options, "join.ttl")
-	if !r.Version.Has(translation.EngineRetention) || limited {
+	if limited {
 		return
 	}
 	timed := slices.ContainsFunc(r.sources, func(s *source) bool { return s.byWatermark || s.byArrival || s.byTimestamp })

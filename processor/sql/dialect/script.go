@@ -14,7 +14,6 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/meaning"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // script is what the statements of a script declare, and its translation so far. Only what a result reads is translated.
@@ -64,14 +63,14 @@ type object struct {
 	forced      *sql.Literal // the force_append_only of a sink into it; nil without
 }
 
-func newScript(ctx context.Context, dialect string, version translation.Version, parsed *sql.Script) *script {
+func newScript(ctx context.Context, dialect string, parsed *sql.Script) *script {
 	s := &script{
 		hints: map[sql.Pos][]sql.Option{}, objects: map[string][]*object{}, functions: map[string]*sql.CreateFunction{},
 		written: map[string]string{}, notes: map[Note]bool{},
 		spent: map[string]bool{}, shown: map[string]meaning.Zeros{},
 		needsArrival: map[string]bool{}, needsEventTime: map[string]bool{}, sourceOf: map[*bind.Input]*source{}, servers: map[sinkTable]string{},
 	}
-	s.Pass = bind.NewPass(ctx, meaning.Rewriter{Engine: meaning.RisingWave, Version: version})
+	s.Pass = bind.NewPass(ctx, meaning.Rewriter{Engine: meaning.RisingWave})
 	s.catalogs = parsed.Catalogs
 	if dialect == flink {
 		s.Engine = meaning.Flink

@@ -11,7 +11,6 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file has the engines' settings that change only some results. Each is followed or refused where it has an effect.
@@ -40,13 +39,9 @@ func (s *script) setInSession(st *sql.Set) (done bool) {
 	case idleTimeout, earlyFire, lateFire, allowLateness:
 		return true
 	case miniBatch, miniBatchLatency, miniBatchSize:
-		return s.Version.Has(translation.Batching)
+		return true
 	case stateTTL:
-		var except string
-		if s.Version.Has(translation.JoinTTL) {
-			except = ". Edition 2027 makes an exception for most joins of events, and reports each"
-		}
-		s.note(st, "replaced: %s in aggregates and joins %s%s", stateTTL, keptState, except)
+		s.note(st, "replaced: %s in aggregates and joins %s. Edition 2027 makes an exception for most joins of events, and reports each", stateTTL, keptState)
 		return true
 	}
 	if !st.Reset {

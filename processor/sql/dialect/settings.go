@@ -10,7 +10,6 @@ import (
 	"github.com/watershed-db/watershed/internal/zone"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/meaning"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // settings is what a script's SET statements say.
@@ -18,7 +17,7 @@ type settings struct {
 	pipeline   string       // the name for a bare SELECT
 	batch      bool         // Flink would read all records first, so none is late
 	own        []sql.Option // of Watershed, in the order of the script. An empty value ends one
-	session    []*sql.Set   // those of the engine, in the order of the script. Only with translation.EffectiveOptions
+	session    []*sql.Set   // those of the engine, in the order of the script
 	lastResult int          // the character at which the latest result begins; 0 before the first
 }
 
@@ -37,7 +36,7 @@ var fixed = map[string]string{
 }
 
 func (s *script) set(st *sql.Set) {
-	if s.Version.Has(translation.EffectiveOptions) && s.setInSession(st) {
+	if s.setInSession(st) {
 		return
 	}
 	value := strings.Join(st.Values, "")

@@ -9,7 +9,6 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // addSink adds the CREATE SINK that sends a result's rows where a table's connector would.
@@ -23,7 +22,7 @@ func (r *result) addSink(to *object) {
 		return
 	}
 	defer r.noteOpenWindows()
-	if r.Version.Has(translation.Batching) && r.isFlink() {
+	if r.isFlink() {
 		o.take(flushInterval, flushRows) // setBatching has followed them
 	}
 	forced := isTrue(r.sinkOptions(to).take("force_append_only"))
@@ -71,7 +70,7 @@ const otherSinks = "kafka, upsert-kafka, iceberg, or jdbc for PostgreSQL or MySQ
 func (o *options) setMetadata(connector string) {
 	for _, def := range o.table.Columns {
 		switch typ := o.Engine.TypeOf(def.Type); {
-		case def.Metadata == nil || def.Virtual || !o.Version.Has(translation.EngineSinks):
+		case def.Metadata == nil || def.Virtual:
 		case def.Metadata.Text != "timestamp" || !strings.HasSuffix(connector, "kafka"):
 			refuse(def.Name, "a plain column, which is a field of the value; or VIRTUAL", "writing the metadata %q is not supported", strict.Shorten(def.Metadata.Text))
 		case !typ.IsTimestamp() || (!typ.IsInstant() && o.Zone != ""):
@@ -84,10 +83,6 @@ func (o *options) setMetadata(connector string) {
 
 // intoTable checks the options of RisingWave's CREATE SINK INTO a table.
 func (o *options) intoTable() {
-	if !o.Version.Has(translation.EffectiveOptions) {
-		o.finish(anyOption)
-		return
-	}
 	if to := o.find(o.table.Into).table; to.AppendOnly && to.Key != nil {
 		refuse(to.Name, "a view with DISTINCT ON, which keeps the first row of each key", "a sink into an APPEND ONLY table with a primary key is not supported")
 	}
@@ -140,7 +135,7 @@ func (o *options) risingWaveKafka() {
 	} else {
 		o.set("kafka.times", "numbers")
 		o.set("kafka.decimals", "text")
-		if o.Version.Has(translation.Documents) && o.oneOf([]string{"string", "dynamic"}, "jsonb.handling.mode") == "dynamic" {
+		if o.oneOf([]string{"string", "dynamic"}, "jsonb.handling.mode") == "dynamic" {
 			o.set("kafka.json_columns", "document")
 		}
 	}

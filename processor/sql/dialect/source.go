@@ -11,7 +11,6 @@ import (
 	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/meaning"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // source is a table with a connector, as one result reads it.
@@ -120,7 +119,7 @@ func (s *source) records(in *bind.Input) bind.Rows {
 		return q
 	}
 	last := s.keeps == "overwrite"
-	if last || !s.Version.Has(translation.ProcessingTime) {
+	if last {
 		s.byArrival = true
 	} else {
 		s.firstByArrival = true
@@ -152,7 +151,7 @@ func (s *source) declare(def sql.ColumnDef) {
 			c.Type = c.Type.AsBytes()
 			s.note(def.Name, "replaced: the bytes of %s by the text that they are in UTF-8. Other bytes make a record invalid", strict.Shorten(c.Name))
 		}
-		if def.Metadata != nil && def.Metadata.Text == "headers" && s.Version.Has(translation.EngineValues) {
+		if def.Metadata != nil && def.Metadata.Text == "headers" {
 			c.Type = c.Type.AsHeaders(def.Type.String() != written)
 		}
 		if def.Metadata != nil && s.Zone != "" && c.Type.IsTimestamp() && !c.Type.IsInstant() {

@@ -9,7 +9,6 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/meaning"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // Window translates windows that go by a column. Only Flink's have window_time.
@@ -97,7 +96,7 @@ func (r *result) checkClocks(by *bind.Column, w *sql.Window) {
 	if len(w.Args) == 0 || (w.Kind != "session" && w.Args[0].(*sql.Interval).Millis%day == 0) || r.mergeRepeatedHour(by, w) {
 		return
 	}
-	if winter, summer := offsets(r.Zone); winter != summer && r.Version.Has(translation.SummerTime) {
+	if winter, summer := offsets(r.Zone); winter != summer {
 		refuse(w, "TUMBLE over a table by a divisor of an hour, steps of whole days, or a time zone without summer time, such as UTC",
 			"these windows in the time zone %s are not supported, since Flink merges the hour that repeats", r.Zone)
 	}
@@ -107,7 +106,7 @@ func (r *result) checkClocks(by *bind.Column, w *sql.Window) {
 func (r *result) mergeRepeatedHour(by *bind.Column, w *sql.Window) bool {
 	winter, summer := offsets(r.Zone)
 	size := w.Args[0].(*sql.Interval).Millis
-	if !r.Version.Has(translation.RepeatedHour) || winter == summer || w.Kind != "tumble" || len(w.Args) > 1 || (summer-winter)%size != 0 {
+	if winter == summer || w.Kind != "tumble" || len(w.Args) > 1 || (summer-winter)%size != 0 {
 		return false
 	}
 	merges := option(w, "merge_repeated_hour", r.Zone)

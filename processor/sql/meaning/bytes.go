@@ -9,7 +9,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // Watershed reads the bytes of a key, a header or a raw value as a text in UTF-8, and fails for others.
@@ -92,7 +91,7 @@ var byPosition = []string{"substr", "substring", "overlay", "strpos", "reverse",
 // ofBytes writes a call whose arguments may be bytes.
 func (w *rewriting) ofBytes(write writer, c *sql.Call, args []Typed) Typed {
 	switch {
-	case len(args) == 0 || !w.Version.Has(translation.EngineValues):
+	case len(args) == 0:
 	case args[0].Type.headers && c.Name == "map_values":
 		return w.refuse(c, HeaderAdvice, "%s of headers", c.Name)
 	case args[0].Type.bytes && slices.Contains(byPosition, c.Name):

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 func (w *rewriting) cast(e *sql.Cast) Typed {
@@ -29,7 +28,7 @@ func (w *rewriting) cast(e *sql.Cast) Typed {
 		return Typed{e, Type{kind: timestamp, size: len(fraction)}}
 	case e.Try && w.Engine == RisingWave:
 		return w.refuse(e, "CAST", "TRY_CAST")
-	case x.Type.bytes && to.kind == text && w.correctsRisingWave():
+	case x.Type.bytes && to.kind == text && w.followsRisingWave():
 		x = inHex(x, to)
 	case e.Try && x.Type.kind == text && to.kind != text:
 		return w.checkedReading(w.tryReading(x, to), x)
@@ -41,12 +40,12 @@ func (w *rewriting) cast(e *sql.Cast) Typed {
 		fitted = around(x, to, "rpad($1, %d)", l.most)
 	case to.kind == text && e.To.Args != nil && l.most < unbounded:
 		fitted = around(x, to, "left($1, %d)", l.most)
-	case to.kind == text && w.Version.Has(translation.EngineValues):
+	case to.kind == text:
 		return Typed{x.Expr, to}
 	default:
 		return x
 	}
-	if w.Engine == Flink && w.Version.Has(translation.EngineValues) {
+	if w.Engine == Flink {
 		return flinkLength(x, fitted)
 	}
 	return fitted
@@ -271,7 +270,7 @@ func (w *rewriting) castNested(x Typed, to sql.Type) Typed {
 // changes the elements of an array.
 func (w *rewriting) listedAs(x Typed, to sql.Type) (sql.Expr, bool) {
 	call, ok := x.Expr.(*sql.Call)
-	if !ok || call.Name != "array_agg" || to.Name != "array" || x.Type.Element().kind != row || !w.Version.Has(translation.ListedRows) {
+	if !ok || call.Name != "array_agg" || to.Name != "array" || x.Type.Element().kind != row {
 		return nil, false
 	}
 	element, err := w.Assign(Typed{call.Args[0], x.Type.Element()}, to.Parts[0].Type)

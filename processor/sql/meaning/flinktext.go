@@ -5,7 +5,6 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 var flinkTexts = []rule{
@@ -143,7 +142,7 @@ func replace(_ *rewriting, c *sql.Call, args []Typed) Typed {
 // jsonMember returns a value as Flink puts it into JSON. Only a call that builds JSON is not quoted.
 func (w *rewriting) jsonMember(x Typed) Typed {
 	built := x.Expr
-	if cast, ok := built.(*sql.Cast); ok && cast.To.Name == "text" && w.Version.Has(translation.Documents) { // see builtText
+	if cast, ok := built.(*sql.Cast); ok && cast.To.Name == "text" { // see builtText
 		built = cast.X
 	}
 	switch {
@@ -179,8 +178,5 @@ func jsonObject(w *rewriting, c *sql.Call, args []Typed) Typed {
 
 // builtText returns a call that builds JSON as the text that it is to Flink, which compares its bytes.
 func (w *rewriting) builtText(call Typed) Typed {
-	if w.Version.Has(translation.Documents) {
-		return around(call, textType, "$1::text")
-	}
-	return call
+	return around(call, textType, "$1::text")
 }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // Engine is a system whose SQL is read.
@@ -39,9 +38,8 @@ type Scope func(e sql.Expr) (x Typed, ok bool, err error)
 
 // Rewriter rewrites the expressions of one script.
 type Rewriter struct {
-	Engine  Engine
-	Version translation.Version
-	Zone    string // of the session; "" is UTC
+	Engine Engine
+	Zone   string // of the session; "" is UTC
 	// Note is told where a result depends on what the engine leaves open. It may be nil.
 	Note func(at sql.Node, text string)
 	// NoteSign is told of each value in which the sign of a zero would show. It may be nil.
@@ -363,7 +361,7 @@ func (w *rewriting) offClocks(x Typed) Typed {
 func (w *rewriting) instantOf(at sql.Node, x, zone Typed) Typed {
 	x.Type.kind = instant
 	first := w.firstInstant(fill(at, x.Type, "$1::timestamp", x), zone)
-	if name, _ := written(zone); !w.correctsRisingWave() || strings.EqualFold(name, "UTC") {
+	if name, _ := written(zone); !w.followsRisingWave() || strings.EqualFold(name, "UTC") {
 		return first
 	}
 	later := w.firstInstant(fill(at, x.Type, "$1::timestamp + INTERVAL '3 hours'", x), zone)
@@ -373,19 +371,10 @@ func (w *rewriting) instantOf(at sql.Node, x, zone Typed) Typed {
 
 // firstInstant returns when a zone's clocks first show a local time. It keeps the type.
 func (w *rewriting) firstInstant(local, zone Typed) Typed {
-	if w.Version.Has(translation.LocalTimes) {
-		return fill(local.Expr, local.Type, "from_zone($1, $2)", local, zone)
-	}
-	return fill(local.Expr, local.Type, "$1 AT TIME ZONE $2", local, zone)
+	return fill(local.Expr, local.Type, "from_zone($1, $2)", local, zone)
 }
 
-func (w *rewriting) correctsRisingWave() bool {
-	return w.Engine == RisingWave && w.Version.Has(translation.RisingWaveFunctions)
-}
-
-func (w *rewriting) followsRisingWave() bool {
-	return w.Engine == RisingWave && w.Version.Has(translation.EngineValues)
-}
+func (w *rewriting) followsRisingWave() bool { return w.Engine == RisingWave }
 
 func (w *rewriting) note(at sql.Node, text string) {
 	if w.Note != nil {

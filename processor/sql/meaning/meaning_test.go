@@ -14,7 +14,6 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/meaning"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // scripts has the file around a query in each dialect.
@@ -93,7 +92,7 @@ func FuzzAnExpressionIsRewrittenOrRefused(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, lines string) {
 		for text := range strings.Lines(lines) {
-			for _, r := range []meaning.Rewriter{{Engine: meaning.Flink, Zone: "GMT+8"}, {Engine: meaning.RisingWave, Version: translation.FourthRelease}} {
+			for _, r := range []meaning.Rewriter{{Engine: meaning.Flink, Zone: "GMT+8"}, {Engine: meaning.RisingWave}} {
 				x, err := rewrite(r, text)
 				if err == nil {
 					_, err = scalar.Translate(x.Expr, scalar.Type{}, anything)

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // RisingWave follows PostgreSQL, as Watershed does. So most rules only say what type a function gives.
@@ -31,7 +30,7 @@ var risingWaveRules = []rule{
 	{"cbrt degrees", "double", same(doubleType)},
 
 	{"length", "text", func(w *rewriting, c *sql.Call, args []Typed) Typed {
-		if args[0].Type.bytes && w.Version.Has(translation.RisingWaveFunctions) {
+		if args[0].Type.bytes {
 			c.Name = "octet_length"
 		}
 		return with(c, intType, args...)
@@ -39,7 +38,7 @@ var risingWaveRules = []rule{
 	{"octet_length ascii", "text", same(intType)},
 	{"concat concat_ws", "any any*", func(w *rewriting, c *sql.Call, args []Typed) Typed {
 		for i, x := range args {
-			if x.Type.bytes && w.Version.Has(translation.RisingWaveFunctions) {
+			if x.Type.bytes {
 				args[i] = inHex(x, textType)
 			} else if x.Type.kind != boolean {
 				args[i] = w.printed(x)

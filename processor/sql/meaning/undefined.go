@@ -5,7 +5,6 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // In RisingWave's views the innermost expression that fails is null, and its record still counts. So each operation that can fail gets
@@ -13,7 +12,7 @@ import (
 
 // keepsRecords reports whether the rules are RisingWave's, in which a failed expression is null.
 func (w *rewriting) keepsRecords() bool {
-	return w.Engine == RisingWave && w.Version.Has(translation.FailuresAreNull)
+	return w.Engine == RisingWave
 }
 
 // ifDefined returns a result that is null where it fails. One of constants stays, since the planner may need its value.
@@ -86,7 +85,7 @@ func (w *rewriting) castOrNull(x Typed, to Type) Typed {
 		return around(x, to, "CASE $1::text WHEN 'true' THEN true WHEN 'false' THEN false END")
 	case from.kind == jsonb && to.IsNumber(): // its numbers are doubles
 		return w.castOrNull(w.ifDefined(w.postgresCast(x, doubleType), x), to)
-	case isConstant(x.Expr), to.kind == jsonb && !w.Version.Has(translation.Documents):
+	case isConstant(x.Expr):
 	case from.kind == text && to.kind == boolean:
 		return fill(x.Expr, to, truthOfText, x)
 	case from.kind == text && to.IsTimestamp():

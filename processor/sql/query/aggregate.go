@@ -60,7 +60,7 @@ func (s scope) aggregate(c *sql.Call, alone bool, add func(*aggregation) (scalar
 		return s.reader.Translate(other, scalar.Type{}, parts)
 	}
 	if !alone {
-		if x, ok, err := s.reader.Version().ExactMean(&plain, s.answer, parts); ok {
+		if x, ok, err := scalar.ExactMean(&plain, s.answer, parts); ok {
 			return x, err
 		}
 	}

@@ -26,7 +26,7 @@ func (l *level) asKey(t *term) (*term, error) {
 	if !t.Type.HasJSON() {
 		return t, nil
 	}
-	key, err := l.compile(l.reader.Version().Key(t.Expr), t.at)
+	key, err := l.compile(scalar.Key(t.Expr), t.at)
 	if err == nil {
 		key.Expr = t.Expr
 	}
@@ -38,7 +38,7 @@ func (l *level) ordered(t *term) (*term, error) {
 	if !t.Type.HasJSON() && !t.Type.IsInet() {
 		return t, nil
 	}
-	return l.compile(l.reader.Version().Ordered(t.Expr), t.at)
+	return l.compile(scalar.Ordered(t.Expr), t.at)
 }
 
 // sortedBy translates expressions that are only compared.

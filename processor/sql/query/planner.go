@@ -82,7 +82,6 @@ func (q *Query) planner(ctx context.Context, s Session) *planner {
 	p.checker.Interrupt = p.meter.Check
 	p.catalog = &catalog.Catalog{Database: s.Database, User: s.User, Settings: s.Settings, List: p.listRelations, Definition: p.fileOf}
 	p.reader.Midnights = s.Midnights
-	p.reader.OldNumbers = q.options.OldNumbers
 	if s.Zone != nil && s.Zone.String() != "UTC" {
 		p.reader.Zone = s.Zone.String()
 	}

@@ -75,7 +75,6 @@ func Prepare(ctx context.Context, source Source, s *sql.Select, params []scalar.
 
 // Options are what decides a query's columns and their types, beside its text and its source.
 type Options struct {
-	OldNumbers bool // computed numbers have the types of scalar.OldNumbers
 	OwnColumns bool // * and the catalog leave out a Relation's Added columns, which names still find
 }
 

@@ -118,7 +118,7 @@ func (s scope) stepArguments(c *sql.Call) (args []*term, stride sql.Expr, err er
 		args, err = s.alike(written, c.Name)
 		return args, nil, err
 	}
-	t, err := s.reader.Version().Common(written[:2], s.answer, c.Name)
+	t, err := scalar.Common(written[:2], s.answer, c.Name)
 	if err != nil || (t.Kind != scalar.Time && t.Kind != scalar.Text) {
 		return nil, nil, cmp.Or[error](err, wrong)
 	}

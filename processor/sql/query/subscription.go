@@ -63,12 +63,12 @@ type Subscription struct {
 const rowByRow = "SELECT columns FROM one view WHERE a condition; for anything else, subscribe to a materialized view of the query"
 
 // PrepareSubscription is Prepare for a SUBSCRIBE.
-func (o Options) PrepareSubscription(ctx context.Context, source Source, s *sql.Subscribe, params []scalar.Type) (*Subscription, error) {
+func PrepareSubscription(ctx context.Context, source Source, s *sql.Subscribe, params []scalar.Type) (*Subscription, error) {
 	sel := s.Select
 	if !readsRowByRow(sel) {
 		return nil, sql.Errorf(sel, sql.Unsupported, rowByRow, "SUBSCRIBE can't follow this query")
 	}
-	all, err := o.Prepare(ctx, source, &sql.Select{Pos: sel.Pos, Items: []sql.Item{{Expr: &sql.Star{Pos: sel.Pos}}}, From: sel.From}, nil)
+	all, err := Prepare(ctx, source, &sql.Select{Pos: sel.Pos, Items: []sql.Item{{Expr: &sql.Star{Pos: sel.Pos}}}, From: sel.From}, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -81,7 +81,7 @@ func (o Options) PrepareSubscription(ctx context.Context, source Source, s *sql.
 		return nil, sql.Errorf(sel.From.Name, noRows, "a materialized view or a job", "%s can't be subscribed to", sel.From.Name.Text)
 	}
 	sub.relation.Columns, sub.relation.Added, sub.relation.Edges = changes.Columns, nil, 0
-	q := &Query{Params: slices.Clone(params), sel: sel, source: source, relations: map[string]Relation{sub.name: sub.relation}, options: o}
+	q := &Query{Params: slices.Clone(params), sel: sel, source: source, relations: map[string]Relation{sub.name: sub.relation}}
 	if err := q.describe(ctx); err != nil {
 		return nil, err
 	}

@@ -162,7 +162,7 @@ func (s scope) as(e sql.Expr, t scalar.Type) (*term, error) {
 
 // alike translates expressions to the type that they have in common. what names their place.
 func (s scope) alike(list []sql.Expr, what string) ([]*term, error) {
-	t, err := s.reader.Version().Common(list, s.answer, what)
+	t, err := scalar.Common(list, s.answer, what)
 	if err != nil {
 		return nil, err
 	}

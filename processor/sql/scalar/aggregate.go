@@ -3,7 +3,6 @@ package scalar
 import (
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // Aggregate is a translated call of an aggregate.
@@ -91,8 +90,8 @@ func Aggregates(e sql.Expr) bool {
 func Counts(c *sql.Call) bool { return aggregates[c.Name].gives == Int || c.Name == "regr_count" }
 
 // TranslateAggregate translates a call of an aggregate, whose arguments are in the scope s.
-func (v Version) TranslateAggregate(c *sql.Call, s Scope) (Aggregate, error) {
-	t := &translator{version: v, scope: s}
+func TranslateAggregate(c *sql.Call, s Scope) (Aggregate, error) {
+	t := &translator{scope: s}
 	a := t.aggregate(c)
 	if c.Filter != nil {
 		a.Where = t.typed(c.Filter, Bool, "the condition of FILTER")
@@ -106,7 +105,7 @@ func (t *translator) aggregate(c *sql.Call) Aggregate {
 	switch {
 	case c.Name == distinctList && c.OrderBy != nil:
 		return t.distinctList(c)
-	case orderedSets[c.Name] != "" && t.version.Has(translation.OrderedSets):
+	case orderedSets[c.Name] != "":
 		return t.orderedSet(c)
 	case IsRegression(c): // Composed has replaced the right ones
 		t.fail(c, sql.UnknownFunction, c.Name+"(y, x)", "function %s does not exist for these arguments", c.Name)
@@ -134,29 +133,29 @@ func (t *translator) aggregate(c *sql.Call) Aggregate {
 	if a.Name == "topk" {
 		a.Type.items = of.Kind
 	} else if spec.gives == List {
-		a.Type = t.version.collected(of)
+		a.Type = collected(of)
 	}
-	if ranks := len(spec.takes) > 1 && spec.takes[1] == Any; ranks && t.version.needsSortKey(a.Args[1].Type) {
-		a.Args[1] = t.version.SortKey(a.Args[1])
+	if ranks := len(spec.takes) > 1 && spec.takes[1] == Any; ranks && needsSortKey(a.Args[1].Type) {
+		a.Args[1] = SortKey(a.Args[1])
 	}
 	if a.Name == "topk" || a.Name == "approx_distinct" || (a.Name == "count" && c.Distinct) {
-		a.Args[0] = t.version.Key(a.Args[0])
+		a.Args[0] = Key(a.Args[0])
 	}
 	switch {
 	case a.Name == "sum" && of.Kind == Int:
 		a.Type.narrow = false
 		a.Type.tally = of.narrow || of.tally
-		a.Type.total = !of.narrow && !of.fraction && t.version.HasNumerics()
-	case (a.Name == "min" || a.Name == "max") && t.version.needsSortKey(of):
+		a.Type.total = !of.narrow && !of.fraction
+	case (a.Name == "min" || a.Name == "max") && needsSortKey(of):
 		a.Name = "arg" + a.Name
-		a.Args = []Expr{t.version.SortKey(a.Args[0]), a.Args[0]}
+		a.Args = []Expr{SortKey(a.Args[0]), a.Args[0]}
 	case a.Name == "count" && c.Distinct:
 		a.Name = "distinct"
 	case a.Name == "avg" && of.Kind == Decimal:
 		a.Type = of.places(aggregate.QuotientPlaces)
 	case a.Name == "avg" && (of.Kind == Int || of.exact):
-		a.Type.exact = t.version.Has(translation.Numerics)
-		a.wide = t.version.HasNumerics() && of.Kind == Int && !of.narrow && !of.tally && !of.fraction
+		a.Type.exact = true
+		a.wide = of.Kind == Int && !of.narrow && !of.tally && !of.fraction
 	case a.Name == "avg" && of.Kind == Any: // that of decimals would be a decimal
 		a.Args[0] = convert(a.Args[0], a.Type)
 	case a.Name == "quantile":
@@ -170,15 +169,15 @@ func (t *translator) aggregate(c *sql.Call) Aggregate {
 // ExactMean translates a call of avg as its sum by its count, and reports whether it is one whose aggregate would lose digits, as those
 // of bigints and decimals would. It is for calls within expressions: a column keeps the type that sinks know. records is the scope of
 // the argument.
-func (v Version) ExactMean(c *sql.Call, records, groups Scope) (_ Expr, ok bool, _ error) {
-	if c.Name != "avg" || c.Over != nil || !v.HasNumerics() {
+func ExactMean(c *sql.Call, records, groups Scope) (_ Expr, ok bool, _ error) {
+	if c.Name != "avg" || c.Over != nil {
 		return Expr{}, false, nil
 	}
-	a, err := v.TranslateAggregate(c, records)
+	a, err := TranslateAggregate(c, records)
 	if err != nil || (!a.wide && a.Type.Kind != Decimal) {
 		return Expr{}, false, nil // the call's own translation reports the error
 	}
-	t := &translator{version: v, scope: groups}
+	t := &translator{scope: groups}
 	sum := t.expr(&sql.Call{Pos: c.Pos, Name: "sum", Args: c.Args, Filter: c.Filter}, Type{})
 	count := t.expr(&sql.Call{Pos: c.Pos, Name: "count", Args: c.Args, Filter: c.Filter}, Type{})
 	if a.wide {

@@ -11,7 +11,6 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 	"github.com/watershed-db/watershed/processor/times"
 )
 
@@ -70,7 +69,7 @@ func (t *translator) read(s string, kind Kind) (Expr, bool) {
 		return x, ok && (kind != Int || x.Type.Kind == Int)
 	case Time:
 		at, ok := instant(bare)
-		if us := at.UnixMicro(); us%1000 != 0 && t.version.HasTimeTypes() {
+		if us := at.UnixMicro(); us%1000 != 0 {
 			return Call("timestamp_us", Type{Kind: Time, Micros: true}, Quoted(times.MicroText(us))), ok
 		}
 		return Call("timestamp", Type{Kind: Time}, Quoted(at.UTC().Format("2006-01-02T15:04:05.000Z"))), ok
@@ -110,7 +109,7 @@ func (t *translator) number(s string) (Expr, bool) {
 		return Null, false
 	}
 	digits, places := strings.TrimLeft(m[2], "0"), m[3]
-	if m[4] != "" || (places != "" && len(digits)+len(places) > t.literalDigits()) {
+	if m[4] != "" || (places != "" && len(digits)+len(places) > expr.MaxPlaces) {
 		return float(f), true
 	}
 	if digits == "" {
@@ -118,22 +117,6 @@ func (t *translator) number(s string) (Expr, bool) {
 	}
 	digits = strings.TrimPrefix(m[1], "+") + strings.TrimSuffix(digits+"."+places, ".")
 	return decimal(Quoted(digits), len(places)), true
-}
-
-// mostDigits bounds the digits of a decimal that is cast to.
-func (t *translator) mostDigits() int {
-	if t.version.Has(translation.Numerics) {
-		return expr.MaxPlaces
-	}
-	return maxDigits
-}
-
-// literalDigits bounds the digits of a decimal that is written.
-func (t *translator) literalDigits() int {
-	if t.version.HasNumerics() {
-		return expr.MaxPlaces
-	}
-	return maxDigits
 }
 
 func float(f float64) Expr {
@@ -194,10 +177,10 @@ func (t *translator) cast(e *sql.Cast) Expr {
 	if e.To.Parts != nil {
 		return t.castNested(e)
 	}
-	if e.To.Name == "cidr" && t.version.Has(translation.Addresses) {
+	if e.To.Name == "cidr" {
 		return t.expr(sql.Fill(e, "network($1::inet)", e.X), Type{})
 	}
-	if to, _ := t.version.TypeOf(e.To); to.IsTextual() {
+	if to, _ := ColumnType(e.To); to.IsTextual() {
 		return t.castTextual(e, to)
 	}
 	if e.To.Name == "interval" {
@@ -211,9 +194,9 @@ func (t *translator) cast(e *sql.Cast) Expr {
 		return x.As(Interval)
 	}
 	if e.To.Name == "date" {
-		return Call("truncate_time", Type{Kind: Time, local: true, date: t.version.HasTimeTypes()}, t.castTo(e, Type{Kind: Time, local: true}), Quoted("day"))
+		return Call("truncate_time", Type{Kind: Time, local: true, date: true}, t.castTo(e, Type{Kind: Time, local: true}), Quoted("day"))
 	}
-	to, err := typeOf(e.To, t.mostDigits())
+	to, err := TypeOf(e.To)
 	if err != nil {
 		t.err = err
 		return Null
@@ -222,7 +205,7 @@ func (t *translator) cast(e *sql.Cast) Expr {
 		return t.fail(e.To, sql.Unsupported, "date_trunc('second', t), or the type without a precision", "a cast to a time of less than three places is not supported")
 	}
 	to.local = namesLocalTime(e.To)
-	to.Micros = to.Kind == Time && t.version.HasTimeTypes() && (len(e.To.Args) == 0 || e.To.Args[0] > 3)
+	to.Micros = to.Kind == Time && (len(e.To.Args) == 0 || e.To.Args[0] > 3)
 	x := t.castTo(e, to)
 	if IsPadded(e.To) {
 		return Unpadded(t.formula(e, "left($1, $2)", x, Whole(int64(slices.Concat(e.To.Args, []int{1})[0]))))
@@ -317,7 +300,7 @@ func (t *translator) asNumber(x Expr, to Type) Expr {
 		return convert(x, to)
 	case from == Int:
 		return decimal(x, 0)
-	case from != Decimal && t.version.HasNumerics():
+	case from != Decimal:
 		return Call("numeric", to, x)
 	case from == Text:
 		return Call("float", Type{Kind: Float}, x)

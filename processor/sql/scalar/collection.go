@@ -137,7 +137,7 @@ func arraySearch(t *translator, c *sql.Call, args []Expr) Expr {
 	} else {
 		sought.Type.date = dates
 	}
-	list, sought = t.version.Key(list), t.version.keyAs(sought, list.Type.Element())
+	list, sought = Key(list), keyAs(sought, list.Type.Element())
 	if c.Name == "array_remove" {
 		return Call("without", list.Type, list, asPart(sought))
 	}
@@ -149,7 +149,7 @@ func arraySearch(t *translator, c *sql.Call, args []Expr) Expr {
 }
 
 func distinctItems(t *translator, _ *sql.Call, args []Expr) Expr {
-	return Call("deduplicate", args[0].Type, t.version.Key(args[0]))
+	return Call("deduplicate", args[0].Type, Key(args[0]))
 }
 
 func nullPosition(t *translator, c *sql.Call, args []Expr) Expr {

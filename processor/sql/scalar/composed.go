@@ -8,7 +8,6 @@ import (
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 const populationVariance = "CASE count($1) WHEN 1 THEN 0 ELSE power(stddev($1), 2) * (count($1) - 1) / count($1) END"
@@ -141,7 +140,7 @@ func OfIntervals(c *sql.Call, s Scope) sql.Expr {
 
 // composingFunctions are those that only compositions need.
 var composingFunctions = map[string]function{
-	"sort_key": {"sort_key(x)", []Kind{Any}, 0, func(t *translator, _ *sql.Call, x []Expr) Expr { return t.version.SortKey(x[0]) }},
+	"sort_key": {"sort_key(x)", []Kind{Any}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr { return SortKey(x[0]) }},
 	"or_zero":  {"or_zero(x)", []Kind{Any}, 0, orZero},
 
 	listedValues: {listedValues, []Kind{List, List}, 1, valuesOfList},
@@ -156,7 +155,7 @@ func orZero(t *translator, c *sql.Call, args []Expr) Expr {
 	case x.Type.Kind == List, x.Type.Kind == Any:
 		return t.fail(c.Args[0], sql.WrongType, "a number, a text, a boolean or a time; CAST makes one", "could not identify an equality operator for a value that is %s", x.Type)
 	}
-	return t.formula(c, "coalesce($1::text, '')", t.version.Key(args[0]))
+	return t.formula(c, "coalesce($1::text, '')", Key(args[0]))
 }
 
 // uncut makes an array of a list that an aggregate has collected.
@@ -165,12 +164,8 @@ func uncut(_ *translator, _ *sql.Call, args []Expr) Expr {
 }
 
 // collected returns the type of the list that an aggregate makes of values of a type.
-func (v Version) collected(item Type) Type {
-	list := Type{Kind: List, items: item.Kind}
-	if v.Has(translation.Documents) {
-		list.inner = &Nested{Form: ArrayForm, Parts: []Type{item}}
-	}
-	return list
+func collected(item Type) Type {
+	return Type{Kind: List, items: item.Kind, inner: &Nested{Form: ArrayForm, Parts: []Type{item}}}
 }
 
 // arrayOfItems returns the type of an array with the items of an aggregate's list.

@@ -9,7 +9,6 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file gives JSON the equality and the order of PostgreSQL's jsonb. A value keeps its spelling until it is compared, since sinks
@@ -46,9 +45,9 @@ func (t Type) pattern(numbered bool) string {
 }
 
 // atJSON applies a function to each JSON in x, which has the places of a type.
-func (v Version) atJSON(function string, x Expr, of, gives Type) Expr {
+func atJSON(function string, x Expr, of, gives Type) Expr {
 	switch {
-	case !v.Has(translation.Documents) || !of.HasJSON() || x.Equal(Null):
+	case !of.HasJSON() || x.Equal(Null):
 		return x
 	case of.json:
 		return Call(function, gives, x)
@@ -57,45 +56,45 @@ func (v Version) atJSON(function string, x Expr, of, gives Type) Expr {
 }
 
 // Key returns x in the one spelling of all values that equal it.
-func (v Version) Key(x Expr) Expr { return v.keyAs(x, x.Type) }
+func Key(x Expr) Expr { return keyAs(x, x.Type) }
 
 // keyAs is Key for what is compared with values of a type.
-func (v Version) keyAs(x Expr, of Type) Expr {
+func keyAs(x Expr, of Type) Expr {
 	if _, done := argumentOf("json_canonical", x); done {
 		return x
 	}
-	if written, ok := text(x); ok && of.json && v.Has(translation.Documents) {
+	if written, ok := text(x); ok && of.json {
 		if canonical, ok := expr.CanonicalJSON(written); ok {
 			return Quoted(canonical).As(x.Type)
 		}
 	}
-	return v.atJSON("json_canonical", x, of, x.Type)
+	return atJSON("json_canonical", x, of, x.Type)
 }
 
 // Ordered returns what sorts as x does in SQL. It is x unless that has JSON, or is an INET.
-func (v Version) Ordered(x Expr) Expr {
+func Ordered(x Expr) Expr {
 	if x.Type.IsInet() {
 		return inetOrder(x)
 	}
-	return v.orderedAs(x, x.Type)
+	return orderedAs(x, x.Type)
 }
 
-func (v Version) orderedAs(x Expr, of Type) Expr {
-	return v.atJSON("json_sort_key", x, of, Type{Kind: of.Kind})
+func orderedAs(x Expr, of Type) Expr {
+	return atJSON("json_sort_key", x, of, Type{Kind: of.Kind})
 }
 
 // SortKey returns what sorts as x does in a job file.
-func (v Version) SortKey(x Expr) Expr { return v.Ordered(Pack(x)) }
+func SortKey(x Expr) Expr { return Ordered(Pack(x)) }
 
 // needsSortKey reports whether the values of a type don't sort as they are.
-func (v Version) needsSortKey(t Type) bool {
-	return t.sortsPacked() || t.IsInet() || (t.HasJSON() && v.Has(translation.Documents))
+func needsSortKey(t Type) bool {
+	return t.sortsPacked() || t.IsInet() || t.HasJSON()
 }
 
 // comparedAs returns operands in the form that keyAs or orderedAs gives them, if one of them has JSON.
 func (t *translator) comparedAs(form func(Expr, Type) Expr, list []sql.Expr, operands []Expr) []Expr {
 	of, ok := lists.Find(operands, func(x Expr) bool { return x.Type.HasJSON() })
-	if !ok || !t.version.Has(translation.Documents) || slices.ContainsFunc(operands, func(x Expr) bool { return x.Type.Kind == Any }) {
+	if !ok || slices.ContainsFunc(operands, func(x Expr) bool { return x.Type.Kind == Any }) {
 		return operands
 	}
 	for i, x := range operands {
@@ -116,7 +115,7 @@ func isOnlyJSON(x Expr) bool { return x.Type.json && x.Type.Alias == "" }
 
 // jsonLiteral returns a text in quotes as JSON, and reports whether it is that and its place wants it.
 func (t *translator) jsonLiteral(e *sql.Literal, want Type) (Expr, bool) {
-	if !want.json || !t.version.Has(translation.Documents) || !expr.IsJSON(e.Text) {
+	if !want.json || !expr.IsJSON(e.Text) {
 		return Null, false
 	}
 	if t.reader != nil {
@@ -128,7 +127,7 @@ func (t *translator) jsonLiteral(e *sql.Literal, want Type) (Expr, bool) {
 // asJSON casts a text. Earlier versions give null for one that is not valid.
 func (t *translator) asJSON(x Expr, to Type) Expr {
 	written, constant := text(x)
-	if !t.version.Has(translation.Documents) || x.Equal(Null) || (constant && expr.IsJSON(written)) {
+	if x.Equal(Null) || (constant && expr.IsJSON(written)) {
 		return Call("json_query", to, x, Quoted("$"))
 	}
 	return Call("parse_json", to, x)
@@ -140,7 +139,7 @@ func (t *translator) joinedJSON(e *sql.Binary, x, y Expr) (Expr, bool) {
 		s, _ := text(x)
 		return x.Type.json || (isUntyped(written) && expr.IsJSON(s))
 	}
-	if !t.version.Has(translation.Documents) || !isJSON(e.X, x) || !isJSON(e.Y, y) || (!isOnlyJSON(x) && !isOnlyJSON(y)) {
+	if !isJSON(e.X, x) || !isJSON(e.Y, y) || (!isOnlyJSON(x) && !isOnlyJSON(y)) {
 		return Null, false
 	}
 	typ := JSON
@@ -152,7 +151,7 @@ func (t *translator) joinedJSON(e *sql.Binary, x, y Expr) (Expr, bool) {
 
 // withoutNames translates JSON minus a name or an array of names, and reports whether it is that.
 func (t *translator) withoutNames(e *sql.Binary, x, y Expr) (Expr, bool) {
-	if e.Op != "-" || !x.Type.json || !t.version.Has(translation.Documents) {
+	if e.Op != "-" || !x.Type.json {
 		return Null, false
 	}
 	switch {
@@ -178,7 +177,7 @@ func (t *translator) extremeByComparison(c *sql.Call, args []Expr, typ Type) Exp
 
 // No text can call these.
 const (
-	// AsKey is the function of Version.Key.
+	// AsKey is the function of Key.
 	AsKey = "$key"
 
 	jsonOrNull = "JSON value"
@@ -187,7 +186,7 @@ const (
 )
 
 var documentFunctions = map[string]function{
-	AsKey:      {AsKey, []Kind{Any}, 0, func(t *translator, _ *sql.Call, x []Expr) Expr { return t.version.Key(x[0]) }},
+	AsKey:      {AsKey, []Kind{Any}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr { return Key(x[0]) }},
 	jsonOrNull: {jsonOrNull, []Kind{Any}, 0, func(t *translator, _ *sql.Call, x []Expr) Expr { return t.inJSON(x[0]) }},
 	jsonMerged: {jsonMerged, []Kind{List}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr { return Call("json_concat", JSON, x...) }},
 	jsonPair: {jsonPair, []Kind{Any, Any}, 0, func(t *translator, _ *sql.Call, x []Expr) Expr {

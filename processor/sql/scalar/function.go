@@ -10,7 +10,6 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // function is a function of SQL.
@@ -176,7 +175,7 @@ func oneOf(t *translator, c *sql.Call, _ []Expr) Expr {
 	if typ.interval {
 		return intervalOf(Call(c.Name, integers, lists.Map(args, microsOf)...))
 	}
-	if (typ.json || typ.IsInet()) && c.Name != "coalesce" && t.version.Has(translation.Documents) {
+	if (typ.json || typ.IsInet()) && c.Name != "coalesce" {
 		return t.extremeByComparison(c, args, typ)
 	}
 	return Call(c.Name, typ, args...)
@@ -190,7 +189,7 @@ func nullif(t *translator, c *sql.Call, _ []Expr) Expr {
 	if typ.Kind == Decimal && args[0].Type.Kind == Decimal {
 		typ = args[0].Type
 	}
-	if keys := t.comparedAs(t.version.keyAs, c.Args, args); !keys[0].Equal(args[0]) || !keys[1].Equal(args[1]) {
+	if keys := t.comparedAs(keyAs, c.Args, args); !keys[0].Equal(args[0]) || !keys[1].Equal(args[1]) {
 		return Choice(Call("same", boolean, keys...), Null, args[0], typ)
 	}
 	return Call("nullif", typ, convert(args[0], typ), args[1])

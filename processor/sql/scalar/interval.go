@@ -3,7 +3,6 @@ package scalar
 import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 const (
@@ -28,9 +27,7 @@ func microsOf(x Expr) Expr {
 // so 1 day minus 1 hour has the fields 1 and -1. Only extract reads the days: the value is the total.
 func (t *translator) withDays(micros, days Expr) Expr {
 	x := intervalOf(micros)
-	if t.version.Has(translation.IntervalDays) {
-		x.root.days = days.root
-	}
+	x.root.days = days.root
 	return x
 }
 
@@ -49,9 +46,6 @@ func microsOfDays(x Expr) Expr { return Infix(daysOf(x), "*", Whole(microsPerDay
 // scaled multiplies an interval. A fraction of a day goes to its time.
 func (t *translator) scaled(x Expr, scale func(micros Expr) Expr) Expr {
 	micros := scale(microsOf(x))
-	if !t.version.Has(translation.IntervalDays) {
-		return intervalOf(micros)
-	}
 	return t.withDays(micros, wholeDays(scale(microsOfDays(x))))
 }
 

@@ -9,7 +9,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 var jsonFunctions = map[string]function{
@@ -146,13 +145,13 @@ func (t *translator) inJSON(x Expr) Expr {
 	switch {
 	case x.Type.json:
 		return Call("coalesce", JSON, x, Quoted("null"))
-	case isWrittenRow(x) && t.version.Has(translation.Documents): // its times keep their types
+	case isWrittenRow(x): // its times keep their types
 		fields := make([]Expr, len(x.root.args))
 		for i, arg := range x.root.args {
 			fields[i] = t.jsonField(fmt.Sprint("f", i+1), Expr{arg, x.Type.inner.Parts[i]})
 		}
 		return enclosed("{", fields, "}")
-	case x.Type.pattern(true) != "" && t.version.Has(translation.Documents):
+	case x.Type.pattern(true) != "":
 		return Call("to_json", JSON, x, Quoted(x.Type.pattern(true)))
 	case x.Type.Kind == Time:
 		x = Call("format_time", Type{Kind: Text}, x, Quoted(strings.NewReplacer(" ", "T", "-07", "-07:00").Replace(x.Type.layout())))

@@ -6,7 +6,6 @@ import (
 
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file has what tells TIMESTAMP from TIMESTAMPTZ. A local time is held as the instant at which the clocks of UTC show it.
@@ -17,16 +16,15 @@ func namesLocalTime(t sql.Type) bool {
 }
 
 // AsDeclared returns the type with those of its times local that a declaration has as TIMESTAMP.
-func (v Version) AsDeclared(t Type, written sql.Type) Type {
+func AsDeclared(t Type, written sql.Type) Type {
 	switch {
-	case !v.Has(translation.LocalTimes):
 	case t.Kind == Time && !t.date && namesLocalTime(written):
 		t.local, t.declared = true, true
 	case t.Nested != nil && len(t.Nested.Parts) == len(written.Parts):
 		n := *t.Nested
 		n.Parts = slices.Clone(n.Parts)
 		for i, part := range written.Parts {
-			n.Parts[i] = v.AsDeclared(n.Parts[i], part.Type)
+			n.Parts[i] = AsDeclared(n.Parts[i], part.Type)
 		}
 		t.Nested = &n
 	}
@@ -40,17 +38,17 @@ func (t Type) ZonedAs(other Type) Type {
 }
 
 // AsRead returns the type that a text is cast to when it is read into a column. Unlike a cast in a query, that applies its offset.
-func (v Version) AsRead(written sql.Type) sql.Type {
-	if v.Has(translation.LocalTimes) && namesLocalTime(written) {
+func AsRead(written sql.Type) sql.Type {
+	if namesLocalTime(written) {
 		written.Name = "timestamptz"
 	}
 	return written
 }
 
 // fromZone returns the instant at which the clocks of a zone show a local time. If they do twice, PostgreSQL takes the second.
-func (v Version) fromZone(x, zone Expr) Expr {
+func fromZone(x, zone Expr) Expr {
 	typ := Type{Kind: Time, Micros: x.Type.Micros}
-	if name, _ := text(zone); name == "UTC" || !v.Has(translation.LocalTimes) {
+	if name, _ := text(zone); name == "UTC" {
 		return Call("from_zone", typ, x, zone)
 	}
 	return Call("from_zone", typ, x, zone, Quoted("later"))
@@ -64,7 +62,7 @@ func firstFromZone(t *translator, c *sql.Call, args []Expr) Expr {
 // dateAsInstant gives a date the type that PostgreSQL prefers where a function takes both kinds of times.
 func (t *translator) dateAsInstant(x Expr) Expr {
 	switch {
-	case !x.Type.date || !t.version.Has(translation.LocalTimes):
+	case !x.Type.date:
 		return x
 	case t.reader == nil:
 		return x.As(instants)
@@ -76,7 +74,7 @@ func (t *translator) dateAsInstant(x Expr) Expr {
 
 // localText returns what is read of a text as a time of a type. A local time ignores an offset.
 func (t *translator) localText(x Expr, to Type) Expr {
-	if !to.local || x.Type.Kind != Text || !t.version.Has(translation.LocalTimes) {
+	if !to.local || x.Type.Kind != Text {
 		return x
 	}
 	return Call("without_offset", x.Type, x)
@@ -85,7 +83,7 @@ func (t *translator) localText(x Expr, to Type) Expr {
 // localLiteral translates a time in quotes that has an offset, and reports whether it is one that a local time ignores.
 func (t *translator) localLiteral(e *sql.Literal, want Type) (Expr, bool) {
 	local := expr.WithoutOffset(e.Text)
-	if !want.local || local == e.Text || !t.version.Has(translation.LocalTimes) {
+	if !want.local || local == e.Text {
 		return Null, false
 	}
 	x, ok := t.read(local, Time)

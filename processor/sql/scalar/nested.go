@@ -170,12 +170,12 @@ func (t *translator) part(e *sql.Index, x Expr) Expr {
 
 // castNested casts to a type with parts. The members of rows go by position.
 func (t *translator) castNested(e *sql.Cast) Expr {
-	to, err := t.version.TypeOf(e.To)
+	to, err := ColumnType(e.To)
 	if err != nil {
 		t.err = err
 		return Null
 	}
-	to = t.version.AsDeclared(to, e.To)
+	to = AsDeclared(to, e.To)
 	if c, ok := e.X.(*sql.Call); ok && c.Name == e.To.Name {
 		return t.construct(e, c.Args, to)
 	}

@@ -7,7 +7,6 @@ import (
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 func (t *translator) unary(e *sql.Unary, want Type) Expr {
@@ -52,7 +51,7 @@ func (t *translator) binary(e *sql.Binary) Expr {
 	case "IS DISTINCT FROM":
 		written := []sql.Expr{e.X, e.Y}
 		operands, _ := t.comparable(written, e.Op)
-		return Not(Call("same", boolean, t.comparedAs(t.version.keyAs, written, operands)...))
+		return Not(Call("same", boolean, t.comparedAs(keyAs, written, operands)...))
 	case "||":
 		return t.concatenation(e)
 	case "LIKE":
@@ -116,7 +115,7 @@ func (t *translator) comparison(e *sql.Binary) Expr {
 	written := []sql.Expr{e.X, e.Y}
 	operands, typ := t.comparable(written, e.Op)
 	op, equality := map[string]string{"=": "==", "<>": "!="}[e.Op]
-	if !equality && (typ.Kind == Bool || typ.Kind == List || (typ.json && !t.version.Has(translation.Documents))) {
+	if !equality && (typ.Kind == Bool || typ.Kind == List) {
 		return t.fail(e, sql.Unsupported, "= or <>", "%s of %s is not supported", e.Op, typ)
 	}
 	if operands[0].Equal(Null) || operands[1].Equal(Null) { // a job file refuses == null
@@ -128,9 +127,9 @@ func (t *translator) comparison(e *sql.Binary) Expr {
 	if !equality && operands[0].Type.IsInet() && operands[1].Type.IsInet() {
 		operands = lists.Map(operands, inetOrder)
 	}
-	form := t.version.orderedAs
+	form := orderedAs
 	if equality {
-		form = t.version.keyAs
+		form = keyAs
 	}
 	operands = t.comparedAs(form, written, operands)
 	return Infix(operands[0], cmp.Or(op, e.Op), operands[1], boolean)
@@ -144,7 +143,7 @@ func (t *translator) in(e *sql.In) Expr {
 	}
 	written := slices.Concat([]sql.Expr{e.X}, e.List)
 	items, _ := t.comparable(written, "IN")
-	items = t.comparedAs(t.version.keyAs, written, items)
+	items = t.comparedAs(keyAs, written, items)
 	list := build(listForm, "", Type{Kind: List}, items[1:]...)
 	if !slices.ContainsFunc(items[1:], func(x Expr) bool { _, isText := text(x); _, isInteger := integer(x); return !isText && !isInteger }) {
 		t.listed += list.root.size
@@ -198,7 +197,7 @@ func (t *translator) arithmetic(e *sql.Binary) Expr {
 	switch {
 	case e.Op == "%" && typ.Kind == Float:
 		return t.fail(e, sql.WrongType, "integers or decimals", "operator does not exist: %[1]s %% %[1]s", typ)
-	case e.Op == "/" && (typ.Kind == Decimal || typ.total) && t.version.HasNumerics():
+	case e.Op == "/" && (typ.Kind == Decimal || typ.total):
 		return Call("quotient", Type{Kind: Decimal, Scale: -1}, x, y)
 	case e.Op == "/" && typ.Kind == Int && typ.fraction:
 		typ = Type{Kind: Float}
@@ -209,7 +208,7 @@ func (t *translator) arithmetic(e *sql.Binary) Expr {
 	case e.Op == "*" && typ.Kind == Decimal:
 		typ = x.Type.places(y.Type.Scale)
 	}
-	if typ.Kind == Decimal && t.version.Has(translation.CastTotals) {
+	if typ.Kind == Decimal {
 		typ.unscaled = x.Type.total || y.Type.total || x.Type.unscaled || y.Type.unscaled
 	}
 	return Infix(x, e.Op, y, typ)

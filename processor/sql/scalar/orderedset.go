@@ -7,7 +7,6 @@ import (
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file has the aggregates that a job computes from the counts of all different values: percentiles, mode and DISTINCT lists.
@@ -26,18 +25,15 @@ const (
 	ofMicros     = "time of micros"
 )
 
-// Composed is the function Composed, with what only the jobs of a version have.
-func (v Version) Composed(c *sql.Call) sql.Expr {
-	if !v.Has(translation.OrderedSets) {
-		return Composed(c)
-	}
+// ComposedInJob is Composed, with the calls that only jobs compute so.
+func ComposedInJob(c *sql.Call) sql.Expr {
 	if sql.IsOrderedSet(c) && len(c.Args) == 1 && sql.IsCall(c.Args[0], "array") {
 		return percentiles(c)
 	}
 	if nth := nthValue(c); nth != nil {
 		return nth
 	}
-	if json := composedJSON(c); json != nil && v.Has(translation.Documents) {
+	if json := composedJSON(c); json != nil {
 		return json
 	}
 	return composed(c, listedOnce)
@@ -84,7 +80,7 @@ func valuesOfList(t *translator, _ *sql.Call, args []Expr) Expr {
 	if len(args) == 1 {
 		return values
 	}
-	return Call("deduplicate", typ, Call("chain", typ, t.version.Key(args[1]), values))
+	return Call("deduplicate", typ, Call("chain", typ, Key(args[1]), values))
 }
 
 func (t *translator) distinctList(c *sql.Call) Aggregate {
@@ -94,10 +90,10 @@ func (t *translator) distinctList(c *sql.Call) Aggregate {
 	if order.NullsFirst == order.Descending { // in a row, null is the least value
 		nulls = t.formula(c, "$1 IS NULL", x)
 	}
-	if t.version.needsSortKey(x.Type) {
-		by = t.version.SortKey(x)
+	if needsSortKey(x.Type) {
+		by = SortKey(x)
 	}
-	return Aggregate{Name: "distinct_list", Args: inOrder(order, Row(nulls, by, t.version.Key(x))), Type: t.version.collected(x.Type)}
+	return Aggregate{Name: "distinct_list", Args: inOrder(order, Row(nulls, by, Key(x))), Type: collected(x.Type)}
 }
 
 // inOrder returns the arguments of an ordered-set aggregate in a job file.
@@ -124,13 +120,13 @@ func (t *translator) orderedSet(c *sql.Call) Aggregate {
 	if x.Type.sortsPacked() { // OfMicros has replaced the calls without OVER
 		t.fail(c, sql.Unsupported, "a number, such as extract(epoch FROM x)", "%s of times or intervals is not supported with OVER", c.Name)
 	}
-	if x.Type.HasJSON() && c.Name != "mode" && t.version.Has(translation.Documents) {
+	if x.Type.HasJSON() && c.Name != "mode" {
 		t.fail(c, sql.Unsupported, "a number or a text, such as (doc ->> 'n')::numeric", "%s of JSON is not supported", c.Name)
 	}
 	if x.Type.IsInet() && c.Name != "mode" {
 		t.fail(c, sql.Unsupported, "min or max", "%s of inet is not supported", c.Name)
 	}
-	a := Aggregate{Name: c.Name, Args: []Expr{t.version.Key(x)}, Type: x.Type}
+	a := Aggregate{Name: c.Name, Args: []Expr{Key(x)}, Type: x.Type}
 	if takes == Float {
 		a.Type = Type{Kind: Float}
 	}

@@ -6,7 +6,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // Pack returns x in the form that is cheapest to keep and to compare: a time or an interval is its milliseconds or microseconds, and all else stays as it is.
@@ -74,8 +73,8 @@ func Typed(x Expr) Expr {
 }
 
 // OfKey returns a member of a key in its type. A decimal without fixed places comes back from a key as the float that prints the same.
-func (v Version) OfKey(x Expr) Expr {
-	if v.Has(translation.Numerics) && (x.Type.total || (x.Type.Kind == Decimal && x.Type.Scale < 0)) {
+func OfKey(x Expr) Expr {
+	if x.Type.total || (x.Type.Kind == Decimal && x.Type.Scale < 0) {
 		return Call("numeric", x.Type, x)
 	}
 	return x
@@ -102,8 +101,8 @@ func Reversed(x Expr) (Expr, bool) {
 func (t Type) sortsPacked() bool { return t.Micros || t.interval }
 
 // OfField reads a record's field as a date, which may be a number of days, or as a decimal with the places that it has.
-func (v Version) OfField(x Expr) Expr {
-	if x.Type.date && v.Has(translation.DatabaseTypes) {
+func OfField(x Expr) Expr {
+	if x.Type.date {
 		return Call("truncate_time", x.Type, Call("fit_date", x.Type, x), Quoted("day"))
 	}
 	if x.Type.date {
@@ -118,8 +117,8 @@ func (t Type) Sorts() bool {
 }
 
 // TranslateCompared translates expressions that are compared with each other, and packs them alike.
-func (v Version) TranslateCompared(list []sql.Expr, s Scope) ([]Expr, error) {
-	t := &translator{version: v, scope: s}
+func TranslateCompared(list []sql.Expr, s Scope) ([]Expr, error) {
+	t := &translator{scope: s}
 	operands, _ := t.comparable(list, "a comparison")
 	return lists.Map(operands, Pack), t.err
 }

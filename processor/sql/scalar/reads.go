@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file has what only reads need.
@@ -61,39 +60,30 @@ func (x Expr) Equated() []Expr {
 	return []Expr{{x.root.args[0], Type{Kind: Any}}, {x.root.args[1], Type{Kind: Any}}}
 }
 
-// Reader is the Newest version in a session, whose time zone says what the local time of an instant is.
+// Reader translates in a session, whose time zone says what the local time of an instant is.
 type Reader struct {
-	Zone       string // "" for UTC
-	Midnights  bool   // the text of a date has its time
-	OldNumbers bool   // computed numbers have those Types
-}
-
-// Version returns the reader's version.
-func (r Reader) Version() Version {
-	if r.OldNumbers {
-		return Version{translation.Newest, OldNumbers}
-	}
-	return Newest
+	Zone      string // "" for UTC
+	Midnights bool   // the text of a date has its time
 }
 
 func (r Reader) translator(s Scope) *translator {
-	return &translator{version: r.Version(), scope: s, reader: &r}
+	return &translator{scope: s, reader: &r}
 }
 
-// Translate is that of a Version.
+// Translate is that of a job.
 func (r Reader) Translate(e sql.Expr, want Type, s Scope) (Expr, error) {
 	t := r.translator(s)
 	x := t.expr(e, want)
 	return x, t.err
 }
 
-// TranslateAs is that of a Version.
+// TranslateAs is that of a job.
 func (r Reader) TranslateAs(e sql.Expr, typ Type, s Scope) (Expr, error) {
 	x, err := r.Translate(e, typ, s)
 	return convert(r.meet(x, typ), typ).As(typ), err
 }
 
-// TranslateAggregate is that of a Version, and leaves FILTER to the caller.
+// TranslateAggregate is that of a job, and leaves FILTER to the caller.
 func (r Reader) TranslateAggregate(c *sql.Call, s Scope) (Aggregate, error) {
 	t := r.translator(s)
 	a := t.aggregate(c)
@@ -112,7 +102,7 @@ func (r *Reader) meet(x Expr, to Type) Expr {
 	case to.local:
 		return Call("to_zone", typ, x, Quoted(r.Zone))
 	}
-	return r.Version().fromZone(x, Quoted(r.Zone))
+	return fromZone(x, Quoted(r.Zone))
 }
 
 var instants = Type{Kind: Time}

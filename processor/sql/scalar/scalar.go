@@ -1,5 +1,5 @@
 // Package scalar types the expressions of SQL as PostgreSQL does, and translates them into the expressions of a job file with `nulls: sql`.
-// What a Version writes for a text never changes, since a running job must apply again. The package is pure.
+// The package is pure.
 package scalar
 
 import (
@@ -10,7 +10,6 @@ import (
 
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // Scope is asked first about every node, and answers for columns, parameters, aggregates and what is grouped by. want is what the
@@ -20,28 +19,17 @@ type Scope func(e sql.Expr, want Type) (x Expr, ok bool, err error)
 // maxParts bounds the nodes that are translated for one expression, beside the constants in its lists.
 const maxParts = 2000
 
-// maxBytes bounds an expression in a job file, beside the constants in its lists.
-func (v Version) maxBytes() int {
-	if !v.Has(translation.LongExpressions) {
-		return expr.MaxBytes
-	}
-	return expr.MaxLongBytes
-}
-
 // Translate translates an expression. A constant without a type of its own takes the type want; anything else keeps its type. Errors
 // are *sql.Error, or those of the scope.
-func (v Version) Translate(e sql.Expr, want Type, s Scope) (Expr, error) {
-	t := &translator{version: v, scope: s}
+func Translate(e sql.Expr, want Type, s Scope) (Expr, error) {
+	t := &translator{scope: s}
 	x := t.expr(e, want)
 	return x, t.err
 }
 
-// Translate is that of the Newest version.
-func Translate(e sql.Expr, want Type, s Scope) (Expr, error) { return Newest.Translate(e, want, s) }
-
 // Common returns the type that holds the values of some expressions, as for a column of UNION. what names their place in messages.
-func (v Version) Common(list []sql.Expr, s Scope, what string) (Type, error) {
-	t := &translator{version: v, scope: s}
+func Common(list []sql.Expr, s Scope, what string) (Type, error) {
+	t := &translator{scope: s}
 	_, typ := t.alike(list, Type{}, what)
 	if typ.Kind == Unknown {
 		typ.Kind = Text
@@ -50,19 +38,18 @@ func (v Version) Common(list []sql.Expr, s Scope, what string) (Type, error) {
 }
 
 // TranslateAs translates an expression, and gives it the type that it has in Common with others.
-func (v Version) TranslateAs(e sql.Expr, typ Type, s Scope) (Expr, error) {
-	x, err := v.Translate(e, typ, s)
+func TranslateAs(e sql.Expr, typ Type, s Scope) (Expr, error) {
+	x, err := Translate(e, typ, s)
 	return convert(x, typ).As(typ), err
 }
 
 // translator keeps the first error. After it, all that is translated is null.
 type translator struct {
-	version Version
-	scope   Scope
-	reader  *Reader // nil in a job
-	err     error
-	parts   int // translated so far; BETWEEN and CASE x WHEN have their operand several times
-	listed  int // bytes of the constants in lists
+	scope  Scope
+	reader *Reader // nil in a job
+	err    error
+	parts  int // translated so far; BETWEEN and CASE x WHEN have their operand several times
+	listed int // bytes of the constants in lists
 }
 
 func (t *translator) fail(at sql.Node, code sql.Code, expected, format string, args ...any) Expr {
@@ -81,9 +68,9 @@ func (t *translator) expr(e sql.Expr, want Type) Expr {
 	if t.parts <= maxParts {
 		x = t.node(e, want)
 	}
-	if t.parts > maxParts || x.root.size > t.version.maxBytes()+t.listed {
+	if t.parts > maxParts || x.root.size > expr.MaxLongBytes+t.listed {
 		return t.fail(e, sql.TooComplex, fmt.Sprintf("at most %d operators and operands, and %d bytes once views and functions are written out; the constants after IN don't count",
-			maxParts, t.version.maxBytes()),
+			maxParts, expr.MaxLongBytes),
 			"the expression is too large")
 	}
 	return x.placed(e.Place())

@@ -82,33 +82,28 @@ func describe(t Type) string {
 	return t.String()
 }
 
-// What is translated in testdata never changes, since a running job must apply again. What is refused there may be taken later.
 func TestTranslationsStayAsTheyAre(t *testing.T) {
 	datadriven.RunTest(t, "testdata/translations", func(t *testing.T, d *datadriven.TestData) string {
 		var out strings.Builder
 		for line := range strings.SplitSeq(d.Input, "\n") {
-			first := inVersion(t, Version{Version: 1}, line, d.Cmd == "aggregates")
-			fmt.Fprintf(&out, "%s\n  %s\n", line, first)
-			if corrected := inVersion(t, Version{Version: 2}, line, d.Cmd == "aggregates"); corrected != first {
-				fmt.Fprintf(&out, "  corrected: %s\n", corrected)
-			}
+			fmt.Fprintf(&out, "%s\n  %s\n", line, translationOf(t, line, d.Cmd == "aggregates"))
 		}
 		return out.String()
 	})
 }
 
-// inVersion returns what a version writes for an expression or an aggregate, with its type; or why it refuses it.
-func inVersion(t *testing.T, v Version, text string, aggregate bool) string {
+// translationOf returns what is written for an expression or an aggregate, with its type; or why it is refused.
+func translationOf(t *testing.T, text string, aggregate bool) string {
 	e, err := sql.ParseExpr(text)
 	if err != nil {
 		return err.Error()
 	}
-	x, err := v.Translate(e, Type{}, scope)
+	x, err := Translate(e, Type{}, scope)
 	parts := []Expr{x}
 	written := x.String()
 	if aggregate {
 		var a Aggregate
-		a, err = v.TranslateAggregate(e.(*sql.Call), scope)
+		a, err = TranslateAggregate(e.(*sql.Call), scope)
 		x = a.Call()
 		written = strings.TrimSuffix(x.String()+" where "+a.Where.String(), " where ")
 		parts = a.Args

@@ -42,9 +42,9 @@ func (t *translator) containment(e *sql.Binary) Expr {
 	case !searchable(x.Type, y.Type):
 		return t.fail(e, sql.WrongType, "two arrays with single values of one type; or JSON on both sides of @> or <@", "operator does not exist: %s %s %s", x.Type, e.Op, y.Type)
 	case e.Op == "&&":
-		return t.formula(e, hasAny, t.version.Key(whole), t.version.Key(part))
+		return t.formula(e, hasAny, Key(whole), Key(part))
 	}
-	return t.formula(e, hasAll, t.version.Key(whole), t.version.Key(part))
+	return t.formula(e, hasAll, Key(whole), Key(part))
 }
 
 // Whether the array $1 has elements of the array $2.

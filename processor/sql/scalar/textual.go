@@ -10,7 +10,6 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // textual is a type whose values are texts in a canonical form, so that they compare, group and sort as any text does.
@@ -58,15 +57,13 @@ func (t Type) IsTextual() bool { return t.textual != "" }
 // IsTimeOfDay reports whether the type is TIME.
 func (t Type) IsTimeOfDay() bool { return t.textual == timeOfDay }
 
-// TypeOf is the function TypeOf with UUID, TIME and BYTEA, if the version has them.
-func (v Version) TypeOf(t sql.Type) (Type, error) {
-	_, isTextual := textuals[textual(t.Name)]
-	switch all := v.Has(translation.DatabaseTypes); {
-	case textual(t.Name) == inet && !v.Has(translation.Addresses):
-	case isTextual && (all || (v.Has(translation.TextualTypes) && textual(t.Name) != bytea)):
+// ColumnType is TypeOf with UUID, TIME, INET and BYTEA.
+func ColumnType(t sql.Type) (Type, error) {
+	if _, ok := textuals[textual(t.Name)]; ok {
 		return Type{Kind: Text, textual: textual(t.Name)}, nil
-	case t.Parts != nil && all:
-		return nestedType(t, v.TypeOf)
+	}
+	if t.Parts != nil {
+		return nestedType(t, ColumnType)
 	}
 	return TypeOf(t)
 }

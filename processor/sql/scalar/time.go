@@ -10,7 +10,6 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/internal/zone"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/translation"
 	"github.com/watershed-db/watershed/processor/times"
 )
 
@@ -81,7 +80,7 @@ func (t *translator) atTimeZone(at, in sql.Expr) Expr {
 	x := t.dateAsInstant(t.typed(at, Time, "the left of AT TIME ZONE"))
 	zone := t.zone(in)
 	if x.Type.local {
-		return notedAsLocal(t.version.fromZone(x, zone), x, zone)
+		return notedAsLocal(fromZone(x, zone), x, zone)
 	}
 	return Call("to_zone", Type{Kind: Time, Micros: x.Type.Micros, local: true}, x, zone)
 }
@@ -139,7 +138,7 @@ func extract(t *translator, c *sql.Call, _ []Expr) Expr {
 	}
 	field := strings.TrimSuffix(strings.ToLower(t.constant(c.Args[0], "a field")), "s")
 	count, seconds := Type{Kind: Int, fraction: true}, Type{Kind: Float}
-	seconds.exact = c.Name == "extract" && t.version.Has(translation.Numerics)
+	seconds.exact = c.Name == "extract"
 	if between, ok := c.Args[1].(*sql.Binary); ok && between.Op == "-" && field == "epoch" {
 		if _, shifted := sql.AsInterval(between.Y); !shifted {
 			end := t.expr(between.X, Type{Kind: Time})
@@ -174,9 +173,6 @@ func extract(t *translator, c *sql.Call, _ []Expr) Expr {
 	case "second":
 		return Infix(ofMinute, "/", inTicks(1000, x.Type), seconds)
 	case "millisecond":
-		if x.Type.Micros && t.version.Types == OldNumbers {
-			return Call("div", count, ofMinute, Whole(1000))
-		}
 		if x.Type.Micros {
 			return Infix(ofMinute, "/", Whole(1000), seconds)
 		}
@@ -241,7 +237,7 @@ func toTimestamp(t *translator, c *sql.Call, _ []Expr) Expr {
 	switch typ := (Type{Kind: Time}); len(c.Args) {
 	case 1:
 		x := t.argument(c, 0, Float)
-		typ.Micros = t.version.HasTimeTypes() && (x.Type.Kind == Float || x.Type.Scale < 0 || x.Type.Scale > 3)
+		typ.Micros = x.Type.Kind == Float || x.Type.Scale < 0 || x.Type.Scale > 3
 		return timestamp(typ, x, Quoted("s"))
 	case 2:
 		x, layout := t.argument(c, 0, Text), t.layout(c.Args[1], true)
@@ -249,7 +245,7 @@ func toTimestamp(t *translator, c *sql.Call, _ []Expr) Expr {
 		if !times.KeepsDate(s) {
 			return t.fail(c.Args[1], sql.Unsupported, "a year, a month and a day", "a pattern without a date is not supported")
 		}
-		if strings.Contains(s, ".000000") && t.version.HasTimeTypes() {
+		if strings.Contains(s, ".000000") {
 			return Call("parse_time_us", Type{Kind: Time, Micros: true}, x, layout)
 		}
 		return Call("parse_time", typ, x, layout)
@@ -283,12 +279,11 @@ const patternExample = "'YYYY-MM-DD HH24:MI:SS', with HH24 for hours and MI for 
 // One that reads must not have a part twice, since the second would overwrite the first.
 func (t *translator) layout(e sql.Expr, reads bool) Expr {
 	pattern := t.constant(e, "a pattern")
-	if reads && t.version.Has(translation.TimePatterns) && javaClock.MatchString(pattern) {
+	if reads && javaClock.MatchString(pattern) {
 		pattern = fromJava.Replace(pattern)
 	}
 	probe := time.Date(1987, 11, 28, 9, 47, 58, 987e6, time.FixedZone("", 3*3600))
 	var layout, wanted strings.Builder
-	shortens := reads && t.version.Has(translation.ShortFields)
 	seen := map[string]bool{}
 	for rest := pattern; rest != ""; {
 		part, size := cutPattern(rest)
@@ -296,13 +291,13 @@ func (t *translator) layout(e sql.Expr, reads bool) Expr {
 			return t.fail(e, sql.Unsupported, `YYYY, MM, DD, HH24, HH12, MI, SS, .MS, AM, Mon, FMMonth, Dy, FMDay, DDD, TZH:TZM, and "text"`,
 				"the pattern at '%s' is not supported", strict.Shorten(rest))
 		}
-		if name := partNames[part]; name != "" && reads && t.version.Has(translation.TimePatterns) {
+		if name := partNames[part]; name != "" && reads {
 			if seen[name] {
 				return t.fail(e, sql.WrongValue, patternExample, "the pattern '%s' has the %s twice", strict.Shorten(pattern), name)
 			}
 			seen[name] = true
 		}
-		if shortens && unpadded[part] != "" && standsAlone(pattern[:len(pattern)-len(rest)], rest[size:]) {
+		if reads && unpadded[part] != "" && standsAlone(pattern[:len(pattern)-len(rest)], rest[size:]) {
 			part = unpadded[part]
 		}
 		if part != "" {

@@ -74,7 +74,7 @@ func (t Type) IsJSON() bool { return t.json }
 
 var boolean = Type{Kind: Bool}
 
-// maxDigits bounds the places of round, and the digits of a decimal in the first version.
+// maxDigits bounds the places of round.
 const maxDigits = 18
 
 // String returns the type's name in SQL.
@@ -103,9 +103,7 @@ var kinds = map[string]Kind{
 }
 
 // TypeOf returns the type that a name stands for in a column's declaration.
-func TypeOf(t sql.Type) (Type, error) { return typeOf(t, expr.MaxPlaces) }
-
-func typeOf(t sql.Type, maxDigits int) (Type, error) {
+func TypeOf(t sql.Type) (Type, error) {
 	if t.Parts != nil {
 		return nestedType(t, TypeOf)
 	}
@@ -126,8 +124,8 @@ func typeOf(t sql.Type, maxDigits int) (Type, error) {
 	if len(t.Args) > 1 {
 		scale = t.Args[1]
 	}
-	if len(t.Args) > 2 || precision < 1 || precision > maxDigits || scale < 0 || scale > precision {
-		return Type{}, sql.Errorf(t, sql.WrongValue, fmt.Sprintf("DECIMAL(p,s) with p from 1 to %d, and s from 0 to p", maxDigits), "a decimal of %d digits and %d places", precision, scale)
+	if len(t.Args) > 2 || precision < 1 || precision > expr.MaxPlaces || scale < 0 || scale > precision {
+		return Type{}, sql.Errorf(t, sql.WrongValue, fmt.Sprintf("DECIMAL(p,s) with p from 1 to %d, and s from 0 to p", expr.MaxPlaces), "a decimal of %d digits and %d places", precision, scale)
 	}
 	return Type{Kind: Decimal, Scale: scale}, nil
 }

@@ -45,7 +45,7 @@ func (s *site) catalog() *Catalog {
 	}
 	for _, name := range lists.SortedKeys(s.jobs) {
 		f := s.jobs[name]
-		all = append(all, Definition{Name: name, SQL: sqljob.RunningOf(f.Text).SQL, Job: !f.Pipe, Pipe: f.Pipe, Schemas: sqljob.Schemas(f.Text)})
+		all = append(all, Definition{Name: name, SQL: sourcemap.Of(f.Text).Text(), Job: !f.Pipe, Pipe: f.Pipe, Schemas: sqljob.Schemas(f.Text)})
 	}
 	return NewCatalog(all)
 }
@@ -55,7 +55,7 @@ func (s *site) project(namesAndTexts ...string) Project {
 	p.Catalog = func() (*Catalog, error) { return s.catalog(), nil }
 	p.Deployed = func(job string) (string, error) {
 		if f := s.jobs[job]; f != nil {
-			return sqljob.RunningOf(f.Text).SQL, nil
+			return sourcemap.Of(f.Text).Text(), nil
 		}
 		return "", nil
 	}

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sqljob"
@@ -251,7 +250,9 @@ func TestAnImportedViewOfATableKeepsItsStage(t *testing.T) {
 		t.Fatalf("%s", linked.Translation())
 	}
 	for _, running := range []*sqljob.File{single, linked} { // a running job keeps its stages, also when its file is split
-		d := sqljob.OfNode(format.Newest, func(name string) []byte { return map[string][]byte{"pairs": running.Translation()}[name] })
+		d := sqljob.Deployment{Running: func(name string, _ bool) ([]byte, error) {
+			return map[string][]byte{"pairs": running.Translation()}[name], nil
+		}}
 		files, err := p.Jobs(func(u Unit) ([]*sqljob.File, error) { return sqljob.OpenAt(t.Context(), d, u.Name, u.Text, nil) })
 		if err != nil || !sourcemap.Same(files[1].Text, running.Text) {
 			t.Errorf("a running job gets other stages: %v", err)

@@ -198,8 +198,8 @@ type Findings struct {
 	Refusal    string                 `protobuf:"bytes,3,opt,name=refusal,proto3" json:"refusal,omitempty"`       // why Apply would refuse the file although it is valid, as when its job runs with another meaning
 	// The node's build, the format in force or the running job's versions can't read the file. It is unset from older builds.
 	TooNew        *bool  `protobuf:"varint,4,opt,name=too_new,json=tooNew,proto3,oneof" json:"too_new,omitempty"`
-	LacksDelivery bool   `protobuf:"varint,5,opt,name=lacks_delivery,json=lacksDelivery,proto3" json:"lacks_delivery,omitempty"` // the file is refused, and its job runs without the options of format 17 for when rows are sent
-	Edition       string `protobuf:"bytes,20,opt,name=edition,proto3" json:"edition,omitempty"`                                  // the node's setting edition or compatibility; "" if it has neither, and from older builds
+	LacksDelivery bool   `protobuf:"varint,5,opt,name=lacks_delivery,json=lacksDelivery,proto3" json:"lacks_delivery,omitempty"` // never set
+	Edition       string `protobuf:"bytes,20,opt,name=edition,proto3" json:"edition,omitempty"`                                  // always 2027, which the command line of the previous release needs for its translation
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -586,8 +586,9 @@ type Job struct {
 	Sql           string                 `protobuf:"bytes,40,opt,name=sql,proto3" json:"sql,omitempty"`                                       // that file was translated from, as its author wrote it; only Show fills it
 	Doubts        []string               `protobuf:"bytes,41,rep,name=doubts,proto3" json:"doubts,omitempty"`                                 // those of warnings that say why records may not count as the job means them to
 	Outage        *Outage                `protobuf:"bytes,20,opt,name=outage,proto3" json:"outage,omitempty"`                                 // unset unless some of its sources are left out
-	Edition       string                 `protobuf:"bytes,80,opt,name=edition,proto3" json:"edition,omitempty"`                               // such as 2027; "" if it has none
-	Translation   string                 `protobuf:"bytes,81,opt,name=translation,proto3" json:"translation,omitempty"`                       // the version in which sql was translated; "" unless the job has recorded it. Only Show fills it
+	Edition       string                 `protobuf:"bytes,80,opt,name=edition,proto3" json:"edition,omitempty"`                               // never set
+	Translation   string                 `protobuf:"bytes,81,opt,name=translation,proto3" json:"translation,omitempty"`                       // never set
+	SourceMap     []byte                 `protobuf:"bytes,83,opt,name=source_map,json=sourceMap,proto3" json:"source_map,omitempty"`          // the comment that follows file where it is stored, and ties it to sql; only Show fills it
 	Additions     []*Addition            `protobuf:"bytes,21,rep,name=additions,proto3" json:"additions,omitempty"`                           // only Show fills it
 	FromSql       bool                   `protobuf:"varint,45,opt,name=from_sql,json=fromSql,proto3" json:"from_sql,omitempty"`               // file was translated from SQL
 	Dates         []string               `protobuf:"bytes,46,rep,name=dates,proto3" json:"dates,omitempty"`                                   // the columns of KIND_TIME that are dates in that SQL, and so midnights of UTC; only List fills it
@@ -758,6 +759,13 @@ func (x *Job) GetTranslation() string {
 		return x.Translation
 	}
 	return ""
+}
+
+func (x *Job) GetSourceMap() []byte {
+	if x != nil {
+		return x.SourceMap
+	}
+	return nil
 }
 
 func (x *Job) GetAdditions() []*Addition {
@@ -2874,7 +2882,7 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\amissing\x18\x04 \x03(\tR\amissing\x12\x1a\n" +
 	"\bwarnings\x18\x05 \x03(\tR\bwarnings\x128\n" +
 	"\aresults\x18\x06 \x03(\v2\x1e.watershed.v1.ApplyJobResponseR\aresults\x12\x17\n" +
-	"\acopy_of\x18\a \x01(\tR\x06copyOf\"\x84\t\n" +
+	"\acopy_of\x18\a \x01(\tR\x06copyOf\"\xa3\t\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
 	"\n" +
@@ -2896,7 +2904,9 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\x06doubts\x18) \x03(\tR\x06doubts\x12,\n" +
 	"\x06outage\x18\x14 \x01(\v2\x14.watershed.v1.OutageR\x06outage\x12\x18\n" +
 	"\aedition\x18P \x01(\tR\aedition\x12 \n" +
-	"\vtranslation\x18Q \x01(\tR\vtranslation\x124\n" +
+	"\vtranslation\x18Q \x01(\tR\vtranslation\x12\x1d\n" +
+	"\n" +
+	"source_map\x18S \x01(\fR\tsourceMap\x124\n" +
 	"\tadditions\x18\x15 \x03(\v2\x16.watershed.v1.AdditionR\tadditions\x12\x19\n" +
 	"\bfrom_sql\x18- \x01(\bR\afromSql\x12\x14\n" +
 	"\x05dates\x18. \x03(\tR\x05dates\x12\x1c\n" +

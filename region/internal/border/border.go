@@ -15,7 +15,7 @@ import (
 // passing has, by message, the texts and bytes that are made of files and fixed words alone. In a regional job's report all others are
 // withheld, so a new field stays at home until somebody lists it here. Numbers pass: they are offsets, counts and times.
 var passing = map[protoreflect.Name][]protoreflect.Name{
-	"Job":             {"name", "generation", "state", "file", "sql", "columns", "lineage", "regional", "outage", "progress"},
+	"Job":             {"name", "generation", "state", "file", "sql", "source_map", "columns", "lineage", "regional", "outage", "progress"},
 	"Autoscale":       {"state", "reason"},
 	"JobSource":       {"worker"},
 	"SourcePoint":     {"region", "topic"},

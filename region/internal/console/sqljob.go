@@ -1,11 +1,11 @@
 package console
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"strings"
 
 	"google.golang.org/grpc/codes"
@@ -159,29 +159,21 @@ func (v *visit) deployedSQL(name string) (string, error) {
 // deployment lets sqljob.OpenAt ask the API as the visitor.
 func (v *visit) deployment() sqljob.Deployment {
 	return sqljob.Deployment{
-		Running: func(j *plan.Plan) (sqljob.Running, error) {
-			service, _ := v.serviceOf(j)
-			answer, err := service.Show(v.ctx, &watershedv1.ShowJobRequest{Name: j.Name, OmitPoints: true})
-			if status.Code(err) == codes.NotFound {
-				return sqljob.Running{}, nil
+		Running: func(name string, pipe bool) ([]byte, error) {
+			service := watershedv1.NewJobServiceClient(v.api)
+			if pipe {
+				service = watershedv1.NewPipeServiceClient(v.api)
 			}
-			running := answer.GetJob()
-			return sqljob.Running{File: running.GetFile(), SQL: running.GetSql(), Version: running.GetTranslation()}, err
-		},
-		LacksDelivery: func(j *plan.Plan) (bool, error) {
-			service, _ := v.serviceOf(j)
-			answer, err := service.Validate(v.ctx, &watershedv1.ValidateJobRequest{File: j.File})
-			return answer.GetFindings().GetLacksDelivery(), err
+			answer, err := service.Show(v.ctx, &watershedv1.ShowJobRequest{Name: name, OmitPoints: true})
+			if status.Code(err) == codes.NotFound {
+				return nil, nil
+			}
+			return slices.Concat(answer.GetJob().GetFile(), answer.GetJob().GetSourceMap()), err
 		},
 		Edition: func(j *plan.Plan) (edition.Edition, error) {
 			service, _ := v.serviceOf(j)
 			answer, err := service.Validate(v.ctx, &watershedv1.ValidateJobRequest{File: j.File})
 			return edition.Edition(answer.GetFindings().GetEdition()), err
-		},
-		Accepts: func(j *plan.Plan) (bool, error) {
-			service, _ := v.serviceOf(j)
-			answer, err := service.Validate(v.ctx, &watershedv1.ValidateJobRequest{File: j.File, Replay: true})
-			return sqljob.Accepted(cmp.Or(answer.GetFindings(), new(watershedv1.Findings)).TooNew, answer.GetProblems()), err
 		},
 	}
 }

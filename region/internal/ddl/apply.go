@@ -76,7 +76,7 @@ func (s Session) enter(ctx context.Context, d draft, files []*sqljob.File, diges
 	}
 	s.report(warnings, out.GetMissing())
 	for _, name := range d.catalog.KeyJobs(d.job) {
-		if !slices.ContainsFunc(files, func(f *sqljob.File) bool { return f.Job == name }) {
+		if !files[0].Kept && !slices.ContainsFunc(files, func(f *sqljob.File) bool { return f.Job == name }) {
 			if err := s.deleteJob(ctx, name); err != nil {
 				return err
 			}

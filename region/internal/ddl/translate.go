@@ -60,8 +60,8 @@ func (d draft) translate(ctx context.Context, api API, at sqljob.Deployment) ([]
 	return files, d.located(err)
 }
 
-// alone returns a deployment that runs nothing and takes everything, for a job that is never applied.
-func (api API) alone() sqljob.Deployment { return sqljob.Anywhere().WithEdition(api.Edition) }
+// alone returns a deployment that runs nothing, for a job that is never applied.
+func (api API) alone() sqljob.Deployment { return sqljob.Deployment{}.WithEdition(api.Edition) }
 
 // located returns the mistakes of a translation as an error that points into the client's statement.
 func (d draft) located(err error) error {

@@ -165,7 +165,7 @@ func (c *session) planDescription(ctx context.Context, s sql.Statement) (*plan, 
 
 // prepareSelect checks a query, which with Options.DDL may read sources and plain views. It then has a copy of their declarations.
 func (c *session) prepareSelect(ctx context.Context, s *sql.Select, params []scalar.Type) (_ *query.Query, declared bool, _ error) {
-	options := query.Options{OldNumbers: c.server.o.OldTypes, OwnColumns: c.settings.now[onlyOwnColumns] == "on"}
+	options := query.Options{OwnColumns: c.settings.now[onlyOwnColumns] == "on"}
 	if !c.server.o.DDL {
 		q, err := options.Prepare(ctx, c.source, s, params)
 		if read := c.unknownDeclarations(ctx, s, err); read != nil {

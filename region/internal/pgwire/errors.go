@@ -51,7 +51,6 @@ func errorf(code sql.Code, expected, format string, args ...any) error {
 var (
 	errCancelled    = errorf(cancelled, "", "canceling statement due to user request")
 	errTimeout      = errorf(cancelled, "", "canceling statement due to statement timeout")
-	errStarting     = errorf(cannotConnectNow, "", "the node has yet to catch up with its region: try again, or connect to another")
 	errStopping     = errorf(shutdown, "", "the node is stopping: connect to another")
 	errLoggedOut    = errorf(notAuthorized, "", "the token has expired, was revoked or has another role: log in again")
 	errOtherColumns = &sql.Error{Code: sql.Unsupported, What: "cached plan must not change result type", Cause: query.ErrChanged}

@@ -1,30 +1,22 @@
 package pgwire
 
 import (
-	"bytes"
 	"fmt"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-func TestADeploymentFromBeforeDatesSendsThemAsMidnights(t *testing.T) {
+func TestOnlyTimestamptzSendsDatesAsMidnights(t *testing.T) {
 	const (
 		read = "SELECT window_start::date, window_start AT TIME ZONE 'Europe/Berlin', window_start::date::text FROM rides WHERE city = 'Oslo'"
 		was  = "1184 [2026-03-05 00:00:00+00 2026-03-05 11:00:00+00 2026-03-05 00:00:00]"
 		is   = "1082 [2026-03-05 2026-03-05 11:00:00 2026-03-05]"
 	)
 	p := serve(t)
-	for _, c := range []struct {
-		began         uint32
-		options, want string
-	}{
-		{12, "", was}, {12, "-c only_timestamptz=off", is}, {12, "-c TimeZone=America/New_York", is},
-		{14, "", is}, {14, "-c only_timestamptz=ON", was},
+	for _, c := range []struct{ options, want string }{
+		{"", is}, {"-c only_timestamptz=ON", was}, {"-c only_timestamptz=on -c TimeZone=America/New_York", is},
 	} {
-		p.initialFormat.Store(c.began)
 		conn, err := p.pgx("options='" + c.options + "'")
 		if err != nil {
 			t.Fatal(err)
@@ -43,25 +35,5 @@ func TestADeploymentFromBeforeDatesSendsThemAsMidnights(t *testing.T) {
 			t.Errorf("%v, in another zone: %s, %v", c, r.Rows, r.Err)
 		}
 		conn.Close(t.Context())
-	}
-}
-
-func TestALoginWaitsUntilTheNodeKnowsHowItsDeploymentBegan(t *testing.T) {
-	for began, want := range map[uint32]string{12: "on", 14: "off", 0: "57P03"} {
-		synctest.Test(t, func(t *testing.T) {
-			p := serve(t)
-			p.initialFormat.Store(0)
-			time.AfterFunc(time.Second, func() { p.initialFormat.Store(began) })
-			c := newSession(p.Server, &script{in: bytes.NewReader(encode(t, startup))})
-			var got string
-			if _, err := c.logIn(t.Context()); err != nil {
-				got = response(err, "FATAL").Code
-			} else {
-				got = c.settings.now[onlyInstants]
-			}
-			if got != want {
-				t.Errorf("begun at format %d: %s; want %s", began, got, want)
-			}
-		})
 	}
 }

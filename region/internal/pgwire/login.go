@@ -63,11 +63,8 @@ func (c *session) start(ctx context.Context, b []byte) error {
 	}
 	c.user = m.Parameters["user"]
 	c.database = cmp.Or(m.Parameters["database"], c.user)
-	beforeDates, err := c.server.beganBeforeDates(ctx)
-	if err != nil {
-		return err
-	}
-	c.settings, err = newSettings(m.Parameters, c.server.o.Region, beforeDates, c.server.o.DDL)
+	var err error
+	c.settings, err = newSettings(m.Parameters, c.server.o.Region, c.server.o.DDL)
 	return err
 }
 

@@ -19,7 +19,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -44,15 +43,13 @@ type port struct {
 
 	changes chan int64 // of the relation "totals"
 
-	initialFormat atomic.Uint32
 }
 
 func serve(t testing.TB) *port {
 	p := &port{t: t, conns: make(chan net.Conn), closed: make(chan struct{}), changes: make(chan int64, 1000)}
 	p.revoked, p.revoke = context.WithCancel(context.Background())
-	p.initialFormat.Store(format.Newest)
 	p.Server = New(Options{
-		Gate: p, Region: "eu", Version: "test", Registerer: prometheus.NewRegistry(), InitialFormat: p.initialFormat.Load,
+		Gate: p, Region: "eu", Version: "test", Registerer: prometheus.NewRegistry(),
 		Connections: limit.New("sql_connections", "connections", 3, time.Second),
 	})
 	ctx, cancel := context.WithCancel(context.Background())

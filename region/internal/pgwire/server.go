@@ -60,10 +60,6 @@ type Options struct {
 	Registerer  prometheus.Registerer
 	Logger      hclog.Logger    // default: none
 	Running     *activity.Board // may be nil
-	// InitialFormat returns the format that the deployment began with, or 0 while the node does not know it.
-	InitialFormat func() uint32
-	// OldTypes gives results the types that they have in release 139ff7e5.
-	OldTypes bool
 	// API returns the node's for a client that has logged in, until the context of Gate.LogIn ends. It may be nil without DDL.
 	API func(ctx context.Context, conn net.Conn) (*ddl.API, error)
 	// DDL lets clients create, drop and inspect sources, views and sinks, and read sources.

@@ -100,13 +100,10 @@ var startOption = regexp.MustCompile(`(?:-c\s*|--)(\w+)=(\S*)`)
 // send their machine's zone and encoding unasked, and follow what they are told.
 //
 // It fails if the client wants another region, with the code at which drivers go on to their next host.
-func newSettings(given map[string]string, region string, beforeDates, writable bool) (*settings, error) {
+func newSettings(given map[string]string, region string, writable bool) (*settings, error) {
 	s := &settings{region: region, now: map[string]string{}, told: map[string]string{}, hidden: map[string]string{}, location: time.UTC}
 	for _, k := range known {
 		s.now[k.name] = k.value
-	}
-	if beforeDates {
-		s.now[onlyInstants] = "on"
 	}
 	s.writable = writable
 	if writable {

@@ -42,7 +42,7 @@ func (c *session) planSubscribe(session context.Context, s *sql.Subscribe, param
 	ctx, cancel := context.WithCancelCause(session)
 	defer cancel(nil)
 	defer c.interruptible(cancel)()
-	sub, err := query.Options{OldNumbers: c.server.o.OldTypes}.PrepareSubscription(ctx, c.source, s, params)
+	sub, err := query.PrepareSubscription(ctx, c.source, s, params)
 	if err != nil {
 		return nil, causeOf(ctx, err)
 	}

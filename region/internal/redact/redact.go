@@ -68,7 +68,7 @@ func (c Clearance) needs(message proto.Message, field protoreflect.Name) Level {
 	whySourceWaits := false
 	switch m := message.(type) {
 	case *watershedv1.Job:
-		if slices.Contains([]protoreflect.Name{"file", "sql", "columns", "dates", "documents", "additions", "reads", "read_by"}, field) {
+		if slices.Contains([]protoreflect.Name{"file", "sql", "source_map", "columns", "dates", "documents", "additions", "reads", "read_by"}, field) {
 			return Results
 		}
 	case *watershedv1.ReplayResponse:

@@ -17,7 +17,6 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log/kafka"
-	"github.com/watershed-db/watershed/processor/dump"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sqljob"
 	"github.com/watershed-db/watershed/processor/sqljob/project"
@@ -57,7 +56,7 @@ func readJob(name string, scripts sqljob.Directives, pipe bool) (jobs []jobFile,
 	units := map[string]project.Unit{}
 	opened, err := p.Open(func(u project.Unit) ([]*sqljob.File, error) {
 		units[u.Name] = u
-		return sqljob.OpenInAnyVersion(u.Name, u.Text, u.Beside(dump.SchemaFilesBeside))
+		return jobfile.OpenUnit(u)
 	})
 	files, mistakes := project.Jobs(opened)
 	if err = cmp.Or(err, mistakes); err != nil {

@@ -44,18 +44,10 @@ func OpenUnit(u project.Unit) ([]*sqljob.File, error) {
 // OpenerAt returns OpenUnit for units that go to a deployment.
 func OpenerAt(ctx context.Context, d sqljob.Deployment) func(project.Unit) ([]*sqljob.File, error) {
 	return func(u project.Unit) ([]*sqljob.File, error) {
-		files, err := sqljob.OpenAt(ctx, withOwnEdition(d), u.Name, u.Text, u.Beside(dump.SchemaFilesBeside))
+		files, err := sqljob.OpenAt(ctx, d, u.Name, u.Text, u.Beside(dump.SchemaFilesBeside))
 		if err != nil {
 			return nil, fmt.Errorf("validate %s: %w", u.Name, err)
 		}
 		return files, nil
 	}
-}
-
-// withOwnEdition lets the command's compatibility setting take the place of the nodes' edition.
-func withOwnEdition(d sqljob.Deployment) sqljob.Deployment {
-	if own := cli.DefaultEdition().Compatibility; own.IgnoresOptions() {
-		return d.WithEdition(own)
-	}
-	return d
 }

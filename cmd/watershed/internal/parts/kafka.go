@@ -169,14 +169,6 @@ func (k *cluster) Read(ctx context.Context, spec emit.Spec) (emit.Target, error)
 	return k.outlets.Read(ctx, spec)
 }
 
-// Inspect implements emit.Inspector.
-func (k *cluster) Inspect(ctx context.Context, spec emit.Spec) (emit.Layout, error) {
-	if _, err := k.asKafka(); err != nil {
-		return nil, err
-	}
-	return k.outlets.Inspect(ctx, spec)
-}
-
 // Fit implements emit.Fitter.
 func (k *cluster) Fit(ctx context.Context, spec emit.Spec) error {
 	if _, err := k.asKafka(); err != nil {

@@ -88,14 +88,6 @@ func (o openers) Fit(ctx context.Context, spec emit.Spec) error {
 	return nil
 }
 
-// Inspect implements emit.Inspector.
-func (o openers) Inspect(ctx context.Context, spec emit.Spec) (emit.Layout, error) {
-	if i, ok := o[spec.Sinks[0].Kind()].(emit.Inspector); ok {
-		return i.Inspect(ctx, spec)
-	}
-	return nil, nil
-}
-
 // Place implements emit.Locator.
 func (o openers) Place(sink job.Sink) string {
 	if l, ok := o[sink.Kind()].(emit.Locator); ok {

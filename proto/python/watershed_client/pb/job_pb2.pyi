@@ -131,9 +131,9 @@ class Findings(_message.Message):
     too_new: _builtins.bool
     """The node's build, the format in force or the running job's versions can't read the file. It is unset from older builds."""
     lacks_delivery: _builtins.bool
-    """the file is refused, and its job runs without the options of format 17 for when rows are sent"""
+    """never set"""
     edition: _builtins.str
-    """the node's setting edition or compatibility; "" if it has neither, and from older builds"""
+    """always 2027, which the command line of the previous release needs for its translation"""
     @_builtins.property
     def uncallable(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """those that say which function a node can't call"""
@@ -326,6 +326,7 @@ class Job(_message.Message):
     OUTAGE_FIELD_NUMBER: _builtins.int
     EDITION_FIELD_NUMBER: _builtins.int
     TRANSLATION_FIELD_NUMBER: _builtins.int
+    SOURCE_MAP_FIELD_NUMBER: _builtins.int
     ADDITIONS_FIELD_NUMBER: _builtins.int
     FROM_SQL_FIELD_NUMBER: _builtins.int
     DATES_FIELD_NUMBER: _builtins.int
@@ -348,9 +349,11 @@ class Job(_message.Message):
     sql: _builtins.str
     """that file was translated from, as its author wrote it; only Show fills it"""
     edition: _builtins.str
-    """such as 2027; "" if it has none"""
+    """never set"""
     translation: _builtins.str
-    """the version in which sql was translated; "" unless the job has recorded it. Only Show fills it"""
+    """never set"""
+    source_map: _builtins.bytes
+    """the comment that follows file where it is stored, and ties it to sql; only Show fills it"""
     from_sql: _builtins.bool
     """file was translated from SQL"""
     @_builtins.property
@@ -456,6 +459,7 @@ class Job(_message.Message):
         outage: Global___Outage | None = ...,
         edition: _builtins.str = ...,
         translation: _builtins.str = ...,
+        source_map: _builtins.bytes = ...,
         additions: _abc.Iterable[Global___Addition] | None = ...,
         from_sql: _builtins.bool = ...,
         dates: _abc.Iterable[_builtins.str] | None = ...,
@@ -471,7 +475,7 @@ class Job(_message.Message):
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["autoscale", b"autoscale", "columns", b"columns", "cut", b"cut", "lineage", b"lineage", "outage", b"outage", "progress", b"progress", "regional", b"regional", "shards", b"shards"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["additions", b"additions", "autoscale", b"autoscale", "columns", b"columns", "cut", b"cut", "dates", b"dates", "documents", b"documents", "doubts", b"doubts", "edition", b"edition", "file", b"file", "from_sql", b"from_sql", "generation", b"generation", "left_out", b"left_out", "lineage", b"lineage", "name", b"name", "outage", b"outage", "pipe", b"pipe", "progress", b"progress", "read_by", b"read_by", "reads", b"reads", "regional", b"regional", "repairs", b"repairs", "shards", b"shards", "sources", b"sources", "sql", b"sql", "stalls", b"stalls", "state", b"state", "teams", b"teams", "translation", b"translation", "warning_parts", b"warning_parts", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["additions", b"additions", "autoscale", b"autoscale", "columns", b"columns", "cut", b"cut", "dates", b"dates", "documents", b"documents", "doubts", b"doubts", "edition", b"edition", "file", b"file", "from_sql", b"from_sql", "generation", b"generation", "left_out", b"left_out", "lineage", b"lineage", "name", b"name", "outage", b"outage", "pipe", b"pipe", "progress", b"progress", "read_by", b"read_by", "reads", b"reads", "regional", b"regional", "repairs", b"repairs", "shards", b"shards", "source_map", b"source_map", "sources", b"sources", "sql", b"sql", "stalls", b"stalls", "state", b"state", "teams", b"teams", "translation", b"translation", "warning_parts", b"warning_parts", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -290,6 +290,6 @@ func addToDev(o *dev.Options, processors, targets []string) error {
 
 func editionFlags(cmd *cobra.Command, c *config.EditionChoice) {
 	cmd.Flags().StringVar((*string)(&c.Edition), "edition", "", "the edition, which chooses the defaults of new jobs: 2027 or none (default $"+config.EditionVariable+", or none)")
-	cmd.Flags().StringVar((*string)(&c.Compatibility), "compatibility", "",
-		"instead of an edition, the release whose output layouts, SQL types and scripts to support: 139ff7e5, 23dfad1a or cb6af059 (default $"+config.CompatibilityVariable+")")
+	cmd.Flags().StringVar((*string)(&c.Compatibility), "compatibility", "", "not supported")
+	cmd.Flags().Lookup("compatibility").Hidden = true
 }

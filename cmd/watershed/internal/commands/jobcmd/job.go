@@ -242,9 +242,6 @@ func (k registered) checkThere(ctx context.Context, c *client.Client, f *sqljob.
 		File: f.Name, file: f, named: k.named(answer.GetName()), Valid: len(answer.GetProblems()) == 0, refusal: answer.GetFindings().GetRefusal(),
 		Problems: orEmpty(answer.GetProblems()), Warnings: append(orEmpty(answer.GetWarnings()), f.Warnings...), CopyOf: answer.GetCopyOf(),
 	}
-	if answer.GetFindings() == nil {
-		v.Problems = orEmpty(lists.Map(v.Problems, f.FromOlderNode))
-	}
 	if j, err := k.parse(f.Name, f.Text); err == nil && v.Valid { // the node's build may know more
 		v.describe(j, edition.Edition(answer.GetFindings().GetEdition()))
 	}

@@ -1,2 +1,0 @@
-CREATE MATERIALIZED VIEW worth AS
-SELECT shelf, count(*) AS items, sum(cost) AS cost FROM stock GROUP BY shelf;
