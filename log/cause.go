@@ -10,7 +10,7 @@ import (
 // It is empty where only a message was recorded, as by older builds and formats.
 type Cause string
 
-// The causes. Each but OtherCause stands for one of this package's errors.
+// The causes. Each but BadRecord and OtherCause stands for one of this package's errors.
 const (
 	ArchiveFile   Cause = "archive_file"
 	TopicReplaced Cause = "topic_replaced"
@@ -19,6 +19,7 @@ const (
 	Rewritten     Cause = "rewritten"
 	UnusableCopy  Cause = "unusable_copy"
 	UnknownTopic  Cause = "unknown_topic" // only older builds stop a source for that
+	BadRecord     Cause = "record"        // the log fits, and the job can't apply its next record
 	OtherCause    Cause = "other"
 )
 

@@ -98,6 +98,7 @@ const (
 	Declarations = 19 // the catalog keeps sources, views and functions of SQL, and jobs may be applied on a condition
 
 	Defaults = 20 // job files have one set of defaults; processor/migrate converts those of earlier formats
+	Skips    = 20 // an operator may skip the records at which a partition stops
 )
 
 // Commits names a commit that writes each format. Tests of upgrades build it, and open what it wrote.

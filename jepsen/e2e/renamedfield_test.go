@@ -15,7 +15,7 @@ const customerPlans = `
 CREATE TABLE customers (id TEXT PRIMARY KEY, plan_id TEXT, plan_code TEXT) WITH (format = 'json', envelope = 'debezium');
 CREATE MATERIALIZED VIEW plans AS SELECT id, %s AS plan FROM customers;`
 
-func TestARenamedFieldIsReportedAndFollowedOnATrimmedTopic(t *testing.T) {
+func TestARenamedFieldStopsItsPartitionAndIsFollowedOnATrimmedTopic(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, layout{regions: []string{east}, nodes: 1, shards: 2})
 	broker := newTraffic(t, c.deployment, nil).clients[east]
@@ -44,7 +44,7 @@ func TestARenamedFieldIsReportedAndFollowedOnATrimmedTopic(t *testing.T) {
 	has("free", "pro")
 	update("a", "plan_code", "free")
 	runbook := readProcedure(t, "runbook.md", "A source's schema has changed", map[string]string{"E": c.Regions[east].GRPC[0], "NAME": "plans"})
-	runbook.until("watershed job show", "it to name the field", func(said string) bool { return strings.Contains(said, "the field plan_id of customers") })
+	runbook.until("watershed job show", "it to name the field", func(said string) bool { return strings.Contains(said, "the field plan_id has vanished") })
 
 	trimmed := kadm.Offsets{}
 	trimmed.AddOffset("customers", 0, 2, -1)

@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/processor/batch"
 	"github.com/watershed-db/watershed/processor/internal/evaluator"
 	"github.com/watershed-db/watershed/processor/internal/fieldstats"
+	"github.com/watershed-db/watershed/processor/operator"
 	"github.com/watershed-db/watershed/processor/outcome"
 )
 
@@ -28,6 +29,12 @@ func (f *Batcher) Reader(source crdt.Source) (Reader, error) {
 
 // Observe makes the reader's operator keep a fieldstats.Stats from here on, and returns it.
 func (r Reader) Observe() *fieldstats.Stats { return r.fed.op.Observe() }
+
+// Gate says at which records a reader halts.
+type Gate = operator.Gate
+
+// Guard makes the reader fail with an outcome.Halt at the records that a gate does not admit. It has then taken those before.
+func (r Reader) Guard(g Gate) { r.fed.op.Guard(g) }
 
 // PreEvaluator returns a PreEvaluator for the reader's source.
 func (r Reader) PreEvaluator() (*evaluator.PreEvaluator, error) {

@@ -2,6 +2,7 @@ package bounded
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -123,6 +124,19 @@ func (a *diagnostics) take(rec *log.Record, v outcome.Decision, lines func() fil
 	a.left[i].Events++
 	a.last.outcome, a.last.reason, a.last.index = v.Outcome, v.Reason, i
 	return a.left[i]
+}
+
+// placed gives the error for a record that stops its partition the record's place in its file, and the reason. It returns other errors as they are.
+func (a *diagnostics) placed(err error, lines file.Lines) error {
+	h, ok := errors.AsType[*outcome.Halt](err)
+	if !ok {
+		return err
+	}
+	at := LeftOut{Line: lines.First, LastLine: lines.Last}
+	if at.Line == 0 {
+		at.Record = h.Offset + 1
+	}
+	return fmt.Errorf("%s: the job can't apply this record, and would stop here: %s", strings.TrimSpace(at.Place()), h.Reason)
 }
 
 // doubtCount counts the records that were taken with one doubt.

@@ -394,6 +394,7 @@ func (t *partitionFolder) add(source crdt.Source, f File) error {
 	if err != nil {
 		return err
 	}
+	reader.Guard(batcher.Gate{})
 	t.readers = append(t.readers, reader)
 	t.part.diagnostics = append(t.part.diagnostics, newDiagnostics(in, t.part.File, reader.Observe()))
 	return nil
@@ -414,7 +415,7 @@ func (t *partitionFolder) take(records []log.Record, lines []file.Lines, evaluat
 		for k, reader := range t.readers {
 			v, err := reader.Take(rec.Offset, &evaluated[k], i)
 			if err != nil {
-				return err
+				return t.part.diagnostics[k].placed(err, at())
 			}
 			if l := t.part.diagnostics[k].take(rec, v, at); l != nil && !slices.Contains(reasons, l.kind) {
 				l.Records++

@@ -145,6 +145,7 @@ func (p *parser) share() {
 			b.Window, b.Trigger, b.Lateness = s.Window, s.Trigger, s.Lateness
 		}
 		s.settleJobRows()
+		s.settleHalts(last)
 		s.settleAlternatives(p.alternatives)
 		s.settlePatches(last.ttl == 0 && !last.forgetsDeletes)
 		s.prepareRows()

@@ -131,3 +131,17 @@ func (j *Job) settlePatches(keepsDeletes bool) {
 		in.KeepsDeletes = in.Patches && keepsDeletes
 	}
 }
+
+// settleHalts sets which of a stage's inputs have changes of a table. Without a primary key, a job follows a table by taking back
+// its old rows, which may be another input's task.
+func (j *Job) settleHalts(last *Job) {
+	takesBack := func(topic string) bool {
+		return slices.ContainsFunc(last.Stages(), func(s *Job) bool {
+			return slices.ContainsFunc(s.Inputs, func(in Input) bool { return in.OldRows && in.Topic == topic })
+		})
+	}
+	for i := range j.Inputs {
+		in := &j.Inputs[i]
+		in.Halts = (in.Table && !in.Clock) || in.Undoes || (plan.HasImages(in.Envelope) && takesBack(in.Topic))
+	}
+}

@@ -46,6 +46,9 @@ func NewSource(s *watershedv1.JobSource) Source {
 		Watermark: output.TimeOrNull(p.GetWatermarkMs()), Worker: s.GetWorker(), Idle: s.GetIdle(), Waits: s.GetWaits(), Stopped: s.GetStopped(),
 		Sealed: s.GetSealed(), Copied: s.GetCopied(), Expired: s.GetExpired(), Troubled: s.GetTroubled(), StopCause: s.GetStopCause(),
 	}
+	if why := s.GetHalt().GetReason(); why != "" {
+		src.Stopped = why + ". So " + src.Stopped
+	}
 	if end := s.GetLogEnd(); end >= 0 {
 		src.LogEnd, src.Behind = &end, new(offsets.Between(max(s.GetRead(), src.Offset), end))
 	}

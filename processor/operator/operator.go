@@ -35,6 +35,7 @@ type Operator struct {
 	source     *crdt.Source
 	point      crdt.Point
 	fieldStats *fieldstats.Stats // nil if nobody asks for it
+	gate       *Gate             // nil if no record halts it
 	units      unitWatch
 	money      *money.Watch // nil unless a sum may turn out to be of money
 
@@ -96,7 +97,7 @@ func (o *Operator) Observe() *fieldstats.Stats {
 func (o *Operator) Source() crdt.Source { return *o.source }
 
 // Judge takes the next record and advances the point past it. It does not retain the record beyond the next call. It fails
-// with ErrOrder, and then leaves the point unchanged.
+// with ErrOrder or an outcome.Halt, and then leaves the point unchanged.
 func (o *Operator) Judge(r *log.Record) (outcome.Decision, error) {
 	return o.Settle(r.Offset, o.Evaluate(r))
 }
@@ -110,16 +111,16 @@ func (o *Operator) Evaluate(r *log.Record) *evaluator.Result {
 // Settle finishes judging a record that was evaluated. It does the part that depends on earlier records: it advances the
 // watermark, decides whether the record is late, and moves the point.
 func (o *Operator) Settle(offset int64, l *evaluator.Result) (outcome.Decision, error) {
-	if offset < o.point.Offset {
-		return outcome.Decision{}, fmt.Errorf("%w: partition %s returned offset %d; expected %d or higher", ErrOrder, o.source, offset, o.point.Offset)
+	if offset < o.point.Offset || l.Decision.Unasked || l.Objection != "" || l.Writer != nil {
+		if err := o.accept(offset, l); err != nil {
+			return outcome.Decision{}, err
+		}
 	}
 	if o.input.Process != nil && l.Made == nil && l.Decision.Outcome == crdt.Counted {
 		panic("operator: a record is taken that its function was not asked about")
 	}
-	if l.Noted || o.input.NeedsRegistry() {
-		if err := o.settleSchema(offset, l); err != nil {
-			return outcome.Decision{}, err
-		}
+	if l.Noted || o.input.NeedsRegistry() { // so comparing points detects a node whose registry differs
+		o.point.Answered(l.Written)
 	}
 	if o.fieldStats != nil {
 		o.fieldStats.Take(offset, l)
@@ -181,12 +182,13 @@ func (o *Operator) Settle(offset int64, l *evaluator.Result) (outcome.Decision, 
 	return v, nil
 }
 
-// settleSchema records in the point which schema a record was read with, so that comparing points detects a node whose
-// registry differs. It fails, deciding nothing, for a record whose schema is unknown.
-func (o *Operator) settleSchema(offset int64, l *evaluator.Result) error {
-	if l.Decision.Unasked {
+// accept returns why nothing can be decided about a record, or nil.
+func (o *Operator) accept(offset int64, l *evaluator.Result) error {
+	switch {
+	case offset < o.point.Offset:
+		return fmt.Errorf("%w: partition %s returned offset %d; expected %d or higher", ErrOrder, o.source, offset, o.point.Offset)
+	case l.Decision.Unasked:
 		return fmt.Errorf("%w: %s: offset %d", decode.ErrNotLookedUp, o.source, offset)
 	}
-	o.point.Answered(l.Written)
-	return nil
+	return o.inspect(offset, l)
 }

@@ -69,6 +69,9 @@ type Input struct {
 	KeyFormat recordformat.Format // of the record's key, which Key reads in an Upsert envelope
 	CopyOf    string              // the topic that the file names, if Topic is its copy; else ""
 
+	// Halts says that the records are changes of a table, on which all later results depend. One that is invalid or implausible stops
+	// its partition.
+	Halts bool
 	// ByCommit says that a change counts at the time at which its database has committed it, if its envelope tells.
 	ByCommit bool
 	// Position is nil unless the job keeps the transactions of the input's database whole. Tallies says that the input is of the TallyStage.

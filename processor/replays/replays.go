@@ -113,7 +113,7 @@ func (w *watch) see(j *watershedv1.Job, now time.Time) (lines []string, done boo
 func why(j *watershedv1.Job) string {
 	for _, s := range j.GetSources() {
 		if p := s.GetPoint(); s.GetStopped() != "" {
-			return fmt.Sprintf("its source %s/%s/%d is stopped: %s", p.GetRegion(), p.GetTopic(), p.GetPartition(), s.GetStopped())
+			return fmt.Sprintf("its source %s/%s/%d is stopped: %s", p.GetRegion(), p.GetTopic(), p.GetPartition(), jobview.NewSource(s).Stopped)
 		}
 	}
 	own, _ := lists.Find(j.GetLineage().GetGenerations(), func(g *watershedv1.Generation) bool { return g.GetName() == j.GetName() })

@@ -62,6 +62,7 @@ func (t *task) begin(ctx context.Context, list []Source) error {
 		}
 		p, _ := t.feed.Point(s.ID)
 		x := &source{Source: s, reader: r, watch: t.f.job.Milestone(p.Watermark)}
+		r.Guard(t.gate(ctx, x))
 		if t.only < 0 {
 			x.fieldStats = t.f.observe(s.ID, r.Observe())
 		}

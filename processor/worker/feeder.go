@@ -65,6 +65,8 @@ type feeder struct {
 		upstream map[crdt.Source][]Upstream // see Assigned
 		passed   map[crdt.Source][]int64    // see Assigned
 		suspects map[crdt.Source]*suspect
+		skips    map[crdt.Source]int64 // see Assigned
+		halts    map[crdt.Source]halt
 	}
 }
 
@@ -108,6 +110,7 @@ func newFeeder(w *Worker, j *plan.Plan, a Assigned) *feeder {
 	f.setStops(a.Stops)
 	f.mu.changed, f.mu.answered = make(chan struct{}), make(map[key]int64)
 	f.mu.batch, f.mu.passed, f.mu.suspects = maxBatch, a.Passed, make(map[crdt.Source]*suspect)
+	f.mu.skips, f.mu.halts = a.Skips, make(map[crdt.Source]halt)
 	f.mu.parked, f.mu.omitted = make(map[int]bool), make(map[omissionKind]Omission)
 	f.mu.fieldStats = make(map[crdt.Source]*fieldstats.Stats)
 	f.mu.changes = make(map[crdt.Source]map[string]noticedChange)
@@ -154,6 +157,7 @@ func (f *feeder) assign(a Assigned) bool {
 	}
 	f.mu.read, f.mu.upstream = a.Read, a.Upstream
 	f.passLocked(a.Passed)
+	f.skipLocked(a.Skips)
 	return true
 }
 
@@ -206,6 +210,7 @@ func (f *feeder) run(ctx context.Context) {
 	defer f.w.sideWriters.closeWork(work{f.id, f.origin})
 	defer f.forgetParked()
 	defer f.forgetChanges()
+	defer f.forgetHalts()
 	defer f.tasks.Wait()
 	defer cancel()
 	if c, ok := f.log.(log.Cluster); ok && !f.copied() {
@@ -375,6 +380,7 @@ func (f *feeder) report(out []Report) []Report {
 		}
 		r.FieldStats = f.fieldStatsLocked(s)
 		f.reportSuspectLocked(&r)
+		f.reportHaltLocked(&r)
 		out = append(out, r)
 	}
 	return out

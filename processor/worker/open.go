@@ -57,7 +57,9 @@ func (t *task) openAll(ctx context.Context, group *errgroup.Group) error {
 		})
 	}
 	for _, s := range t.sources {
-		t.reopen(s, t.readDelay(s.ID))
+		if !t.halted(s) {
+			t.reopen(s, t.readDelay(s.ID))
+		}
 	}
 	return nil
 }

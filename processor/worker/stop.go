@@ -47,6 +47,11 @@ func (t *task) beforeStop(s *source, records []log.Record) []log.Record {
 	if !ok {
 		return records
 	}
+	return recordsBelow(records, stop)
+}
+
+// recordsBelow returns the first of some consecutive records, up to an offset.
+func recordsBelow(records []log.Record, stop int64) []log.Record {
 	n, _ := slices.BinarySearchFunc(records, stop, func(r log.Record, stop int64) int { return cmp.Compare(r.Offset, stop) })
 	return records[:n]
 }

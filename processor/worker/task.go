@@ -353,10 +353,10 @@ func (t *task) take() error {
 		beyond := had - len(t.beforeStop(s, b.Records))
 		for len(b.Records) > beyond && (n%every != 0 || !t.full()) {
 			some := b.Records[:min(every-n%every, len(b.Records)-beyond)]
-			if err := t.fold(s, f, some); err != nil {
+			n += len(some)
+			if err := t.fold(s, f, some); err != nil || t.ending != nil {
 				return err
 			}
-			n += len(some)
 			b.Records = b.Records[len(some):]
 		}
 		if had > len(b.Records) {
@@ -381,7 +381,7 @@ func (t *task) take() error {
 	return nil
 }
 
-// fold handles a source's next records.
+// fold handles a source's next records. At one that halts the source, it makes the task end.
 func (t *task) fold(s *source, f *fetched, records []log.Record) error {
 	var counts crdt.Counts
 	defer t.f.w.metrics.count(&counts)
@@ -416,7 +416,10 @@ func (t *task) fold(s *source, f *fetched, records []log.Record) error {
 		err = s.reader.TakeAll(records, f.evaluated, f.next, done)
 		f.next += len(records)
 	}
-	switch {
+	switch h, halts := errors.AsType[*outcome.Halt](err); {
+	case halts:
+		t.f.keepFieldStats(s.ID, s.fieldStats)
+		t.haltAt(s, h)
 	case errors.Is(err, batcher.ErrAnswers):
 		t.f.suspendForAnswers(s.ID.Input, err)
 		return errRestart

@@ -28,6 +28,7 @@ import (
 	"github.com/watershed-db/watershed/processor/flush"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/meter"
+	"github.com/watershed-db/watershed/processor/outcome"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -89,6 +90,8 @@ type Assigned struct {
 	Read       map[crdt.Source]EmptyRange // how far logs were read before, if that is known
 	// Passed has the rising offsets of the records that verdicts have skipped.
 	Passed map[crdt.Source][]int64
+	// Skips has, for each source, the offset below which an operator has skipped the records that would halt it.
+	Skips map[crdt.Source]int64
 	// Stops has, for each source, the offset from which no record is read for now. It is empty unless the job is being rescaled.
 	Stops map[crdt.Source]int64
 	// Upstream holds the logs whose records reach a source through pipes.
@@ -155,6 +158,8 @@ type Report struct {
 	Fails      bool      // Waits is an error
 	Unanswered bool      // it waits for its function
 	Suspect    *int64    // the offset of a record that is proved to end the processor; nil for none
+	// Halt is the record at which the source waits for an operator; nil for none.
+	Halt *outcome.Halt
 	// Omitted has the latest record of the source's input with each outcome that leaves it out, if that record is of this source.
 	Omitted    []Omission
 	FieldStats FieldStats

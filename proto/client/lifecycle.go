@@ -11,6 +11,11 @@ func (c *Client) SetRate(ctx context.Context, in *watershedv1.SetRateRequest) (*
 	return change(ctx, c, watershedv1.NewLifecycleServiceClient, watershedv1.LifecycleServiceClient.SetRate, in)
 }
 
+// Skip lets a partition go on that has stopped at a record which the job can't apply. It is safe to repeat.
+func (c *Client) Skip(ctx context.Context, in *watershedv1.SkipRequest) (*watershedv1.SkipResponse, error) {
+	return change(ctx, c, watershedv1.NewLifecycleServiceClient, watershedv1.LifecycleServiceClient.Skip, in)
+}
+
 // ReplayJob begins a job's next generation beside the running one. It returns at once; ShowJob tells how far the replay is.
 func (c *Client) ReplayJob(ctx context.Context, in *watershedv1.ReplayRequest) (*watershedv1.ReplayResponse, error) {
 	return change(ctx, c, watershedv1.NewLifecycleServiceClient, watershedv1.LifecycleServiceClient.Replay, in)

@@ -88,6 +88,7 @@ var Methods = map[string]Row{
 	lifecycle + "Replay":  {Least: secure.Editor, On: Jobs, OrDeployment: secure.Operator},
 	lifecycle + "Repair":  {Least: secure.Editor, On: Jobs, OrDeployment: secure.Operator},
 	lifecycle + "Rescale": {Least: secure.Editor, On: Jobs, OrDeployment: secure.Operator},
+	lifecycle + "Skip":    {Least: secure.Editor, On: Jobs, OrDeployment: secure.Operator},
 	lifecycle + "Switch":  {Least: secure.Editor, On: Jobs, OrDeployment: secure.Operator},
 
 	lifecycle + "Defaults":    {Least: secure.Reader, On: Shared},

@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -22,6 +23,27 @@ func causeOf(sr *regionv1.SourceReport) log.Cause {
 		return log.OtherCause
 	}
 	return log.Cause(sr.GetStopCause()).OrFrom(sr.GetStopped())
+}
+
+// boundHalt returns a report's halt, which may be nil, within bounds.
+func boundHalt(h *watershedv1.Halt) *watershedv1.Halt {
+	if h != nil {
+		h.Reason = shorten(h.GetReason())
+	}
+	return h
+}
+
+// Halts returns the records at which the workers have halted their sources. Nobody changes them.
+func (c *Coordinator) Halts() map[Task]*watershedv1.Halt {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	halts := map[Task]*watershedv1.Halt{}
+	for t, s := range c.mu.reported {
+		if s.Halt != nil {
+			halts[t] = s.Halt
+		}
+	}
+	return halts
 }
 
 // stopped returns why a source is stopped, or "" if it is not, and whether it resumes once its log fits again.

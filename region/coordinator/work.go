@@ -64,6 +64,7 @@ type SourceStatus struct {
 	Answered int64                  // the offset that its function has reached within a long poll
 	Fails    bool                   // Waits is an error
 	Sight    *regionv1.Sight        // nil for none; nobody changes it
+	Halt     *watershedv1.Halt      // the same
 }
 
 // Work serves a worker's session on the leader of shard 0. On other nodes it redirects the worker there.
@@ -190,7 +191,7 @@ func (c *Coordinator) report(ctx context.Context, name string, r *regionv1.Worke
 		known := c.take(task, SourceStatus{name, sr.GetLogEnd(), sr.GetOffset(), max(sr.GetRead(), sr.GetOffset()), sr.GetIdle(),
 			shorten(sr.GetWaits()), sr.GetStopped(), causeOf(sr),
 			source.Region != c.o.Region, sr.GetReads(), sr.GetExpired(), sr.Suspect, leftOut(source, sr.GetLeftOut()), sr.GetAnswered(), sr.GetFails(),
-			boundSight(sr.GetSight())})
+			boundSight(sr.GetSight()), boundHalt(sr.GetHalt())})
 		if known && sr.GetUnanswered() {
 			c.unanswered(name, task)
 		}
@@ -430,7 +431,7 @@ func (c *Coordinator) assignment(name string, s *session) (*regionv1.Assignment,
 					Source: crdt.AppendSource(nil, sp.Source), First: crdt.AppendPoint(nil, sp.Point), TopicId: sp.TopicID,
 					Passed: c.mu.registry.Passed(e.Generation, sp.Source), Rate: c.mu.shares[Task{e.Generation, sp.Source}],
 					Stop:      stopOf(state, c.mu.registry, Task{e.Generation, sp.Source}),
-					SidesFrom: sidesFrom(state, c.mu.registry, Task{e.Generation, sp.Source}),
+					SidesFrom: sidesFrom(state, c.mu.registry, Task{e.Generation, sp.Source}), SkipsBelow: c.mu.registry.SkipsBelow(e.Generation, sp.Source),
 				}
 				if i, ok := slices.BinarySearchFunc(read, registry.LogOf(sp.Source), compareEmptyRange); ok {
 					s.ReadFrom, s.ReadTo = read[i].from, read[i].to
@@ -443,7 +444,7 @@ func (c *Coordinator) assignment(name string, s *session) (*regionv1.Assignment,
 			part.Sources = append(part.Sources, &regionv1.AssignedSource{
 				Source: crdt.AppendSource(nil, t.Source), First: crdt.AppendPoint(nil, crdt.Point{}),
 				Passed: c.mu.registry.Passed(e.Generation, t.Source), Rate: c.mu.shares[t], Stop: stopOf(state, c.mu.registry, t),
-				SidesFrom: sidesFrom(state, c.mu.registry, t),
+				SidesFrom: sidesFrom(state, c.mu.registry, t), SkipsBelow: c.mu.registry.SkipsBelow(e.Generation, t.Source),
 			})
 		}
 		if len(part.Sources) > 0 {

@@ -280,10 +280,17 @@ func (l *Link) encode(revision uint64, reports []worker.Report) *regionv1.Worker
 		m.Sources = append(m.Sources, &regionv1.SourceReport{Generation: r.Generation[:],
 			Source: crdt.AppendSource(nil, r.Source), LogEnd: r.LogEnd, Idle: r.Idle, Reads: r.Reads, Offset: r.Offset, Read: r.Read, Waits: strings.ToValidUTF8(r.Waits, ""),
 			Expired: r.Expired, Suspect: r.Suspect, Unanswered: r.Unanswered, Answered: r.Answered,
-			Fails: r.Fails, LeftOut: lists.Map(r.Omitted, leftOut), Sight: fieldStats(r.FieldStats),
+			Fails: r.Fails, Halt: haltOf(r), LeftOut: lists.Map(r.Omitted, leftOut), Sight: fieldStats(r.FieldStats),
 			Stopped: strings.ToValidUTF8(r.Stopped[:min(len(r.Stopped), shard.MaxReason)], ""), StopCause: string(r.Cause)})
 	}
 	return m
+}
+
+func haltOf(r worker.Report) *watershedv1.Halt {
+	if r.Halt == nil {
+		return nil
+	}
+	return &watershedv1.Halt{Offset: r.Halt.Offset, Reason: r.Halt.Reason}
 }
 
 // maxSuspicions bounds those of one source, so that a report of thousands stays small.
@@ -310,7 +317,7 @@ func decode(a *regionv1.Assignment) ([]worker.Assigned, error) {
 	for _, j := range a.GetJobs() {
 		w := worker.Assigned{Name: j.GetName(), File: j.GetFile(), Suffix: j.GetSuffix(), Upstream: map[crdt.Source][]worker.Upstream{},
 			Passed: map[crdt.Source][]int64{}, Start: j.StartMs, Sides: decodeSides(j)}
-		w.Stops = map[crdt.Source]int64{}
+		w.Stops, w.Skips = map[crdt.Source]int64{}, map[crdt.Source]int64{}
 		for _, p := range j.GetPinned() {
 			w.Pinned = append(w.Pinned, job.Pinned{Name: p.GetName(), Version: uint16(p.GetVersion())})
 		}
@@ -339,6 +346,9 @@ func decode(a *regionv1.Assignment) ([]worker.Assigned, error) {
 			rates[id.Region] += s.GetRate()
 			if from := s.GetSidesFrom(); from > 0 {
 				w.Sides.From[id] = from
+			}
+			if below := s.GetSkipsBelow(); below > 0 {
+				w.Skips[id] = below
 			}
 			if s.Stop != nil {
 				w.Stops[id] = s.GetStop()

@@ -3,6 +3,7 @@ package service
 import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -24,6 +25,10 @@ func (s *Server) sourcesOf(e registry.Entry, states []*shard.State, stands map[k
 		work := s.o.Coordinator.Status(coordinator.Task{Generation: e.Generation, Source: at.Source})
 		src.Worker, src.LogEnd, src.Waits, src.Stopped, src.Copied = work.Worker, work.LogEnd, work.Waits, work.Stopped, work.Copied
 		src.StopCause = string(work.Cause)
+		if work.Halt != nil {
+			name := states[0].Registry().LineageOf(e).NameOf(e.Generation)
+			src.Halt, src.Stopped, src.StopCause = work.Halt, haltedAt(name, at.Source, work.Halt.GetOffset()), string(log.BadRecord)
+		}
 		src.Troubled = (!work.Reads || work.Fails) && work.Waits != ""
 		src.Expired = expired[at.Source]
 		if states[0].Format < format.Expiry {
@@ -43,7 +48,7 @@ func (s *Server) sourcesOf(e registry.Entry, states []*shard.State, stands map[k
 		src.Sealed = states[0].Registry().Seal(registry.LogOf(at.Source)) != nil
 		if src.Sealed {
 			src.Worker, src.Waits, src.Stopped, src.Idle = "", "", "", false
-			src.StopCause = ""
+			src.StopCause, src.Halt = "", nil
 		}
 		list = append(list, src)
 	}

@@ -34,6 +34,7 @@ type standstill struct{ watermark, since int64 }
 func (r *Reporter) lookAtJobs(first *replica.Replica, now int64, rates *history.Rates) *jobLook {
 	st := first.State()
 	look, still := &jobLook{byGeneration: map[crdt.GenerationID]*reportv1.JobStatus{}}, map[crdt.GenerationID]standstill{}
+	halts := r.o.Coordinator.Halts()
 	for _, ref := range refsOf(st.Registry(), true) {
 		id, name := ref.generation.ID, ref.name()
 		j := &reportv1.JobStatus{Job: &watershedv1.JobOverview{
@@ -44,6 +45,11 @@ func (r *Reporter) lookAtJobs(first *replica.Replica, now int64, rates *history.
 		for _, x := range st.Registry().Stopped(id) {
 			if st.Registry().Seal(registry.LogOf(x.Source)) == nil {
 				j.Stopped = append(j.Stopped, &reportv1.StoppedSource{Source: logName(x.Source), Reason: summary.Clip(x.Reason)})
+			}
+		}
+		for t, h := range halts {
+			if t.Generation == id {
+				j.Stopped = append(j.Stopped, &reportv1.StoppedSource{Source: logName(t.Source), Reason: summary.Clip(haltedAt(name, t.Source, h.GetOffset()))})
 			}
 		}
 		g := st.Generation(id)

@@ -35,6 +35,8 @@ func nameJobs(request any) {
 		rename(&in.Name, &in.To)
 	case *watershedv1.RescaleRequest:
 		rename(&in.Name)
+	case *watershedv1.SkipRequest:
+		rename(&in.Name)
 	case *watershedv1.RepairRequest:
 		rename(&in.Name)
 	case *watershedv1.AuditRequest:

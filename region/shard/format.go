@@ -21,7 +21,7 @@ func FormatOf(c Command) uint32 { return uint32(commandFormat(c)) }
 
 // commandFormat is the first format that has a command: its kind, and what its body holds.
 func commandFormat(c Command) byte {
-	if needs := registry.LineageFormat(c); needs > 0 {
+	if needs := max(registry.LineageFormat(c), registry.SkipFormat(c)); needs > 0 {
 		return byte(needs)
 	}
 	if x, ok := c.(interface{ Parted() bool }); ok && x.Parted() {

@@ -148,3 +148,25 @@ func (w *Runner) reportCase(ctx context.Context, id []byte, from *uint32) (*peer
 		return []registry.ShardPoint{{Shard: id, Generation: v.Generation, SourcePoint: crdt.SourcePoint{Source: v.Source, Point: at.Points[v.Source]}}}, err
 	})
 }
+
+// Skip lets a generation go past the records that halt one of its sources, up to and including an offset. It returns the regions that
+// have yet to hear of it.
+func (w *Runner) Skip(ctx context.Context, id crdt.GenerationID, s crdt.Source, offset int64) (missing []string, _ error) {
+	if w.CommonFormat(ctx) < format.Skips {
+		return nil, status.Errorf(codes.FailedPrecondition, "skipping a record needs storage format %d in every region: run `watershed upgrade --to %[1]d`", format.Skips)
+	}
+	result, err := w.Submit(ctx, &registry.EnterVerdict{Verdict: registry.NewSkip(id, s, offset, time.Now().UnixMilli())})
+	if err != nil {
+		return nil, err
+	}
+	if !result.Code.Accepted() {
+		return nil, status.Error(codes.FailedPrecondition, result.Reason)
+	}
+	_, missing = w.AwaitEntry(ctx, func(r *registry.Registry) uint64 {
+		if r.SkipsBelow(id, s) <= offset {
+			return 0
+		}
+		return r.Position()
+	})
+	return missing, nil
+}

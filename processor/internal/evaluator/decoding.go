@@ -48,9 +48,9 @@ func (k *Evaluator) undecoded(err error) outcome.Decision {
 }
 
 // showFields tells a Result about the fields of the record that was decoded last.
-func (k *Evaluator) showFields(l *Result, deletes bool) {
+func (k *Evaluator) showFields(r *log.Record, l *Result, deletes bool) {
 	l.States, l.Deletes = k.row.States[:len(k.input.Fields)], deletes
 	if !deletes && (k.input.Connect || k.input.Encoding != nil) {
-		l.Writer = k.writers.Last(k.input, k.view, k.decoder)
+		l.Writer = k.writers.Last(k.input, k.view, k.decoder, r.Value)
 	}
 }

@@ -139,7 +139,7 @@ func (k *Evaluator) Evaluate(r *log.Record, l *Result) {
 
 // evaluate is Evaluate, and keeps the lists of earlier records.
 func (k *Evaluator) evaluate(r *log.Record, l *Result) {
-	l.Moves, l.States, l.Taken, l.Made, l.Writer = false, nil, 0, nil, nil
+	l.Moves, l.States, l.Taken, l.Made, l.Writer, l.Objection = false, nil, 0, nil, nil, ""
 	l.Early = k.input.Startup.Mode == plan.FromTimestamp && r.Timestamp != log.NoTimestamp && r.Timestamp < k.input.Startup.Timestamp
 	if k.unhashed {
 		l.Decision = k.judgeAsMeant(r, l)
@@ -147,6 +147,9 @@ func (k *Evaluator) evaluate(r *log.Record, l *Result) {
 		k.hasher.Load(r.Offset, r.Timestamp, r.Key, r.Value, r.Headers)
 		l.Decision = k.judgeAsMeant(r, l)
 		k.hasher.Sum(&l.Hash)
+	}
+	if k.input.Halts && (l.Decision.Outcome == crdt.Invalid || l.Decision.Outcome == crdt.Implausible) {
+		l.Objection = l.Decision.Reason
 	}
 	if k.input.Position != nil {
 		l.Position = 0
@@ -186,7 +189,7 @@ func (k *Evaluator) judge(r *log.Record, l *Result) (v outcome.Decision) {
 	if err != nil {
 		return k.undecoded(err)
 	}
-	k.showFields(l, k.view != nil && k.view.Op == "d")
+	k.showFields(r, l, k.view != nil && k.view.Op == "d")
 	et, err := k.eventTime()
 	if err != nil {
 		v.Reason = k.because(err)

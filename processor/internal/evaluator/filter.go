@@ -40,7 +40,7 @@ func (f *Filter) Pass(r *log.Record) (*decode.Row, error) {
 	if err != nil {
 		return nil, err
 	}
-	f.k.showFields(&f.l, false)
+	f.k.showFields(r, &f.l, false)
 	if passes, err := f.k.where(); !passes {
 		return nil, err
 	}

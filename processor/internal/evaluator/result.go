@@ -29,6 +29,8 @@ type Result struct {
 	Height   uint64  // of an input with a plan.PeakFilter
 	Position uint64  // of a counted record, if its input has a plan.Position; else 0
 	FlatRow  FlatRow // of an input with UniqueRows
+	// Objection says why the partition stops at the record. It decides no outcome: once it is skipped, the record counts as Decision says.
+	Objection string
 }
 
 // Made holds the rows that a record has become: by a user function, by explode, or by an update of a primary key.

@@ -116,7 +116,7 @@ func (k *Evaluator) judgeVersion(r *log.Record, l *Result) outcome.Decision {
 		return outcome.Decision{Outcome: crdt.Counted, Time: crdt.MinTime}
 	}
 	if r.Value != nil {
-		k.showFields(l, deletes || (k.input.Envelope == plan.Upsert && k.flagsDelete()))
+		k.showFields(r, l, deletes || (k.input.Envelope == plan.Upsert && k.flagsDelete()))
 	}
 	if k.patcher != nil {
 		k.findMissing(l.Writer)

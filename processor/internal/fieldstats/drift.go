@@ -142,6 +142,7 @@ func (s *Stats) watch(offset int64, l *evaluator.Result) {
 	}
 	d.records++
 	if l.Writer != nil {
+		s.succeed(l)
 		s.watchWritten(offset, l)
 		return
 	}
@@ -177,7 +178,7 @@ func (d *drift) noteInvalid(offset int64, l *evaluator.Result) {
 func (s *Stats) watchWritten(offset int64, l *evaluator.Result) {
 	d, w := &s.drift, l.Writer
 	if w != d.last && d.ageOf(w) < 0 {
-		d.writers = append(slices.Clip(d.writers[len(d.writers)/view.MaxWriters:]), w)
+		d.writers = appendBounded(d.writers, w)
 	}
 	d.last = w
 	for i := range d.fields {

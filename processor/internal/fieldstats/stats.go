@@ -31,6 +31,7 @@ type Stats struct {
 	timed, in1970 uint64               // records with an event time, and those with one that a coarser unit would make plausible
 	sample        *sample
 	drift         drift
+	succession    succession
 }
 
 // Mixed is what a min or max has taken.

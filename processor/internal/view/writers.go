@@ -44,6 +44,7 @@ func WatchedFields(in *plan.Input) (all []WatchedField) {
 type Writer struct {
 	ID     schema.Hash
 	Name   string
+	Number int32 // its id in the schema registry, where a later schema has a greater one; 0 without
 	Fields []WrittenField
 	// Defaults says that the job's own schema gives a value to a field that this one lacks.
 	Defaults bool
@@ -61,6 +62,16 @@ type WrittenField struct {
 func (w *Writer) Lacks(i int, states []decode.State) bool {
 	f := &w.Fields[i]
 	return f.missing && (w.Defaults || f.Member != nil || states[f.Field] == decode.Absent)
+}
+
+// Drops returns the name of a field that an earlier schema has and a record of this one lacks, or "". A nil schema has all fields.
+func (w *Writer) Drops(earlier *Writer, states []decode.State) string {
+	for i, f := range w.Fields {
+		if w.Lacks(i, states) && !f.Replaced && (earlier == nil || !earlier.Fields[i].missing) {
+			return f.Name
+		}
+	}
+	return ""
 }
 
 // kindOfType names the kinds of values between which an expression changes its meaning. It returns "" for other types.
@@ -99,7 +110,7 @@ type writerKey struct {
 type Writers struct{ known map[writerKey]*Writer }
 
 // Last returns the writer of the record that a view has read last, or without a view a decoder. It returns nil if that has no schema.
-func (ws *Writers) Last(in *plan.Input, v *View, decoder decode.Decoder) *Writer {
+func (ws *Writers) Last(in *plan.Input, v *View, decoder decode.Decoder, value []byte) *Writer {
 	var key writerKey
 	if v != nil {
 		key.side, decoder = v.last, v.last.decoder
@@ -115,6 +126,9 @@ func (ws *Writers) Last(in *plan.Input, v *View, decoder decode.Decoder) *Writer
 		return w
 	}
 	w := &Writer{ID: of.Type.Written(), Name: of.Type.Name, Defaults: of.Reader != nil}
+	if in.Encoding != nil && in.Encoding.Confluent {
+		w.Number, _ = schema.IDOf(value)
+	}
 	w.Fields = lists.Map(WatchedFields(in), func(f WatchedField) WrittenField {
 		path := in.Path(in.Fields[f.Field], plan.After)
 		if key.side != nil {

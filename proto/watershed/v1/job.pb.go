@@ -2339,9 +2339,10 @@ type JobSource struct {
 	Waits    string                 `protobuf:"bytes,9,opt,name=waits,proto3" json:"waits,omitempty"`         // why it holds the watermark back although it may have no records; "" if it is idle, or if that is not known here
 	Expired  uint64                 `protobuf:"varint,10,opt,name=expired,proto3" json:"expired,omitempty"`   // counted records whose windows retention had already removed, of those that this region has read
 	Troubled bool                   `protobuf:"varint,11,opt,name=troubled,proto3" json:"troubled,omitempty"` // it is not being read, and waits says why
-	// The code for stopped: archive_file, topic_replaced, records_gone, truncated, rewritten, unusable_copy, unknown_topic or other.
+	// The code for stopped: archive_file, topic_replaced, records_gone, truncated, rewritten, unusable_copy, unknown_topic, record or other.
 	// It is "" if only the message was recorded, as by older builds.
 	StopCause     string `protobuf:"bytes,12,opt,name=stop_cause,json=stopCause,proto3" json:"stop_cause,omitempty"`
+	Halt          *Halt  `protobuf:"bytes,13,opt,name=halt,proto3" json:"halt,omitempty"` // set if stop_cause is record
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2460,6 +2461,66 @@ func (x *JobSource) GetStopCause() string {
 	return ""
 }
 
+func (x *JobSource) GetHalt() *Halt {
+	if x != nil {
+		return x.Halt
+	}
+	return nil
+}
+
+// Halt is a record at which a partition has stopped, because the job can't apply it.
+type Halt struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Offset        int64                  `protobuf:"varint,1,opt,name=offset,proto3" json:"offset,omitempty"`
+	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"` // may quote the record
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Halt) Reset() {
+	*x = Halt{}
+	mi := &file_watershed_v1_job_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Halt) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Halt) ProtoMessage() {}
+
+func (x *Halt) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_job_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Halt.ProtoReflect.Descriptor instead.
+func (*Halt) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *Halt) GetOffset() int64 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+func (x *Halt) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
 type ListJobsRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	WithPipes bool                   `protobuf:"varint,1,opt,name=with_pipes,json=withPipes,proto3" json:"with_pipes,omitempty"` // JobService lists pipes too
@@ -2475,7 +2536,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[28]
+	mi := &file_watershed_v1_job_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2487,7 +2548,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[28]
+	mi := &file_watershed_v1_job_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2500,7 +2561,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{28}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ListJobsRequest) GetWithPipes() bool {
@@ -2555,7 +2616,7 @@ type ListJobsResponse struct {
 
 func (x *ListJobsResponse) Reset() {
 	*x = ListJobsResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[29]
+	mi := &file_watershed_v1_job_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2567,7 +2628,7 @@ func (x *ListJobsResponse) String() string {
 func (*ListJobsResponse) ProtoMessage() {}
 
 func (x *ListJobsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[29]
+	mi := &file_watershed_v1_job_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2580,7 +2641,7 @@ func (x *ListJobsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsResponse.ProtoReflect.Descriptor instead.
 func (*ListJobsResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{29}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ListJobsResponse) GetJobs() []*Job {
@@ -2611,7 +2672,7 @@ type ShowJobRequest struct {
 
 func (x *ShowJobRequest) Reset() {
 	*x = ShowJobRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[30]
+	mi := &file_watershed_v1_job_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2623,7 +2684,7 @@ func (x *ShowJobRequest) String() string {
 func (*ShowJobRequest) ProtoMessage() {}
 
 func (x *ShowJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[30]
+	mi := &file_watershed_v1_job_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2636,7 +2697,7 @@ func (x *ShowJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowJobRequest.ProtoReflect.Descriptor instead.
 func (*ShowJobRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{30}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ShowJobRequest) GetName() string {
@@ -2678,7 +2739,7 @@ type ShowJobResponse struct {
 
 func (x *ShowJobResponse) Reset() {
 	*x = ShowJobResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[31]
+	mi := &file_watershed_v1_job_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2690,7 +2751,7 @@ func (x *ShowJobResponse) String() string {
 func (*ShowJobResponse) ProtoMessage() {}
 
 func (x *ShowJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[31]
+	mi := &file_watershed_v1_job_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2703,7 +2764,7 @@ func (x *ShowJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowJobResponse.ProtoReflect.Descriptor instead.
 func (*ShowJobResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{31}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ShowJobResponse) GetJob() *Job {
@@ -2737,7 +2798,7 @@ type DeleteJobRequest struct {
 
 func (x *DeleteJobRequest) Reset() {
 	*x = DeleteJobRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[32]
+	mi := &file_watershed_v1_job_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2749,7 +2810,7 @@ func (x *DeleteJobRequest) String() string {
 func (*DeleteJobRequest) ProtoMessage() {}
 
 func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[32]
+	mi := &file_watershed_v1_job_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2762,7 +2823,7 @@ func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobRequest.ProtoReflect.Descriptor instead.
 func (*DeleteJobRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{32}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *DeleteJobRequest) GetName() string {
@@ -2789,7 +2850,7 @@ type DeleteJobResponse struct {
 
 func (x *DeleteJobResponse) Reset() {
 	*x = DeleteJobResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[33]
+	mi := &file_watershed_v1_job_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2801,7 +2862,7 @@ func (x *DeleteJobResponse) String() string {
 func (*DeleteJobResponse) ProtoMessage() {}
 
 func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[33]
+	mi := &file_watershed_v1_job_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2814,7 +2875,7 @@ func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobResponse.ProtoReflect.Descriptor instead.
 func (*DeleteJobResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{33}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *DeleteJobResponse) GetExisted() bool {
@@ -3053,7 +3114,7 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\x06for_ms\x18\x05 \x01(\x03R\x05forMs\x12\x10\n" +
 	"\x03due\x18\x06 \x01(\tR\x03due\x12\x14\n" +
 	"\x05cause\x18\a \x01(\tR\x05cause\x12\x18\n" +
-	"\asources\x18\b \x01(\rR\asources\"\xca\x02\n" +
+	"\asources\x18\b \x01(\rR\asources\"\xf2\x02\n" +
 	"\tJobSource\x12/\n" +
 	"\x05point\x18\x01 \x01(\v2\x19.watershed.v1.SourcePointR\x05point\x12\x16\n" +
 	"\x06worker\x18\x02 \x01(\tR\x06worker\x12\x17\n" +
@@ -3068,7 +3129,11 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	" \x01(\x04R\aexpired\x12\x1a\n" +
 	"\btroubled\x18\v \x01(\bR\btroubled\x12\x1d\n" +
 	"\n" +
-	"stop_cause\x18\f \x01(\tR\tstopCause\"\xd3\x01\n" +
+	"stop_cause\x18\f \x01(\tR\tstopCause\x12&\n" +
+	"\x04halt\x18\r \x01(\v2\x12.watershed.v1.HaltR\x04halt\"6\n" +
+	"\x04Halt\x12\x16\n" +
+	"\x06offset\x18\x01 \x01(\x03R\x06offset\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"\xd3\x01\n" +
 	"\x0fListJobsRequest\x12\x1d\n" +
 	"\n" +
 	"with_pipes\x18\x01 \x01(\bR\twithPipes\x12\x19\n" +
@@ -3128,7 +3193,7 @@ func file_watershed_v1_job_proto_rawDescGZIP() []byte {
 	return file_watershed_v1_job_proto_rawDescData
 }
 
-var file_watershed_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
+var file_watershed_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
 var file_watershed_v1_job_proto_goTypes = []any{
 	(*ValidateJobRequest)(nil),  // 0: watershed.v1.ValidateJobRequest
 	(*ValidateJobResponse)(nil), // 1: watershed.v1.ValidateJobResponse
@@ -3158,15 +3223,16 @@ var file_watershed_v1_job_proto_goTypes = []any{
 	(*SinkRepair)(nil),          // 25: watershed.v1.SinkRepair
 	(*Stall)(nil),               // 26: watershed.v1.Stall
 	(*JobSource)(nil),           // 27: watershed.v1.JobSource
-	(*ListJobsRequest)(nil),     // 28: watershed.v1.ListJobsRequest
-	(*ListJobsResponse)(nil),    // 29: watershed.v1.ListJobsResponse
-	(*ShowJobRequest)(nil),      // 30: watershed.v1.ShowJobRequest
-	(*ShowJobResponse)(nil),     // 31: watershed.v1.ShowJobResponse
-	(*DeleteJobRequest)(nil),    // 32: watershed.v1.DeleteJobRequest
-	(*DeleteJobResponse)(nil),   // 33: watershed.v1.DeleteJobResponse
-	(*Columns)(nil),             // 34: watershed.v1.Columns
-	(*SourcePoint)(nil),         // 35: watershed.v1.SourcePoint
-	(*ShardState)(nil),          // 36: watershed.v1.ShardState
+	(*Halt)(nil),                // 28: watershed.v1.Halt
+	(*ListJobsRequest)(nil),     // 29: watershed.v1.ListJobsRequest
+	(*ListJobsResponse)(nil),    // 30: watershed.v1.ListJobsResponse
+	(*ShowJobRequest)(nil),      // 31: watershed.v1.ShowJobRequest
+	(*ShowJobResponse)(nil),     // 32: watershed.v1.ShowJobResponse
+	(*DeleteJobRequest)(nil),    // 33: watershed.v1.DeleteJobRequest
+	(*DeleteJobResponse)(nil),   // 34: watershed.v1.DeleteJobResponse
+	(*Columns)(nil),             // 35: watershed.v1.Columns
+	(*SourcePoint)(nil),         // 36: watershed.v1.SourcePoint
+	(*ShardState)(nil),          // 37: watershed.v1.ShardState
 }
 var file_watershed_v1_job_proto_depIdxs = []int32{
 	3,  // 0: watershed.v1.ValidateJobRequest.together:type_name -> watershed.v1.JobFile
@@ -3179,7 +3245,7 @@ var file_watershed_v1_job_proto_depIdxs = []int32{
 	27, // 7: watershed.v1.Job.sources:type_name -> watershed.v1.JobSource
 	24, // 8: watershed.v1.Job.left_out:type_name -> watershed.v1.LeftOut
 	26, // 9: watershed.v1.Job.stalls:type_name -> watershed.v1.Stall
-	34, // 10: watershed.v1.Job.columns:type_name -> watershed.v1.Columns
+	35, // 10: watershed.v1.Job.columns:type_name -> watershed.v1.Columns
 	18, // 11: watershed.v1.Job.lineage:type_name -> watershed.v1.Lineage
 	15, // 12: watershed.v1.Job.progress:type_name -> watershed.v1.Progress
 	25, // 13: watershed.v1.Job.repairs:type_name -> watershed.v1.SinkRepair
@@ -3192,44 +3258,45 @@ var file_watershed_v1_job_proto_depIdxs = []int32{
 	8,  // 20: watershed.v1.Job.reads:type_name -> watershed.v1.Dependency
 	8,  // 21: watershed.v1.Job.read_by:type_name -> watershed.v1.Dependency
 	9,  // 22: watershed.v1.Job.cut:type_name -> watershed.v1.Cut
-	35, // 23: watershed.v1.Cut.holder:type_name -> watershed.v1.SourcePoint
+	36, // 23: watershed.v1.Cut.holder:type_name -> watershed.v1.SourcePoint
 	16, // 24: watershed.v1.Progress.copy:type_name -> watershed.v1.CopyProgress
-	35, // 25: watershed.v1.Addition.cutover:type_name -> watershed.v1.SourcePoint
+	36, // 25: watershed.v1.Addition.cutover:type_name -> watershed.v1.SourcePoint
 	22, // 26: watershed.v1.Lineage.generations:type_name -> watershed.v1.Generation
 	23, // 27: watershed.v1.Lineage.timeline:type_name -> watershed.v1.Segment
 	21, // 28: watershed.v1.Lineage.dropped:type_name -> watershed.v1.DroppedHistory
 	20, // 29: watershed.v1.Lineage.cutovers:type_name -> watershed.v1.Cutover
 	19, // 30: watershed.v1.Lineage.rescale:type_name -> watershed.v1.Rescale
-	35, // 31: watershed.v1.Cutover.offsets:type_name -> watershed.v1.SourcePoint
-	35, // 32: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
-	7,  // 33: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
-	7,  // 34: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
-	36, // 35: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
-	0,  // 36: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	4,  // 37: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	28, // 38: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
-	30, // 39: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
-	32, // 40: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	0,  // 41: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	4,  // 42: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	28, // 43: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
-	30, // 44: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
-	32, // 45: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	1,  // 46: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	6,  // 47: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	29, // 48: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
-	31, // 49: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
-	33, // 50: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	1,  // 51: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	6,  // 52: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	29, // 53: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
-	31, // 54: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
-	33, // 55: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	46, // [46:56] is the sub-list for method output_type
-	36, // [36:46] is the sub-list for method input_type
-	36, // [36:36] is the sub-list for extension type_name
-	36, // [36:36] is the sub-list for extension extendee
-	0,  // [0:36] is the sub-list for field type_name
+	36, // 31: watershed.v1.Cutover.offsets:type_name -> watershed.v1.SourcePoint
+	36, // 32: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
+	28, // 33: watershed.v1.JobSource.halt:type_name -> watershed.v1.Halt
+	7,  // 34: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
+	7,  // 35: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
+	37, // 36: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
+	0,  // 37: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	4,  // 38: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	29, // 39: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
+	31, // 40: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
+	33, // 41: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	0,  // 42: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	4,  // 43: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	29, // 44: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
+	31, // 45: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
+	33, // 46: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	1,  // 47: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	6,  // 48: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	30, // 49: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
+	32, // 50: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
+	34, // 51: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	1,  // 52: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	6,  // 53: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	30, // 54: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
+	32, // 55: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
+	34, // 56: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	47, // [47:57] is the sub-list for method output_type
+	37, // [37:47] is the sub-list for method input_type
+	37, // [37:37] is the sub-list for extension type_name
+	37, // [37:37] is the sub-list for extension extendee
+	0,  // [0:37] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_job_proto_init() }
@@ -3242,15 +3309,15 @@ func file_watershed_v1_job_proto_init() {
 	file_watershed_v1_job_proto_msgTypes[15].OneofWrappers = []any{}
 	file_watershed_v1_job_proto_msgTypes[17].OneofWrappers = []any{}
 	file_watershed_v1_job_proto_msgTypes[22].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[28].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[30].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[29].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[31].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_job_proto_rawDesc), len(file_watershed_v1_job_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   34,
+			NumMessages:   35,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

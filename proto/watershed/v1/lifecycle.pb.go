@@ -305,6 +305,110 @@ func (x *SetRateResponse) GetWarnings() []string {
 	return nil
 }
 
+type SkipRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`      // of the job, or of one of its generations
+	Source        string                 `protobuf:"bytes,2,opt,name=source,proto3" json:"source,omitempty"`  // REGION/TOPIC/PARTITION, and @INCARNATION unless it is the first
+	Offset        int64                  `protobuf:"varint,3,opt,name=offset,proto3" json:"offset,omitempty"` // no record up to and including this offset stops the partition
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SkipRequest) Reset() {
+	*x = SkipRequest{}
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SkipRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SkipRequest) ProtoMessage() {}
+
+func (x *SkipRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SkipRequest.ProtoReflect.Descriptor instead.
+func (*SkipRequest) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *SkipRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *SkipRequest) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *SkipRequest) GetOffset() int64 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+type SkipResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Missing       []string               `protobuf:"bytes,1,rep,name=missing,proto3" json:"missing,omitempty"` // regions that are unreachable now and will learn of it later
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SkipResponse) Reset() {
+	*x = SkipResponse{}
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SkipResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SkipResponse) ProtoMessage() {}
+
+func (x *SkipResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SkipResponse.ProtoReflect.Descriptor instead.
+func (*SkipResponse) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *SkipResponse) GetMissing() []string {
+	if x != nil {
+		return x.Missing
+	}
+	return nil
+}
+
 type ReplayRequest struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Name     string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // of the job; "" for the one that the file names
@@ -328,7 +432,7 @@ type ReplayRequest struct {
 
 func (x *ReplayRequest) Reset() {
 	*x = ReplayRequest{}
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[5]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -340,7 +444,7 @@ func (x *ReplayRequest) String() string {
 func (*ReplayRequest) ProtoMessage() {}
 
 func (x *ReplayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[5]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -353,7 +457,7 @@ func (x *ReplayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayRequest.ProtoReflect.Descriptor instead.
 func (*ReplayRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{5}
+	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ReplayRequest) GetName() string {
@@ -458,7 +562,7 @@ type ReplayResponse struct {
 
 func (x *ReplayResponse) Reset() {
 	*x = ReplayResponse{}
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[6]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -470,7 +574,7 @@ func (x *ReplayResponse) String() string {
 func (*ReplayResponse) ProtoMessage() {}
 
 func (x *ReplayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[6]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -483,7 +587,7 @@ func (x *ReplayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayResponse.ProtoReflect.Descriptor instead.
 func (*ReplayResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{6}
+	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ReplayResponse) GetLineage() *Lineage {
@@ -569,7 +673,7 @@ type InputWay struct {
 
 func (x *InputWay) Reset() {
 	*x = InputWay{}
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[7]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -581,7 +685,7 @@ func (x *InputWay) String() string {
 func (*InputWay) ProtoMessage() {}
 
 func (x *InputWay) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[7]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -594,7 +698,7 @@ func (x *InputWay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InputWay.ProtoReflect.Descriptor instead.
 func (*InputWay) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{7}
+	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *InputWay) GetTopic() string {
@@ -644,7 +748,7 @@ type SwitchRequest struct {
 
 func (x *SwitchRequest) Reset() {
 	*x = SwitchRequest{}
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[8]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -656,7 +760,7 @@ func (x *SwitchRequest) String() string {
 func (*SwitchRequest) ProtoMessage() {}
 
 func (x *SwitchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[8]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -669,7 +773,7 @@ func (x *SwitchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SwitchRequest.ProtoReflect.Descriptor instead.
 func (*SwitchRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{8}
+	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *SwitchRequest) GetName() string {
@@ -744,7 +848,7 @@ type SwitchResponse struct {
 
 func (x *SwitchResponse) Reset() {
 	*x = SwitchResponse{}
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[9]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -756,7 +860,7 @@ func (x *SwitchResponse) String() string {
 func (*SwitchResponse) ProtoMessage() {}
 
 func (x *SwitchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[9]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -769,7 +873,7 @@ func (x *SwitchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SwitchResponse.ProtoReflect.Descriptor instead.
 func (*SwitchResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{9}
+	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *SwitchResponse) GetLineage() *Lineage {
@@ -833,7 +937,7 @@ type RescaleRequest struct {
 
 func (x *RescaleRequest) Reset() {
 	*x = RescaleRequest{}
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[10]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -845,7 +949,7 @@ func (x *RescaleRequest) String() string {
 func (*RescaleRequest) ProtoMessage() {}
 
 func (x *RescaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[10]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -858,7 +962,7 @@ func (x *RescaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescaleRequest.ProtoReflect.Descriptor instead.
 func (*RescaleRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{10}
+	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *RescaleRequest) GetName() string {
@@ -900,7 +1004,7 @@ type RescaleResponse struct {
 
 func (x *RescaleResponse) Reset() {
 	*x = RescaleResponse{}
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[11]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -912,7 +1016,7 @@ func (x *RescaleResponse) String() string {
 func (*RescaleResponse) ProtoMessage() {}
 
 func (x *RescaleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[11]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -925,7 +1029,7 @@ func (x *RescaleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescaleResponse.ProtoReflect.Descriptor instead.
 func (*RescaleResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{11}
+	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RescaleResponse) GetLineage() *Lineage {
@@ -961,7 +1065,7 @@ type RepairRequest struct {
 
 func (x *RepairRequest) Reset() {
 	*x = RepairRequest{}
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[12]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -973,7 +1077,7 @@ func (x *RepairRequest) String() string {
 func (*RepairRequest) ProtoMessage() {}
 
 func (x *RepairRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[12]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -986,7 +1090,7 @@ func (x *RepairRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepairRequest.ProtoReflect.Descriptor instead.
 func (*RepairRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{12}
+	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RepairRequest) GetName() string {
@@ -1028,7 +1132,7 @@ type RepairResponse struct {
 
 func (x *RepairResponse) Reset() {
 	*x = RepairResponse{}
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[13]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1040,7 +1144,7 @@ func (x *RepairResponse) String() string {
 func (*RepairResponse) ProtoMessage() {}
 
 func (x *RepairResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[13]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1053,7 +1157,7 @@ func (x *RepairResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepairResponse.ProtoReflect.Descriptor instead.
 func (*RepairResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{13}
+	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RepairResponse) GetSinks() []*SinkRepair {
@@ -1100,7 +1204,13 @@ const file_watershed_v1_lifecycle_proto_rawDesc = "" +
 	"\alineage\x18\x01 \x01(\v2\x15.watershed.v1.LineageR\alineage\x12\x18\n" +
 	"\achanged\x18\x02 \x01(\bR\achanged\x12\x18\n" +
 	"\amissing\x18\x03 \x03(\tR\amissing\x12\x1a\n" +
-	"\bwarnings\x18\x04 \x03(\tR\bwarnings\"\x82\x03\n" +
+	"\bwarnings\x18\x04 \x03(\tR\bwarnings\"Q\n" +
+	"\vSkipRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06source\x18\x02 \x01(\tR\x06source\x12\x16\n" +
+	"\x06offset\x18\x03 \x01(\x03R\x06offset\"(\n" +
+	"\fSkipResponse\x12\x18\n" +
+	"\amissing\x18\x01 \x03(\tR\amissing\"\x82\x03\n" +
 	"\rReplayRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1b\n" +
 	"\tfile_name\x18\x02 \x01(\tR\bfileName\x12\x12\n" +
@@ -1182,13 +1292,14 @@ const file_watershed_v1_lifecycle_proto_rawDesc = "" +
 	"\x0eRepairResponse\x12.\n" +
 	"\x05sinks\x18\x01 \x03(\v2\x18.watershed.v1.SinkRepairR\x05sinks\x12\x14\n" +
 	"\x05ended\x18\x02 \x01(\bR\x05ended\x12\x1c\n" +
-	"\tunchecked\x18\x03 \x03(\tR\tunchecked2\x8f\x04\n" +
+	"\tunchecked\x18\x03 \x03(\tR\tunchecked2\xce\x04\n" +
 	"\x10LifecycleService\x12F\n" +
 	"\aSetRate\x12\x1c.watershed.v1.SetRateRequest\x1a\x1d.watershed.v1.SetRateResponse\x12C\n" +
 	"\x06Replay\x12\x1b.watershed.v1.ReplayRequest\x1a\x1c.watershed.v1.ReplayResponse\x12C\n" +
 	"\x06Switch\x12\x1b.watershed.v1.SwitchRequest\x1a\x1c.watershed.v1.SwitchResponse\x12F\n" +
 	"\aRescale\x12\x1c.watershed.v1.RescaleRequest\x1a\x1d.watershed.v1.RescaleResponse\x12E\n" +
-	"\x06Repair\x12\x1b.watershed.v1.RepairRequest\x1a\x1c.watershed.v1.RepairResponse0\x01\x12I\n" +
+	"\x06Repair\x12\x1b.watershed.v1.RepairRequest\x1a\x1c.watershed.v1.RepairResponse0\x01\x12=\n" +
+	"\x04Skip\x12\x19.watershed.v1.SkipRequest\x1a\x1a.watershed.v1.SkipResponse\x12I\n" +
 	"\bDefaults\x12\x1d.watershed.v1.DefaultsRequest\x1a\x1e.watershed.v1.DefaultsResponse\x12O\n" +
 	"\vSetDefaults\x12 .watershed.v1.SetDefaultsRequest\x1a\x1e.watershed.v1.DefaultsResponseBBZ@github.com/watershed-db/watershed/proto/watershed/v1;watershedv1b\x06proto3"
 
@@ -1204,49 +1315,53 @@ func file_watershed_v1_lifecycle_proto_rawDescGZIP() []byte {
 	return file_watershed_v1_lifecycle_proto_rawDescData
 }
 
-var file_watershed_v1_lifecycle_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
+var file_watershed_v1_lifecycle_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
 var file_watershed_v1_lifecycle_proto_goTypes = []any{
 	(*DefaultsRequest)(nil),    // 0: watershed.v1.DefaultsRequest
 	(*SetDefaultsRequest)(nil), // 1: watershed.v1.SetDefaultsRequest
 	(*DefaultsResponse)(nil),   // 2: watershed.v1.DefaultsResponse
 	(*SetRateRequest)(nil),     // 3: watershed.v1.SetRateRequest
 	(*SetRateResponse)(nil),    // 4: watershed.v1.SetRateResponse
-	(*ReplayRequest)(nil),      // 5: watershed.v1.ReplayRequest
-	(*ReplayResponse)(nil),     // 6: watershed.v1.ReplayResponse
-	(*InputWay)(nil),           // 7: watershed.v1.InputWay
-	(*SwitchRequest)(nil),      // 8: watershed.v1.SwitchRequest
-	(*SwitchResponse)(nil),     // 9: watershed.v1.SwitchResponse
-	(*RescaleRequest)(nil),     // 10: watershed.v1.RescaleRequest
-	(*RescaleResponse)(nil),    // 11: watershed.v1.RescaleResponse
-	(*RepairRequest)(nil),      // 12: watershed.v1.RepairRequest
-	(*RepairResponse)(nil),     // 13: watershed.v1.RepairResponse
-	(*Lineage)(nil),            // 14: watershed.v1.Lineage
-	(*SinkRepair)(nil),         // 15: watershed.v1.SinkRepair
+	(*SkipRequest)(nil),        // 5: watershed.v1.SkipRequest
+	(*SkipResponse)(nil),       // 6: watershed.v1.SkipResponse
+	(*ReplayRequest)(nil),      // 7: watershed.v1.ReplayRequest
+	(*ReplayResponse)(nil),     // 8: watershed.v1.ReplayResponse
+	(*InputWay)(nil),           // 9: watershed.v1.InputWay
+	(*SwitchRequest)(nil),      // 10: watershed.v1.SwitchRequest
+	(*SwitchResponse)(nil),     // 11: watershed.v1.SwitchResponse
+	(*RescaleRequest)(nil),     // 12: watershed.v1.RescaleRequest
+	(*RescaleResponse)(nil),    // 13: watershed.v1.RescaleResponse
+	(*RepairRequest)(nil),      // 14: watershed.v1.RepairRequest
+	(*RepairResponse)(nil),     // 15: watershed.v1.RepairResponse
+	(*Lineage)(nil),            // 16: watershed.v1.Lineage
+	(*SinkRepair)(nil),         // 17: watershed.v1.SinkRepair
 }
 var file_watershed_v1_lifecycle_proto_depIdxs = []int32{
-	14, // 0: watershed.v1.SetRateResponse.lineage:type_name -> watershed.v1.Lineage
-	8,  // 1: watershed.v1.ReplayRequest.then_switch:type_name -> watershed.v1.SwitchRequest
-	14, // 2: watershed.v1.ReplayResponse.lineage:type_name -> watershed.v1.Lineage
-	7,  // 3: watershed.v1.ReplayResponse.inputs:type_name -> watershed.v1.InputWay
-	14, // 4: watershed.v1.SwitchResponse.lineage:type_name -> watershed.v1.Lineage
-	14, // 5: watershed.v1.RescaleResponse.lineage:type_name -> watershed.v1.Lineage
-	15, // 6: watershed.v1.RepairResponse.sinks:type_name -> watershed.v1.SinkRepair
+	16, // 0: watershed.v1.SetRateResponse.lineage:type_name -> watershed.v1.Lineage
+	10, // 1: watershed.v1.ReplayRequest.then_switch:type_name -> watershed.v1.SwitchRequest
+	16, // 2: watershed.v1.ReplayResponse.lineage:type_name -> watershed.v1.Lineage
+	9,  // 3: watershed.v1.ReplayResponse.inputs:type_name -> watershed.v1.InputWay
+	16, // 4: watershed.v1.SwitchResponse.lineage:type_name -> watershed.v1.Lineage
+	16, // 5: watershed.v1.RescaleResponse.lineage:type_name -> watershed.v1.Lineage
+	17, // 6: watershed.v1.RepairResponse.sinks:type_name -> watershed.v1.SinkRepair
 	3,  // 7: watershed.v1.LifecycleService.SetRate:input_type -> watershed.v1.SetRateRequest
-	5,  // 8: watershed.v1.LifecycleService.Replay:input_type -> watershed.v1.ReplayRequest
-	8,  // 9: watershed.v1.LifecycleService.Switch:input_type -> watershed.v1.SwitchRequest
-	10, // 10: watershed.v1.LifecycleService.Rescale:input_type -> watershed.v1.RescaleRequest
-	12, // 11: watershed.v1.LifecycleService.Repair:input_type -> watershed.v1.RepairRequest
-	0,  // 12: watershed.v1.LifecycleService.Defaults:input_type -> watershed.v1.DefaultsRequest
-	1,  // 13: watershed.v1.LifecycleService.SetDefaults:input_type -> watershed.v1.SetDefaultsRequest
-	4,  // 14: watershed.v1.LifecycleService.SetRate:output_type -> watershed.v1.SetRateResponse
-	6,  // 15: watershed.v1.LifecycleService.Replay:output_type -> watershed.v1.ReplayResponse
-	9,  // 16: watershed.v1.LifecycleService.Switch:output_type -> watershed.v1.SwitchResponse
-	11, // 17: watershed.v1.LifecycleService.Rescale:output_type -> watershed.v1.RescaleResponse
-	13, // 18: watershed.v1.LifecycleService.Repair:output_type -> watershed.v1.RepairResponse
-	2,  // 19: watershed.v1.LifecycleService.Defaults:output_type -> watershed.v1.DefaultsResponse
-	2,  // 20: watershed.v1.LifecycleService.SetDefaults:output_type -> watershed.v1.DefaultsResponse
-	14, // [14:21] is the sub-list for method output_type
-	7,  // [7:14] is the sub-list for method input_type
+	7,  // 8: watershed.v1.LifecycleService.Replay:input_type -> watershed.v1.ReplayRequest
+	10, // 9: watershed.v1.LifecycleService.Switch:input_type -> watershed.v1.SwitchRequest
+	12, // 10: watershed.v1.LifecycleService.Rescale:input_type -> watershed.v1.RescaleRequest
+	14, // 11: watershed.v1.LifecycleService.Repair:input_type -> watershed.v1.RepairRequest
+	5,  // 12: watershed.v1.LifecycleService.Skip:input_type -> watershed.v1.SkipRequest
+	0,  // 13: watershed.v1.LifecycleService.Defaults:input_type -> watershed.v1.DefaultsRequest
+	1,  // 14: watershed.v1.LifecycleService.SetDefaults:input_type -> watershed.v1.SetDefaultsRequest
+	4,  // 15: watershed.v1.LifecycleService.SetRate:output_type -> watershed.v1.SetRateResponse
+	8,  // 16: watershed.v1.LifecycleService.Replay:output_type -> watershed.v1.ReplayResponse
+	11, // 17: watershed.v1.LifecycleService.Switch:output_type -> watershed.v1.SwitchResponse
+	13, // 18: watershed.v1.LifecycleService.Rescale:output_type -> watershed.v1.RescaleResponse
+	15, // 19: watershed.v1.LifecycleService.Repair:output_type -> watershed.v1.RepairResponse
+	6,  // 20: watershed.v1.LifecycleService.Skip:output_type -> watershed.v1.SkipResponse
+	2,  // 21: watershed.v1.LifecycleService.Defaults:output_type -> watershed.v1.DefaultsResponse
+	2,  // 22: watershed.v1.LifecycleService.SetDefaults:output_type -> watershed.v1.DefaultsResponse
+	15, // [15:23] is the sub-list for method output_type
+	7,  // [7:15] is the sub-list for method input_type
 	7,  // [7:7] is the sub-list for extension type_name
 	7,  // [7:7] is the sub-list for extension extendee
 	0,  // [0:7] is the sub-list for field type_name
@@ -1259,16 +1374,16 @@ func file_watershed_v1_lifecycle_proto_init() {
 	}
 	file_watershed_v1_job_proto_init()
 	file_watershed_v1_lifecycle_proto_msgTypes[3].OneofWrappers = []any{}
-	file_watershed_v1_lifecycle_proto_msgTypes[5].OneofWrappers = []any{}
-	file_watershed_v1_lifecycle_proto_msgTypes[6].OneofWrappers = []any{}
+	file_watershed_v1_lifecycle_proto_msgTypes[7].OneofWrappers = []any{}
 	file_watershed_v1_lifecycle_proto_msgTypes[8].OneofWrappers = []any{}
+	file_watershed_v1_lifecycle_proto_msgTypes[10].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_lifecycle_proto_rawDesc), len(file_watershed_v1_lifecycle_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   14,
+			NumMessages:   16,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

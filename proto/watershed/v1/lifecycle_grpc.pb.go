@@ -24,6 +24,7 @@ const (
 	LifecycleService_Switch_FullMethodName      = "/watershed.v1.LifecycleService/Switch"
 	LifecycleService_Rescale_FullMethodName     = "/watershed.v1.LifecycleService/Rescale"
 	LifecycleService_Repair_FullMethodName      = "/watershed.v1.LifecycleService/Repair"
+	LifecycleService_Skip_FullMethodName        = "/watershed.v1.LifecycleService/Skip"
 	LifecycleService_Defaults_FullMethodName    = "/watershed.v1.LifecycleService/Defaults"
 	LifecycleService_SetDefaults_FullMethodName = "/watershed.v1.LifecycleService/SetDefaults"
 )
@@ -46,6 +47,9 @@ type LifecycleServiceClient interface {
 	// Repair compares a job's sinks with its rows in every region that sends, and writes what differs. It reports its progress until
 	// it has ended. A repair goes on if the call is cancelled.
 	Repair(ctx context.Context, in *RepairRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[RepairResponse], error)
+	// Skip lets a partition go on that has stopped at a record which the job can't apply. It fails with FAILED_PRECONDITION if no region
+	// reports such a stop at or before the offset. It is safe to repeat.
+	Skip(ctx context.Context, in *SkipRequest, opts ...grpc.CallOption) (*SkipResponse, error)
 	// Defaults returns what holds for jobs whose files make no choice, and lists those jobs.
 	Defaults(ctx context.Context, in *DefaultsRequest, opts ...grpc.CallOption) (*DefaultsResponse, error)
 	// SetDefaults changes that in every region, also for the jobs that run.
@@ -119,6 +123,16 @@ func (c *lifecycleServiceClient) Repair(ctx context.Context, in *RepairRequest, 
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type LifecycleService_RepairClient = grpc.ServerStreamingClient[RepairResponse]
 
+func (c *lifecycleServiceClient) Skip(ctx context.Context, in *SkipRequest, opts ...grpc.CallOption) (*SkipResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SkipResponse)
+	err := c.cc.Invoke(ctx, LifecycleService_Skip_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *lifecycleServiceClient) Defaults(ctx context.Context, in *DefaultsRequest, opts ...grpc.CallOption) (*DefaultsResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(DefaultsResponse)
@@ -157,6 +171,9 @@ type LifecycleServiceServer interface {
 	// Repair compares a job's sinks with its rows in every region that sends, and writes what differs. It reports its progress until
 	// it has ended. A repair goes on if the call is cancelled.
 	Repair(*RepairRequest, grpc.ServerStreamingServer[RepairResponse]) error
+	// Skip lets a partition go on that has stopped at a record which the job can't apply. It fails with FAILED_PRECONDITION if no region
+	// reports such a stop at or before the offset. It is safe to repeat.
+	Skip(context.Context, *SkipRequest) (*SkipResponse, error)
 	// Defaults returns what holds for jobs whose files make no choice, and lists those jobs.
 	Defaults(context.Context, *DefaultsRequest) (*DefaultsResponse, error)
 	// SetDefaults changes that in every region, also for the jobs that run.
@@ -185,6 +202,9 @@ func (UnimplementedLifecycleServiceServer) Rescale(context.Context, *RescaleRequ
 }
 func (UnimplementedLifecycleServiceServer) Repair(*RepairRequest, grpc.ServerStreamingServer[RepairResponse]) error {
 	return status.Error(codes.Unimplemented, "method Repair not implemented")
+}
+func (UnimplementedLifecycleServiceServer) Skip(context.Context, *SkipRequest) (*SkipResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Skip not implemented")
 }
 func (UnimplementedLifecycleServiceServer) Defaults(context.Context, *DefaultsRequest) (*DefaultsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Defaults not implemented")
@@ -296,6 +316,24 @@ func _LifecycleService_Repair_Handler(srv interface{}, stream grpc.ServerStream)
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type LifecycleService_RepairServer = grpc.ServerStreamingServer[RepairResponse]
 
+func _LifecycleService_Skip_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SkipRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LifecycleServiceServer).Skip(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: LifecycleService_Skip_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LifecycleServiceServer).Skip(ctx, req.(*SkipRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _LifecycleService_Defaults_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(DefaultsRequest)
 	if err := dec(in); err != nil {
@@ -354,6 +392,10 @@ var LifecycleService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Rescale",
 			Handler:    _LifecycleService_Rescale_Handler,
+		},
+		{
+			MethodName: "Skip",
+			Handler:    _LifecycleService_Skip_Handler,
 		},
 		{
 			MethodName: "Defaults",

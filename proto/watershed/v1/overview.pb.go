@@ -340,9 +340,7 @@ func (x *Answer) GetCounts() map[string]uint32 {
 type Finding struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// serving:   region | node | leader | majority | owner | takeover | standby | disk | limit | certificate | kafka |
-	//
-	//	revocation | tokens | provider
-	//
+	//            revocation | tokens | provider
 	// late:      watermark | stall | rows
 	// apart:     link
 	// decisions: outage | conflict | source | replica | held | resync
@@ -547,15 +545,14 @@ type RegionOverview struct {
 	Level   string                 `protobuf:"bytes,5,opt,name=level,proto3" json:"level,omitempty"` // that of the worst finding of "serving" about it, or fine
 	Nodes   []*NodeOverview        `protobuf:"bytes,6,rep,name=nodes,proto3" json:"nodes,omitempty"`
 	// A letter for each shard. The first that applies:
-	//
-	//	?  no node that holds it has answered
-	//	L  it has no leader that answers
-	//	D  a replica is damaged
-	//	M  it would have no majority after the loss of one more node, since a voter is down
-	//	S  some of its work stalls, or its rows are held
-	//	B  it is behind another region, or does not hear it
-	//	F  it is changing its owner, or its owner does not serve
-	//	.  it is fine
+	//   ?  no node that holds it has answered
+	//   L  it has no leader that answers
+	//   D  a replica is damaged
+	//   M  it would have no majority after the loss of one more node, since a voter is down
+	//   S  some of its work stalls, or its rows are held
+	//   B  it is behind another region, or does not hear it
+	//   F  it is changing its owner, or its owner does not serve
+	//   .  it is fine
 	States           string  `protobuf:"bytes,7,opt,name=states,proto3" json:"states,omitempty"`
 	Leaders          []int32 `protobuf:"zigzag32,8,rep,packed,name=leaders,proto3" json:"leaders,omitempty"` // for each shard, the index in nodes of its leader; -1: none is known
 	Led              uint32  `protobuf:"varint,9,opt,name=led,proto3" json:"led,omitempty"`                  // shards that have a leader

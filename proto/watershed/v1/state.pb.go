@@ -1927,7 +1927,6 @@ type WatchRequest struct {
 	//   - the row that a retraction names, if it has it;
 	//   - the rows of a shard and generation that end at or before its horizon_ms, or start at or before its sessions_after_ms;
 	//   - before it takes a session or its retraction, those of its key and generation that overlap it.
-	//
 	// If the client falls too far behind, the watch ends with RESOURCE_EXHAUSTED and the reason "too slow".
 	Snapshot bool `protobuf:"varint,2,opt,name=snapshot,proto3" json:"snapshot,omitempty"`
 	// Without `snapshot`: send the present rows too, as if they had all changed. Older builds ignore it.

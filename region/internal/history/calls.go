@@ -77,6 +77,8 @@ func (c Call) ofJobs(about *watershedv1.Subject) string {
 		return named(new(string), "set the default for unreachable regions to %s", in.GetUnreachable())
 	case *watershedv1.DeleteJobRequest:
 		return named(&about.Job, "delete "+kind+" %s", in.GetName())
+	case *watershedv1.SkipRequest:
+		return named(&about.Job, "skip records of job %s", in.GetName())
 	case *watershedv1.SetRateRequest:
 		if in.GetRate() > 0 {
 			return named(&about.Job, "limit %s", in.GetName()) + fmt.Sprintf(" to %d records a second", in.GetRate())

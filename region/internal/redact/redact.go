@@ -57,6 +57,7 @@ var visible = map[protoreflect.Name][]protoreflect.Name{
 	"ReplayResponse":    {"lineage", "generation", "missing"},
 	"SwitchResponse":    {"lineage", "missing", "warnings"}, // after Quoted
 	"RescaleResponse":   {"lineage"},
+	"SkipResponse":      {"missing"},
 	"DeleteJobResponse": {"missing"},
 }
 

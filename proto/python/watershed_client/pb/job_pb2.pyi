@@ -1250,6 +1250,7 @@ class JobSource(_message.Message):
     EXPIRED_FIELD_NUMBER: _builtins.int
     TROUBLED_FIELD_NUMBER: _builtins.int
     STOP_CAUSE_FIELD_NUMBER: _builtins.int
+    HALT_FIELD_NUMBER: _builtins.int
     worker: _builtins.str
     """the node that reads it; "" if there is none or the source is another region's"""
     log_end: _builtins.int
@@ -1270,12 +1271,16 @@ class JobSource(_message.Message):
     troubled: _builtins.bool
     """it is not being read, and waits says why"""
     stop_cause: _builtins.str
-    """The code for stopped: archive_file, topic_replaced, records_gone, truncated, rewritten, unusable_copy, unknown_topic or other.
+    """The code for stopped: archive_file, topic_replaced, records_gone, truncated, rewritten, unusable_copy, unknown_topic, record or other.
     It is "" if only the message was recorded, as by older builds.
     """
     @_builtins.property
     def point(self) -> _state_pb2.SourcePoint:
         """the lowest point among the answering region's shards"""
+
+    @_builtins.property
+    def halt(self) -> Global___Halt:
+        """set if stop_cause is record"""
 
     def __init__(
         self,
@@ -1292,14 +1297,40 @@ class JobSource(_message.Message):
         expired: _builtins.int = ...,
         troubled: _builtins.bool = ...,
         stop_cause: _builtins.str = ...,
+        halt: Global___Halt | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["point", b"point"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["halt", b"halt", "point", b"point"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["copied", b"copied", "expired", b"expired", "idle", b"idle", "log_end", b"log_end", "point", b"point", "read", b"read", "sealed", b"sealed", "stop_cause", b"stop_cause", "stopped", b"stopped", "troubled", b"troubled", "waits", b"waits", "worker", b"worker"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["copied", b"copied", "expired", b"expired", "halt", b"halt", "idle", b"idle", "log_end", b"log_end", "point", b"point", "read", b"read", "sealed", b"sealed", "stop_cause", b"stop_cause", "stopped", b"stopped", "troubled", b"troubled", "waits", b"waits", "worker", b"worker"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___JobSource: _TypeAlias = JobSource  # noqa: Y015
+
+@_typing.final
+class Halt(_message.Message):
+    """Halt is a record at which a partition has stopped, because the job can't apply it."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    OFFSET_FIELD_NUMBER: _builtins.int
+    REASON_FIELD_NUMBER: _builtins.int
+    offset: _builtins.int
+    reason: _builtins.str
+    """may quote the record"""
+    def __init__(
+        self,
+        *,
+        offset: _builtins.int = ...,
+        reason: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["offset", b"offset", "reason", b"reason"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___Halt: _TypeAlias = Halt  # noqa: Y015
 
 @_typing.final
 class ListJobsRequest(_message.Message):

@@ -2988,6 +2988,7 @@ type SourceReport struct {
 	Fails         bool                   `protobuf:"varint,15,opt,name=fails,proto3" json:"fails,omitempty"`                         // waits is an error
 	Sight         *Sight                 `protobuf:"bytes,16,opt,name=sight,proto3" json:"sight,omitempty"`                          // unset until a record could be read
 	StopCause     string                 `protobuf:"bytes,17,opt,name=stop_cause,json=stopCause,proto3" json:"stop_cause,omitempty"` // the log.Cause of stopped; "" from older builds
+	Halt          *v1.Halt               `protobuf:"bytes,18,opt,name=halt,proto3" json:"halt,omitempty"`                            // the record at which it waits for an operator
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3139,6 +3140,13 @@ func (x *SourceReport) GetStopCause() string {
 		return x.StopCause
 	}
 	return ""
+}
+
+func (x *SourceReport) GetHalt() *v1.Halt {
+	if x != nil {
+		return x.Halt
+	}
+	return nil
 }
 
 // Sight is what a worker has noticed in the records of a source together.
@@ -3576,10 +3584,11 @@ type AssignedSource struct {
 	ReadFrom      int64                  `protobuf:"varint,4,opt,name=read_from,json=readFrom,proto3" json:"read_from,omitempty"` // from here on
 	ReadTo        int64                  `protobuf:"varint,5,opt,name=read_to,json=readTo,proto3" json:"read_to,omitempty"`       // up to here a worker has found only transaction markers, no record
 	Upstream      []*Upstream            `protobuf:"bytes,6,rep,name=upstream,proto3" json:"upstream,omitempty"`
-	Passed        []int64                `protobuf:"varint,7,rep,packed,name=passed,proto3" json:"passed,omitempty"`                  // ascending offsets of the records that verdicts have skipped
-	Rate          float64                `protobuf:"fixed64,8,opt,name=rate,proto3" json:"rate,omitempty"`                            // its share of the job's rate, in records a second; 0: no limit
-	Stop          *int64                 `protobuf:"varint,9,opt,name=stop,proto3,oneof" json:"stop,omitempty"`                       // the offset from which no record is read for now
-	SidesFrom     int64                  `protobuf:"varint,10,opt,name=sides_from,json=sidesFrom,proto3" json:"sides_from,omitempty"` // the offset below which another generation has written the side outputs
+	Passed        []int64                `protobuf:"varint,7,rep,packed,name=passed,proto3" json:"passed,omitempty"`                     // ascending offsets of the records that verdicts have skipped
+	Rate          float64                `protobuf:"fixed64,8,opt,name=rate,proto3" json:"rate,omitempty"`                               // its share of the job's rate, in records a second; 0: no limit
+	Stop          *int64                 `protobuf:"varint,9,opt,name=stop,proto3,oneof" json:"stop,omitempty"`                          // the offset from which no record is read for now
+	SidesFrom     int64                  `protobuf:"varint,10,opt,name=sides_from,json=sidesFrom,proto3" json:"sides_from,omitempty"`    // the offset below which another generation has written the side outputs
+	SkipsBelow    int64                  `protobuf:"varint,11,opt,name=skips_below,json=skipsBelow,proto3" json:"skips_below,omitempty"` // the offset below which no record halts it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3680,6 +3689,13 @@ func (x *AssignedSource) GetStop() int64 {
 func (x *AssignedSource) GetSidesFrom() int64 {
 	if x != nil {
 		return x.SidesFrom
+	}
+	return 0
+}
+
+func (x *AssignedSource) GetSkipsBelow() int64 {
+	if x != nil {
+		return x.SkipsBelow
 	}
 	return 0
 }
@@ -4539,7 +4555,7 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"takesParts\"D\n" +
 	"\x0eWorkerFunction\x12\x1c\n" +
 	"\tsignature\x18\x01 \x01(\tR\tsignature\x12\x14\n" +
-	"\x05build\x18\x02 \x01(\tR\x05build\"\xff\x03\n" +
+	"\x05build\x18\x02 \x01(\tR\x05build\"\xa7\x04\n" +
 	"\fSourceReport\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\fR\n" +
@@ -4563,7 +4579,8 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x05fails\x18\x0f \x01(\bR\x05fails\x120\n" +
 	"\x05sight\x18\x10 \x01(\v2\x1a.watershed.region.v1.SightR\x05sight\x12\x1d\n" +
 	"\n" +
-	"stop_cause\x18\x11 \x01(\tR\tstopCauseB\n" +
+	"stop_cause\x18\x11 \x01(\tR\tstopCause\x12&\n" +
+	"\x04halt\x18\x12 \x01(\v2\x12.watershed.v1.HaltR\x04haltB\n" +
 	"\n" +
 	"\b_suspect\"w\n" +
 	"\x05Sight\x12\x18\n" +
@@ -4606,7 +4623,7 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x06shards\x18\x03 \x01(\rR\x06shards\"=\n" +
 	"\rPinnedVersion\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
-	"\aversion\x18\x02 \x01(\rR\aversion\"\xb7\x02\n" +
+	"\aversion\x18\x02 \x01(\rR\aversion\"\xd8\x02\n" +
 	"\x0eAssignedSource\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\fR\x06source\x12\x14\n" +
 	"\x05first\x18\x02 \x01(\fR\x05first\x12\x19\n" +
@@ -4619,7 +4636,9 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x04stop\x18\t \x01(\x03H\x00R\x04stop\x88\x01\x01\x12\x1d\n" +
 	"\n" +
 	"sides_from\x18\n" +
-	" \x01(\x03R\tsidesFromB\a\n" +
+	" \x01(\x03R\tsidesFrom\x12\x1f\n" +
+	"\vskips_below\x18\v \x01(\x03R\n" +
+	"skipsBelowB\a\n" +
 	"\x05_stop\"l\n" +
 	"\bUpstream\x12\x12\n" +
 	"\x04pipe\x18\x01 \x01(\tR\x04pipe\x12\x14\n" +
@@ -4769,6 +4788,7 @@ var file_watershed_region_v1_region_proto_goTypes = []any{
 	(*v11.Extent)(nil),              // 66: watershed.peer.v1.Extent
 	(*v1.SinkRepair)(nil),           // 67: watershed.v1.SinkRepair
 	(*v1.LeftOut)(nil),              // 68: watershed.v1.LeftOut
+	(*v1.Halt)(nil),                 // 69: watershed.v1.Halt
 }
 var file_watershed_region_v1_region_proto_depIdxs = []int32{
 	57, // 0: watershed.region.v1.UnflushedRequest.reads:type_name -> watershed.region.v1.UnflushedRequest.Read
@@ -4798,56 +4818,57 @@ var file_watershed_region_v1_region_proto_depIdxs = []int32{
 	43, // 24: watershed.region.v1.WorkerReport.functions:type_name -> watershed.region.v1.WorkerFunction
 	68, // 25: watershed.region.v1.SourceReport.left_out:type_name -> watershed.v1.LeftOut
 	45, // 26: watershed.region.v1.SourceReport.sight:type_name -> watershed.region.v1.Sight
-	46, // 27: watershed.region.v1.Sight.suspicions:type_name -> watershed.region.v1.Suspicion
-	48, // 28: watershed.region.v1.Assignment.jobs:type_name -> watershed.region.v1.JobAssignment
-	51, // 29: watershed.region.v1.JobAssignment.sources:type_name -> watershed.region.v1.AssignedSource
-	50, // 30: watershed.region.v1.JobAssignment.pinned:type_name -> watershed.region.v1.PinnedVersion
-	49, // 31: watershed.region.v1.JobAssignment.original:type_name -> watershed.region.v1.Original
-	52, // 32: watershed.region.v1.AssignedSource.upstream:type_name -> watershed.region.v1.Upstream
-	1,  // 33: watershed.region.v1.UploadResponse.outcome:type_name -> watershed.region.v1.UploadOutcome
-	8,  // 34: watershed.region.v1.ShardService.Points:input_type -> watershed.region.v1.PointsRequest
-	10, // 35: watershed.region.v1.ShardService.Advance:input_type -> watershed.region.v1.AdvanceRequest
-	12, // 36: watershed.region.v1.ShardService.Propose:input_type -> watershed.region.v1.ProposeRequest
-	14, // 37: watershed.region.v1.ShardService.ProposeMany:input_type -> watershed.region.v1.ProposeManyRequest
-	19, // 38: watershed.region.v1.ShardService.Read:input_type -> watershed.region.v1.ReadRequest
-	21, // 39: watershed.region.v1.ShardService.ReadTable:input_type -> watershed.region.v1.ReadTableRequest
-	2,  // 40: watershed.region.v1.ShardService.Chain:input_type -> watershed.region.v1.ChainRequest
-	28, // 41: watershed.region.v1.ShardService.Stand:input_type -> watershed.region.v1.StandRequest
-	23, // 42: watershed.region.v1.ShardService.OldRows:input_type -> watershed.region.v1.OldRowsRequest
-	25, // 43: watershed.region.v1.ShardService.Copy:input_type -> watershed.region.v1.CopyRequest
-	32, // 44: watershed.region.v1.ShardService.Observe:input_type -> watershed.region.v1.ObserveRequest
-	38, // 45: watershed.region.v1.ShardService.Alter:input_type -> watershed.region.v1.AlterRequest
-	4,  // 46: watershed.region.v1.ShardService.Want:input_type -> watershed.region.v1.WantRequest
-	6,  // 47: watershed.region.v1.ShardService.Unflushed:input_type -> watershed.region.v1.UnflushedRequest
-	40, // 48: watershed.region.v1.ShardService.Placement:input_type -> watershed.region.v1.PlacementRequest
-	36, // 49: watershed.region.v1.ShardService.CancelStatement:input_type -> watershed.region.v1.CancelStatementRequest
-	42, // 50: watershed.region.v1.CoordinatorService.Work:input_type -> watershed.region.v1.WorkerReport
-	53, // 51: watershed.region.v1.CheckpointService.Upload:input_type -> watershed.region.v1.UploadRequest
-	55, // 52: watershed.region.v1.CheckpointService.Vouch:input_type -> watershed.region.v1.VouchRequest
-	9,  // 53: watershed.region.v1.ShardService.Points:output_type -> watershed.region.v1.PointsResponse
-	11, // 54: watershed.region.v1.ShardService.Advance:output_type -> watershed.region.v1.AdvanceResponse
-	13, // 55: watershed.region.v1.ShardService.Propose:output_type -> watershed.region.v1.ProposeResponse
-	16, // 56: watershed.region.v1.ShardService.ProposeMany:output_type -> watershed.region.v1.ProposeManyResponse
-	20, // 57: watershed.region.v1.ShardService.Read:output_type -> watershed.region.v1.ReadResponse
-	22, // 58: watershed.region.v1.ShardService.ReadTable:output_type -> watershed.region.v1.ReadTableResponse
-	3,  // 59: watershed.region.v1.ShardService.Chain:output_type -> watershed.region.v1.ChainResponse
-	29, // 60: watershed.region.v1.ShardService.Stand:output_type -> watershed.region.v1.StandResponse
-	24, // 61: watershed.region.v1.ShardService.OldRows:output_type -> watershed.region.v1.OldRowsResponse
-	26, // 62: watershed.region.v1.ShardService.Copy:output_type -> watershed.region.v1.CopyResponse
-	33, // 63: watershed.region.v1.ShardService.Observe:output_type -> watershed.region.v1.ObserveResponse
-	39, // 64: watershed.region.v1.ShardService.Alter:output_type -> watershed.region.v1.AlterResponse
-	5,  // 65: watershed.region.v1.ShardService.Want:output_type -> watershed.region.v1.WantResponse
-	7,  // 66: watershed.region.v1.ShardService.Unflushed:output_type -> watershed.region.v1.UnflushedResponse
-	41, // 67: watershed.region.v1.ShardService.Placement:output_type -> watershed.region.v1.PlacementResponse
-	37, // 68: watershed.region.v1.ShardService.CancelStatement:output_type -> watershed.region.v1.CancelStatementResponse
-	47, // 69: watershed.region.v1.CoordinatorService.Work:output_type -> watershed.region.v1.Assignment
-	54, // 70: watershed.region.v1.CheckpointService.Upload:output_type -> watershed.region.v1.UploadResponse
-	56, // 71: watershed.region.v1.CheckpointService.Vouch:output_type -> watershed.region.v1.VouchResponse
-	53, // [53:72] is the sub-list for method output_type
-	34, // [34:53] is the sub-list for method input_type
-	34, // [34:34] is the sub-list for extension type_name
-	34, // [34:34] is the sub-list for extension extendee
-	0,  // [0:34] is the sub-list for field type_name
+	69, // 27: watershed.region.v1.SourceReport.halt:type_name -> watershed.v1.Halt
+	46, // 28: watershed.region.v1.Sight.suspicions:type_name -> watershed.region.v1.Suspicion
+	48, // 29: watershed.region.v1.Assignment.jobs:type_name -> watershed.region.v1.JobAssignment
+	51, // 30: watershed.region.v1.JobAssignment.sources:type_name -> watershed.region.v1.AssignedSource
+	50, // 31: watershed.region.v1.JobAssignment.pinned:type_name -> watershed.region.v1.PinnedVersion
+	49, // 32: watershed.region.v1.JobAssignment.original:type_name -> watershed.region.v1.Original
+	52, // 33: watershed.region.v1.AssignedSource.upstream:type_name -> watershed.region.v1.Upstream
+	1,  // 34: watershed.region.v1.UploadResponse.outcome:type_name -> watershed.region.v1.UploadOutcome
+	8,  // 35: watershed.region.v1.ShardService.Points:input_type -> watershed.region.v1.PointsRequest
+	10, // 36: watershed.region.v1.ShardService.Advance:input_type -> watershed.region.v1.AdvanceRequest
+	12, // 37: watershed.region.v1.ShardService.Propose:input_type -> watershed.region.v1.ProposeRequest
+	14, // 38: watershed.region.v1.ShardService.ProposeMany:input_type -> watershed.region.v1.ProposeManyRequest
+	19, // 39: watershed.region.v1.ShardService.Read:input_type -> watershed.region.v1.ReadRequest
+	21, // 40: watershed.region.v1.ShardService.ReadTable:input_type -> watershed.region.v1.ReadTableRequest
+	2,  // 41: watershed.region.v1.ShardService.Chain:input_type -> watershed.region.v1.ChainRequest
+	28, // 42: watershed.region.v1.ShardService.Stand:input_type -> watershed.region.v1.StandRequest
+	23, // 43: watershed.region.v1.ShardService.OldRows:input_type -> watershed.region.v1.OldRowsRequest
+	25, // 44: watershed.region.v1.ShardService.Copy:input_type -> watershed.region.v1.CopyRequest
+	32, // 45: watershed.region.v1.ShardService.Observe:input_type -> watershed.region.v1.ObserveRequest
+	38, // 46: watershed.region.v1.ShardService.Alter:input_type -> watershed.region.v1.AlterRequest
+	4,  // 47: watershed.region.v1.ShardService.Want:input_type -> watershed.region.v1.WantRequest
+	6,  // 48: watershed.region.v1.ShardService.Unflushed:input_type -> watershed.region.v1.UnflushedRequest
+	40, // 49: watershed.region.v1.ShardService.Placement:input_type -> watershed.region.v1.PlacementRequest
+	36, // 50: watershed.region.v1.ShardService.CancelStatement:input_type -> watershed.region.v1.CancelStatementRequest
+	42, // 51: watershed.region.v1.CoordinatorService.Work:input_type -> watershed.region.v1.WorkerReport
+	53, // 52: watershed.region.v1.CheckpointService.Upload:input_type -> watershed.region.v1.UploadRequest
+	55, // 53: watershed.region.v1.CheckpointService.Vouch:input_type -> watershed.region.v1.VouchRequest
+	9,  // 54: watershed.region.v1.ShardService.Points:output_type -> watershed.region.v1.PointsResponse
+	11, // 55: watershed.region.v1.ShardService.Advance:output_type -> watershed.region.v1.AdvanceResponse
+	13, // 56: watershed.region.v1.ShardService.Propose:output_type -> watershed.region.v1.ProposeResponse
+	16, // 57: watershed.region.v1.ShardService.ProposeMany:output_type -> watershed.region.v1.ProposeManyResponse
+	20, // 58: watershed.region.v1.ShardService.Read:output_type -> watershed.region.v1.ReadResponse
+	22, // 59: watershed.region.v1.ShardService.ReadTable:output_type -> watershed.region.v1.ReadTableResponse
+	3,  // 60: watershed.region.v1.ShardService.Chain:output_type -> watershed.region.v1.ChainResponse
+	29, // 61: watershed.region.v1.ShardService.Stand:output_type -> watershed.region.v1.StandResponse
+	24, // 62: watershed.region.v1.ShardService.OldRows:output_type -> watershed.region.v1.OldRowsResponse
+	26, // 63: watershed.region.v1.ShardService.Copy:output_type -> watershed.region.v1.CopyResponse
+	33, // 64: watershed.region.v1.ShardService.Observe:output_type -> watershed.region.v1.ObserveResponse
+	39, // 65: watershed.region.v1.ShardService.Alter:output_type -> watershed.region.v1.AlterResponse
+	5,  // 66: watershed.region.v1.ShardService.Want:output_type -> watershed.region.v1.WantResponse
+	7,  // 67: watershed.region.v1.ShardService.Unflushed:output_type -> watershed.region.v1.UnflushedResponse
+	41, // 68: watershed.region.v1.ShardService.Placement:output_type -> watershed.region.v1.PlacementResponse
+	37, // 69: watershed.region.v1.ShardService.CancelStatement:output_type -> watershed.region.v1.CancelStatementResponse
+	47, // 70: watershed.region.v1.CoordinatorService.Work:output_type -> watershed.region.v1.Assignment
+	54, // 71: watershed.region.v1.CheckpointService.Upload:output_type -> watershed.region.v1.UploadResponse
+	56, // 72: watershed.region.v1.CheckpointService.Vouch:output_type -> watershed.region.v1.VouchResponse
+	54, // [54:73] is the sub-list for method output_type
+	35, // [35:54] is the sub-list for method input_type
+	35, // [35:35] is the sub-list for extension type_name
+	35, // [35:35] is the sub-list for extension extendee
+	0,  // [0:35] is the sub-list for field type_name
 }
 
 func init() { file_watershed_region_v1_region_proto_init() }

@@ -25,10 +25,11 @@ const (
 	Open      Finding = iota + 1 // no shard goes over the record until it is decided
 	Passed                       // it is invalid, and the function is not asked about it
 	Dismissed                    // a shard has taken an answer to it, so it must be answered
+	Skipped                      // an operator lets its log go past the records up to it, of any input; see skip.go
 )
 
 // String returns the finding's name, which is a label of a metric.
-func (f Finding) String() string { return [...]string{"", "open", "passed", "dismissed"}[f] }
+func (f Finding) String() string { return [...]string{"", "open", "passed", "dismissed", "skipped"}[f] }
 
 // Verdict is the registry's decision about one record of a job. One entry opens it, and a second one decides it; see
 // region/internal/state/verdict.
@@ -58,7 +59,7 @@ func (r *Reader) Verdict() (v Verdict) {
 	r.RecordVersion()
 	v.Generation, v.Source, v.Offset = r.Take16(), r.Source(), int64(r.UvarintTo(1<<63-1))
 	v.Finding = Finding(r.Byte())
-	if r.Err == nil && (v.Finding < Open || v.Finding > Dismissed) {
+	if r.Err == nil && (v.Finding < Open || v.Finding > Skipped) {
 		r.Fail("a verdict with the finding %d", v.Finding)
 	}
 	v.Case, v.Time, v.Reason = r.Take16(), r.Varint(), r.Text(MaxVerdictReason)
@@ -96,6 +97,8 @@ func (r *Registry) enterVerdict(e Entry) {
 	}
 	list := slices.Clone(r.verdicts[v.Generation])
 	switch i, known := slices.BinarySearchFunc(list, v, CompareVerdicts); {
+	case v.Finding == Skipped:
+		list = withSkip(list, v)
 	case !known:
 		list = slices.Insert(list, i, v)
 	case list[i].Finding == Open: // the other side of a fork changes no decision
@@ -154,11 +157,13 @@ func (c *EnterVerdict) Entry(r *Registry, _ Deployment) (Entry, error) {
 // later decision on its record.
 func (r *Registry) AdmitVerdict(v Verdict) error {
 	if !slices.ContainsFunc(r.Jobs(), func(e Entry) bool { return e.Generation == v.Generation }) {
-		return errors.New("the record that crashed the UDF process no longer needs to be skipped: its job no longer exists")
+		return errors.New("the record no longer needs to be skipped: its job no longer exists")
 	}
 	list := r.VerdictsOf(v.Generation)
 	i, known := slices.BinarySearchFunc(list, v, CompareVerdicts)
 	switch {
+	case v.Finding == Skipped:
+		return r.admitSkip(v, known)
 	case known && (v.Finding == Open || list[i].Finding != Open):
 		return NoChange{}
 	case v.Finding == Open:

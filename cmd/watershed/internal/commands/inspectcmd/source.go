@@ -22,12 +22,12 @@ import (
 func NewSource() *cobra.Command {
 	return cli.Group(&cobra.Command{
 		Use:   "source",
-		Short: "Show the offsets and lag of partitions, and seal one that has stopped",
+		Short: "Show the offsets and lag of partitions, and resume one that has stopped",
 		Long: "In these commands, a source is one partition of a job's topic, in the region whose Kafka cluster has it:\n" +
 			"REGION/TOPIC/PARTITION. It stops if the partition no longer matches what was read before, for example because the\n" +
-			"topic was deleted and recreated.",
+			"topic was deleted and recreated. It also stops at a record that the job can't apply.",
 		Example: "  watershed source show --endpoint 127.0.0.1:7401",
-	}, newSourceShow(), newSourceSeal())
+	}, newSourceShow(), newSourceSkip(), newSourceSeal())
 }
 
 // regionProgressJSON is one region's progress in a job's source.
