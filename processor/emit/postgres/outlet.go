@@ -166,7 +166,7 @@ func (o *outlet) write(ctx context.Context, rows []*job.Row) error {
 		o.queue(b, rows)
 		o.table.queueUnaltered(b)
 	})
-	if o.spec.Steps != nil {
+	if o.spec.Steps != nil && err == nil { // a failure is no progress, or its hang would not count towards a handover
 		o.spec.Steps.Step()
 	}
 	if refusal == nil {
