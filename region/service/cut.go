@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"google.golang.org/grpc/status"
+
 	"github.com/watershed-db/watershed/crdt"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/answer"
@@ -23,7 +25,7 @@ func (s *Server) cutOf(ctx context.Context, id crdt.GenerationID) *watershedv1.C
 	defer cancel()
 	survey, err := stepping.Poll(ctx, s.o.Router, id, g.Shards)
 	if err != nil {
-		return &watershedv1.Cut{TimeMs: crdt.MinTime, Unknown: err.Error()}
+		return &watershedv1.Cut{TimeMs: crdt.MinTime, Unknown: status.Convert(err).Message()}
 	}
 	out := &watershedv1.Cut{TimeMs: survey[0].Step.Times.Latest(), WaitMs: survey.Wait(), Stepping: !survey.Shown()}
 	out.Transaction = stepping.OpenTransactions(survey)

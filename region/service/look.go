@@ -9,9 +9,11 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
+	keytable "github.com/watershed-db/watershed/keyspace/table"
 	reportv1 "github.com/watershed-db/watershed/proto/watershed/report/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/history"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/summary"
 	"github.com/watershed-db/watershed/region/limit"
 	"github.com/watershed-db/watershed/region/owner"
@@ -28,7 +30,7 @@ func (r *Reporter) look() *reportv1.NodeReport {
 	now, rates, limits := time.Now().UnixMilli(), r.rates.Load(), r.o.Bounds.Uses()
 	first := r.o.Router.Replica(0)
 	table, _, _ := r.o.Carrier.Table() // the node is not ready without one, and says why
-	out := &reportv1.Status{}
+	out := &reportv1.Status{OwnedTables: hasOwnedTables(first.State().Registry())}
 	jobs := r.lookAtJobs(first, now, rates)
 	observation := history.Observation{Shards: map[uint32]history.Shard{}}
 	for _, here := range r.o.Router.Local().All() {
@@ -53,7 +55,7 @@ func (r *Reporter) look() *reportv1.NodeReport {
 	for _, d := range out.Damaged {
 		d.File, d.What = "", summary.Clip(d.What)
 	}
-	if r.seen.Registry != nil || first.Ready() {
+	if r.seen.Registry != nil || r.hasReplayed(first) {
 		observation.Registry = r.observeRegistry(first.State())
 	}
 	for _, c := range history.Changes(r.o.Region, r.o.Node, r.seen, observation) {
@@ -135,6 +137,23 @@ func (r *Reporter) conflictsOf(here *replica.Replica, owned *owner.Shard) uint64
 	}
 	r.conflicts[here.Shard()] = conflictCount{owned, changed, uint64(sizes.Conflicts)}
 	return uint64(sizes.Conflicts)
+}
+
+func hasOwnedTables(r *registry.Registry) bool {
+	return slices.ContainsFunc(r.Tables(), func(e registry.Entry) bool { return e.Table.Type == keytable.Owned })
+}
+
+// hasReplayed reports whether a replica has applied what was committed before the node started. Otherwise old changes would become new
+// events. Raft's own entries never reach the machine, so a replica has also replayed its log if it stands still between two looks.
+func (r *Reporter) hasReplayed(first *replica.Replica) bool {
+	if !first.Ready() {
+		return false
+	}
+	s := first.Status()
+	r.replayTo = cmp.Or(r.replayTo, s.LeaderCommit)
+	still := s.Applied == r.replayed
+	r.replayed = s.Applied
+	return s.Applied >= r.replayTo || still
 }
 
 // observeRegistry returns what a state of shard 0 says, and which nodes are silent.

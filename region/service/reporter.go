@@ -67,9 +67,10 @@ type Reporter struct {
 	freshTrials shared[*reportv1.Trial]
 
 	// Only look uses these, and looks runs one at a time.
-	seen      history.Observation
-	still     map[crdt.GenerationID]standstill
-	conflicts map[keyspace.ShardID]conflictCount
+	seen               history.Observation
+	replayTo, replayed uint64 // indexes of shard 0; see hasReplayed
+	still              map[crdt.GenerationID]standstill
+	conflicts          map[keyspace.ShardID]conflictCount
 
 	mu     sync.Mutex
 	writes map[string]float64 // by table

@@ -14,6 +14,9 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/cut"
 )
 
+// usualIdle is how long a quiet partition may hold a cut back without a stall. With a longer idle_after, the view is blocked meanwhile.
+const usualIdle = 30 * time.Second
+
 // Due lists the generations whose records wait for a cut.
 func (s *Stepping) Due() (list []stall.Observation) {
 	for _, id := range s.wanted() {
@@ -29,7 +32,7 @@ func (s *Stepping) Due() (list []stall.Observation) {
 		o := stall.Observation{Part: stall.Part{Work: stall.Work{Generation: id, Kind: stall.Cut, Subject: x.job}},
 			Done: x.steps.Load(), Due: stall.Endless, What: "records wait for the next cut"}
 		for _, in := range g.Plan.Sources() {
-			o.Pace = max(o.Pace, time.Duration(in.Bound+in.IdleAfter)*time.Millisecond)
+			o.Pace = max(o.Pace, time.Duration(in.Bound)*time.Millisecond+min(time.Duration(in.IdleAfter)*time.Millisecond, usualIdle))
 		}
 		o.Cause, o.Fails = r.cause()
 		list = append(list, o)

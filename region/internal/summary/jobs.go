@@ -253,15 +253,23 @@ func (s *Summary) judgeWatermark(j *job) {
 	var f *watershedv1.Finding
 	switch origin, _, _ := strings.Cut(h.GetSource(), "/"); {
 	case still >= lateAfter, still >= waitsAfter && s.isDown(h.GetRegion(), origin):
-		f = s.find(late, "watermark", warning, about, "Windows of %s have waited %s in %s for %s%s",
-			v.GetName(), span(still), h.GetRegion(), holder(h), because(h.GetWhy()))
+		f = s.find(late, "watermark", warning, about, "%s waited %s in %s for %s%s",
+			j.heldBack("have", "has"), span(still), h.GetRegion(), holder(h), because(h.GetWhy()))
 	case h.WatermarkMs != nil && trails-j.disorder >= lateAfter:
-		f = s.find(late, "watermark", warning, about, "Windows of %s are %s late in %s, held by %s%s",
-			v.GetName(), span(trails), h.GetRegion(), holder(h), because(h.GetWhy()))
+		f = s.find(late, "watermark", warning, about, "%s %s late in %s, held by %s%s",
+			j.heldBack("are", "is"), span(trails), h.GetRegion(), holder(h), because(h.GetWhy()))
 	default:
 		return
 	}
 	f.SinceMs, f.Command = h.GetSinceMs(), j.show()
+}
+
+// heldBack names what a source holds back, followed by the form of a verb that fits it.
+func (j *job) heldBack(plural, singular string) string {
+	if j.windowless {
+		return "The watermark of " + j.view.GetName() + " " + singular
+	}
+	return "Windows of " + j.view.GetName() + " " + plural
 }
 
 // judgeRows warns of a job whose results lack rows. That is the job's own fault, so it is no finding about the deployment.

@@ -96,8 +96,11 @@ func (s *Summary) judgeOwner(index int32, r *region) {
 		}
 	}
 	if len(unserved) > 0 {
-		s.find(serving, "owner", critical, r.about(unserved), "Region %s owns %s without a lease, so owned tables are not served there",
-			r.name, Shards(unserved)).Command = "watershed owner show"
+		level, effect := warning, "the catalog can't be changed there, and folds wait"
+		if slices.ContainsFunc(r.nodes, func(n *reportv1.NodeReport) bool { return n.GetStatus().GetOwnedTables() }) {
+			level, effect = critical, "owned tables are not served there"
+		}
+		s.find(serving, "owner", level, r.about(unserved), "Region %s owns %s without a lease, so %s", r.name, Shards(unserved), effect).Command = "watershed owner show"
 	}
 	if len(exposed) > 0 {
 		slices.Sort(lacking)

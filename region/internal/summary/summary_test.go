@@ -168,7 +168,12 @@ var faults = []struct {
 	{"a takeover lacks a region", func(w *world) { w.node("a1").Status.Shards[0].Lacking = []string{"w"} }, "......", []string{
 		"serving warning If a were lost now, no region would take shard 1 over by itself: that needs w.",
 	}},
-	{"the owner has no lease", func(w *world) { w.node("a1").Status.Shards[1].Unserved = true }, "....F.", []string{
+	{"the owner has no lease, and no table needs one", func(w *world) { w.node("a1").Status.Shards[1].Unserved = true }, "....F.", []string{
+		"serving warning Region a owns shard 4 without a lease, so the catalog can't be changed there, and folds wait.",
+	}},
+	{"the owner has no lease", func(w *world) {
+		w.node("a1").Status.Shards[1].Unserved, w.node("a1").Status.OwnedTables = true, true
+	}, "....F.", []string{
 		"serving critical Region a owns shard 4 without a lease, so owned tables are not served there.",
 	}},
 	{"a disk fills", func(w *world) { w.node("b1").Node.DiskFreeBytes = 3 << 29 }, "......", []string{

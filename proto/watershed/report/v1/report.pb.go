@@ -685,9 +685,10 @@ type Status struct {
 	Damaged       []*v1.Damage           `protobuf:"bytes,4,rep,name=damaged,proto3" json:"damaged,omitempty"`
 	Jobs          []*JobStatus           `protobuf:"bytes,5,rep,name=jobs,proto3" json:"jobs,omitempty"`
 	Tables        []*v1.TableOverview    `protobuf:"bytes,6,rep,name=tables,proto3" json:"tables,omitempty"`
-	Refusing      []string               `protobuf:"bytes,7,rep,name=refusing,proto3" json:"refusing,omitempty"` // limits that have refused callers within the last few seconds
-	Kafka         []string               `protobuf:"bytes,8,rep,name=kafka,proto3" json:"kafka,omitempty"`       // why it can't use the region's Kafka
-	Moving        uint32                 `protobuf:"varint,9,opt,name=moving,proto3" json:"moving,omitempty"`    // as in RegionOverview, of the shards that it leads
+	Refusing      []string               `protobuf:"bytes,7,rep,name=refusing,proto3" json:"refusing,omitempty"`                            // limits that have refused callers within the last few seconds
+	Kafka         []string               `protobuf:"bytes,8,rep,name=kafka,proto3" json:"kafka,omitempty"`                                  // why it can't use the region's Kafka
+	Moving        uint32                 `protobuf:"varint,9,opt,name=moving,proto3" json:"moving,omitempty"`                               // as in RegionOverview, of the shards that it leads
+	OwnedTables   bool                   `protobuf:"varint,10,opt,name=owned_tables,json=ownedTables,proto3" json:"owned_tables,omitempty"` // the catalog has one
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -783,6 +784,13 @@ func (x *Status) GetMoving() uint32 {
 		return x.Moving
 	}
 	return 0
+}
+
+func (x *Status) GetOwnedTables() bool {
+	if x != nil {
+		return x.OwnedTables
+	}
+	return false
 }
 
 // ShardStatus has only shard, owner and epoch unless the node leads the shard.
@@ -1285,7 +1293,7 @@ const file_watershed_report_v1_report_proto_rawDesc = "" +
 	"\bsubjects\x18\x04 \x03(\v2).watershed.report.v1.Tokens.SubjectsEntryR\bsubjects\x1a;\n" +
 	"\rSubjectsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xf1\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x94\x03\n" +
 	"\x06Status\x12\x1a\n" +
 	"\breplicas\x18\x01 \x03(\rR\breplicas\x128\n" +
 	"\x06shards\x18\x02 \x03(\v2 .watershed.report.v1.ShardStatusR\x06shards\x12.\n" +
@@ -1295,7 +1303,9 @@ const file_watershed_report_v1_report_proto_rawDesc = "" +
 	"\x06tables\x18\x06 \x03(\v2\x1b.watershed.v1.TableOverviewR\x06tables\x12\x1a\n" +
 	"\brefusing\x18\a \x03(\tR\brefusing\x12\x14\n" +
 	"\x05kafka\x18\b \x03(\tR\x05kafka\x12\x16\n" +
-	"\x06moving\x18\t \x01(\rR\x06moving\"\x99\x02\n" +
+	"\x06moving\x18\t \x01(\rR\x06moving\x12!\n" +
+	"\fowned_tables\x18\n" +
+	" \x01(\bR\vownedTables\"\x99\x02\n" +
 	"\vShardStatus\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x14\n" +
 	"\x05owner\x18\x02 \x01(\tR\x05owner\x12\x14\n" +
