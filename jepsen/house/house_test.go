@@ -191,7 +191,7 @@ var may = map[string][]string{
 	"processor/topicscan":     {"crdt", "log", "processor", "processor/bounded", "processor/decode", "processor/job", "processor/plan"},
 	"region/internal/httpapi": {"processor/output", "processor/rowquery", "internal/secure", "proto", "proto/client", "region/access", "region/limit"},
 	"region/internal/datadir": {"region/config"},
-	"region/internal/console": {"processor/sqljob/project", "region/internal/activity", "processor/plan", "internal/strict", "processor/sql/dialect", "crdt", "processor/apivalue", "processor/jobview", "processor/sql", "processor/sql/query", "processor/sql/remote", "processor/job", "processor/sqljob",
+	"region/internal/console": {"processor/sourcemap", "processor/sqljob/project", "region/internal/activity", "processor/plan", "internal/strict", "processor/sql/dialect", "crdt", "processor/apivalue", "processor/jobview", "processor/sql", "processor/sql/query", "processor/sql/remote", "processor/job", "processor/sqljob",
 		"processor/output", "internal/secure", "proto", "proto/client", "region/internal/httpapi"},
 	"region/internal/peering": {"region/internal/liveness", "region/internal/answer", "internal/compression", "crdt", "crdt/table", "keyspace", "proto", "region/access", "region/config", "region/group",
 		"region/internal/datadir", "region/internal/state/registry", "region/internal/summary", "region/limit", "region/metrics", "region/peer", "region/replica",

@@ -47,6 +47,14 @@ func newCut(j *watershedv1.Job, away func(region string) bool) *Cut {
 	return c
 }
 
+// heldAfter is the wait of newer records from which a cut is not just on its way.
+const heldAfter = 5 * time.Second
+
+// IsHeld reports whether the job's rows stay behind its records, or whether that can't be ruled out. c may be nil.
+func (c *Cut) IsHeld() bool {
+	return c != nil && (c.Unknown != "" || c.WaitsFor != "" && (c.Time == nil || c.WaitMS >= heldAfter.Milliseconds()))
+}
+
 // Sentence says how far the cut is, and what it waits for.
 func (c *Cut) Sentence() string {
 	text := "it is consistent, and its rows reflect no record yet"

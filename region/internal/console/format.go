@@ -117,14 +117,18 @@ func ago(ms int64) string {
 // utc writes a Unix time in milliseconds.
 func utc(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02 15:04:05 UTC") }
 
-// shortName is shortened for a name such as shop.public.orders. It drops the first parts, which many names share.
+// shortName is shortened for a name such as shop.public.orders. It drops the first parts, which many names share, or else the middle.
 func shortName(name string, most int) string {
 	for rest, ok := name, utf8.RuneCountInString(name) > most; ok; {
 		if _, rest, ok = strings.Cut(rest, "."); ok && utf8.RuneCountInString(rest) < most {
 			return "…" + rest
 		}
 	}
-	return shortened(name, most)
+	runes := []rune(name)
+	if len(runes) <= most {
+		return name
+	}
+	return string(runes[:most/2]) + "…" + string(runes[len(runes)-(most-most/2-1):])
 }
 
 // shortened returns at most the given number of a text's characters, and marks a cut.

@@ -57,7 +57,7 @@ func FuzzAShellReadsAQuotedWordAsItWas(f *testing.F) {
 func TestAShortNameKeepsItsLastParts(t *testing.T) {
 	for name, want := range map[string]string{
 		"shop.public.orders": "shop.public.orders", "shop.public.order_lines": "…order_lines", "shop.public.payments": "…public.payments",
-		"a.one_very_long_table_name": "a.one_very_long_t…",
+		"a.one_very_long_table_name": "a.one_ver…ble_name", "payments_of_customers_v1": "payments_…omers_v1",
 	} {
 		if got := shortName(name, 18); got != want {
 			t.Errorf("%s: %s", name, got)

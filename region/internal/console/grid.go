@@ -2,6 +2,7 @@ package console
 
 import (
 	"math"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -75,8 +76,12 @@ func numberOf(v crdt.Value) (x float64, ok bool) {
 
 // sentence begins a text of the command line with a capital, unless its first word is a path or the like.
 func sentence(s string) string {
+	s = statusPrefix.ReplaceAllString(s, "")
 	if word, _, _ := strings.Cut(s, " "); word == "" || strings.Trim(word, "abcdefghijklmnopqrstuvwxyz") != "" {
 		return s
 	}
 	return strings.ToUpper(s[:1]) + s[1:]
 }
+
+// statusPrefix is how gRPC begins the text of an error, which a message may quote.
+var statusPrefix = regexp.MustCompile(`rpc error: code = \w+ desc = `)

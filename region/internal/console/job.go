@@ -106,7 +106,7 @@ func loadJob(v *visit) (view, error) {
 		open = jobview.NewOpenWindows(answer)
 		p.Open = lists.Map(lists.Map(open.Lines(), p.nameLastStage), sentence)
 	}
-	p.addNotices()
+	p.addNotices(open.Cut)
 	p.listSources(v, v.remembered.rates(j, time.Now()), open)
 	return view{Title: name, Lead: p.lead(v.node.Region), Data: p}, nil
 }
@@ -131,9 +131,11 @@ func (p *jobPage) lead(region string) string {
 	return lead
 }
 
-// addNotices puts the sentence about the watermark first, and then what is wrong.
-func (p *jobPage) addNotices() {
-	if text := p.Summary.GetText(); text != "" {
+// addNotices puts the sentence about the cut or the watermark first, and then what is wrong.
+func (p *jobPage) addNotices(cut *jobview.Cut) {
+	if cut.IsHeld() {
+		p.Notices = []badge{{warning, sentence(cut.Sentence())}}
+	} else if text := p.Summary.GetText(); text != "" {
 		p.Notices = []badge{{p.Summary.GetLevel(), text}}
 	} else if len(p.Open) > 0 {
 		p.Notices = []badge{{unknown, strings.Join(p.Open, "\n")}}

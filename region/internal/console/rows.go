@@ -43,6 +43,7 @@ type liveRows struct {
 	job     string
 	region  string // of the node, which the page names
 	columns *watershedv1.Columns
+	dates   []string // columns whose times stand for days
 	step    int64
 }
 
@@ -56,7 +57,7 @@ func (v *visit) liveRows(shown *watershedv1.ShowJobResponse, step int64) *liveRo
 	ctx, cancel := context.WithTimeout(v.ctx, partWait)
 	defer cancel()
 	r := &liveRows{state: watershedv1.NewStateServiceClient(v.api), job: shown.GetJob().GetName(), region: v.who.GetRegion(),
-		columns: shown.GetJob().GetColumns(), step: step}
+		columns: shown.GetJob().GetColumns(), dates: shown.GetJob().GetDates(), step: step}
 	if shown.GetJob().GetRegional() != nil {
 		r.Notes = append(r.Notes, "The job is regional: these are only the rows of "+v.who.GetRegion()+".")
 	}
@@ -64,8 +65,12 @@ func (v *visit) liveRows(shown *watershedv1.ShowJobResponse, step int64) *liveRo
 	for _, name := range r.columns.GetKey() {
 		f := field{Name: "key." + name, Label: name, Value: v.Form.Get("key." + name)}
 		r.Filter = append(r.Filter, f)
-		if f.Value != "" {
-			filters = append(filters, &watershedv1.KeyFilter{Name: name, Value: apivalue.Of(crdt.Text(strings.ToValidUTF8(f.Value, "\ufffd")))})
+		wanted := strings.ToValidUTF8(f.Value, "\ufffd")
+		if _, err := time.Parse(time.DateOnly, wanted); err == nil && slices.Contains(r.dates, name) {
+			wanted += midnight
+		}
+		if wanted != "" {
+			filters = append(filters, &watershedv1.KeyFilter{Name: name, Value: apivalue.Of(crdt.Text(wanted))})
 		}
 	}
 	watermark := int64(crdt.MinTime)
@@ -171,6 +176,17 @@ func valueOf(v *watershedv1.Value) crdt.Value {
 	return x
 }
 
+// midnight follows the day in the stored form of a date.
+const midnight = "T00:00:00.000Z"
+
+// asDate returns a value without its time of day, if its column has dates.
+func (r *liveRows) asDate(column string, v crdt.Value) crdt.Value {
+	if v.Kind() != crdt.KindText || !slices.Contains(r.dates, column) {
+		return v
+	}
+	return crdt.Text(strings.TrimSuffix(v.Text(), midnight))
+}
+
 // chooseValue finds the values that are numbers, and charts the wanted one, or else the first.
 func (r *liveRows) chooseValue(rows []*watershedv1.Row, wanted string) {
 	if r.columns.GetSelected() { // they are records, of which a key has one
@@ -204,14 +220,18 @@ func (r *liveRows) fillGrid(v *visit, rows []*watershedv1.Row, cut bool) {
 	for _, row := range rows[:min(len(rows), shownRows)] {
 		var cells []gridCell
 		for i, member := range row.GetKey() {
-			c := valueCell(valueOf(member))
-			if text := cmp.Or(member.GetText(), c.Text); text == c.Text && text != `""` && r.Filter[i].Value == "" {
+			shown := r.asDate(r.columns.GetKey()[i], valueOf(member))
+			c, text := valueCell(shown), member.GetText()
+			if text != "" {
+				text = shown.Text()
+			}
+			if text = cmp.Or(text, c.Text); text == c.Text && text != `""` && r.Filter[i].Value == "" {
 				c.Link = v.with(r.Filter[i].Name, text) + "#rows"
 			}
 			cells = append(cells, c)
 		}
 		for _, i := range values {
-			cells = append(cells, roundedCell(valueOf(row.GetValues()[i])))
+			cells = append(cells, roundedCell(r.asDate(r.columns.GetValues()[i], valueOf(row.GetValues()[i]))))
 		}
 		if !r.columns.GetGlobal() {
 			state := map[bool]gridCell{true: {Text: "complete", Class: "quiet"}, false: {Text: "open"}}[row.GetComplete()]

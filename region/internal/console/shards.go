@@ -41,7 +41,7 @@ var shardStates = []shardState{
 	{'S', badge{warning, "Stalled"}, "Some of their work stalls, or their rows are held"},
 	{'B', badge{warning, "Behind"}, "They lag behind another region, or can't reach it"},
 	{'F', badge{busy, "Flipping"}, "They are changing their owner"},
-	{'.', badge{fine, "Fine"}, "They have a leader and an owner, and are caught up"},
+	{'.', badge{fine, "Fine"}, "They have a leader and an owner, and no lag is known"},
 }
 
 // rankOf returns a letter's index in shardStates.

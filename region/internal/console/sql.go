@@ -44,6 +44,7 @@ const (
 // sqlPage is the data of sql.html: the editor's text, and what has come of it.
 type sqlPage struct {
 	Text     string
+	Edited   string    // what the editor has, if that is not the text that is run
 	lines    []string  // of the text as findings quote it
 	Findings []finding // errors and warnings, at their places
 	Notices  []badge
@@ -111,6 +112,9 @@ func loadSQL(v *visit) (view, error) {
 
 func runSQL(v *visit) (view, error) {
 	p := &sqlPage{Text: strings.ReplaceAll(v.PostForm.Get("text"), "\r\n", "\n")}
+	if shown := v.PostForm.Get("save"); shown != "" { // the text may have been edited since it gave the rows on the page
+		p.Edited, p.Text = p.Text, strings.ReplaceAll(shown, "\r\n", "\n")
+	}
 	return p.run(v)
 }
 

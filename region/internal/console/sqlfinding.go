@@ -1,11 +1,13 @@
 package console
 
 import (
+	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
 	"unicode"
 
+	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
 )
 
@@ -31,13 +33,16 @@ type numberedLine struct {
 // placed matches a message that begins with the text's name, a place, or both.
 var placed = regexp.MustCompile(`^(?:` + textName + `\.(?:sql|yaml): ?)?(?:(\d+):(\d+): )?(.*)$`)
 
+// placedInAFile matches a message that begins with the name of a file and a line.
+var placedInAFile = regexp.MustCompile(`^(.+?:\d+)(:\d+: .*)$`)
+
 // report adds a finding for each line of a message.
 func (p *sqlPage) report(level, message string) {
 	if p.lines == nil {
 		p.lines = strings.Split(dialect.Quotable(p.Text), "\n")
 	}
 	for said := range strings.SplitSeq(message, "\n") {
-		m := placed.FindStringSubmatch(said)
+		m := placed.FindStringSubmatch(p.inEditor(said))
 		f := finding{badge: badge{level, shortened(m[3], 10*cellRunes)}}
 		line, _ := strconv.Atoi(m[1])
 		column, _ := strconv.Atoi(m[2])
@@ -48,6 +53,21 @@ func (p *sqlPage) report(level, message string) {
 		}
 		p.Findings = append(p.Findings, f)
 	}
+}
+
+// inEditor gives a message the editor's line. A job's stored SQL consists of parts of other texts, and messages name the lines of those.
+// The last part with such a line is the right one if an edit has made an earlier part longer.
+func (p *sqlPage) inEditor(message string) string {
+	m, parts := placedInAFile.FindStringSubmatch(message), sourcemap.PartsOf(p.Text)
+	if m == nil || parts == nil {
+		return message
+	}
+	for line := len(p.lines); line > 0; line-- {
+		if file, from := parts.Locate(textName+".sql", line); fmt.Sprint(file, ":", from) == m[1] {
+			return strconv.Itoa(line) + m[2]
+		}
+	}
+	return message
 }
 
 // locate sets the place, and marks the word there.

@@ -81,7 +81,9 @@ func (p *sqlPage) checkJob(v *visit, extension string) error {
 	for _, w := range answer.GetWarnings() {
 		p.report(warning, w)
 	}
-	if err == nil && len(answer.GetProblems()) == 0 {
+	if refusal := answer.GetFindings().GetRefusal(); refusal != "" {
+		p.report(critical, refusal)
+	} else if err == nil && len(answer.GetProblems()) == 0 {
 		p.Checked = c
 	}
 	return err
@@ -99,7 +101,7 @@ func describeText(files []*sqljob.File) (c *checkedText, j *plan.Plan, err error
 		if sqljob.IsSQL(file.Name) {
 			one.File = shortened(string(file.Translation()), shownFile)
 		}
-		if !file.Several {
+		if len(files) == 1 {
 			c.Name = j.Name
 			c.Where = j.Scope.Where()
 		}

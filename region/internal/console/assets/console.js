@@ -7,10 +7,12 @@
 //   data-close   closes the dialog
 //   data-send    on a form: post it, and stay on the page
 //   data-editor  on a textarea: Ctrl+Enter sends its form; a value LINE:COLUMN places the caret
+//   data-fills   on a link: it replaces the editor's text, so ask first if that was edited
 //   data-copy    on a button: copy the code before it
 
 const refreshEvery = 2000;
 const answerWithin = 10_000;
+const doubleClickWithin = 2000;
 
 /** @param {string} id */
 const byId = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
@@ -226,6 +228,8 @@ async function revise(form) {
   if (fresh) morph(form, fresh);
 }
 
+let sentAt = Number.NEGATIVE_INFINITY;
+
 /**
  * Posts a form. The dialog closes meanwhile, so that the page shows the change as it happens.
  * @param {HTMLFormElement} form
@@ -234,6 +238,7 @@ async function send(form) {
   const title = (form.querySelector("h2") ?? form.querySelector("button"))?.textContent?.trim();
   const waiting = toast("busy", `${title}…`);
   dialog.close();
+  sentAt = performance.now();
   try {
     const { page, problem } = await load(addressOf(form), { method: "POST", body: fieldsOf(form) });
     const outcome = page.getElementById("outcome")?.textContent;
@@ -262,7 +267,9 @@ const report = (error) => toast("critical", messageOf(error));
 document.addEventListener("click", (event) => {
   const target = event.target instanceof Element ? event.target.closest("a, button") : null;
   if (!target || event.ctrlKey || event.metaKey || event.shiftKey) return;
-  if (target instanceof HTMLAnchorElement && target.hasAttribute("data-dialog")) {
+  if (event.detail > 1 && performance.now() - sentAt < doubleClickWithin) {
+    event.preventDefault(); // the first click has closed the dialog, and this one has hit what lay behind it
+  } else if (target instanceof HTMLAnchorElement && target.hasAttribute("data-dialog")) {
     event.preventDefault();
     openDialog(target.href).catch(report);
   } else if (target.hasAttribute("data-close") && dialog.open) {
@@ -284,14 +291,46 @@ document.addEventListener("input", ({ target }) => {
 
 document.addEventListener("submit", (event) => {
   const form = event.target;
+  if (form instanceof HTMLFormElement && addressOf(form).endsWith("/logout")) sessionStorage.removeItem(draftKey);
   if (form instanceof HTMLFormElement && (dialog.contains(form) || form.hasAttribute("data-send"))) {
     event.preventDefault();
     send(form);
   }
 });
 
+// The editor
+
+const draftKey = "draft";
+
+/**
+ * Keeps what is typed: in the history entry for going back, and in the tab's storage for an editor that opens empty.
+ * Writing the entry also turns a POST into a GET, so going back sends no form again.
+ * @param {HTMLTextAreaElement} editor
+ */
+function keepDraft(editor) {
+  const kept = history.state?.draft ?? (editor.defaultValue ? null : sessionStorage.getItem(draftKey));
+  if (typeof kept === "string") editor.value = kept;
+  const remember = () => history.replaceState({ draft: editor.value }, "", location.href);
+  remember();
+  editor.addEventListener("change", remember);
+  editor.addEventListener("input", () => sessionStorage.setItem(draftKey, editor.value));
+  editor.form?.addEventListener("submit", remember);
+  for (const link of document.querySelectorAll("a[data-fills]")) {
+    link.addEventListener("click", (event) => {
+      const typed = editor.value.trim() && editor.value === sessionStorage.getItem(draftKey);
+      if (typed && !confirm("Replace your text? Going back restores it.")) event.preventDefault();
+    });
+  }
+}
+
 /** @param {HTMLTextAreaElement} editor */
 function edit(editor) {
+  keepDraft(editor);
+  for (const mark of document.querySelectorAll(".excerpt mark")) {
+    const excerpt = mark.closest("pre");
+    if (!excerpt) continue;
+    excerpt.scrollLeft = mark.getBoundingClientRect().left - excerpt.getBoundingClientRect().left - excerpt.clientWidth / 2;
+  }
   editor.addEventListener("keydown", (event) => {
     if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) editor.form?.requestSubmit();
   });
