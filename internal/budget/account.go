@@ -29,6 +29,16 @@ func (a *Account) Add(bytes int) {
 	a.held.Hold(max(a.bytes, 0))
 }
 
+// Bytes returns what it holds.
+func (a *Account) Bytes() int {
+	if a == nil {
+		return 0
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.bytes
+}
+
 // Close gives back what is left in the queue. Later calls count nothing, so its goroutines need not have ended.
 func (a *Account) Close() {
 	if a == nil {

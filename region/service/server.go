@@ -139,6 +139,7 @@ type Options struct {
 	Registerer prometheus.Registerer
 	Readers    *limit.Readers
 	Memory     budget.Memory // if set, it is charged for what watches hold
+	ReadMemory budget.Memory // if set, it bounds the rows that reads gather
 	Bounds     *limit.Set    // exports the port's bounds
 }
 
@@ -196,6 +197,7 @@ func New(o Options) *Server {
 		Deployment: o.Deployment, Region: o.Region, OnlyRegion: len(o.Others()) == len(o.Witnesses()),
 		Router: o.Router, Conns: o.Conns, Coordinator: o.Coordinator,
 		Workflows: s.Workflows, Readers: o.Readers, Bounds: o.Bounds, Registerer: o.Registerer, CheckStage: checkStage, Memory: o.Memory,
+		ReadMemory: o.ReadMemory,
 	})
 	s.Auditor = audit.New(o.Audit, s.Workflows, o.Router, o.Registerer)
 	s.Reporter, s.overview = newReporter(s), newOverviewService(s)

@@ -12,6 +12,9 @@ import (
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
+// changedKeyBytes is about the most that ChangedKeys passes on at a time.
+const changedKeyBytes = 1 << 20
+
 // GrewFrom reports whether a stage is a first one with a global window, and has only been added to since it was before. Then
 // ChangedKeys finds all that has changed, however many dirty rows its outboxes have forgotten.
 func (g *StageView) GrewFrom(before *StageView) bool {
@@ -37,19 +40,20 @@ func (s *Snapshot) ChangedKeys(g *StageView, after uint64, n int, each func(keys
 		streams = append(streams, changedSlots{it, after, sweeps})
 	}
 	var keys [][]byte
+	size := 0
 	slots, suffixes := job.MergeStreams(streams...), g.Spec.Keys()
 	for slots.Next() {
 		key := suffixes.UserKey(slots.Slot().Key)
 		if len(keys) > 0 && bytes.Equal(key, keys[len(keys)-1]) {
 			continue
 		}
-		if len(keys) == n {
+		if len(keys) == n || size >= changedKeyBytes {
 			if err := each(keys); err != nil {
 				return err
 			}
-			keys = keys[:0]
+			keys, size = keys[:0], 0
 		}
-		keys = append(keys, bytes.Clone(key))
+		keys, size = append(keys, bytes.Clone(key)), size+len(key)
 	}
 	if slots.Err() != nil || len(keys) == 0 {
 		return slots.Err()

@@ -15,8 +15,8 @@ import (
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
-// maxEndings bounds each of a calendar's two lists.
-const maxEndings = 1 << 15
+// maxEndings bounds each of a calendar's two lists. A key counts once more for each endingBytes that it has.
+const maxEndings, endingBytes = 1 << 15, 64
 
 // endings knows whose sessions may end next. Slots are sorted by key, so without it each move of the watermark would cost a walk over all
 // open sessions. It is no part of the state: a replica has a calendar for each stage whose sessions it was asked for.
@@ -33,7 +33,11 @@ type calendar struct {
 	from, to int64
 	stored   []ending // at since, by end
 	late     []ending // what commands have added behind the watermark since. Other records end their sessions after to
+
+	storedWeight, lateWeight int // towards maxEndings
 }
+
+func (x ending) weight() int { return 1 + len(x.key)/endingBytes }
 
 type ending struct {
 	end   int64
@@ -62,10 +66,11 @@ func (e *endings) note(v *invalidation, change *Change) {
 func (c *calendar) follow(g *StageView, index uint64, change *Change) bool {
 	added, _ := change.Of(g.Spec)
 	for _, d := range added {
-		if _, _, last, err := crdt.CellHead(d.Cell); err != nil || len(c.late) == maxEndings {
+		if _, _, last, err := crdt.CellHead(d.Cell); err != nil || c.lateWeight >= maxEndings {
 			return false
 		} else if last < g.Partial {
 			c.late = append(c.late, ending{last + g.Spec.Window.Size, bytes.Clone(g.Spec.Keys().UserKey(d.Slot.Key)), index})
+			c.lateWeight += c.late[len(c.late)-1].weight()
 		}
 	}
 	return true
@@ -134,6 +139,9 @@ func (e *endings) renew(c *calendar, next calendar, walked int) {
 	e.walked += walked
 	if next.since >= c.since {
 		next.late = slices.DeleteFunc(c.late, func(x ending) bool { return x.index <= next.since })
+		for _, x := range next.late {
+			next.lateWeight += x.weight()
+		}
 		*c = next
 	}
 }
@@ -155,7 +163,7 @@ func (c *calendar) fill(s *Snapshot, g *StageView) (walked int, err error) {
 				cell, last = it.Slot().Time, ending{end: end, key: append(last.key[:0], key...)}
 			}
 			last.end = max(last.end, end)
-			if walked++; len(c.stored) >= 2*maxEndings {
+			if walked++; c.storedWeight >= 2*maxEndings {
 				c.trim()
 			}
 			return bad == nil
@@ -174,13 +182,19 @@ func (c *calendar) fill(s *Snapshot, g *StageView) (walked int, err error) {
 func (c *calendar) list(x ending) {
 	if x.end > c.from && x.end <= c.to {
 		c.stored = append(c.stored, ending{end: x.end, key: bytes.Clone(x.key)})
+		c.storedWeight += x.weight()
 	}
 }
 
 // trim sorts the stored cells, and keeps the first ones.
 func (c *calendar) trim() {
 	slices.SortFunc(c.stored, func(x, y ending) int { return cmp.Compare(x.end, y.end) })
-	if len(c.stored) > maxEndings {
-		c.stored, c.to = c.stored[:maxEndings], min(c.to, c.stored[maxEndings].end-1)
+	c.storedWeight = 0
+	for i, x := range c.stored {
+		if c.storedWeight >= maxEndings {
+			c.stored, c.to = slices.Delete(c.stored, i, len(c.stored)), min(c.to, x.end-1)
+			return
+		}
+		c.storedWeight += x.weight()
 	}
 }

@@ -17,6 +17,9 @@ import (
 // pageKeys is about how many keys one step of a scan looks at.
 const pageKeys = 1000
 
+// A scan reads the rows of firstRead keys at first, and then of as many as take about readBytes.
+const firstRead, readBytes = 16, 1 << 20
+
 // target reads a sink's keys back.
 type target struct {
 	*layout             // of the scan
@@ -85,7 +88,25 @@ func (t *target) Scan(ctx context.Context, after int64, see func(*emit.Held) err
 }
 
 func (t *target) scan(ctx context.Context, prefix string, see func(*emit.Held) error) error {
-	return t.pages(ctx, prefix, func(names []string) (bool, error) { return true, t.readPage(ctx, names, see) })
+	most := firstRead
+	return t.pages(ctx, prefix, func(names []string) (bool, error) {
+		for len(names) > 0 {
+			n := min(most, len(names))
+			texts, err := t.rowsAt(ctx, names[:n])
+			if err != nil {
+				return false, err
+			}
+			size := 1
+			for i, text := range texts {
+				size += len(names[i]) + len(text)
+			}
+			if err := t.readPage(ctx, names[:n], texts, size, see); err != nil {
+				return false, err
+			}
+			names, most = names[n:], min(max(n*readBytes/size, 1), pageKeys)
+		}
+		return true, nil
+	})
 }
 
 // pages calls read with the names under a prefix, page by page, for as long as it asks for more.
@@ -119,15 +140,7 @@ type paired struct {
 }
 
 // readPage calls see with the rows that lie under their own names. The others are of another sink of the job.
-func (t *target) readPage(ctx context.Context, names []string, see func(*emit.Held) error) error {
-	texts, err := t.rowsAt(ctx, names)
-	if err != nil {
-		return err
-	}
-	size := 0
-	for i, text := range texts {
-		size += len(names[i]) + len(text)
-	}
+func (t *target) readPage(ctx context.Context, names []string, texts [][]byte, size int, see func(*emit.Held) error) error {
 	if t.earlier { // each row has a twin
 		size *= 2
 	}

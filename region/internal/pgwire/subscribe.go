@@ -7,6 +7,8 @@ import (
 	"runtime/debug"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/query"
@@ -17,8 +19,8 @@ import (
 // FETCH can stop waiting.
 
 const (
-	// feedRows is how many rows of a subscription are made ahead of its client.
-	feedRows = 64
+	// feedRows is how many rows of a subscription are made ahead of its client, and feedBytes about how much their text may take.
+	feedRows, feedBytes = 64, 256 << 10
 	// toldWithin is how long a subscriber that has stopped reading can still learn why it was cut off. Only its connection is held by then.
 	toldWithin = 10 * time.Minute
 	// A FETCH that need not wait any longer takes rows while each comes within atHand, for at most gatherFor.
@@ -48,7 +50,7 @@ func (c *session) planSubscribe(session context.Context, s *sql.Subscribe, param
 	}
 	columns := c.settings.described(sub.Columns)
 	return &plan{tag: "SELECT", columns: columns, params: sub.Params, follow: func(ctx context.Context, args []crdt.Value) *feed {
-		f := &feed{c: c, session: session, progress: s.Progress, events: make(chan event, feedRows)}
+		f := &feed{c: c, session: session, progress: s.Progress, events: make(chan event, feedRows), ahead: semaphore.NewWeighted(feedBytes)}
 		if !sameColumns(columns, c.settings.described(sub.Columns)) {
 			f.err = errOtherColumns
 			close(f.events)
@@ -68,8 +70,9 @@ type feed struct {
 	session  context.Context
 	progress bool // the client wants such rows
 	notice   func(text string)
-	events   chan event // closed at the end
-	err      error      // why it has ended; set before events is closed
+	events   chan event          // closed at the end
+	ahead    *semaphore.Weighted // the bytes of events
+	err      error               // why it has ended; set before events is closed
 
 	// Only the session uses these.
 	row    []crdt.Value // the next one; nil if it has not come
@@ -81,6 +84,14 @@ type feed struct {
 type event struct {
 	row    []crdt.Value
 	notice string
+}
+
+// bytes returns what the event counts towards feedBytes.
+func (e event) bytes() (n int64) {
+	for _, v := range e.row {
+		n += int64(len(v.Text()))
+	}
+	return min(n, feedBytes)
 }
 
 // run makes the events, until ctx ends.
@@ -96,15 +107,7 @@ func (f *feed) run(ctx context.Context, sub *query.Subscription, caller query.Se
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	send := func(e event) error {
-		select {
-		case f.events <- e:
-			return nil
-		default:
-		}
-		select {
-		case f.events <- e:
-		case <-ctx.Done():
-		case <-time.After(fetchWithin):
+		if !f.offer(ctx, e) && ctx.Err() == nil {
 			server.slow.Inc()
 			cancel(errTooSlow)
 		}
@@ -114,6 +117,30 @@ func (f *feed) run(ctx context.Context, sub *query.Subscription, caller query.Se
 	f.err = sub.Run(ctx, caller, args, server.o.Subscribed, func(row []crdt.Value) error { return send(event{row: row}) })
 	if context.Cause(ctx) == errTooSlow {
 		f.err = errTooSlow
+	}
+}
+
+// offer queues an event, and reports whether there was room within fetchWithin.
+func (f *feed) offer(ctx context.Context, e event) bool {
+	bytes := e.bytes()
+	fits := f.ahead.TryAcquire(bytes)
+	if fits {
+		select {
+		case f.events <- e:
+			return true
+		default:
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, fetchWithin)
+	defer cancel()
+	if !fits && f.ahead.Acquire(ctx, bytes) != nil {
+		return false
+	}
+	select {
+	case f.events <- e:
+		return true
+	case <-ctx.Done():
+		return false
 	}
 }
 
@@ -141,6 +168,7 @@ func (f *feed) receive(within time.Duration) bool {
 			return false
 		}
 	}
+	f.ahead.Release(e.bytes())
 	switch {
 	case !open:
 		f.ended = true

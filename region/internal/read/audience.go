@@ -60,7 +60,8 @@ func (f *broadcast) audiences(t *changes) []audience {
 		}
 		some := byKey[string(key)]
 		if some == nil {
-			some = &changes{g: t.g, name: t.name, state: t.state, bare: t.bare, vanish: t.vanish}
+			some = t.like()
+			some.vanish, some.partial = t.vanish, t.partial
 			byKey[string(key)] = some
 			all = append(all, audience{some, slices.Collect(maps.Keys(of))})
 		}

@@ -13,7 +13,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/pace"
 	"github.com/watershed-db/watershed/keyspace"
@@ -38,8 +37,8 @@ const (
 	// on, so that a late timer costs nothing.
 	turn   = time.Millisecond
 	atOnce = 2 * time.Millisecond
-	// maxDirty bounds the changed keys that wait to be read. If there are more, all watchers read all rows.
-	maxDirty = 1 << 16
+	// maxDirtyBytes bounds the changed keys that wait to be read. If there are more, all watchers read all rows.
+	maxDirtyBytes = 8 << 20
 	// entryBytes is about what a map takes for a changed key or a sent row, besides the key.
 	entryBytes = 64
 )
@@ -76,7 +75,7 @@ func (fs *broadcasts) join(s *Server, w *watch) (leave func()) {
 		fs.of[k] = f
 		deaf := f.listen()
 		f.stop = clock.Beside(context.Background(), func(ctx context.Context) {
-			defer f.held.Close()
+			defer f.forgetKeys()
 			defer deaf()
 			defer clock.Beside(ctx, func(ctx context.Context) {
 				for range clock.Rounds(ctx, flush.WatchEvery) {
@@ -122,11 +121,11 @@ type broadcast struct {
 	window     keyspace.Window
 	spec       *plan.Stage
 	slots      plan.Keys
-	wake       chan struct{}   // holds one value
-	stop       func()          // ends the goroutine, and waits for it
-	pace       *pace.Bucket    // shared by all broadcasts
-	queued     *budget.Account // for the rows that it tells; the Server's, since they may outlive the broadcast
-	held       *budget.Account // for mu.keyBytes
+	wake       chan struct{} // holds one value
+	taken      chan struct{} // holds one value; a watcher has taken its queue, has sent it, or has left
+	stop       func()        // ends the goroutine, and waits for it
+	pace       *pace.Bucket  // shared by all broadcasts
+	queued     share         // for the rows that it tells, and mu.keyBytes
 
 	needsCut  bool                     // see segment.needsCut
 	computed  bool                     // the stage is not stored
@@ -162,7 +161,7 @@ func newBroadcast(s *Server, w *watch, r followed, describe describer) *broadcas
 	f := &broadcast{replica: r, describe: describe, generation: w.segment.generation, window: w.segment.spec.Window, wake: make(chan struct{}, 1),
 		spec: w.segment.spec, slots: w.segment.spec.Keys(), pace: &s.broadcasts.pace, index: w.since, stage: w.segment.stage, computed: w.segment.spec.Computed != nil}
 	f.needsCut = w.segment.needsCut()
-	f.queued, f.held = s.held, budget.Open(s.o.Memory)
+	f.queued, f.taken = s.queued, make(chan struct{}, 1)
 	f.mu.dirty, f.mu.emptied = map[string]ends{}, map[sentKey]struct{}{}
 	f.watching.all, f.watching.broad = map[*watch]struct{}{}, map[*watch]struct{}{}
 	f.watching.keyed = map[string]map[*watch]struct{}{}
@@ -191,6 +190,7 @@ func (f *broadcast) add(w *watch) {
 func (f *broadcast) remove(w *watch) (last bool) {
 	f.watching.Lock()
 	defer f.watching.Unlock()
+	defer clock.Wake(f.taken)
 	delete(f.watching.all, w)
 	delete(f.watching.broad, w)
 	for _, k := range w.segment.keys {
@@ -235,7 +235,7 @@ func (f *broadcast) observe(c shard.Change) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	before := f.mu.keyBytes
+	before, most := f.mu.keyBytes, f.mostKeyBytes()
 	f.mu.look, f.mu.all, f.mu.restored = f.mu.look || c.Whole, f.mu.all || c.Restored, f.mu.restored || c.Restored
 	for i := range added {
 		slot := added[i].Slot
@@ -253,7 +253,7 @@ func (f *broadcast) observe(c shard.Change) {
 			continue
 		}
 		if deleted {
-			f.noteEmptied(key, from, to)
+			f.noteEmptied(key, from, to, most)
 		}
 		if f.mu.all {
 			continue
@@ -264,10 +264,26 @@ func (f *broadcast) observe(c shard.Change) {
 			f.mu.keyBytes += entryBytes + len(key)
 		}
 		f.mu.dirty[string(key)] = ends{min(x.from, from), max(x.to, to)}
-		f.mu.all = len(f.mu.dirty) >= maxDirty
+		f.mu.all = f.mu.keyBytes >= most
 	}
-	f.held.Add(f.mu.keyBytes - before)
+	f.queued.Add(f.mu.keyBytes - before)
 	clock.Wake(f.wake)
+}
+
+// mostKeyBytes returns how much the changed keys may take now.
+func (f *broadcast) mostKeyBytes() int {
+	if f.queued.full() {
+		return minBehind
+	}
+	return maxDirtyBytes
+}
+
+// forgetKeys gives back the memory of the keys that an ended broadcast has not read.
+func (f *broadcast) forgetKeys() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.queued.Add(-f.mu.keyBytes)
+	f.mu.keyBytes = 0
 }
 
 // moved reports whether there is anything to read.
@@ -296,7 +312,7 @@ func (f *broadcast) moved() bool {
 
 // flush reads the rows that changed since the last flush, and sends them.
 func (f *broadcast) flush(ctx context.Context) error {
-	t, err := f.changedRows()
+	t, err := f.changedRows(ctx)
 	if err != nil || t == nil {
 		return err
 	}
@@ -304,6 +320,9 @@ func (f *broadcast) flush(ctx context.Context) error {
 		f.tell(ctx, t)
 	}
 	f.mark(t)
+	if t.bytes >= rowForms*smallPart {
+		f.awaitWatchers(ctx)
+	}
 	return nil
 }
 
@@ -317,11 +336,11 @@ func (f *broadcast) lockAtSnapshot() (snap *shard.Snapshot, err error) {
 	return snap, err
 }
 
-// changedRows reads the rows that changed since the last flush. It returns nil if they can't be read yet, or if all watchers have to
-// read all rows.
-func (f *broadcast) changedRows() (t *changes, err error) {
+// changedRows reads the rows that changed since the last flush, and returns their last part. It returns nil if they can't be read yet, or
+// if all watchers have to read all rows.
+func (f *broadcast) changedRows(ctx context.Context) (t *changes, err error) {
 	if f.computed {
-		return f.tappedRows()
+		return f.tappedRows(ctx)
 	}
 	snap, err := f.lockAtSnapshot()
 	if err != nil {
@@ -335,7 +354,7 @@ func (f *broadcast) changedRows() (t *changes, err error) {
 	}
 	dirty, emptied, all, restored := f.mu.dirty, f.mu.emptied, f.mu.all, f.mu.restored
 	f.mu.dirty, f.mu.emptied, f.mu.all, f.mu.look, f.mu.restored = map[string]ends{}, map[sentKey]struct{}{}, false, false, false
-	defer f.held.Add(-f.mu.keyBytes)
+	defer f.queued.Add(-f.mu.keyBytes)
 	f.mu.keyBytes = 0
 	f.mu.Unlock()
 	if snap.State.Index < f.index { // the replica is being rebuilt: missing rows were not deleted
@@ -370,27 +389,25 @@ func (f *broadcast) changedRows() (t *changes, err error) {
 		f.each(func(w *watch) { w.rescanAll() })
 		return nil, nil
 	}
-	t = f.newChanges(snap, g)
-	t.rows, err = f.changed(snap, g, dirty, closed)
-	if err != nil {
-		return nil, err
-	}
-	deletes := len(emptied) > 0 && f.dropsDeletes()
-	gone, err := vanished(g, emptied, t.rows)
-	t.rows = append(t.rows, gone...)
-	t.vanish = deletes || len(gone) > 0
-	if err != nil {
-		return nil, err
-	}
-	for _, r := range t.rows {
+	c := f.newCollector(ctx, snap, g)
+	c.deletes = len(emptied) > 0 && f.dropsDeletes()
+	add := func(r *job.Row, gone bool) error {
 		revise(r, snap, g)
+		return c.add(r, gone)
 	}
-	return t, nil
+	err = f.changed(snap, g, dirty, closed, func(r *job.Row) error {
+		delete(emptied, keyOf(r))
+		return add(r.Clone(), false)
+	})
+	if err == nil {
+		err = vanished(g, emptied, func(r *job.Row) error { return add(r, true) })
+	}
+	return c.part, err
 }
 
-func (f *broadcast) newChanges(snap *shard.Snapshot, g *shard.StageView) *changes {
-	return &changes{g: g, name: generationName(snap.State, g),
-		state: f.describe(snap.State, g, false), bare: f.describe(snap.State, g, true)}
+func (f *broadcast) newCollector(ctx context.Context, snap *shard.Snapshot, g *shard.StageView) *collector {
+	return &collector{f: f, ctx: ctx, part: &changes{g: g, name: generationName(snap.State, g),
+		state: f.describe(snap.State, g, false), bare: f.describe(snap.State, g, true)}}
 }
 
 // endOutdated ends the watches whose timeline a state has left behind, before they get any row of that state. g may be nil.
@@ -408,27 +425,23 @@ func (f *broadcast) endOutdated(st *shard.State, g *shard.StageView) {
 	})
 }
 
-// changed reads the rows of changed keys, and those that became complete, including hidden ones.
-func (f *broadcast) changed(snap *shard.Snapshot, g *shard.StageView, dirty map[string]ends, closed int64) (rows []*job.Row, err error) {
+// changed calls add with the rows of changed keys, and those that became complete, including hidden ones.
+func (f *broadcast) changed(snap *shard.Snapshot, g *shard.StageView, dirty map[string]ends, closed int64, add func(*job.Row) error) error {
 	span := job.Everything()
 	span.Hidden = true
-	add := func(r *job.Row) error {
-		rows = append(rows, r.Clone())
-		return nil
-	}
 	for key, x := range dirty {
 		part := span
 		part.From, part.To = max(span.From, x.from-1), min(span.To, x.to)
 		if err := snap.RowsOf(g, []byte(key), part, add); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	if closed >= g.Watermark || f.window.Sliced() && f.window.LastEnd(g.Watermark) <= closed { // a walk would read slices for nothing
-		return rows, nil
+		return nil
 	}
 	part := span
 	part.From, part.To = max(span.From, closed), min(span.To, g.Watermark)
-	return rows, snap.Rows(g, part, func(r *job.Row) error {
+	return snap.Rows(g, part, func(r *job.Row) error {
 		if x, ok := dirty[string(r.Key)]; ok && x.from <= r.End && r.End <= x.to || r.Hidden {
 			return nil
 		}

@@ -14,12 +14,14 @@ import (
 
 // changes are rows that changed. Many watchers share them, so nobody may modify them.
 type changes struct {
-	g      *shard.StageView
-	name   string // of the generation, as rows have it
-	state  *watershedv1.ShardState
-	bare   *watershedv1.ShardState // the same without points
-	rows   []*job.Row
-	vanish bool // some of the rows have no slots any more
+	g       *shard.StageView
+	name    string // of the generation, as rows have it
+	state   *watershedv1.ShardState
+	bare    *watershedv1.ShardState // the same without points
+	rows    []*job.Row
+	vanish  bool // some of the rows have no slots any more
+	partial bool // further rows of the state follow
+	crowded bool // the node's queues were full when it was told
 
 	converting  sync.Once
 	as          []*watershedv1.Row
@@ -30,18 +32,23 @@ type changes struct {
 	users   atomic.Int32    // the broadcast while it tells, and each watch that has yet to send the rows
 }
 
+// like returns changes of the same state, without rows.
+func (t *changes) like() *changes {
+	return &changes{g: t.g, name: t.name, state: t.state, bare: t.bare}
+}
+
 // rowForms is the number of forms in which changes keep a row: as it was read, as it is sent, and encoded.
 const rowForms = 3
 
 // charge counts the rows until the caller, and all who retain them meanwhile, have called release.
-func (t *changes) charge(account *budget.Account) {
+func (t *changes) charge(queued share) {
 	t.retain()
 	size := 0
 	for _, r := range t.rows {
 		size += r.Size()
 	}
-	t.account, t.bytes = account, rowForms*size
-	account.Add(t.bytes)
+	t.account, t.bytes, t.crowded = queued.Account, rowForms*size, queued.full()
+	queued.Add(t.bytes)
 }
 
 func (t *changes) retain() { t.users.Add(1) }

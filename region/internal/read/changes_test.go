@@ -2,6 +2,7 @@ package read
 
 import (
 	"errors"
+	"math"
 	"strconv"
 	"testing"
 
@@ -19,6 +20,7 @@ import (
 // chargedBroadcast returns a broadcast to watchers of one server, which charges memory.
 func chargedBroadcast(memory budget.Memory, ws ...*watch) *broadcast {
 	s := New(Options{Bounds: limit.NewSet(), Registerer: prometheus.NewRegistry(), Memory: memory})
+	s.queued.most, s.held.most = math.MaxInt, math.MaxInt
 	for _, w := range ws {
 		w.server = s
 		w.segment.spec = plan.NewStage(plan.Stage{Body: &plan.Windows{}})
@@ -26,7 +28,7 @@ func chargedBroadcast(memory budget.Memory, ws ...*watch) *broadcast {
 		w.send = func(any) error { return nil }
 	}
 	f := testBroadcast(ws...)
-	f.queued = s.held
+	f.queued = s.queued
 	return f
 }
 
@@ -35,7 +37,7 @@ func TestQueuedRowsCountAsMemoryOnceUntilTheLastWatcherIsDoneWithThem(t *testing
 	queued, sent := new(budgettest.Memory), new(budgettest.Memory)
 	ws := []*watch{watcher(), watcher(), watcher(), watcher()}
 	f := chargedBroadcast(sent, ws...)
-	f.queued = budget.Open(queued)
+	f.queued = share{budget.Open(queued), math.MaxInt}
 	tell := func() {
 		f.tell(t.Context(), &changes{g: emptyStage(), state: &watershedv1.ShardState{}, rows: []*job.Row{{Key: make([]byte, size), End: crdt.MaxTime}}})
 	}

@@ -38,8 +38,9 @@ func WatchAll(ctx context.Context, r followed, id crdt.GenerationID, stage strin
 	for clock.Await(ctx, w.wake) == nil {
 		w.mu.Lock()
 		queue, rows, all, err := w.mu.queue, w.mu.rows, w.mu.all, w.mu.err
-		w.mu.queue, w.mu.rows = nil, 0
+		w.takeQueue()
 		w.mu.Unlock()
+		clock.Wake(f.taken)
 		releaseAll(queue)
 		if all || err != nil {
 			return cmp.Or(err, errors.New("it has to read all rows"))

@@ -126,6 +126,7 @@ const MaxTop = 10_000
 // topN passes on the n rows of each window with the greatest values, in their order. Keys decide between equal values.
 type topN struct {
 	n    int
+	held *gathered
 	out  func(sortedRow) error
 	rows []sortedRow // of the current window, greatest first
 }
@@ -151,8 +152,12 @@ func (t *topN) add(e sortedRow) error {
 	e.key = slices.Clone(e.key) // or each row would keep its whole block
 	e.row = slices.Clone(e.row)
 	t.rows = slices.Insert(t.rows, i, e)
-	t.rows = t.rows[:min(len(t.rows), t.n)]
-	return nil
+	bytes := len(e.key) + len(e.row)
+	if len(t.rows) > t.n {
+		bytes -= len(t.rows[t.n].key) + len(t.rows[t.n].row)
+		t.rows = slices.Delete(t.rows, t.n, t.n+1)
+	}
+	return t.held.add(bytes)
 }
 
 func (t *topN) flush() error {
@@ -162,6 +167,7 @@ func (t *topN) flush() error {
 			return err
 		}
 	}
-	t.rows = t.rows[:0]
+	t.rows = slices.Delete(t.rows, 0, len(t.rows))
+	t.held.release()
 	return nil
 }

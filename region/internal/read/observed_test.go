@@ -94,7 +94,7 @@ func TestABroadcastSendsAllRowsOfTheStateThatItNames(t *testing.T) {
 		}
 	})
 	<-r.applied
-	if got, err := f.changedRows(); err != nil || got == nil || len(got.rows) != 1 {
+	if got, err := f.changedRows(t.Context()); err != nil || got == nil || len(got.rows) != 1 {
 		t.Errorf("the changes are %+v, want the command's row: %v", got, err)
 	}
 }

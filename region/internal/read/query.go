@@ -113,11 +113,11 @@ func (q *query) forwarded() *watershedv1.ScanRequest {
 }
 
 // rank puts a top before out if the scan asks for the greatest rows. done flushes it.
-func (q *query) rank(out func(sortedRow) error) (each func(sortedRow) error, done func() error) {
+func (q *query) rank(held *gathered, out func(sortedRow) error) (each func(sortedRow) error, done func() error) {
 	if q.scan.GetTop() == 0 {
 		return out, func() error { return nil }
 	}
-	t := &topN{n: int(q.scan.GetTop()), out: out}
+	t := &topN{n: int(q.scan.GetTop()), held: held, out: out}
 	return t.add, t.flush
 }
 

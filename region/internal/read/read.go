@@ -43,6 +43,8 @@ const (
 	// scanRows is about how many rows the batches of all shards of one scan have together. Each has at least leastBatchRows.
 	scanRows       = 2048
 	leastBatchRows = 16
+	// leastBatchBytes is the same for their bytes, which are about one page together.
+	leastBatchBytes = 32 << 10
 )
 
 // part is a piece of one shard's answer. The first part says what the answer reflects, the others hold rows in order. If a limit has
@@ -200,24 +202,27 @@ func (s *Server) passRows(ctx context.Context, id keyspace.ShardID, snap *shard.
 	meter.Start()
 	snap.Interrupt(meter.Check)
 	most := min(max(scanRows/len(q.shards), leastBatchRows), BatchRows)
+	mostBytes := max(answer.PageBytes/len(q.shards), leastBatchBytes)
 	var rows []sortedRow
-	var size answer.Page
+	size := 0
 	add := func(e sortedRow) error {
 		rows = append(rows, e)
-		size.Bytes += len(e.row)
-		if len(rows) < most && !size.Full() {
+		size += len(e.row)
+		if len(rows) < most && size < mostBytes {
 			return ctx.Err()
 		}
 		full := rows
 		rows = make([]sortedRow, 0, len(full))
-		size = answer.Page{}
+		size = 0
 		meter.Stop()
 		if err := out(part{rows: full}); err != nil {
 			return err
 		}
 		return meter.Check()
 	}
-	each, done := q.rank(add)
+	held := s.gather()
+	defer held.release()
+	each, done := q.rank(held, add)
 	encoder := encoder{query: q, shard: id}
 	err := q.eachRow(snap, func(row *job.Row, generation string) error {
 		e, err := encoder.encode(row, generation)

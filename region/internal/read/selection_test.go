@@ -11,6 +11,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
+	"github.com/watershed-db/watershed/internal/budget/budgettest"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/apivalue"
 	"github.com/watershed-db/watershed/processor/job"
@@ -141,7 +143,7 @@ func TestTheSpanHoldsTheWindowsThatStartInTheBounds(t *testing.T) {
 
 func TestTopKeepsTheGreatestOfEachWindowInKeyOrder(t *testing.T) {
 	var got []string
-	best := &topN{n: 2, out: func(r sortedRow) error {
+	best := &topN{n: 2, held: new(gathered), out: func(r sortedRow) error {
 		got = append(got, string(r.key))
 		return nil
 	}}
@@ -186,6 +188,20 @@ func TestEndsAfterSparesEarlierWindows(t *testing.T) {
 		s := mustSelect(t, &watershedv1.Selection{FromMs: &from, EndsAfterMs: new(int64(90_000))})
 		if got := s.span(emptyStage()).From; got != want {
 			t.Errorf("with starts from %d it reads the ends after %d, want %d", from, got, want)
+		}
+	}
+}
+
+func TestATopOfWideRowsFailsWhereTheNodeHasNoRoom(t *testing.T) {
+	memory := &budgettest.Memory{Limit: 1 << 20}
+	for n, want := range map[int]error{5: nil, 50: errNoRoom} {
+		best := &topN{n: n, held: &gathered{memory: budget.In(memory)}}
+		var err error
+		for i := int64(0); i < 100 && err == nil; i++ {
+			err = best.add(sortedRow{rank: crdt.Int(i), row: make([]byte, 100<<10)})
+		}
+		if best.held.release(); err != want || memory.Used() != 0 {
+			t.Errorf("the top %d ends with %v, and keeps %d bytes", n, err, memory.Used())
 		}
 	}
 }

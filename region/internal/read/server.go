@@ -26,7 +26,8 @@ type Options struct {
 	Workflows   *workflow.Runner
 	Readers     *limit.Readers
 	Bounds      *limit.Set    // exports the bounds of watches
-	Memory      budget.Memory // if set, it is charged for what watches hold
+	Memory      budget.Memory // if set, it is charged for what watches hold, and its size bounds that
+	ReadMemory  budget.Memory // if set, it bounds the rows that a read gathers before it answers
 	Registerer  prometheus.Registerer
 	// CheckStage returns why the caller of a read may not see the rows of a stage that is not its job's last, or nil.
 	CheckStage func(context.Context, *plan.Stage) error
@@ -38,12 +39,19 @@ type Server struct {
 	broadcasts broadcasts
 	wholes     chan struct{} // held by watchers that read all rows
 	remembered *limit.Limit  // the sent rows of all watchers
-	// held counts the queued and the sent rows of all watchers. It is shared because each holder of memory is rounded up to a page.
-	held   *budget.Account
-	waited *prometheus.CounterVec
-	slow   prometheus.Counter
+	// queued counts the changed keys and rows of all watchers, and held their sent rows.
+	queued, held share
+	waited       *prometheus.CounterVec
+	slow         prometheus.Counter
 
 	firstQueries singleflight.Group // by generation
+}
+
+func (o Options) newShare() share {
+	if o.Memory == nil {
+		return share{}
+	}
+	return share{budget.Open(o.Memory), int(o.Memory.Most())}
 }
 
 // New returns a Server. It needs no stop, since all its work ends with the calls.
@@ -52,7 +60,8 @@ func New(o Options) *Server {
 		o:          o,
 		wholes:     make(chan struct{}, maxWholes),
 		remembered: o.Bounds.Add(limit.New("watched_rows", "rows", maxRemembered, time.Second)),
-		held:       budget.Open(o.Memory),
+		queued:     o.newShare(),
+		held:       o.newShare(),
 		waited: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "watershed_read_flushes_total", Help: "Reads of a shard that waited for a worker's flush, by whether it came in time.",
 		}, []string{"came"}),

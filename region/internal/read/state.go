@@ -44,14 +44,17 @@ func (s *Server) get(ctx context.Context, q *query, by time.Time) (*watershedv1.
 		return nil, err
 	}
 	out := &watershedv1.GetResponse{Columns: s.columns(q), Complete: q.scan.GetSelection().GetComplete() != nil}
-	size := 0
+	held := s.gather()
+	defer held.release()
 	states, err := s.merge(ctx, q, func(e sortedRow) error {
 		if len(out.Rows) == MaxGet {
 			return status.Errorf(codes.ResourceExhausted, "the key has more than %d rows: narrow the range of windows, or use Scan", MaxGet)
 		}
-		size += len(e.row)
-		if size > maxGetBytes {
+		if held.bytes+len(e.row) > maxGetBytes {
 			return status.Errorf(codes.ResourceExhausted, "the key has more than %d MiB of rows: narrow the range of windows, or use Scan", maxGetBytes>>20)
+		}
+		if err := held.add(len(e.row)); err != nil {
+			return err
 		}
 		row, err := e.message()
 		out.Rows = append(out.Rows, row)
@@ -114,7 +117,9 @@ func (s *Server) scan(ctx context.Context, q *query, stream watershedv1.StateSer
 			return stream.Send(&watershedv1.ScanResponse{Part: &watershedv1.ScanResponse_Rows{Rows: rows}})
 		})
 	}
-	each, done := q.rank(func(e sortedRow) error {
+	held := s.gather()
+	defer held.release()
+	each, done := q.rank(held, func(e sortedRow) error {
 		batch.AddRow(e.row)
 		if batch.Rows < BatchRows && !batch.Full() {
 			return nil

@@ -19,17 +19,11 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-const (
-	// maxBehind bounds the changes that wait for a subscriber on one node, beside the first of each shard.
-	maxBehind = 64 << 20
-	// changesBytes is about what changes take beside their rows.
-	changesBytes = 1 << 10
-	// staleAfter is how long a subscriber is served by a replica that does not hear from its leader.
-	staleAfter = 10 * time.Second
-)
+// staleAfter is how long a subscriber is served by a replica that does not hear from its leader.
+const staleAfter = 10 * time.Second
 
 var errTooSlow = router.WithReason(codes.ResourceExhausted, "too slow",
-	"the subscriber is too slow: more than %d MiB of changes were waiting for it. Read faster or select fewer keys, and subscribe again", maxBehind>>20)
+	"the subscriber is too slow: the changes that waited for it took more than %d MiB, or than the node's `memory` has room for. Read faster or select fewer keys, and subscribe again", maxBehind>>20)
 
 // subscription is what the parts of a watch that begins with all rows share. A part is a segment in a shard, or a shard on another node.
 type subscription struct {
@@ -85,16 +79,11 @@ func (w *watch) subscribe(s *subscription) {
 	}
 }
 
-// fallsBehind counts the changes that were queued last, and ends the watch if too many wait. The first are free, since one command
-// may change any number of rows. w.mu is held.
-func (w *watch) fallsBehind(last *changes) bool {
+// fallsBehind counts bytes that were queued, and ends the watch if more than most wait in all its parts. w.mu is held.
+func (w *watch) fallsBehind(bytes, most int64) bool {
 	s := w.subscription
-	if len(w.mu.queue) > 1 {
-		bytes := int64(last.bytes + changesBytes)
-		w.mu.behind += bytes
-		if s.behind.Add(bytes) > maxBehind && !s.slow.Swap(true) {
-			s.counter.Inc()
-		}
+	if bytes > 0 && s.behind.Add(bytes) > most && !s.slow.Swap(true) {
+		s.counter.Inc()
 	}
 	if !s.slow.Load() {
 		return false
@@ -172,6 +161,7 @@ func (w *watch) awaitLoan(ctx context.Context, l *loan) error {
 func (f *broadcast) ask() {
 	f.asked.Store(true)
 	clock.Wake(f.wake)
+	clock.Wake(f.taken) // it has nothing to do
 }
 
 // lend gives the snapshot of a flush to the subscribers that wait for one. From then on, changes are queued for them.

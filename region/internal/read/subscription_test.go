@@ -2,6 +2,7 @@ package read
 
 import (
 	"errors"
+	"math"
 	"slices"
 	"testing"
 
@@ -63,7 +64,7 @@ func TestASlowSubscriberIsCutOffAndCountedAndHoldsNothing(t *testing.T) {
 func cutsOffTheSlow(t *testing.T, queued *budget.Account) {
 	slow, fast := watcher(), watcher()
 	f := chargedBroadcast(new(budgettest.Memory), slow, fast)
-	f.queued = queued
+	f.queued = share{queued, math.MaxInt}
 	for _, w := range []*watch{slow, fast} {
 		w.segment.spec.Plan = new(plan.Plan)
 		w.subscription = &subscription{counter: w.server.slow}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -25,6 +24,11 @@ import (
 const (
 	// maxQueued bounds the rows that wait to be sent to one watcher of a shard. If there are more, the watcher reads all rows.
 	maxQueued = 1 << 14
+	// maxBehind bounds the bytes that wait for a watcher on one node, beside the first changes of each shard. minBehind replaces it while
+	// the node's queues are full.
+	maxBehind, minBehind = 64 << 20, 2 << 20
+	// changesBytes is about what changes take beside their rows.
+	changesBytes = 1 << 10
 	// maxSent bounds the sent rows that are remembered for a watcher and a shard. maxRemembered bounds them for all watchers.
 	maxSent       = 1 << 16
 	maxRemembered = 1 << 20
@@ -75,7 +79,7 @@ func (s *Server) watchShards(ctx context.Context, q *query, only []keyspace.Shar
 			for _, x := range q.segments {
 				waiting++
 				w := newWatch(s, here, q.view, x, h.part(ctx))
-				w.mu.all = resend
+				w.mu.all, w.shards = resend, len(q.shards)
 				w.subscribe(h.subscription)
 				shards.Go(func() error { return w.run(ctx, begun) })
 			}
@@ -148,6 +152,7 @@ type watch struct {
 	segment *segment
 	send    func(m any) error // takes a WatchResponse or an encoded one
 	wake    chan struct{}     // holds one value
+	shards  int               // that its stream has rows of
 
 	// since is an index at which the shard's state had the job.
 	since    uint64
@@ -168,7 +173,10 @@ type watch struct {
 		all   bool  // changes were missed: read all rows
 		err   error // why the watch ends
 
-		behind int64 // bytes of queue that count for the subscription
+		sending bool // it has taken its queue, or is sending all rows
+		lags    bool // the broadcast does not wait for it to take its queue
+
+		behind int64 // bytes of queue that count towards maxBehind
 		empty  bool  // the subscriber has no rows of this part yet, so it misses no retraction
 		loan   *loan // nil unless it waits for a snapshot
 	}
@@ -251,12 +259,22 @@ func (w *watch) enqueue(t *changes) {
 	clock.Wake(w.wake)
 }
 
-// overflows reports whether the queue is too long with its last changes. w.mu is held.
+// overflows counts the changes that were queued last, and reports whether the queue is too long. The first are free, since one row may
+// have any size. w.mu is held.
 func (w *watch) overflows(last *changes) bool {
-	if w.subscription != nil {
-		return w.fallsBehind(last)
+	var bytes int64
+	if len(w.mu.queue) > 1 {
+		bytes = int64(last.bytes + changesBytes)
 	}
-	return w.mu.rows > maxQueued
+	w.mu.behind += bytes
+	most := int64(maxBehind)
+	if last.crowded {
+		most = minBehind
+	}
+	if w.subscription != nil {
+		return w.fallsBehind(bytes, most)
+	}
+	return w.mu.rows > maxQueued || w.mu.behind > most
 }
 
 // takeQueue empties the queue. The caller releases what it has held. w.mu is held.
@@ -265,7 +283,7 @@ func (w *watch) takeQueue() []*changes {
 	if w.subscription != nil {
 		w.subscription.behind.Add(-w.mu.behind)
 	}
-	w.mu.queue, w.mu.rows, w.mu.behind = nil, 0, 0
+	w.mu.queue, w.mu.rows, w.mu.behind, w.mu.lags = nil, 0, 0, false
 	return queue
 }
 
@@ -299,8 +317,10 @@ func (w *watch) flush(ctx context.Context) error {
 	w.mu.Lock()
 	queue, all, err := w.takeQueue(), w.mu.all, w.mu.err
 	w.mu.all = all && w.subscription != nil // until it gets its snapshot
+	w.mu.sending = true
 	w.mu.Unlock()
-	defer releaseAll(queue)
+	w.wakeBroadcast()
+	defer w.sentQueue(queue)
 	switch {
 	case err != nil:
 		return err
@@ -335,12 +355,27 @@ func (w *watch) flush(ctx context.Context) error {
 			return err
 		}
 	}
-	if len(queue) == 0 {
+	if len(queue) == 0 || queue[len(queue)-1].partial {
 		return nil
 	}
 	last := queue[len(queue)-1]
 	w.expire(last.g) // last, since a queued row may have to retract one that has expired meanwhile
 	return w.sendProgress(last)
+}
+
+// sentQueue ends a flush.
+func (w *watch) sentQueue(queue []*changes) {
+	releaseAll(queue)
+	w.mu.Lock()
+	w.mu.sending = false
+	w.mu.Unlock()
+	w.wakeBroadcast()
+}
+
+func (w *watch) wakeBroadcast() {
+	if w.broadcast != nil {
+		clock.Wake(w.broadcast.taken)
+	}
 }
 
 // sendAllRows sends the current state of all rows.
@@ -400,44 +435,3 @@ func (s *Server) watchedState(r *replica.Replica, st *shard.State, g *shard.Stag
 }
 
 func keyOf(r *job.Row) sentKey { return sentKey{r.End, string(r.Key)} }
-
-// expire forgets sent rows that are gone. That visits all of them, so it waits until they have doubled or are near their bound.
-func (w *watch) expire(g *shard.StageView) {
-	if g.Horizon == w.swept.horizon || len(w.sent) < min(2*w.swept.left, maxSent/2) {
-		return
-	}
-	before := len(w.sent)
-	maps.DeleteFunc(w.sent, func(k sentKey, _ struct{}) bool { return k.end <= g.Horizon })
-	if len(w.sent) < before {
-		w.sessions.expire(g.Horizon)
-	}
-	w.server.remembered.Give(int64(before - len(w.sent)))
-	w.swept = sweep{g.Horizon, len(w.sent)}
-	w.recount()
-}
-
-// recount brings the server's account up to date with the sent rows.
-func (w *watch) recount() {
-	bytes := (len(w.sent) + len(w.sessions)) * (entryBytes + int(w.keyBytes))
-	w.server.held.Add(bytes - w.held)
-	w.held = bytes
-}
-
-// forget frees the memory of sent rows. From then on every hidden row that changes is retracted, whether it was sent or not.
-func (w *watch) forget() {
-	w.server.remembered.Give(int64(len(w.sent)))
-	w.sent, w.sessions = nil, nil
-	w.recount()
-}
-
-// remember records that a row was sent, if there is room.
-func (w *watch) remember(k sentKey) {
-	switch _, known := w.sent[k]; {
-	case w.sent == nil || known:
-	case len(w.sent) >= maxSent || w.server.remembered.Take(1) != nil:
-		w.forget()
-	default:
-		w.keyBytes += (float64(len(k.key)) - w.keyBytes) / float64(len(w.sent)+1)
-		w.sent[k] = struct{}{}
-	}
-}

@@ -53,7 +53,7 @@ func (b *watchBatch) put(r *job.Row, row *watershedv1.Row) error {
 			b.sessions.add(r)
 		}
 	}
-	if b.push(row); len(b.rows) < BatchRows && !b.size.Full() {
+	if b.push(row); len(b.rows) < BatchRows && b.size.Bytes < partBytes {
 		return b.ctx.Err()
 	}
 	return b.flush()

@@ -2,6 +2,7 @@ package read
 
 import (
 	"cmp"
+	"context"
 	"errors"
 
 	"google.golang.org/grpc/codes"
@@ -35,7 +36,7 @@ func (f *broadcast) openTap() error {
 }
 
 // tappedRows is changedRows for such a select.
-func (f *broadcast) tappedRows() (t *changes, err error) {
+func (f *broadcast) tappedRows(ctx context.Context) (t *changes, err error) {
 	if f.tap == nil { // its watchers have missed changes, and later ones won't
 		return nil, cmp.Or(f.openTap(), errMissedRetractions)
 	}
@@ -50,26 +51,22 @@ func (f *broadcast) tappedRows() (t *changes, err error) {
 		return nil, status.Error(codes.NotFound, "the job was deleted")
 	}
 	defer f.lend(news.Snapshot)
-	t = f.newChanges(news.Snapshot, g)
+	c := f.newCollector(ctx, news.Snapshot, g)
 	err = news.Changed(g, f.watermark, func(r *job.Row) error {
-		t.vanish = t.vanish || r.Hidden
-		if len(t.rows) <= maxDirty {
-			r = r.Clone()
-			revise(r, news.Snapshot, g)
-			t.rows = append(t.rows, r)
-		}
-		return nil
+		r = r.Clone()
+		revise(r, news.Snapshot, g)
+		return c.add(r, r.Hidden)
 	})
 	f.watermark = g.Watermark
 	missed := errors.Is(err, shard.ErrMissed)
 	switch {
-	case missed && (g.Spec.Computed.Vanishes || news.MetSeal(g.Generation)), len(t.rows) > maxDirty && t.vanish:
+	case missed && (g.Spec.Computed.Vanishes || news.MetSeal(g.Generation)):
 		return nil, errMissedRetractions
-	case missed || (err == nil && len(t.rows) > maxDirty):
+	case missed:
 		f.each(func(w *watch) { w.rescanAll() })
 		return nil, nil
 	case err != nil:
 		return nil, err
 	}
-	return t, nil
+	return c.part, nil
 }

@@ -54,8 +54,8 @@ func (f *broadcast) dropsDeletes() bool {
 }
 
 // noteEmptied remembers the rows that may have vanished with a deleted slot. f.mu is held.
-func (f *broadcast) noteEmptied(key []byte, from, to int64) {
-	for end := from; len(f.mu.emptied) < maxDirty; end = f.window.NextEnd(end) {
+func (f *broadcast) noteEmptied(key []byte, from, to int64, mostBytes int) {
+	for end := from; len(f.mu.emptied) == 0 || f.mu.keyBytes < mostBytes; end = f.window.NextEnd(end) {
 		before := len(f.mu.emptied)
 		f.mu.emptied[sentKey{end, string(key)}] = struct{}{}
 		f.mu.keyBytes += (len(f.mu.emptied) - before) * (entryBytes + len(key))
@@ -66,24 +66,24 @@ func (f *broadcast) noteEmptied(key []byte, from, to int64) {
 	f.mu.all = true
 }
 
-// vanished returns a hidden row for each of the emptied ones that is not among the rows.
-func vanished(g *shard.StageView, emptied map[sentKey]struct{}, rows []*job.Row) (gone []*job.Row, err error) {
+// vanished calls each with a hidden row for each of the emptied ones.
+func vanished(g *shard.StageView, emptied map[sentKey]struct{}, each func(*job.Row) error) error {
 	if len(emptied) == 0 {
-		return nil, nil
-	}
-	for _, r := range rows {
-		delete(emptied, keyOf(r))
+		return nil
 	}
 	nulls := make([]crdt.Value, len(g.Spec.ValueColumns()))
 	for _, k := range slices.SortedFunc(maps.Keys(emptied), compareSent) {
 		key, err := g.Spec.DecodeKey([]byte(k.key))
 		if err != nil {
-			return nil, err
+			return err
 		}
-		gone = append(gone, &job.Row{Start: g.Spec.Window.Start(k.end), End: k.end, Key: []byte(k.key), KeyValues: key, Values: nulls, Hidden: true,
-			Complete: k.end <= g.Watermark})
+		gone := &job.Row{Start: g.Spec.Window.Start(k.end), End: k.end, Key: []byte(k.key), KeyValues: key, Values: nulls, Hidden: true,
+			Complete: k.end <= g.Watermark}
+		if err := each(gone); err != nil {
+			return err
+		}
 	}
-	return gone, nil
+	return nil
 }
 
 func compareSent(a, b sentKey) int {
