@@ -269,6 +269,8 @@ edition: 2027
 #  min_free: 1GiB              # free space to keep on the disk. A node with less leads no shard. If a majority of a shard's
                               # nodes has less, new writes fail with RESOURCE_EXHAUSTED until there is room again; reads
                               # and retention continue. Default: 1GiB, or a tenth of the disk if that is less
+#  erase_after: 168h           # how long deleted data may stay on the disk: docs/operations/erasure.md. Raft's log keeps no older
+                              # entries, so a node or region that is away for longer copies the state. Default: 168h
 
 # What the node accepts at the same time. Beyond that, calls fail with RESOURCE_EXHAUSTED and a time to wait.
 #limits:

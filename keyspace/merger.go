@@ -23,10 +23,15 @@ const (
 // bridgeFile is named as the files that the database removes when it opens, and apart from those of an ingestion.
 const bridgeFile = "temporary.999999999.dbtmp"
 
-// runMerger is the merger: the goroutine that merges and compresses cold files, and those that make seeks slow.
+// runMerger is the merger: the goroutine that merges and compresses cold files, those that make seeks slow, and those with deleted data.
 func (s *Store) runMerger(ctx context.Context) {
-	timer := time.NewTimer(passEvery)
+	every := passEvery
+	if s.opts.EraseAfter > 0 {
+		every = min(every, s.opts.EraseAfter/8)
+	}
+	timer := time.NewTimer(every)
 	defer timer.Stop()
+	defer s.lost.Stop()
 	for fewest := s.spareFiles(); ; {
 		waits := s.waitsForBacklog
 		select {
@@ -35,6 +40,11 @@ func (s *Store) runMerger(ctx context.Context) {
 		case <-s.sought:
 			if err := s.mergeSought(ctx); err != nil && ctx.Err() == nil {
 				s.opts.Logger.Warn("overlapping files can't be merged yet", "error", err)
+			}
+			continue
+		case <-s.lost.C:
+			if err := s.compactLosses(ctx); err != nil && ctx.Err() == nil {
+				s.opts.Logger.Warn("the disk space of deleted state can't be freed yet", "error", err)
 			}
 			continue
 		case <-timer.C:
@@ -49,7 +59,10 @@ func (s *Store) runMerger(ctx context.Context) {
 		if err := s.mergePass(ctx, waits); err != nil && ctx.Err() == nil {
 			s.opts.Logger.Warn("cold files can't be merged yet", "error", err)
 		}
-		timer.Reset(passEvery)
+		if err := s.eraseIfDue(ctx, time.Now()); err != nil && ctx.Err() == nil {
+			s.opts.Logger.Warn("deleted state can't be erased from the disk yet", "error", err)
+		}
+		timer.Reset(every)
 	}
 }
 

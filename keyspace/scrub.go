@@ -34,6 +34,15 @@ func (s *Store) Verify(ctx context.Context, pace func(ctx context.Context, bytes
 	return err
 }
 
+// TableNames returns the names of the files that hold the store's content now. A checkpoint has them under the same names.
+func (s *Store) TableNames() (names []string, err error) {
+	err = s.withEngine(func(e *engine) (err error) {
+		names, err = liveTables(dbOf(e))
+		return err
+	})
+	return names, err
+}
+
 // liveTables returns the names of the tables that belong to a database; others in its directory may be half written.
 func liveTables(db *pebble.DB) ([]string, error) {
 	levels, err := db.SSTables()

@@ -45,6 +45,8 @@ type Options struct {
 	Tables *TableBudget
 	// MaxAge is the longest that a memtable stays active, so that a restart has little to replay. Default 5 s.
 	MaxAge time.Duration
+	// EraseAfter is how often the files are rewritten that may hold deleted or replaced data. That takes Merges. Default: never.
+	EraseAfter time.Duration
 
 	ingestBytes int64 // tests make these small
 	largeBytes  int
@@ -88,6 +90,7 @@ type Store struct {
 	filed  chan struct{} // wakes the merger when the database has gained files
 	sought chan struct{} // wakes the merger when enough seeks are sampled
 	aged   *time.Timer   // wakes the writer; see ageLocked
+	lost   *time.Timer   // wakes the merger; see noteLossesLocked
 	turn   time.Time     // see firstTurn
 	broken chan struct{} // closed by fail
 	quit   chan struct{}
@@ -106,13 +109,15 @@ type Store struct {
 		// frozen holds the memtables not yet written, oldest first. The slice's elements are never written to in place.
 		frozen       []*memtable
 		purged       map[string]uint64 // bytes by prefix, since that was last compacted for them
-		writing      int               // how many of the oldest the writer has taken
-		writingBytes int64             // of those
-		bytes        int64             // of frozen
-		applied      position          // of the newest command
-		written      uint64            // the last index the database has
-		want         uint64            // the index up to which the writer is to write
-		aging        bool              // aged runs
+		losses       map[Copy]loss
+		losing       bool     // lost runs, or the merger has yet to take the losses
+		writing      int      // how many of the oldest the writer has taken
+		writingBytes int64    // of those
+		bytes        int64    // of frozen
+		applied      position // of the newest command
+		written      uint64   // the last index the database has
+		want         uint64   // the index up to which the writer is to write
+		aging        bool     // aged runs
 		closed       bool
 
 		stalls, batches, merges uint64
@@ -145,7 +150,9 @@ func Open(o Options) (*Store, error) {
 	s.purges = make(chan struct{}, 1)
 	s.aged, s.turn = time.NewTimer(o.MaxAge), firstTurn(o)
 	s.aged.Stop()
-	s.mu.purged = map[string]uint64{}
+	s.lost = time.NewTimer(lossesWithin)
+	s.lost.Stop()
+	s.mu.purged, s.mu.losses = map[string]uint64{}, map[Copy]loss{}
 	ctx, cancel := context.WithCancel(context.Background())
 	s.tasks.Go(func() {
 		<-s.quit
@@ -250,6 +257,7 @@ func (s *Store) Apply(w *Writes) error {
 	s.mu.active.apply(w)
 	if s.opts.Merges != nil {
 		s.opts.Merges.noteWrite(time.Now(), s.mu.active.bytes-held)
+		s.noteLossesLocked(w)
 	}
 	s.ageLocked()
 	s.notePurgedLocked(w)

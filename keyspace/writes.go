@@ -43,6 +43,7 @@ const (
 	writeOverwrite
 	writeDelete
 	writeDeleteRange
+	writeNote // see NoteDeletes
 )
 
 // write is one call. Its fields mean what its kind says.
@@ -58,6 +59,7 @@ type onCopy struct {
 	deltas  []crdt.Delta
 	inParts bool
 	cut     int64
+	deletes int
 }
 
 // Add merges encoded cells into slots of a copy. Cells from outside must be validated first (crdt.Advance.Validate).

@@ -252,7 +252,7 @@ func (n *Node) openHost() (err error) {
 		Guard: n.env.Guard.Raft, Identity: n.env.Guard.Identity(),
 		Expelled: func() { close(n.expelled) }, Starts: n.admission, Slack: &n.slack,
 		HeartbeatTimeout: c.Raft.Heartbeat.D(), ElectionTimeout: c.Raft.Election.D(), LeaderLeaseTimeout: c.Raft.Lease.D(),
-		CommitTimeout: c.Raft.Commit.D(), ProposeTimeout: c.Raft.Propose.D(), TrailingBytes: uint64(c.Raft.LogBytes),
+		CommitTimeout: c.Raft.Commit.D(), ProposeTimeout: c.Raft.Propose.D(), TrailingBytes: uint64(c.Raft.LogBytes), TrailingAge: c.Store.EraseAfter.D(),
 		MaxUnderWay: int64(c.Limits.UnderWay), MaxBacklog: int64(c.Limits.Backlog), LogMemory: int64(c.LogMemory()), Memory: n.bufferMemory,
 	})
 	if err != nil {
@@ -294,6 +294,7 @@ func (n *Node) wire() (err error) {
 		Logger: n.o.Logger.Named("service"), Registerer: n.metrics.Now, Readers: n.readers, Bounds: n.bounds, Admission: n.admission,
 		Functions: n.o.Parts.Functions, Folds: n.o.Parts.Folds, Targets: n.o.Parts.checkSink, Fits: n.o.Parts.fitSink,
 		CancelStatement: n.cancelStatement, Places: n.o.Parts.placeOf, Guard: n.env.Guard, ProbeKey: n.prober.Key(), Stalls: n.openStalls(first, leads), Memory: n.bufferMemory,
+		ReadMemory: n.readMemory,
 	}
 	o.Rules, o.Topics = n.rules, n.o.Parts.Topics
 	o.TrySink, o.Check = n.o.Parts.trySink, n.check

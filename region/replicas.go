@@ -45,6 +45,7 @@ func (n *Node) openReplica(id int, first []group.Seat) error {
 		},
 		Dir: datadir.Shard(n.o.Config.Data, id), Found: first, Await: true,
 		Host: n.host, Cache: n.cache, Merges: n.merges, Tables: n.tables, TableBytes: int64(c.Store.Table), Fatal: n.o.Fatal, Logger: n.o.Logger,
+		EraseAfter: c.Store.EraseAfter.D(),
 		ReadMemory: n.readMemory, TotalsMemory: n.caches, ViewMemory: n.viewMemory, BufferMemory: n.bufferMemory, Gate: n.gate, Meter: n.env.Meter,
 		Room:    func() error { return n.checkDiskSpace(uint32(id)) },
 		Numbers: func() (table.Actor, error) { return n.peers.Actor(keyspace.ShardID(id)) },

@@ -228,6 +228,7 @@ func (k *checker) tuning(c Config) {
 	duration("ownership.tick", c.Ownership.Tick, 10*time.Millisecond, time.Minute)
 	duration("checkpoints.interval", c.Checkpoints.Interval, 100*time.Millisecond, 24*time.Hour)
 	duration("checkpoints.max_age", c.Checkpoints.MaxAge, time.Minute, 10*366*24*time.Hour)
+	duration("store.erase_after", c.Store.EraseAfter, time.Minute, 10*366*24*time.Hour)
 	between(k, "worker.tasks", c.Worker.Tasks, 0, 1024)
 	between(k, "worker.memory", c.Worker.Memory, 16<<20, 1<<40)
 	between(k, "store.cache", c.Store.Cache, 1<<20, maxCache)

@@ -164,13 +164,15 @@ type Raft struct {
 	LogBytes Size `yaml:"log_bytes,omitempty"`
 }
 
-// Store bounds the memory of the shards' stores.
+// Store bounds the memory and the disk of the shards' stores.
 type Store struct {
 	Cache Size `yaml:"cache,omitempty"` // of all shards together
 	Table Size `yaml:"table,omitempty"` // of each shard
 	// MinFree is the free disk space below which new writes are refused. 0 means 1 GiB, or a tenth of the disk if that is
 	// less.
 	MinFree Size `yaml:"min_free,omitempty"`
+	// EraseAfter is how long deleted data may stay in a shard's files, and how long an entry may stay in its Raft log.
+	EraseAfter Duration `yaml:"erase_after,omitempty"`
 }
 
 // Limits bounds a node's concurrent work. Anything beyond a bound is refused with RESOURCE_EXHAUSTED.
@@ -256,6 +258,7 @@ func (c Config) Defaults() Config {
 	or(&c.Raft.Commit, Duration(time.Second))
 	or(&c.Raft.Propose, Duration(10*time.Second))
 	or(&c.Raft.LogBytes, 64<<20)
+	or(&c.Store.EraseAfter, Duration(7*24*time.Hour))
 	if c.Witness() {
 		or(&c.Store.Cache, 1<<20)
 		or(&c.Store.Table, 64<<10)

@@ -92,10 +92,11 @@ type Config struct {
 	// a crash.
 	SnapshotEntries uint64
 	SnapshotBytes   uint64
-	// TrailingEntries and TrailingBytes say how much of the log is kept after a snapshot, whichever is less, for followers
-	// and for peers in other regions (defaults: any number, and 64 MiB).
+	// TrailingEntries, TrailingBytes and TrailingAge say how much of the log is kept, whichever is less, for followers
+	// and for peers in other regions (defaults: any number, 64 MiB, and a week).
 	TrailingEntries uint64
 	TrailingBytes   uint64
+	TrailingAge     time.Duration
 	// SnapshotRate bounds the bytes a second of snapshots that the node sends to lagging members; 0 is no bound.
 	SnapshotRate int64
 	// RetainBytes bounds what the log keeps beyond TrailingBytes for members that are being sent a snapshot, or have just had
@@ -114,7 +115,8 @@ type Config struct {
 	// Memory, if set, is charged for what MaxUnderWay and MaxBacklog bound.
 	Memory budget.Memory
 
-	logFS vfs.FS // of the log store; nil for the disk. Tests have it fail.
+	logFS     vfs.FS        // of the log store; nil for the disk. Tests have it fail.
+	tidyEvery time.Duration // how often a group looks for waste on its disk (default 10 s)
 }
 
 // withDefaults returns a copy whose zero fields are filled in.
@@ -134,6 +136,8 @@ func (c Config) withDefaults() Config {
 	or(&c.SnapshotBytes, 64<<20)
 	or(&c.TrailingEntries, math.MaxUint64)
 	or(&c.TrailingBytes, 64<<20)
+	or(&c.TrailingAge, 7*24*time.Hour)
+	or(&c.tidyEvery, 10*time.Second)
 	or(&c.RetainBytes, 512<<20)
 	or(&c.MaxCommand, 16<<20)
 	or(&c.MaxUnderWay, 64<<20)

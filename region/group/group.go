@@ -45,16 +45,17 @@ type Group struct {
 	held                  *budget.Account        // for both
 	transferee            atomic.Pointer[Member] // to whom leadership was handed when the disk stalled; nil while it doesn't
 
-	leaderships *leaderships
-	uptime      leaderUptime
-	calls       *pendingCalls // of raft
-	stopped     chan struct{} // closed when stopping begins
-	ended       chan struct{} // closed when Raft has ended: it answers nothing more
-	watched     chan struct{} // closed when leadership is no longer watched
-	reloading   sync.Mutex    // held while Raft's configuration is read and replaced
-	stop        sync.Once
-	stopErr     error
-	running     sync.WaitGroup
+	leaderships  *leaderships
+	uptime       leaderUptime
+	calls        *pendingCalls // of raft
+	stopped      chan struct{} // closed when stopping begins
+	ended        chan struct{} // closed when Raft has ended: it answers nothing more
+	watched      chan struct{} // closed when leadership is no longer watched
+	reloading    sync.Mutex    // held while Raft's configuration is read and replaced
+	snapshotting sync.Mutex    // held while a snapshot is made here, and the log is compacted
+	stop         sync.Once
+	stopErr      error
+	running      sync.WaitGroup
 
 	mu struct {
 		sync.Mutex
@@ -129,7 +130,7 @@ func (h *Host) newGroup(shard uint32, machine Machine, first []Seat, awaits bool
 	g.fsm = &fsm{
 		machine: machine, fs: vfs.Default, dir: dir, applied: &g.applied, backlog: &g.backlog, due: make(chan struct{}, 1),
 		limitEntries: spread(h.cfg.SnapshotEntries, h.cfg.NodeID, shard), limitBytes: spread(h.cfg.SnapshotBytes, h.cfg.NodeID, shard),
-		sizes: logSizes{keep: h.cfg.TrailingBytes},
+		log: log, sizes: logSizes{keep: h.cfg.TrailingBytes}, retainable: logSizes{keep: h.cfg.TrailingBytes + h.cfg.RetainBytes},
 	}
 	if err := g.reconcile(); err != nil {
 		return nil, err
@@ -251,12 +252,12 @@ func (g *Group) run() error {
 	rc.Logger = g.logger
 	rc.NoSnapshotRestoreOnStart = true
 	rc.NoLegacyTelemetry = true
-	rc.TrailingLogs = cfg.TrailingEntries
+	rc.TrailingLogs = math.MaxUint64      // compactLog decides
 	rc.SnapshotThreshold = math.MaxUint64 // takeSnapshots decides
 	v := store.NewVotes(g.stable)
 	log := markedLog{termFirstLog{countedLog{g.log, &g.backlog}, v}, &g.catchUp.endMarker}
 	var err error
-	g.raft, err = raft.NewRaft(rc, g.fsm, observedLog{log, g}, fencedVotes{v, &g.transport.fence}, termFirstSnapshots{g.snapshots, v}, g.transport)
+	g.raft, err = raft.NewRaft(rc, g.fsm, unreadLog{observedLog{log, g}}, fencedVotes{v, &g.transport.fence}, termFirstSnapshots{g.snapshots, v}, g.transport)
 	if err != nil {
 		return errors.Join(fmt.Errorf("start raft: %w", err), g.transport.Close())
 	}
@@ -279,6 +280,7 @@ func (g *Group) run() error {
 	})
 	g.running.Go(g.tellLeader)
 	g.running.Go(g.takeSnapshots)
+	g.running.Go(g.keepTidy)
 	g.running.Go(g.watchPeers)
 	g.running.Go(g.leadIfOnlyVoter)
 	g.running.Go(g.watchDisk)

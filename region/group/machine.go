@@ -12,6 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/region/group/internal/snapshot"
+	"github.com/watershed-db/watershed/region/group/internal/store"
 )
 
 // Machine is the deterministic state machine behind a group. It persists itself. Its disk may lag behind what was applied, as long as
@@ -57,6 +58,7 @@ const checkpointFolder = "checkpoint"
 // fsm drives a Machine for Raft. Everything in it but the counters belongs to Raft's goroutine for state machines.
 type fsm struct {
 	machine        Machine
+	log            *store.ShardLog // has the data of unread entries
 	fs             vfs.FS
 	dir            string // the group's folder, for checkpoints in progress
 	applied        *appliedIndex
@@ -69,7 +71,7 @@ type fsm struct {
 	limitEntries, limitBytes uint64
 	entries, bytes           atomic.Uint64 // commands seen since the last snapshot
 	due                      chan struct{} // gets a value when a snapshot is due; never blocks
-	sizes                    logSizes
+	sizes, retainable        logSizes      // for Config.TrailingBytes, and with RetainBytes
 }
 
 var _ raft.FSM = (*fsm)(nil)
@@ -78,13 +80,18 @@ var _ raft.FSM = (*fsm)(nil)
 func (f *fsm) Apply(entry *raft.Log) any {
 	f.lastSeen = entry.Index
 	defer f.backlog.applied(entry.Index)
-	f.count(len(entry.Data))
-	f.sizes.add(entry.Index, len(entry.Data))
+	size := commandSize(entry)
+	f.count(size)
+	f.sizes.add(entry.Index, size)
+	f.retainable.add(entry.Index, size)
 	if entry.Index <= f.skipThrough {
 		return errSkipped
 	}
 	if f.damaged == nil {
-		f.damaged = checkEntry(entry)
+		entry, f.damaged = withData(f.log, entry)
+		if f.damaged == nil {
+			f.damaged = checkEntry(entry)
+		}
 		if m, ok := f.machine.(Damageable); ok && f.damaged != nil {
 			m.Damaged(f.damaged)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/watershed-db/watershed/region/group/internal/snapshot"
+	"github.com/watershed-db/watershed/region/group/internal/store"
 	"github.com/watershed-db/watershed/region/group/internal/transport"
 )
 
@@ -16,6 +17,7 @@ import (
 // takes, and that the files of a snapshot travel beside Raft.
 type raftTransport struct {
 	*transport.Transport
+	log         *store.ShardLog
 	sender      *snapshot.Sender
 	addresses   *transport.AddressBook
 	diskCheck   *staleDiskCheck
@@ -45,7 +47,7 @@ func (g *Group) newRaftTransport() *raftTransport {
 	}
 	return &raftTransport{
 		Transport: t, sender: snapshot.NewSender(t, h.transfers, damaged), addresses: h.addresses, diskCheck: h.diskCheck, clearWithin: cfg.ElectionTimeout / 2,
-		inbox: make(chan raft.RPC),
+		log: g.log, inbox: make(chan raft.RPC),
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
-	"math"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -61,58 +60,20 @@ func spread(n uint64, node string, shard uint32) uint64 {
 
 // Snapshot makes a snapshot now and truncates the log, except for what is kept for followers and peers.
 func (g *Group) Snapshot() error {
-	trailing := g.trailingEntries()
-	g.reloading.Lock()
-	cfg := g.raft.ReloadableConfig()
-	cfg.TrailingLogs = trailing
-	err := g.raft.ReloadConfig(cfg)
-	g.reloading.Unlock()
-	if err != nil {
-		return fmt.Errorf("set how many Raft log entries are retained after a snapshot: %w", err)
-	}
-	err = g.raft.Snapshot().Error()
-	switch {
+	g.snapshotting.Lock()
+	defer g.snapshotting.Unlock()
+	switch err := g.raft.Snapshot().Error(); {
 	case err == nil:
 		g.host.transfers.CountMade()
-		return nil
-	case errors.Is(err, raft.ErrNothingNewToSnapshot):
-		return nil
 	case errors.Is(err, raft.ErrRaftShutdown):
 		return ErrStopped
-	default:
+	case !errors.Is(err, raft.ErrNothingNewToSnapshot):
 		return fmt.Errorf("take a Raft snapshot of shard %d: %w", g.shard, err)
 	}
-}
-
-// trailingEntries returns how many entries a snapshot leaves in the log.
-func (g *Group) trailingEntries() uint64 {
-	const least = 64
-	first, _ := g.LogBounds()
-	keepFrom, last := g.fsm.sizes.keepFrom(max(first, 1), g.entrySize), g.raft.LastIndex()
-	trailing := g.host.cfg.TrailingEntries
-	if keepFrom > first { // else Raft must not drop entries for those that are added during the snapshot
-		trailing = min(trailing, max(last+1-min(keepFrom, last), least))
+	if err := g.compactLog(time.Now()); err != nil {
+		return fmt.Errorf("compact the Raft log of shard %d: %w", g.shard, err)
 	}
-	holdable := uint64(math.MaxUint64)
-	if bytes := g.fsm.bytes.Load(); bytes > 0 {
-		mean := max(bytes/max(g.fsm.entries.Load(), 1), 1)
-		holdable = g.host.cfg.RetainBytes / mean
-	}
-	if from, ok := g.transport.sender.RetainFrom(time.Now()); ok {
-		if last > from { // with the entry at from, whose term what follows is sent with
-			trailing = max(trailing, min(last-from+1, holdable))
-		}
-	}
-	return trailing
-}
-
-// entrySize returns the size of an entry's command, or 0 if it can't be read. The store reports damage itself.
-func (g *Group) entrySize(index uint64) int {
-	var entry raft.Log
-	if g.log.GetLog(index, &entry) != nil {
-		return 0
-	}
-	return len(entry.Data)
+	return nil
 }
 
 // NewestSnapshot returns the folder with the state of the newest snapshot, "" where there is none. It goes away when there

@@ -40,6 +40,8 @@ type machine struct {
 	damaged func(error)
 }
 
+var _ group.Compacting = machine{}
+
 // Damaged implements group.Damageable.
 func (m machine) Damaged(err error) { m.damaged(err) }
 
@@ -66,7 +68,7 @@ func (r *Replica) start() error {
 	fail := func(err error) { r.fail(l, err) }
 	store, err := keyspace.Open(keyspace.Options{
 		Dir: r.o.Dir, Fatal: fail, Cache: r.o.Cache, Logger: r.logger.Named("store"), TableBytes: r.o.TableBytes,
-		FS: r.o.Host.WatchFS(vfs.Default), Merges: r.o.Merges, Tables: r.o.Tables,
+		FS: r.o.Host.WatchFS(vfs.Default), Merges: r.o.Merges, Tables: r.o.Tables, EraseAfter: r.o.EraseAfter,
 	})
 	if err != nil {
 		l.ended.Store(true)

@@ -39,6 +39,7 @@ type Options struct {
 	Tables *keyspace.TableBudget // shared likewise; nil if TableBytes is fixed
 	// TableBytes is the size of the store's in-memory table; 0 for the default.
 	TableBytes int64
+	EraseAfter time.Duration // see keyspace.Options
 	// ReadMemory, if set, bounds what the reads of all the node's replicas hold.
 	ReadMemory budget.Memory
 	// TotalsMemory, if set, bounds the totals and filters that they keep between reads.

@@ -151,6 +151,7 @@ func (a *applier) add(g *Generation, c *Advance) {
 	visible := g.visible(keep)
 	a.touchTopics(g, visible)
 	a.Adds = append(a.Adds, Add{g.ID, c.Origin, g.Copy(c.Origin), keep, a.inParts(g)})
+	a.noteDeletes(g.Plan, keyspace.Copy{Generation: g.ID, Origin: c.Origin, Number: g.Copy(c.Origin)}, keep)
 	a.change.Added = visible
 }
 

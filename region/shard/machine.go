@@ -344,6 +344,9 @@ func (m *Machine) Copy(dir string) (index uint64, chain crdt.Hash, err error) {
 // MemtableUse returns the bytes of the store's tables in memory, and how often a command had to wait for one to be written.
 func (m *Machine) MemtableUse() (bytes int64, stalls uint64) { return m.o.Store.Held() }
 
+// Tables returns the names of the store's files; see keyspace.Store.TableNames.
+func (m *Machine) Tables() ([]string, error) { return m.o.Store.TableNames() }
+
 // DiskBytesOf estimates a generation's part of DiskUse.
 func (m *Machine) DiskBytesOf(g crdt.GenerationID) (uint64, error) { return m.o.Store.DiskBytesOf(g) }
 
@@ -449,6 +452,9 @@ func (w *Writes) into(k *keyspace.Writes) {
 		} else {
 			k.Add(c, a.Deltas)
 		}
+	}
+	for _, d := range w.deletes {
+		k.NoteDeletes(d.of, d.rows)
 	}
 	for _, s := range w.Sets {
 		switch {

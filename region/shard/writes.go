@@ -10,7 +10,10 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // Writes is what one command does to the store: first the drops and clears, then the replacements, the additions and the sets. The store applies
@@ -23,6 +26,7 @@ type Writes struct {
 	Sets     []Set
 	Purges   bool // the Replaces delete slots for good
 
+	deletes []deletes // a hint for the store, which the hash chain leaves out
 	buffers *buffers
 }
 
@@ -85,6 +89,26 @@ type Replace struct {
 	// These are for carries; see carry.Write. The hash chain leaves them out.
 	exchanges bool
 	was       []crdt.Delta
+}
+
+// deletes counts the added cells of a copy that delete a table's row.
+type deletes struct {
+	of   keyspace.Copy
+	rows int
+}
+
+// noteDeletes counts those among some deltas of topics.
+func (w *Writes) noteDeletes(p *plan.Plan, of keyspace.Copy, deltas []crdt.Delta) {
+	tables := false
+	for i := range p.Sources() {
+		tables = tables || p.Sources()[i].Table
+	}
+	if !tables {
+		return
+	}
+	if n := lists.Count(deltas, func(d crdt.Delta) bool { return rows.HoldsDelete(d.Cell) }); n > 0 {
+		w.deletes = append(w.deletes, deletes{of, n})
+	}
 }
 
 // Clear removes small values whose keys are in [From, To).

@@ -23,7 +23,8 @@ func (s *Server) gather() *gathered { return &gathered{memory: budget.In(s.o.Rea
 
 // add counts more bytes, or fewer if they are negative. It fails if the node has no room for them.
 func (g *gathered) add(bytes int) error {
-	if g.bytes += bytes; !g.memory.Resize(int64(g.bytes / gatherStep * gatherStep)) {
+	g.bytes += bytes
+	if !g.memory.Resize(int64(g.bytes / gatherStep * gatherStep)) {
 		return errNoRoom
 	}
 	return nil

@@ -59,6 +59,7 @@ type Store struct {
 	mu struct {
 		sync.Mutex                // held while snapshots are listed or removed
 		open       map[string]int // readers by snapshot; those are not removed
+		footprint  Footprint      // the last that was asked for
 	}
 }
 

@@ -26,6 +26,7 @@ type LogStore struct {
 	dir      string
 	memory   int // see OpenLogStore
 	splits   *logSplits
+	erasure  *erasure
 	watchdog *Watchdog
 	syncs    prometheus.Histogram
 	rounds   rounds
@@ -72,6 +73,11 @@ func OpenLogStore(dir string, fs vfs.FS, memory int64, logger hclog.Logger, dog 
 		return pebble.SpanPolicy{}, splits.fileEnd(start), nil
 	}
 	opts.EventListener = logEvents(logger, dog)
+	if fs == nil {
+		opts.WithFSDefaults()
+	}
+	erasing := new(erasure)
+	opts.FS = walFS{opts.FS, erasing}
 	there, err := pebble.Peek(dir, files)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, fmt.Errorf("open the Raft log store: %w", err)
@@ -93,7 +99,7 @@ func OpenLogStore(dir string, fs vfs.FS, memory int64, logger hclog.Logger, dog 
 			return nil, errors.Join(fmt.Errorf("open the Raft log store: %w", err), db.Close())
 		}
 	}
-	s := &LogStore{db: db, fs: files, dir: dir, memory: int(memory), splits: splits, watchdog: dog, syncs: prometheus.NewHistogram(prometheus.HistogramOpts{
+	s := &LogStore{db: db, fs: files, dir: dir, memory: int(memory), splits: splits, erasure: erasing, watchdog: dog, syncs: prometheus.NewHistogram(prometheus.HistogramOpts{
 		Name: "watershed_raft_sync_seconds", Help: "Time until what was written to Raft's log was on disk.",
 		Buckets: prometheus.ExponentialBuckets(0.0005, 2, 14),
 	})}

@@ -19,7 +19,7 @@ func TestSmallWritesShareARound(t *testing.T) {
 			if err := l.StoreLog(&raft.Log{Index: 1, Term: 1, Data: []byte{byte(shard)}}); err != nil {
 				t.Error(err)
 			}
-			if err := l.read(1, new(raft.Log)); err != nil {
+			if _, err := l.readRecord(1, new(raft.Log)); err != nil {
 				t.Errorf("the write of shard %d returned before the store had it: %v", shard, err)
 			}
 		})

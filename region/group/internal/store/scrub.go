@@ -31,7 +31,7 @@ func (s *LogStore) VerifySegments(ctx context.Context, pace func(context.Context
 		for _, x := range l.segments.all() {
 			for index := x.first; index <= x.last; index++ {
 				var entry raft.Log
-				if err := l.getStored(index, &entry); err != nil && !errors.Is(err, raft.ErrLogNotFound) {
+				if _, err := l.getStored(index, &entry, true); err != nil && !errors.Is(err, raft.ErrLogNotFound) {
 					return err
 				}
 				if err := pace(ctx, len(entry.Data)); err != nil {

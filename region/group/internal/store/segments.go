@@ -10,6 +10,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
@@ -22,6 +23,8 @@ const (
 	segmentName = "%d-%d.segment"
 	// segmentBytes is the size at which a segment is full.
 	segmentBytes = 8 << 20
+	// segmentSpan is the most time between the entries of a segment, since the last one keeps all on the disk.
+	segmentSpan = time.Hour
 	// minSegmentData is the least data that an entry has in a segment. Less is not worth a read of its own.
 	minSegmentData = 4 << 10
 )
@@ -38,9 +41,10 @@ type segments struct {
 
 	mu struct {
 		sync.Mutex
-		list []segment // in the order of their entries
-		file vfs.File  // of the last one, while it is appended to
-		size uint64    // of that file
+		list  []segment // in the order of their entries
+		file  vfs.File  // of the last one, while it is appended to
+		size  uint64    // of that file
+		began time.Time // when it was created
 	}
 }
 
@@ -77,6 +81,11 @@ func (s *segments) load(first, last uint64) error {
 func (s *segments) write(records []record) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if time.Since(s.mu.began) >= segmentSpan {
+		if err := s.closeLocked(); err != nil {
+			return err
+		}
+	}
 	var pieces [][]byte
 	var size uint64 // of the pieces
 	for i := range records {
@@ -122,7 +131,7 @@ func (s *segments) createLocked(index uint64) error {
 	}
 	bypassCache(file.Fd())
 	s.mu.file = file
-	s.mu.size = 0
+	s.mu.size, s.mu.began = 0, time.Now()
 	s.mu.list = append(s.mu.list, segment{name: index, first: index, last: index})
 	return SyncDir(s.fs, s.dir)
 }

@@ -104,52 +104,63 @@ func (l *ShardLog) LastTerm() uint64 {
 
 // GetLog fills entry with what is stored at index, or returns raft.ErrLogNotFound. Its data must not be changed.
 func (l *ShardLog) GetLog(index uint64, entry *raft.Log) error {
+	_, err := l.get(index, entry, true)
+	return err
+}
+
+// GetHead is GetLog, but reads no segment. It returns the size of the data that it has therefore left out.
+func (l *ShardLog) GetHead(index uint64, entry *raft.Log) (unread int, err error) {
+	return l.get(index, entry, false)
+}
+
+func (l *ShardLog) get(index uint64, entry *raft.Log, whole bool) (unread int, err error) {
 	l.mu.RLock()
 	within := index >= l.mu.first && index <= l.mu.last && l.mu.last != 0
 	recent := within && l.mu.tail.get(index, entry)
 	l.mu.RUnlock()
 	if !within {
-		return raft.ErrLogNotFound
+		return 0, raft.ErrLogNotFound
 	}
 	if recent {
-		return nil
+		return 0, nil
 	}
-	return l.getStored(index, entry)
+	return l.getStored(index, entry, whole)
 }
 
-// getStored is GetLog without the entries in memory. Damage ends the process.
-func (l *ShardLog) getStored(index uint64, entry *raft.Log) error {
-	err := l.store.watchdog.read("read log entry", func() error { return l.read(index, entry) })
-	if errors.Is(err, ErrLogDamaged) {
-		return l.store.watchdog.fail(err)
+// getStored is get without the entries in memory. Damage ends the process.
+func (l *ShardLog) getStored(index uint64, entry *raft.Log, whole bool) (unread int, err error) {
+	var at place
+	err = l.store.watchdog.read("read log entry", func() (err error) {
+		l.segments.reading.RLock()
+		defer l.segments.reading.RUnlock()
+		if at, err = l.readRecord(index, entry); err == nil && whole && at != (place{}) {
+			entry.Data, err = l.segments.read(at)
+		}
+		return err
+	})
+	switch {
+	case errors.Is(err, ErrLogDamaged):
+		return 0, l.store.watchdog.fail(err)
+	case errors.Is(err, raft.ErrLogNotFound):
+		return 0, err
+	case err != nil:
+		return 0, fmt.Errorf("read Raft log entry %d of shard %d: %w", index, l.shard, err)
 	}
-	if err != nil && !errors.Is(err, raft.ErrLogNotFound) {
-		return fmt.Errorf("read Raft log entry %d of shard %d: %w", index, l.shard, err)
-	}
-	return err
+	return max(int(at.size)-len(entry.Data), 0), nil
 }
 
-func (l *ShardLog) read(index uint64, entry *raft.Log) error {
-	l.segments.reading.RLock()
-	defer l.segments.reading.RUnlock()
+func (l *ShardLog) readRecord(index uint64, entry *raft.Log) (place, error) {
 	var key [logKeySize]byte
 	value, closer, err := dbOf(l.store).Get(appendLogKey(key[:0], l.shard, index))
 	if errors.Is(err, pebble.ErrNotFound) {
-		return raft.ErrLogNotFound // not wrapped: Raft compares it
+		return place{}, raft.ErrLogNotFound // not wrapped: Raft compares it
 	}
 	if err != nil {
-		return err
+		return place{}, err
 	}
 	defer closer.Close()
-	at, err := decodeRecord(bytes.Clone(value), entry)
-	if err != nil {
-		return err
-	}
 	entry.Index = index
-	if at != (place{}) {
-		entry.Data, err = l.segments.read(at)
-	}
-	return err
+	return decodeRecord(bytes.Clone(value), entry)
 }
 
 // StoreLog stores one entry durably.
@@ -262,6 +273,7 @@ func (l *ShardLog) DeleteRange(low, high uint64) error {
 	if err := commit(l.store, "delete log entries", batch); err != nil {
 		return err
 	}
+	l.store.erasure.done.Store(false)
 	return l.store.watchdog.do("delete log segments", func() error { return l.segments.drop(low, high) })
 }
 
