@@ -95,33 +95,6 @@ func awaitStage(t *testing.T, c *client.Client, s *watershedv1.Selection, want s
 	return states
 }
 
-func TestAnswersAndJobShowSayThatARankingIsCut(t *testing.T) {
-	t.Parallel()
-	cs, ws := byHand(t, `{name: toy, sources: [{stage: best, explode: top, key: {one: "1"}, aggregates: {n: count()}}], stages: {best: {window: {tumbling: 1s},
-		sources: [{topic: events, format: json, time: {field: ts, unit: ms}, key: [v], aggregates: {top: "topn(v, k, 9)"}}]}}}`, "a")
-	c, large := cs[0].auditClient(), strings.Repeat("x", 600_000)
-	ws[0].send(500, large, large, large)
-	ws[0].send(1500, "p")
-	ws[0].send(2500, "p")
-	second, third := new(int64(1000)), new(int64(2000))
-	for want, s := range map[string]*watershedv1.Selection{
-		"1000 [1 2] 2000 [1 1] 3000 [1 1]": {},
-		"1000 [2 [2,2]]":                   {Stage: "best", ToMs: second},
-		"2000 [1 1] 3000 [1 1]":            {FromMs: second},
-		"2000 [2 [2]]":                     {Stage: "best", FromMs: second, ToMs: third},
-	} {
-		s.Job = "toy"
-		cut := slices.ContainsFunc(awaitStage(t, c, s, want), func(s *watershedv1.ShardState) bool { return len(s.GetCut()) > 0 })
-		if cut != (s.FromMs == nil) {
-			t.Errorf("%v says that it is cut: %t", s, cut)
-		}
-	}
-	shown, err := c.ShowJob(t.Context(), "toy")
-	if warnings := strings.Join(shown.GetJob().GetWarnings(), "\n"); err != nil || !strings.Contains(warnings, "is cut at 1 MiB") {
-		t.Errorf("%v, and the warnings %s", err, warnings)
-	}
-}
-
 func TestEachStageOfAJobCanBeRead(t *testing.T) {
 	t.Parallel()
 	cs, ws := histograms(t, "a")

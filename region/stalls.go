@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/region/coordinator"
 	"github.com/watershed-db/watershed/region/internal/stall"
+	"github.com/watershed-db/watershed/region/internal/withheld"
 	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -45,6 +46,16 @@ func (n *Node) watchStalls(r *replica.Replica, tasks ...func() []stall.Observati
 			}
 			behind := coordinator.Behind(n.env.Router.State(0), r.State(), n.o.Config.RegionID())
 			return slices.Concat(due, behind, holds(r.State(), n.env.Router.State(0)))
+		})
+	})
+	r.Lead(func(ctx context.Context) { // its looks read rows, and must not delay the others
+		watch := withheld.NewWatch(r)
+		n.stalls.WatchShard(ctx, uint32(r.Shard()), func() []stall.Observation {
+			due, err := watch.Look(ctx)
+			if err != nil && ctx.Err() == nil {
+				n.stalls.Logger.Warn("withheld rows can't be checked", "shard", r.Shard(), "error", err)
+			}
+			return due
 		})
 	})
 }

@@ -99,6 +99,7 @@ const (
 
 	Defaults = 20 // job files have one set of defaults; processor/migrate converts those of earlier formats
 	Skips    = 20 // an operator may skip the records at which a partition stops
+	Withheld = 20 // a stage knows which of its input's windows have withheld rows, and a leader notes those of its shard
 )
 
 // Commits names a commit that writes each format. Tests of upgrades build it, and open what it wrote.

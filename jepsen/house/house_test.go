@@ -123,6 +123,7 @@ var may = map[string][]string{
 	"region/internal/backpressure":  {"crdt", "keyspace", "region/internal/backlog", "region/limit"},
 	"region/internal/overload":      {},
 	"region/internal/watchdog":      {"region/internal/overload"},
+	"region/internal/withheld":      {"crdt/wire", "processor/plan", "region/internal/stall", "region/shard"},
 	"region/internal/stall":         {"crdt", "proto"},
 	"region/internal/summary":       {"proto", "region/internal/stall"},
 	"region/internal/standby":       {"crdt", "proto", "region/internal/summary"},

@@ -2,6 +2,7 @@ package bounded
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,7 +10,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
 
@@ -116,7 +116,7 @@ func TestRankingsGoByTheOrderOfAFunctionsRows(t *testing.T) {
 	}
 }
 
-func TestARunTellsOfAnOverflowAlsoInARowThatIsHidden(t *testing.T) {
+func TestARunFailsForAnOverflowAlsoIfHavingWouldHideItsNull(t *testing.T) {
 	var records [][]byte
 	for i := range 600 {
 		records = append(records, fmt.Appendf(nil, `{"ts":1,"large":%t,"page":"%010000d"}`, i > 0, i))
@@ -132,7 +132,7 @@ func TestARunTellsOfAnOverflowAlsoInARowThatIsHidden(t *testing.T) {
 	if err == nil {
 		err = r.Rows(func(*job.Row) error { shown++; return nil })
 	}
-	if want := []string{rows.OverflowWarning(1)}; err != nil || shown != 1 || !slices.Equal(r.Warnings(), want) {
-		t.Errorf("%d rows, and the warnings %q: %v", shown, r.Warnings(), err)
+	if !errors.Is(err, ErrWithheld) || shown != 1 || !strings.Contains(err.Error(), "large=true: a topk") {
+		t.Errorf("%d rows, and the error %v", shown, err)
 	}
 }

@@ -35,7 +35,7 @@ func (r *Run) assemble(ctx context.Context, stage *job.Job, span job.Span, from 
 		return err
 	}
 	defer store.Close()
-	given, overflowed := 0, r.overflowed.Load()
+	given := 0
 	all := r.watch(ctx, store.Walk(ctx))
 	all.budget.mark = r.budget.heap / 2 // beyond that, the collector takes more time than the other way
 	err = stage.Rows(span, all, all.rows(func(row *job.Row) error {
@@ -45,7 +45,6 @@ func (r *Run) assemble(ctx context.Context, stage *job.Job, span job.Span, from 
 	if !errors.Is(err, errFull) {
 		return err
 	}
-	r.overflowed.Store(overflowed)
 	groups, made := spill.New(r.budget.limits), spill.New(r.budget.limits)
 	defer groups.Close()
 	defer made.Close()

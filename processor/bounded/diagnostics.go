@@ -30,7 +30,7 @@ type LeftOut struct {
 	Reason   string `json:"reason"`           // of the first event, with its value
 	Advice   string `json:"advice"`           // what would include these events; empty if nothing is known to
 	// Stage is set if Events counts rows that a join or a later stage has left out. It names the stage for a message. Row is the first one's
-	// key and window, and the Outcome is invalid, or crowded for the keys and windows that have too many pairs.
+	// key and window, and the Outcome is invalid or failed.
 	Stage string `json:"stage,omitempty"`
 	Row   string `json:"row,omitempty"`
 

@@ -200,23 +200,6 @@ func TestAnUpdateWhoseExpressionFailsStillSetsItsRow(t *testing.T) {
 	}
 }
 
-func TestARunSaysWhenALimitHasCutAList(t *testing.T) {
-	var records string
-	for k := range 12 {
-		records += record(k, strings.Repeat("x", 400_000+k), 1, 1)
-	}
-	for aggregate, cut := range map[string]bool{"topn(v, k, 3)": false, "topn(v, k, 4)": true, "bottomn(v, n, 1, 'ties')": true, "collect(v, 9)": true,
-		"topk(v, 1)": true, "percentile_disc(0.5) WITHIN GROUP (ORDER BY v)": true, "mode() WITHIN GROUP (ORDER BY k)": false} {
-		r := finished(t, everywhere(t, inSQL(t, "", "SELECT "+aggregate+" AS x FROM e "), records), func(*job.Row) {})
-		if r.LostExactResult() != strings.HasPrefix(aggregate, "percentile") {
-			t.Errorf("%s: LostExactResult is %t", aggregate, r.LostExactResult())
-		}
-		if (r.Lacks() != "") != cut || (len(r.Warnings()) == 1) != cut {
-			t.Errorf("%s lacks %q, and warns of %q", aggregate, r.Lacks(), r.Warnings())
-		}
-	}
-}
-
 func TestAJoinWithATableHasNoLimitOnPairs(t *testing.T) {
 	long.Test(t, "it joins over a million pairs")
 	one := record(1, "", 1, 1)

@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	plans "github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/relay"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // graph takes the rows of each stage to those that read it, one stage after the other.
@@ -128,5 +129,6 @@ func (g *graph) newRelay(e plans.Edge) *relay.Relay {
 	relay.LeftOut = func(row *job.Row, why string) {
 		g.leaveOut(LeftOut{Outcome: crdt.Invalid.String(), Reason: why}, g.stages[e.To], g.stages[e.From], row.Key, row.End)
 	}
+	relay.Withheld = func(w rows.Withheld) { g.withhold(g.stages[e.From], w) }
 	return relay
 }

@@ -145,14 +145,13 @@ type Run struct {
 	events     atomic.Uint64
 	records    atomic.Uint64
 	leftOut    atomic.Uint64 // records
-	overflowed atomic.Uint64 // rows
-	lostExact  atomic.Bool
 	caveats    [rows.CaveatKinds]atomic.Bool
 	mu         struct {
 		sync.Mutex
-		counts  crdt.Counts
-		points  crdt.Frontier // where the sources ended
-		leftOut []LeftOut     // by stages
+		counts   crdt.Counts
+		points   crdt.Frontier // where the sources ended
+		leftOut  []LeftOut     // by stages
+		withheld error         // of the first row that exceeds a limit
 	}
 }
 
@@ -284,10 +283,7 @@ func (r *Run) Warnings() []string {
 	}) {
 		out = append(out, "a source's startup means nothing for files: all its records were taken")
 	}
-	if n := r.overflowed.Load(); n > 0 {
-		out = append(out, rows.OverflowWarning(n))
-	}
-	for _, c := range [...]rows.Caveat{rows.ListCut, rows.BeforeTable, rows.UnknownValue} { // the others are told with their counts
+	for _, c := range [...]rows.Caveat{rows.BeforeTable, rows.UnknownValue} {
 		if r.caveats[c].Load() {
 			out = append(out, c.String())
 		}
@@ -297,20 +293,14 @@ func (r *Run) Warnings() []string {
 
 // Lacks says why the rows lack something besides what LeftOut has, or returns "". Warnings has the details. Call it after Rows.
 func (r *Run) Lacks() string {
-	switch {
-	case r.caveats[rows.ListCut].Load() || r.caveats[rows.TopKCut].Load():
-		return "a limit has cut the rows"
-	case slices.ContainsFunc(r.allDiagnostics(), func(a *diagnostics) bool { return a.nulled }):
+	if slices.ContainsFunc(r.allDiagnostics(), func(a *diagnostics) bool { return a.nulled }) {
 		return "an expression has failed for a row of a table"
 	}
 	return ""
 }
 
-// LostExactResult reports whether a limit has made a result null in a stage with an exact percentile, a mode or a distinct list. Call it after Rows.
-func (r *Run) LostExactResult() bool { return r.lostExact.Load() }
-
 // Rows builds the rows of everything that was read, with the watermark at its end, and calls emit for each row in order. Call
-// it once. emit must not keep the row. Rows returns emit's error unchanged.
+// it once. emit must not keep the row. Rows returns emit's error unchanged, and fails with ErrWithheld if a row exceeds a limit.
 func (r *Run) Rows(emit func(*job.Row) error) error { return r.RowsContext(context.Background(), emit) }
 
 // RowsContext is Rows, and fails when ctx ends between two rows of an earlier stage. emit gets none of those, so it can't stop them.

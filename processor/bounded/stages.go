@@ -1,13 +1,14 @@
 package bounded
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
-	plans "github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/rows/join"
 	"github.com/watershed-db/watershed/processor/rows/over"
@@ -15,6 +16,9 @@ import (
 
 // Failed is the Outcome of rows for which derive or having fails.
 const Failed = "failed"
+
+// ErrWithheld is the error of a run in which a row would be truncated or wrongly null.
+var ErrWithheld = errors.New("a row exceeds a limit")
 
 // rowsOf calls emit for each row that a stage makes of its slots.
 func (r *Run) rowsOf(ctx context.Context, stage *job.Job, from job.Stream, emit func(*job.Row) error) error {
@@ -25,46 +29,40 @@ func (r *Run) rowsOf(ctx context.Context, stage *job.Job, from job.Stream, emit 
 	span := job.Everything()
 	span.Horizon = stage.Stage().FirstHorizon()
 	span.EmptyKey = true
-	span.Caveat = func(c rows.Caveat, _ int64) {
-		r.caveats[c].Store(true)
-		if c == rows.TopKCut && hasOrderedSet(stage.Stage()) {
-			r.lostExact.Store(true)
-		}
-	}
-	span.Overflowed = func([]byte, int64, int64) { r.overflowed.Add(1) }
+	span.Caveat = func(c rows.Caveat, _ int64) { r.caveats[c].Store(true) }
+	span.Withheld = func(w rows.Withheld) { r.withhold(stage, w) }
 	span.Derived = func(key []byte, end int64, failure error) {
 		if failure != nil {
 			r.leaveOut(LeftOut{Outcome: Failed, Reason: failure.Error()}, stage, stage, key, end)
 		}
 	}
+	var err error
 	switch {
 	case stage.Needs().Pairs:
-		return r.pairsOf(ctx, stage, span, from, emit)
+		err = r.pairsOf(ctx, stage, span, from, emit)
 	case r.budget.heap > 0 && assembles(stage):
-		return r.assemble(ctx, stage, span, from, emit)
+		err = r.assemble(ctx, stage, span, from, emit)
+	default:
+		err = stage.Rows(span, r.watch(ctx, from), emit)
 	}
-	return stage.Rows(span, r.watch(ctx, from), emit)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return cmp.Or(err, r.mu.withheld)
 }
 
-// hasOrderedSet reports whether a stage computes an exact percentile, a mode or a distinct list.
-func hasOrderedSet(stage *plans.Stage) bool {
-	isOne := func(a plans.Aggregate) bool {
-		return slices.Contains([]crdt.Op{crdt.OpPercentileCont, crdt.OpPercentileDisc, crdt.OpMode, crdt.OpDistinctList}, a.Op)
+// withhold remembers the first row that exceeds a limit. The run fails after that row's stage, so no later one computes without it.
+func (r *Run) withhold(stage *job.Job, w rows.Withheld) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.mu.withheld == nil {
+		r.mu.withheld = fmt.Errorf("%w in %s: %s", ErrWithheld, titleOf(stage), w.Explain(stage.KeyNames))
 	}
-	if over := stage.Over(); over != nil {
-		return slices.ContainsFunc(over.Frames, func(f plans.Frame) bool { return isOne(f.Aggregate) })
-	}
-	return slices.ContainsFunc(stage.Aggregation().Aggregates, isOne)
 }
 
 // pairsOf is rowsOf for a join or OVER, which jump among their slots.
 func (r *Run) pairsOf(ctx context.Context, stage *job.Job, span job.Span, from job.Stream, emit func(*job.Row) error) error {
 	span.LeftOut = func(key []byte, end int64, why error) {
-		l := LeftOut{Outcome: crdt.Invalid.String(), Reason: why.Error()}
-		if errors.Is(why, join.ErrCrowded) {
-			l.Outcome, l.Advice = "crowded", rows.CrowdedAdvice
-		}
-		r.leaveOut(l, stage, stage, key, end)
+		r.leaveOut(LeftOut{Outcome: crdt.Invalid.String(), Reason: why.Error()}, stage, stage, key, end)
 	}
 	span.Slow = func(int64) error { return ctx.Err() }
 	store, err := r.storeOf(ctx, from)

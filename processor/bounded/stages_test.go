@@ -2,6 +2,7 @@ package bounded
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -152,7 +153,7 @@ sources: [{stage: pairs, aggregates: {total: "sum(div(6, v))"}}]`), job.Builtins
 	if err != nil {
 		t.Fatal(err)
 	}
-	records := strings.Repeat(`{"k":"hot","ts":0,"v":1}`+"\n", 1001) + `{"k":"a","ts":0,"v":0}
+	records := `{"k":"a","ts":0,"v":0}
 {"k":"b","ts":0,"v":0}
 {"k":"c","ts":0,"v":2}
 {"k":"d","ts":0,"v":7}`
@@ -161,11 +162,14 @@ sources: [{stage: pairs, aggregates: {total: "sum(div(6, v))"}}]`), job.Builtins
 		"[][2]",
 		`2 invalid in stage pairs: k="a" in the window that ends at 1970-01-01T00:00:01Z: select.v: `,
 		`1 invalid in the last stage: k="d", row="`,
-		`1 crowded in stage pairs: k="hot" in the window that ends at 1970-01-01T00:00:01Z: the join key has more than a million matches`,
 	} {
-		if len(got) != 4 || !strings.HasPrefix(got[i], want) {
+		if len(got) != 3 || !strings.HasPrefix(got[i], want) {
 			t.Fatalf("line %d does not begin with %s:\n%s", i, want, strings.Join(got, "\n"))
 		}
+	}
+	_, err = countRows(t, configOver(t, j, "t", strings.Repeat(`{"k":"hot","ts":0,"v":1}`+"\n", 1001)))
+	if !errors.Is(err, ErrWithheld) || !strings.Contains(err.Error(), `stage pairs: k="hot" in the window that ends at 1970-01-01T00:00:01Z: a key of a join has more`) {
+		t.Errorf("a key with too many pairs gives the error %v", err)
 	}
 }
 

@@ -142,6 +142,7 @@ func call(n *Node, evals []evalFn, at *EvalError) evalFn {
 	for _, reason := range functionReasons {
 		faults[reason] = fault(functionCodes[reason], reason)
 		faults[reason].outsideDomain = slices.Contains(outsideDomain, reason)
+		faults[reason].tooLarge = slices.Contains(sizeLimits, reason)
 	}
 	args := make([]evalFn, len(evals))
 	for i, eval := range evals {

@@ -41,6 +41,7 @@ type EvalError struct {
 	held          string // what an Unusable field holds, as Reason describes it
 	outsideDomain bool   // the function has no value for its arguments, in any engine
 	notATime      bool   // an argument is no time in the years that Watershed has
+	tooLarge      bool   // the value exists, but exceeds a limit on its size
 }
 
 // fault makes the error of an evaluation that fails at n.
@@ -68,6 +69,9 @@ func (e *EvalError) Error() string {
 	}
 	return s
 }
+
+// TooLarge reports whether the expression has a value, which only exceeds a limit on its size.
+func (e *EvalError) TooLarge() bool { return e.tooLarge }
 
 // Unwrap returns ErrEval.
 func (e *EvalError) Unwrap() error { return ErrEval }

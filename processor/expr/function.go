@@ -141,6 +141,9 @@ var functionReasons = []string{overflows, noNumber, offEarth, wrongLength, byZer
 	otherForm, notFinite, noCharacter, noSeparator, cutList, cutAggregate, noList, noObject, noMembers, largeList, minusZero, longComparison,
 	noJSON, deepJSON, noName, noInet, noStep, longSeries}
 
+// sizeLimits has the reasons that are limits on the size of a value.
+var sizeLimits = []string{longText, longerText, cutList, cutAggregate, largeList, longSeries}
+
 // functionCodes has the reasons whose code is not BadValue.
 var functionCodes = map[string]Code{
 	overflows: OutOfRange, tooLong: OutOfRange, noNumber: Misspelled, noOrder: NoNumber, byZero: ByZero, interrupted: Interrupted,

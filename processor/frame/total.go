@@ -44,9 +44,9 @@ func (t *Total) Result() (v crdt.Value, cut bool) {
 
 // SameResult reports whether two totals have one result now.
 func (t *Total) SameResult(other *Total) bool {
-	a, _ := t.Result()
-	b, _ := other.Result()
-	return a == b
+	a, aCut := t.Result()
+	b, bCut := other.Result()
+	return a == b && aCut == bCut
 }
 
 // Equivalent reports whether two totals are known to keep having one result if both get the same later rows.

@@ -32,12 +32,13 @@ func NewStalls(j *watershedv1.Job) []Stall {
 
 // stallTitles say what does not happen, by kind.
 var stallTitles = map[string]string{
-	"rows":   "rows are not sent to sink",
-	"fold":   "there is no progress in the fold",
-	"source": "records are not consumed from topic",
-	"peer":   "it does not catch up with region",
-	"stage":  "rows are not fed to stage",
-	"hold":   "it is held for a switch to",
+	"rows":     "rows are not sent to sink",
+	"fold":     "there is no progress in the fold",
+	"source":   "records are not consumed from topic",
+	"peer":     "it does not catch up with region",
+	"stage":    "rows are not fed to stage",
+	"withheld": "rows are withheld in stage",
+	"hold":     "it is held for a switch to",
 }
 
 // StallLines returns the text output for stalls.

@@ -29,8 +29,6 @@ type Reflects struct {
 	Missing   []string                 `json:"missing"` // regions that can't be reached, sorted
 	// Region is the one whose rows these are, if the job is regional.
 	Region string `json:"region,omitempty"`
-	// Cut has a sentence for each limit that has cut the rows.
-	Cut []string `json:"cut,omitempty"`
 	// Timeline is left out unless the answer is from several generations.
 	Timeline []SegmentReflects `json:"timeline,omitempty"`
 }
@@ -87,17 +85,7 @@ func NewReflects(shards []*watershedv1.ShardState) Reflects {
 		r.Watermark, r.Timeline = TimeOrNull(LeastWatermark(shards)), timelineOf(shards)
 	}
 	r.Missing = append([]string{}, lists.SortedKeys(missing)...)
-	r.Cut = Cuts(shards)
 	return r
-}
-
-// Cuts returns a sentence for each limit that has cut the rows of some shards.
-func Cuts(shards []*watershedv1.ShardState) (all []string) {
-	for _, s := range shards {
-		all = append(all, s.GetCut()...)
-	}
-	slices.Sort(all)
-	return slices.Compact(all)
 }
 
 // LeastWatermark returns the lowest watermark of one or more shards, in ms.

@@ -12,7 +12,7 @@ import (
 func TestTheItemsOfARowEndWhereTheyGiveTooMuch(t *testing.T) {
 	const size = 1 << 19
 	r, told := newChain(t, collecting, "sources: [{stage: in, explode: v, aggregates: {g: max(g), n: count()}}]").relay(0, 1), ""
-	r.LeftOut = func(_ *rows.Row, why string) { told += why }
+	r.Withheld = func(w rows.Withheld) { told += w.Why.Error() }
 	for _, k := range []string{"a", "b"} {
 		r.Add(minuteRow(1, k, crdt.Text(strings.Repeat("x", size)), crdt.ListOf(slices.Repeat([]crdt.Value{crdt.Int(1)}, 1000)...)))
 	}
@@ -21,7 +21,7 @@ func TestTheItemsOfARowEndWhereTheyGiveTooMuch(t *testing.T) {
 	}
 }
 
-func TestARowWhoseListsWouldNestTooDeepIsLeftOut(t *testing.T) {
+func TestARowWhoseListsWouldNestTooDeepIsWithheld(t *testing.T) {
 	for rest, most := range map[string]int{
 		"sources: [{stage: in}], select: {v: v}":                    maxListDepth - 1,
 		`sources: [{stage: in, aggregates: {v: "collect(v, 99)"}}]`: maxListDepth - 1,
@@ -31,7 +31,7 @@ func TestARowWhoseListsWouldNestTooDeepIsLeftOut(t *testing.T) {
 		j, v := newChain(t, collecting, rest), crdt.Int(1)
 		for depth := 1; depth <= maxListDepth+2; depth++ {
 			r, told := j.relay(0, 1), false
-			r.LeftOut = func(*rows.Row, string) { told = true }
+			r.Withheld = func(rows.Withheld) { told = true }
 			v = crdt.ListOf(v)
 			r.Add(minuteRow(1, "a", crdt.Null(), v))
 			if got := j.rowsOf(t, r); told != (depth > most) || told != (len(got) == 0) {

@@ -18,10 +18,10 @@ type Projector struct {
 	err     error
 }
 
-// NewProjector returns that of a stage which is Computed. leftOut and cut are as in a Relay.
-func NewProjector(stage *plan.Stage, leftOut func(*rows.Row, string), cut func(*rows.Row)) *Projector {
+// NewProjector returns that of a stage which is Computed. leftOut and withheld are as in a Relay.
+func NewProjector(stage *plan.Stage, leftOut func(*rows.Row, string), withheld func(rows.Withheld)) *Projector {
 	p := &Projector{relay: New(stage.Plan, stage.Edges[0], 0, 1), stage: stage, columns: stage.Body.Columns()}
-	p.relay.LeftOut, p.relay.Cut, p.relay.projector = leftOut, cut, p
+	p.relay.LeftOut, p.relay.Withheld, p.relay.projector = leftOut, withheld, p
 	p.row = rows.Row{KeyValues: make([]crdt.Value, len(stage.Key)), Values: make([]crdt.Value, len(p.columns)), Revision: 1}
 	return p
 }

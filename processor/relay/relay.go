@@ -2,6 +2,7 @@ package relay
 
 import (
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -28,8 +29,8 @@ type Relay struct {
 	// LeftOut, if set, is told of each row, or item of an exploded list, that Add leaves out, as when an expression fails. It must not
 	// keep the row.
 	LeftOut func(row *rows.Row, why string)
-	// Cut, if set, is told of those of them that pass a limit.
-	Cut func(row *rows.Row)
+	// Withheld, if set, is told instead of LeftOut if a limit is the cause.
+	Withheld func(rows.Withheld)
 	// Wants, if set, chooses the slots that Add and Withdraw gather. It must not keep the slot's key.
 	Wants func(shard keyspace.ShardID, slot crdt.Slot) bool
 	// Mirror, if set, is told of what Add and Settle gather.
@@ -207,7 +208,7 @@ func (r *Relay) Drain(shard keyspace.ShardID) []crdt.Delta { return r.added.drai
 // relay evaluates a row, or each item of its list.
 func (r *Relay) relay(row *rows.Row, withdraw bool) {
 	if r.gap > 0 && r.MaxSession > 0 && row.End-row.Start-r.gap > r.MaxSession {
-		r.cut(row, withdraw, "the session is longer than max_session")
+		r.leaveOut(row, withdraw, "the session is longer than max_session")
 		return
 	}
 	if r.input.ByEventTime && row.Time >= crdt.MaxTime-1 { // no record of its key has passed the aggregates' condition
@@ -232,7 +233,7 @@ func (r *Relay) relay(row *rows.Row, withdraw bool) {
 	r.made = 0
 	for item := range list.Items() {
 		if rank++; r.made > maxRelayed {
-			r.cut(row, withdraw, fmt.Sprintf("the items of %s from number %d on: the keys and texts of those before take more than %d bytes",
+			r.withhold(row, withdraw, fmt.Sprintf("the items of %s from number %d on: the keys and texts of those before take more than %d bytes",
 				r.input.Explode, rank, maxRelayed))
 			return
 		}
@@ -255,11 +256,10 @@ func (r *Relay) leaveOut(row *rows.Row, withdraw bool, why string) {
 	}
 }
 
-// cut is leaveOut for a row that passes a limit.
-func (r *Relay) cut(row *rows.Row, withdraw bool, why string) {
-	r.leaveOut(row, withdraw, why)
-	if !withdraw && r.Cut != nil {
-		r.Cut(row)
+// withhold is leaveOut for a row that exceeds a limit.
+func (r *Relay) withhold(row *rows.Row, withdraw bool, why string) {
+	if !withdraw && r.Withheld != nil {
+		r.Withheld(rows.Withheld{Key: row.Key, End: row.End, Limit: rows.RowCut, Why: errors.New(why)})
 	}
 }
 
@@ -301,7 +301,7 @@ func (r *Relay) relayOne(row *rows.Row, rank int, withdraw bool) {
 	}
 	switch {
 	case why != "" && (passes || oversized):
-		r.cut(row, withdraw, why)
+		r.withhold(row, withdraw, why)
 		return
 	case why != "":
 		r.leaveOut(row, withdraw, why)

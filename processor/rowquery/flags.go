@@ -80,8 +80,6 @@ type Query struct {
 	Filter
 	Top  uint32
 	Rank bool
-	// ToTheEnd has Print read on after the limit, for what the rows reflect.
-	ToTheEnd bool
 	// Begin, if set, is called by Print before it prints anything.
 	Begin func(*watershedv1.Columns)
 

@@ -40,7 +40,7 @@ func (q *Query) Print(ctx context.Context, c *client.Client, request *watershedv
 		switch {
 		case q.limit == 0 || p.Rows() < int(q.limit):
 			return p.Add(row, rank)
-		case f == output.JSON || q.ToTheEnd: // the envelope needs the summary, which follows the last row
+		case f == output.JSON: // the envelope needs the summary, which follows the last row
 			return nil
 		}
 		return errMoreRows

@@ -1,6 +1,7 @@
 package rows
 
-// Caveat is a way in which a stage's rows lack something although every record has counted, or come late.
+// Caveat is a way in which a stage's rows lack something although every record has counted, or come late. The first ones are limits,
+// for which rows are Withheld.
 type Caveat uint8
 
 // The caveats. Their numbers are stored.
@@ -19,15 +20,12 @@ const (
 	StoredCaveats = SlowJoin
 )
 
-// CrowdedAdvice says what would give the rows that a join has cut.
-const CrowdedAdvice = "a replay of the job with format 18 in force, which has no such limit"
-
 var caveatTexts = [CaveatKinds]string{
-	ListCut: "a ranking or a collect is cut at 1 MiB (a long ranking of rows at 16), and may lack its last places: keep fewer places, or smaller values of each",
-	TopKCut: "a topk, exact percentile, mode or distinct list is cut off, and is null, because it has more than 4 MiB of different values: " +
+	ListCut: "a list or a ranking has more than 1 MiB of values (a long ranking of rows 16 MiB): keep fewer or smaller values, break its ties, or group by more columns",
+	TopKCut: "a topk, exact percentile, mode or distinct list has more than 4 MiB of different values: " +
 		"round them, use the approximate quantile, or count each value in a stage",
-	PairsCut: "a join is cut, and has no rows for a key with more than a million pairs in a window: it needs " + CrowdedAdvice,
-	RowCut:   "rows are cut between two stages, because they pass max_session or a limit on their size",
+	PairsCut: "a key of a join has more than a million pairs in a window: replay the job with format 18 in force, which has no such limit",
+	RowCut:   "a value, a key or a frame exceeds a limit on its size: keep fewer or smaller values, or group by more columns",
 	BeforeTable: "events are older than the first version of their table's row, and find none: that table's rows hold from their $timestamp, " +
 		"unless it names a time of its own (WATERMARK in SQL); a join without a lookup reads its current rows",
 	SlowJoin: "a join compares more than a million pairs of records for one key, so its rows are right but may be slow to come: " +

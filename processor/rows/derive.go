@@ -1,6 +1,8 @@
 package rows
 
 import (
+	"slices"
+
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -20,6 +22,9 @@ func (f Failure) Error() string {
 	return f.Err.Error() + ", so the value is null"
 }
 
+// Unwrap returns Err.
+func (f Failure) Unwrap() error { return f.Err }
+
 // derive completes the walk's record, which has its key and aggregates, and reports whether having hides it. A failure is none if
 // having hides the row without reading the value, since that is how a job guards a division.
 func (k *walk) derive() (hidden bool, failure error) {
@@ -37,10 +42,11 @@ func (k *walk) derive() (hidden bool, failure error) {
 			if ofValue == nil {
 				ofValue = err
 			}
-			if k.havingReads(first + i) {
+			if reads(k.Having, first+i) {
 				ofHaving = err
 			}
 		}
+		k.noteLack(first+i, d.Program, err)
 		k.record[first+i] = v
 	}
 	if len(k.Derived) > 0 {
@@ -53,6 +59,7 @@ func (k *walk) derive() (hidden bool, failure error) {
 		if err != nil || !v.IsNull() {
 			ofHaving = err
 		}
+		k.noteLack(havingSlot, k.Having, err)
 	}
 	switch {
 	case hidden && ofHaving != nil:
@@ -63,6 +70,36 @@ func (k *walk) derive() (hidden bool, failure error) {
 	return hidden, nil
 }
 
-func (k *walk) havingReads(slot int) bool {
-	return k.Having != nil && expr.Tree(k.Having).Has(func(n *expr.Node) bool { return n.Op == expr.Field && n.Slot == slot })
+// havingSlot stands for the outcome of having among a row's lacks.
+const havingSlot = -1
+
+// noteLack adds the value of an expression to the row's lacks if it exceeds a limit, or is made of a value that does.
+func (k *walk) noteLack(slot int, p *expr.Program, failure error) {
+	if failure == nil && len(k.lacks.slots) == 0 {
+		return
+	}
+	if limit, exceeds := LimitOf(failure); exceeds || reads(p, k.lacks.slots...) {
+		k.lacks.add(slot, limit, failure)
+	}
+}
+
+// withhold reports whether the derived row lacks a value, and tells the span. A row that having hides whatever those values are is
+// not withheld.
+func (k *walk) withhold(key []byte, end int64) bool {
+	l := &k.lacks
+	if len(l.slots) == 0 || (k.filtered && !slices.Contains(l.slots, havingSlot)) {
+		return false
+	}
+	for _, slot := range l.slots {
+		if slot != havingSlot {
+			k.record[slot] = crdt.Null()
+		}
+	}
+	k.span.Withhold(Withheld{Key: key, End: end, Limit: l.limit, Why: l.why})
+	return true
+}
+
+// reads reports whether an expression, which may be nil, reads any of some slots.
+func reads(p *expr.Program, slots ...int) bool {
+	return p != nil && expr.Tree(p).Has(func(n *expr.Node) bool { return n.Op == expr.Field && slices.Contains(slots, n.Slot) })
 }

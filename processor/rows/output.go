@@ -86,9 +86,15 @@ func (out *Output) HandOn(time int64) {
 	in.Err = out.Emit(row)
 }
 
-// LeaveOut tells of rows that can't be made.
+// LeaveOut tells of rows that can't be made. If a limit is the cause, they are withheld.
 func (out *Output) LeaveOut(why error) {
-	if in := out.in; in.Span.LeftOut != nil && in.Err == nil && !out.Withdraws {
+	in := out.in
+	if in.Err != nil || out.Withdraws {
+		return
+	}
+	if limit, exceeds := LimitOf(why); exceeds {
+		in.Span.Withhold(Withheld{Key: in.Key, End: in.End, Limit: limit, Why: why})
+	} else if in.Span.LeftOut != nil {
 		in.Span.LeftOut(in.Key, in.End, why)
 	}
 }

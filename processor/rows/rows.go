@@ -57,7 +57,7 @@ type Span struct {
 	// Horizon hides rows that end at or below it, and sessions that may have lost their first cells to it. It is the
 	// shard's; crdt.MinTime where nothing has expired.
 	Horizon int64
-	// Hidden asks for the rows that having hides too, with Row.Hidden set.
+	// Hidden asks for the rows that having hides or a limit withholds too, with Row.Hidden set.
 	Hidden bool
 	// AnyOrder says that the rows of a key and window need not be sorted by their names.
 	AnyOrder bool
@@ -69,19 +69,13 @@ type Span struct {
 	Caveat func(c Caveat, end int64)
 	// EmptyKey says that the walk has all slots of the key without members. Only then is a Maker's Total made of none.
 	EmptyKey bool
-	// Overflowed, if set, is told of each row in which a topk has overflowed, also if having hides it. It must not keep the key.
-	Overflowed func(key []byte, start, end int64)
+	// Withheld, if set, is told of the rows that exceed a limit.
+	Withheld func(Withheld)
 	// Slow, if set, is told of each million pairs that a join compares for one key, with the end of the window. They may give no row for
 	// a long time. Its error ends the walk.
 	Slow func(end int64) error
-	// LeftOut, if set, is told of the rows of a join that can't be made: of all those of a key and window with join.ErrCrowded, and of each
-	// one for which an expression fails. It must not keep the key.
+	// LeftOut, if set, is told of each row of a join for which an expression fails. It must not keep the key.
 	LeftOut func(key []byte, end int64, why error)
-}
-
-// OverflowWarning tells a user of that many rows in which a topk has overflowed.
-func OverflowWarning(rows uint64) string {
-	return fmt.Sprintf("rows whose topk, exact percentile, mode or distinct list is null, because it has more than 4 MiB of different values: %d", rows)
 }
 
 // Everything is the Span of all rows that having lets through, with nothing expired.
@@ -98,7 +92,7 @@ type Row struct {
 	Revision   uint64       // number of records merged into the row
 	// Complete says that the window has closed with no region left out. This package leaves it false.
 	Complete bool
-	Hidden   bool // having is not true of it
+	Hidden   bool // having is not true of it, or it is withheld
 	// Time is the event time that the next stage gives the row: that of its record, or else its window's last millisecond.
 	Time int64
 	// Due is the stage's watermark from which the row is final. It is set only if the stage TellsDue.
@@ -161,6 +155,9 @@ type Maker struct {
 
 	TellsEvents bool // as in plan.Stage
 	Total       bool // the stage is global and has no key, and its row exists also without any slot
+
+	// FiresWithheld says that a withheld row Fires whatever having makes of its missing values, so that a sink's writer finds it.
+	FiresWithheld bool
 
 	Stretches keyspace.Stretches // of the sessions that it looks up; may be nil
 
@@ -281,6 +278,9 @@ type walk struct {
 	counts []int64      // by aggregate: the members of those of its sets that were counted elsewhere, or 0
 	picked []crdt.Order
 	events []Event
+
+	lacks    lacks // of the present row
+	filtered bool  // having is not true of it
 }
 
 func (m *Maker) newWalk(span Span, emit func(*Row) error) *walk {
@@ -316,17 +316,7 @@ func (k *walk) make(start, end int64, key []byte, cell *crdt.Cell) error {
 	if err := cutKey(k.record[:keys], key); err != nil {
 		return fmt.Errorf("make rows: %w", err)
 	}
-	overflowed := false
-	for i := range k.Aggregates {
-		k.record[keys+i] = cell.Result(i)
-		overflowed = overflowed || k.record[keys+i].IsNull() && cell.Overflowed(i)
-		if k.record[keys+i].Kind() == crdt.KindList && cell.Cut(i) {
-			k.span.Note(ListCut, end)
-		}
-	}
-	if overflowed {
-		k.span.Note(TopKCut, end)
-	}
+	k.takeResults(cell, end)
 	for i, n := range k.counts {
 		if n > 0 {
 			k.record[keys+i] = crdt.Int(n)
@@ -338,13 +328,12 @@ func (k *walk) make(start, end int64, key []byte, cell *crdt.Cell) error {
 			return err
 		}
 	}
-	if overflowed && k.span.Overflowed != nil {
-		k.span.Overflowed(key, start, end)
-	}
-	hidden, failure := k.derive()
+	filtered, failure := k.derive()
 	if k.span.Derived != nil && (k.Derived != nil || k.Having != nil) {
 		k.span.Derived(key, end, failure)
 	}
+	k.filtered = filtered
+	hidden := k.withhold(key, end) || filtered
 	if hidden && !k.span.Hidden {
 		return nil
 	}
@@ -366,6 +355,24 @@ func (k *walk) make(start, end int64, key []byte, cell *crdt.Cell) error {
 		k.row.Time = k.events[0][0]
 	}
 	return k.emit(&k.row)
+}
+
+// takeResults puts the results of a cell into the walk's record, and notes those that exceed a limit.
+func (k *walk) takeResults(cell *crdt.Cell, end int64) {
+	k.lacks.slots = k.lacks.slots[:0]
+	for i := range k.Aggregates {
+		v := cell.Result(i)
+		k.record[k.Keys+i] = v
+		switch {
+		case v.IsNull() && cell.Overflowed(i):
+			k.lacks.add(k.Keys+i, TopKCut, nil)
+		case v.Kind() == crdt.KindList && cell.Cut(i):
+			k.lacks.add(k.Keys+i, ListCut, nil)
+		}
+	}
+	if len(k.lacks.slots) > 0 {
+		k.span.Note(k.lacks.limit, end)
+	}
 }
 
 // cutKey fills values with those of an encoded key, which must have no more.

@@ -60,6 +60,11 @@ func (m *Maker) RowsWithTotals(span Span, stored Stream, totals Totals, keyed bo
 			span.Derived(key, end, failure)
 		}
 	}
+	whole.Withheld = func(w Withheld) {
+		if !s.stoppedAt(w.End, w.Key) {
+			span.Withhold(w)
+		}
+	}
 	emitWhole := func(row *Row) error {
 		if s.stoppedAt(row.End, row.Key) {
 			return nil

@@ -60,7 +60,13 @@ func (m *Maker) countAndTest(key []byte, sets crdt.Sets, cells [][]byte) (record
 		}
 		return records, records > 0, nil
 	}
-	k := m.newWalk(Everything(), func(*Row) error { shown = true; return nil })
+	span := Everything()
+	span.Hidden = true
+	if m.FiresWithheld {
+		span.Withheld = func(Withheld) { shown = true }
+	}
+	var k *walk
+	k = m.newWalk(span, func(*Row) error { shown = shown || !k.filtered; return nil })
 	if m.hasSets() {
 		total, err := totalOf(sets, cells)
 		if err != nil {

@@ -26,7 +26,7 @@ var (
 	jobClock = gauge("watershed_job_clock_offset_seconds",
 		"How far the latest time that a job with now() has from a region is ahead of this node's clock. Only on the leader of shard 0.", "job_name", "origin")
 	jobLeftOut = gauge("watershed_job_left_out_rows",
-		"Rows of a stage that this node has left out as a leader, and that have not expired: for a failed expression, or for too many pairs.",
+		"Rows of a stage that this node has left out as a leader, and that have not expired, because an expression fails.",
 		"job_name", "stage", "reason")
 	jobWaiting = gauge("watershed_job_waiting_rows",
 		"Rows that changed after they were planned or sent, on shards that this node leads.", "job_name")

@@ -12,8 +12,8 @@ type stageName struct{ job, stage string }
 
 // stageSum is how one stage stands over several shards.
 type stageSum struct {
-	watermark       int64
-	failed, crowded uint64
+	watermark int64
+	failed    uint64
 }
 
 // stagesByName holds the stages of jobs that have several.
@@ -36,11 +36,7 @@ func (all stagesByName) add(r *replica.Replica, st *shard.State) {
 			sums[i].watermark = min(sums[i].watermark, s.Watermark)
 		}
 		for _, l := range r.LeftOut(g.ID) {
-			if l.Crowded {
-				sums[l.Stage].crowded += l.Rows
-			} else {
-				sums[l.Stage].failed += l.Rows
-			}
+			sums[l.Stage].failed += l.Rows
 		}
 	}
 }
@@ -51,6 +47,5 @@ func (all stagesByName) tell(out chan<- prometheus.Metric) {
 			jobStageWatermark.tell(out, since1970(s.watermark), name.job, name.stage)
 		}
 		jobLeftOut.tell(out, float64(s.failed), name.job, name.stage, "expression")
-		jobLeftOut.tell(out, float64(s.crowded), name.job, name.stage, "pairs")
 	}
 }

@@ -57,9 +57,9 @@ func (r *Replica) FoldWarning(id crdt.GenerationID) string {
 	return r.waits.warnings[id]
 }
 
-// Overflowed returns in how many rows of a generation this replica has found an overflowed topk.
-func (r *Replica) Overflowed(id crdt.GenerationID) uint64 {
-	return r.instance.Load().machine.Overflowed(id)
+// TakeSuspects returns the withheld rows that this replica has come across since the last call.
+func (r *Replica) TakeSuspects() map[shard.Withholder]shard.Suspects {
+	return r.instance.Load().machine.TakeSuspects()
 }
 
 // UnfitTotals returns for how many keys of a generation this replica has no memory to keep a total.

@@ -1,6 +1,7 @@
 package router
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 
@@ -15,7 +16,7 @@ import (
 func EncodeResult(r shard.Result) *regionv1.Result {
 	out := &regionv1.Result{
 		Index: r.Index, Outcome: uint32(r.Code), Reason: r.Reason, Copy: r.Copy, Generation: r.Generation[:],
-		Refusal: uint32(r.Refusal), Fed: r.AppendFed(nil),
+		Refusal: uint32(r.Refusal), Fed: r.AppendFed(nil), Withheld: r.Withheld.AppendTo(nil),
 	}
 	out.Points = lists.Map(r.Points, func(sp crdt.SourcePoint) []byte { return crdt.AppendPoint(crdt.AppendSource(nil, sp.Source), sp.Point) })
 	out.Sources = lists.Map(r.Sources, func(s crdt.Source) []byte { return crdt.AppendSource(nil, s) })
@@ -56,7 +57,7 @@ func DecodeResult(m *regionv1.Result) (shard.Result, error) {
 		}
 		r.Each = append(r.Each, one)
 	}
-	err := r.ReadFed(m.GetFed())
+	err := cmp.Or(r.ReadFed(m.GetFed()), r.Withheld.Decode(m.GetWithheld()))
 	if err != nil {
 		return shard.Result{}, fmt.Errorf("decode result: %w", err)
 	}

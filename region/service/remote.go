@@ -49,7 +49,6 @@ func (s *Server) shardStatus(r *replica.Replica, id crdt.GenerationID, omitPoint
 		Waits:       strings.ToValidUTF8(r.Blocked()[id], "?"),
 		Stalls:      s.o.Stalls.Of(uint32(r.Shard()), id),
 		Repairs:     s.repairsOf(r, id, nil),
-		Overflowed:  r.Overflowed(id),
 		UnfitTotals: r.UnfitTotals(id),
 		Caveats:     r.Caveats(id),
 		LeftOut:     lists.Map(r.LeftOut(id), toLeftOutRows),

@@ -13,7 +13,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/processor/rows"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/config"
@@ -76,13 +75,13 @@ func (s jobService) ownStalls(ctx context.Context, name string) *watershedv1.Sho
 	return &watershedv1.ShowJobResponse{Job: j}
 }
 
-// addStalls asks the leaders of all shards for a generation's stalls and repairs. It warns of leaders that do not answer, of rows with an
-// overflowed topk, and of rows that are left out. withWaits adds the errors that its rows wait for.
+// addStalls asks the leaders of all shards for a generation's stalls and repairs. It warns of leaders that do not answer, and of rows
+// that are left out. withWaits adds the errors that its rows wait for.
 func (s *Server) addStalls(ctx context.Context, id crdt.GenerationID, j *watershedv1.Job, withWaits bool) {
 	all := s.o.Router.ShardsOf(id).Trackers()
 	answers, _ := s.atLeaders(ctx, id, all, true)
 	var silent []string
-	var overflowed, unfit, overdue uint64
+	var unfit, overdue uint64
 	var rejected []*regionv1.RejectedRows
 	var leftOut []*regionv1.LeftOutRows
 	for _, shardID := range all {
@@ -95,7 +94,6 @@ func (s *Server) addStalls(ctx context.Context, id crdt.GenerationID, j *watersh
 		}
 		j.Stalls = append(j.Stalls, answer.GetStalls()...)
 		j.Repairs = append(j.Repairs, answer.GetRepairs()...)
-		overflowed += answer.GetOverflowed()
 		overdue += answer.GetOverdue()
 		unfit += answer.GetUnfitTotals()
 		rejected = append(rejected, answer.GetRejected()...)
@@ -105,9 +103,6 @@ func (s *Server) addStalls(ctx context.Context, id crdt.GenerationID, j *watersh
 		warn(j, fmt.Sprintf("stalls can't be detected in %s: no leader answers for shards %s", s.o.Region, strings.Join(silent, ", ")))
 	}
 	warn(j, caveatWarnings(slices.Collect(maps.Values(answers)))...)
-	if overflowed > 0 {
-		warn(j, fmt.Sprintf("%s, as read or sent in %s", rows.OverflowWarning(overflowed), s.o.Region))
-	}
 	if overdue > 0 {
 		warn(j, fmt.Sprintf("deleted rows may be back: %d versions of a table's rows are older than deletes that %s had dropped "+
 			"when they came; delete those rows again, or replay the job with a longer retention or ttl", overdue, s.o.Region))

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/processor/rows/join"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/answer"
@@ -47,20 +46,18 @@ func addFindings(j, from *watershedv1.Job) {
 	j.WarningParts = append(j.WarningParts, from.GetWarningParts()...)
 }
 
-// caveatWarnings tells of the caveats that the leaders of shards know, unless one of them has counted the rows.
+// caveatWarnings tells of the caveats that the leaders of shards know.
 func caveatWarnings(answers []*regionv1.StandResponse) (warnings []string) {
-	var known, counted uint32
+	var known uint32
 	for _, a := range answers {
 		known |= a.GetCaveats()
-		if a.GetOverflowed() > 0 {
-			counted |= 1 << rows.TopKCut
-		}
-		if slices.ContainsFunc(a.GetLeftOut(), (*regionv1.LeftOutRows).GetCrowded) {
-			counted |= 1 << rows.PairsCut
-		}
 	}
 	for c := range rows.Caveat(rows.CaveatKinds) {
-		if (known&^counted)&(1<<c) != 0 {
+		switch {
+		case known&(1<<c) == 0:
+		case c.Cuts():
+			warnings = append(warnings, "a stage lacks rows of an earlier one, because "+c.String())
+		default:
 			warnings = append(warnings, c.String())
 		}
 	}
@@ -68,7 +65,7 @@ func caveatWarnings(answers []*regionv1.StandResponse) (warnings []string) {
 }
 
 func toLeftOutRows(l shard.LeftOut) *regionv1.LeftOutRows {
-	return &regionv1.LeftOutRows{Stage: uint32(l.Stage), Crowded: l.Crowded, Rows: l.Rows, Latest: strings.ToValidUTF8(l.Latest, "?")}
+	return &regionv1.LeftOutRows{Stage: uint32(l.Stage), Rows: l.Rows, Latest: strings.ToValidUTF8(l.Latest, "?")}
 }
 
 // warnOfLeftOutRows adds up the rows that the leaders of a region's shards have left out.
@@ -76,7 +73,7 @@ func warnOfLeftOutRows(j *watershedv1.Job, g *shard.Generation, region string, a
 	for len(all) > 0 {
 		first, sum := all[0], uint64(0)
 		all = slices.DeleteFunc(all, func(l *regionv1.LeftOutRows) bool {
-			alike := l.GetStage() == first.GetStage() && l.GetCrowded() == first.GetCrowded()
+			alike := l.GetStage() == first.GetStage()
 			if alike {
 				sum += l.GetRows()
 			}
@@ -89,9 +86,6 @@ func warnOfLeftOutRows(j *watershedv1.Job, g *shard.Generation, region string, a
 		what := "rows of the stage " + answer.StageLabel(stage.Spec) + " that are left out because an expression fails"
 		if stage.Spec.Aggregation().Derived != nil || stage.Spec.Aggregation().Having != nil {
 			what = "rows of the stage " + answer.StageLabel(stage.Spec) + " that lack a value or are left out because an expression fails"
-		}
-		if first.GetCrowded() {
-			what = fmt.Sprintf("keys that give no rows in a window, because they have more than %d pairs there (they need %s)", join.MaxPairs, rows.CrowdedAdvice)
 		}
 		warnQuoting(j, fmt.Sprintf("%s: %d, as found in %s; ", what, sum, region), "one is "+first.GetLatest())
 	}

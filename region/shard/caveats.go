@@ -47,9 +47,6 @@ func readCaveats(r *registry.Reader) (c Caveats) {
 	for i := range rows.StoredCaveats {
 		c[i] = int64(r.UvarintTo(uint64(crdt.MaxTime)))
 	}
-	if c == (Caveats{}) {
-		r.Fail("an empty list of caveats")
-	}
 	return c
 }
 
@@ -99,6 +96,9 @@ func (f *foundCaveats) add(g *StageView, c Caveats) {
 
 // NoteCaveat remembers a caveat of a window of the stage that g shows.
 func (s *Snapshot) NoteCaveat(g *StageView, kind rows.Caveat, end int64) {
+	if kind.Cuts() { // see NoteWithheld
+		return
+	}
 	var c Caveats
 	c[kind] = max(end, 1)
 	if kind < rows.StoredCaveats {
@@ -113,7 +113,7 @@ func (s *Snapshot) shardSpan(g *StageView, span job.Span) job.Span {
 	if g.Spec.Prefix != "" || g.Plan.TTL > 0 { // the horizon is shared with stages that may start earlier, or knows no start
 		span.Horizon = max(span.Horizon, s.Started(g.Generation).StageAt(g.Number()).FirstHorizon())
 	}
-	span.Overflowed = s.noteOverflow(g)
+	span.Withheld = func(row rows.Withheld) { s.NoteWithheld(g, row) }
 	span.Derived = s.noteFailures(g)
 	span.Caveat = func(kind rows.Caveat, end int64) { s.NoteCaveat(g, kind, end) }
 	return span

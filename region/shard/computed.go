@@ -22,7 +22,7 @@ func (g *StageView) Source() *StageView {
 		return g
 	}
 	source := g.First()
-	source.upTo, source.Working, source.Carried = g.upTo, g.Working, g.Carried
+	source.upTo, source.Working, source.Withholds, source.Carried = g.upTo, g.Working, g.Withholds, g.Carried
 	return source
 }
 
@@ -30,7 +30,7 @@ func (s *Snapshot) projector(g *StageView) *relay.Projector {
 	source := g.Source()
 	return relay.NewProjector(g.Spec,
 		func(row *rows.Row, why string) { s.NoteLeftOut(source, row.Key, row.End, errors.New(why)) },
-		func(row *rows.Row) { s.NoteCaveat(source, rows.RowCut, row.End) })
+		func(row rows.Withheld) { s.NoteWithheld(source, row) })
 }
 
 // computedRows is RowsOfKeys for a select that is not stored, or Rows without keys.

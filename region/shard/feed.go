@@ -68,6 +68,10 @@ type Feed struct {
 	Partial bool
 	// Caveats are those of the rows that were read for the Feed. The stage adds them to its own. There are none before format.Caveats.
 	Caveats Caveats
+	// Withheld has all windows in which the feeding shard may withhold rows from the stage. Blocks says that the stage's rows would be wrong
+	// without those, so it is not Fed. Neither is set before format.Withheld.
+	Withheld Withheld
+	Blocks   bool
 	// Queried, in a Feed that only asks, says that the job has been queried in this region; see Generation.Queried. It is not set before format.WholeJoins.
 	Queried bool
 	// Cut is the one that the feeding stage stands at, if its job is consistent. It counts only in a round's last Feed.
@@ -190,7 +194,8 @@ func (a *intake) offer(c *Feed) {
 		g = a.edit(g.ID)
 		a.takeFeed(g, c, next)
 	}
-	a.res.Cursor = g.edges[c.Edge-1].parts[c.From].cursor
+	p = g.edges[c.Edge-1].parts[c.From]
+	a.res.Cursor, a.res.Withheld = p.cursor, p.withheld
 }
 
 // takeFeed applies a Feed that fits, to an edited generation.
@@ -222,6 +227,9 @@ func (a *intake) takeFeed(g *Generation, c *Feed, next FeedCursor) {
 		p.progress, p.cut = l.after(c, p.horizon), c.Cut
 	}
 	p.caveats = p.caveats.With(c.Caveats)
+	if err == nil {
+		p.withheld, p.fed = c.Withheld, p.fed && !c.Blocks
+	}
 	if err == nil && a.st.Format >= format.Graphs {
 		p.rows += rowsIn(c.Deltas, g.Plan.StageAt(before.To).Sorts)
 	}

@@ -103,15 +103,23 @@ const (
 	feedArrived
 	feedQueried
 	feedCut
+	feedWithheld
 )
 
 func (c *Feed) AppendBody(b []byte) []byte {
 	b = appendUvarint(appendUvarint(append(b, c.Generation[:]...), uint64(c.Edge)), uint64(c.From))
 	b = wire.AppendBool(wire.AppendBool(c.Cursor.AppendTo(c.After.AppendTo(b)), c.More), c.Back)
 	b = appendVarint(appendVarint(appendVarint(b, c.Watermark), c.Settled), c.Horizon)
+	var withheld uint64 // its flag is beyond the first byte
+	if c.Withheld.Any {
+		withheld = feedWithheld
+	}
 	b = appendUvarint(b, uint64(wire.Flag(c.Narrow, feedNarrow)|wire.Flag(c.Partial, feedPartial)|wire.Flag(c.Caveats != Caveats{}, feedCaveats)|
 		wire.Flag(c.Torn, feedTorn)|wire.Flag(c.Ahead, feedAhead)|wire.Flag(c.Arrived != 0, feedArrived)|wire.Flag(c.Queried, feedQueried)|
-		wire.Flag(c.Cut != 0, feedCut)))
+		wire.Flag(c.Cut != 0, feedCut))|withheld)
+	if c.Withheld.Any {
+		b = wire.AppendBool(c.Withheld.AppendTo(b), c.Blocks)
+	}
 	if c.Cut != 0 {
 		b = appendUvarint(b, uint64(c.Cut))
 	}
@@ -140,7 +148,10 @@ func (c *Feed) read(r *registry.Reader) (unpacked int) {
 	c.Generation, c.Edge, c.From = r.Take16(), readEdge(r), keyspace.ShardID(r.Uint32())
 	c.After, c.Cursor, c.More, c.Back = outbox.ReadCursor(r), outbox.ReadCursor(r), r.Bool(), r.Bool()
 	c.Watermark, c.Settled, c.Horizon = r.Varint(), r.Varint(), r.Varint()
-	flags := r.UvarintTo(feedNarrow | feedPartial | feedCaveats | feedTorn | feedAhead | feedArrived | feedQueried | feedCut)
+	flags := r.UvarintTo(feedNarrow | feedPartial | feedCaveats | feedTorn | feedAhead | feedArrived | feedQueried | feedCut | feedWithheld)
+	if flags&feedWithheld != 0 {
+		c.Withheld, c.Blocks = readWithheld(r), r.Bool()
+	}
 	if flags&feedCut != 0 {
 		c.Cut = cut.ID(r.Uvarint())
 		if c.Cut == 0 {
@@ -163,6 +174,9 @@ func (c *Feed) read(r *registry.Reader) (unpacked int) {
 	}
 	if flags&feedCaveats != 0 {
 		c.Caveats = readCaveats(r)
+		if c.Caveats == (Caveats{}) {
+			r.Fail("an empty list of caveats")
+		}
 	}
 	key := func() []byte { return append([]byte(nil), r.Bytes(keyspace.MaxUserKey)...) }
 	c.Replace = wire.List(&r.Reader, MaxSlotRanges, func() SlotRange { return SlotRange{r.Varint(), key(), r.Varint(), key()} }, nil)

@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -38,7 +39,8 @@ func feedExamples(tb testing.TB) []Command {
 		&Feed{Generation: id, Edge: 1},
 		&Feed{id, 2, 300, FeedCursor{Index: 4, Chunk: 7}, at, true, true, 15, 10, crdt.MinTime, false, 0, 0,
 			[]SlotRange{{crdt.MinTime, nil, 10, keyOf("k")}, {10, keyOf("k"), 10, nil}},
-			[]crdt.Delta{fedDelta(j.Last(), 300, 10, 1, 2), fedDelta(j.Last(), 300, 20, 1, 1)}, []crdt.Delta{fedDelta(j.Last(), 300, 20, 2, 1)}, true, false, false, Caveats{}, false, 0},
+			[]crdt.Delta{fedDelta(j.Last(), 300, 10, 1, 2), fedDelta(j.Last(), 300, 20, 1, 1)}, []crdt.Delta{fedDelta(j.Last(), 300, 20, 2, 1)}, true, false, false, Caveats{},
+			Withheld{true, rows.TopKCut, -10, 20}, true, false, 0},
 		&FeedDone{id, 1, 4, at, -10, nil, false},
 	}
 }

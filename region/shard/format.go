@@ -24,10 +24,13 @@ func commandFormat(c Command) byte {
 	if needs := max(registry.LineageFormat(c), registry.SkipFormat(c)); needs > 0 {
 		return byte(needs)
 	}
+	if hasFeed(c, func(f *Feed) bool { return f.Withheld.Any }) {
+		return format.Withheld
+	}
 	if x, ok := c.(interface{ Parted() bool }); ok && x.Parted() {
 		return format.TableParts
 	}
-	if namesCut(c) {
+	if hasFeed(c, func(f *Feed) bool { return f.Cut != 0 }) {
 		return format.Consistent
 	}
 	if x, ok := c.(*Feeds); ok && x.HasSlots() {
@@ -90,13 +93,13 @@ func commandFormat(c Command) byte {
 	return rules[kind(c)].format
 }
 
-// namesCut reports whether a command has a Feed of a consistent job.
-func namesCut(c Command) bool {
+// hasFeed reports whether a command has a Feed that passes a test.
+func hasFeed(c Command, test func(*Feed) bool) bool {
 	switch c := c.(type) {
 	case *Feed:
-		return c.Cut != 0
+		return test(c)
 	case *Feeds:
-		return slices.ContainsFunc(c.List, func(f *Feed) bool { return f.Cut != 0 })
+		return slices.ContainsFunc(c.List, test)
 	}
 	return false
 }

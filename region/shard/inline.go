@@ -101,7 +101,8 @@ func (a *applier) feedOrMark(g *Generation, e plan.Edge) {
 func (a *applier) isFedUpToDate(g *Generation, e plan.Edge, box *outbox.State) bool {
 	from, held := g.Stage(e.From), &g.edges[e.Number-1]
 	isIdle := box.Open == nil && box.Pending == 0 && box.Fed.To == outbox.GlobalEnd
-	return isIdle && held.parts[g.Shards.Index(a.cfg.Shard)].cursor == box.Fed && !held.stale && from.Fed() && !from.HoldsPartial()
+	own := &held.parts[g.Shards.Index(a.cfg.Shard)] // only the feeder finds out when its rows are no longer withheld
+	return isIdle && own.cursor == box.Fed && !own.withheld.Any && !held.stale && from.Fed() && !from.HoldsPartial()
 }
 
 // feedChanges writes what some changed slots do to the next stage. It writes nothing if it fails.
@@ -176,6 +177,10 @@ func newInlineRound(a *applier, from *OutletView, pass *carry.Pass) *inlineRound
 	r.span.LeftOut = func([]byte, int64, error) { r.unusual = true }
 	r.span.Derived = func(_ []byte, _ int64, failure error) { r.unusual = r.unusual || failure != nil }
 	r.relay.LeftOut = func(*rows.Row, string) { r.unusual = true }
+	r.relay.Withheld = func(rows.Withheld) { r.unusual = true }
+	if a.st.Format >= format.Withheld || from.Spec.Needs().Pairs {
+		r.span.Withheld = r.relay.Withheld
+	}
 	r.relay.Wants = func(to keyspace.ShardID, _ crdt.Slot) bool {
 		r.unusual = r.unusual || to != own
 		return true

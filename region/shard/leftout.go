@@ -13,7 +13,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/processor/rows/join"
 )
 
 // maxLeftOut bounds the rows of one shard that are remembered as left out.
@@ -21,13 +20,12 @@ const maxLeftOut = 10_000
 
 // LeftOut tells of rows of one stage that could not be made, or could not be passed on to the next stage.
 type LeftOut struct {
-	Stage   int
-	Crowded bool // they are of keys with too many pairs, and each key counts once in a window
-	Rows    uint64
-	Latest  string // its key and window, and what is wrong
+	Stage  int
+	Rows   uint64
+	Latest string // its key and window, and what is wrong
 }
 
-// leftOut remembers such rows. As with overflows, each replica knows those that it has come across since it started.
+// leftOut remembers such rows. Each replica knows those that it has come across since it started.
 type leftOut struct {
 	mu    sync.Mutex
 	rows  map[leftOutRow]struct{}
@@ -37,7 +35,6 @@ type leftOut struct {
 type leftOutKind struct {
 	generation crdt.GenerationID
 	stage      int
-	crowded    bool
 	derived    bool // derive or having has failed
 }
 
@@ -50,7 +47,7 @@ type leftOutRow struct {
 // NoteLeftOut remembers that a row of the stage that g shows is left out, for `job show`. It does not keep the key.
 func (s *Snapshot) NoteLeftOut(g *StageView, key []byte, end int64, why error) {
 	_, derived := errors.AsType[rows.Failure](why)
-	kind := leftOutKind{g.ID, g.Spec.Original().Number, errors.Is(why, join.ErrCrowded), derived}
+	kind := leftOutKind{g.ID, g.Spec.Original().Number, derived}
 	row, l := leftOutRow{kind, xxh3.Hash(key), end}, s.leftOut
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -75,7 +72,7 @@ func (s *Snapshot) noteFailures(g *StageView) func(key []byte, end int64, failur
 	_, failedBefore := l.kinds[kind]
 	l.mu.Unlock()
 	return func(key []byte, end int64, failure error) {
-		if failure != nil {
+		if _, withheld := rows.LimitOf(failure); failure != nil && !withheld {
 			s.NoteLeftOut(g, key, end, failure)
 		} else if failedBefore {
 			l.mu.Lock()
@@ -95,7 +92,7 @@ func (m *Machine) LeftOut(id crdt.GenerationID) (list []LeftOut) {
 		if counts[kind] == 0 {
 			delete(l.kinds, kind)
 		} else if kind.generation == id {
-			list = append(list, LeftOut{kind.stage, kind.crowded, counts[kind], latest})
+			list = append(list, LeftOut{kind.stage, counts[kind], latest})
 		}
 	}
 	slices.SortFunc(list, func(a, b LeftOut) int { return cmp.Or(a.Stage-b.Stage, strings.Compare(a.Latest, b.Latest)) })

@@ -64,7 +64,7 @@ type Machine struct {
 	dirty   budget.Reservation // for the dirty rows of state
 
 	reading   sync.WaitGroup // snapshots
-	overflows overflows
+	suspects  suspects
 	everFound foundCaveats
 	leftOut   leftOut
 	arrivals  arrivals
@@ -303,7 +303,7 @@ func (m *Machine) snapshot() (*Snapshot, error) {
 		leave()
 		m.reading.Done()
 	})
-	return &Snapshot{State: m.state.Load(), cfg: &m.o.Config, view: v, overflows: &m.overflows, leftOut: &m.leftOut, chainAt: m.ChainAt,
+	return &Snapshot{State: m.state.Load(), cfg: &m.o.Config, view: v, suspects: &m.suspects, leftOut: &m.leftOut, chainAt: m.ChainAt,
 		everFound: &m.everFound, endings: m.endings, machine: m, views: m.views, filters: m.filters, frames: m.frames, carries: m.carries,
 		memory: m.o.Memory, totals: m.totals, closed: closed}, nil
 }

@@ -45,10 +45,11 @@ type Result struct {
 	Entries    [][]byte       // Own: the answer to each entry that it added to the log, in order
 	Refusal    tables.Refusal // TableWrite refused: why
 	// Of a Feed: what the stage now holds of the feeding shard, and the highest horizon that it allows.
-	Cursor FeedCursor
-	Floor  int64
-	CutAt  *crdt.Slot // of a Feed that was Refused since its ranges hold too much: the time and row's key before which they don't
-	Each   []Result   // of Feeds
+	Cursor   FeedCursor
+	Floor    int64
+	Withheld Withheld   // see Feed.Withheld
+	CutAt    *crdt.Slot // of a Feed that was Refused since its ranges hold too much: the time and row's key before which they don't
+	Each     []Result   // of Feeds
 	// Of an Advance that was applied: what became of its records, and how many counted ones came after retention had removed their
 	// windows. Both are for metrics on the node that proposed it, and aren't sent to others. Feeds and Installs set Expired too.
 	Taken   crdt.Counts

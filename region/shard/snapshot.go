@@ -24,7 +24,7 @@ type Snapshot struct {
 	shares atomic.Int32 // users beside the first
 	closed func()       // tells the machine
 
-	overflows *overflows
+	suspects  *suspects
 	found     foundCaveats
 	everFound *foundCaveats // the machine's
 	leftOut   *leftOut

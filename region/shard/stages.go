@@ -35,10 +35,11 @@ type edge struct {
 type part struct {
 	cursor FeedCursor
 	progress
-	offered int64   // the horizon that the feeding shard has brought; see State.partHorizon
-	caveats Caveats // in the windows of the feeding stage
-	rows    uint64  // that it has taken since format.Graphs. They are only shown.
-	cut     cut.ID  // see Feed.Cut; 0 in the middle of a round
+	offered  int64    // the horizon that the feeding shard has brought; see State.partHorizon
+	caveats  Caveats  // in the windows of the feeding stage
+	withheld Withheld // likewise
+	rows     uint64   // that it has taken since format.Graphs. They are only shown.
+	cut      cut.ID   // see Feed.Cut; 0 in the middle of a round
 }
 
 // progress is how far a stage was fed, in its own times.
@@ -61,10 +62,10 @@ func (p progress) least(o progress) progress {
 // addUp sets the edge's sum.
 func (s *edge) addUp() {
 	s.sum = s.parts[0].progress
-	s.caveats, s.cut = s.parts[0].caveats, s.parts[0].cut
+	s.caveats, s.cut = s.parts[0].caveats.With(s.parts[0].withheld.caveats()), s.parts[0].cut
 	for _, p := range s.parts[1:] {
 		s.sum = s.sum.least(p.progress)
-		s.caveats = s.caveats.With(p.caveats)
+		s.caveats = s.caveats.With(p.caveats).With(p.withheld.caveats())
 		if p.cut != s.cut {
 			s.cut = 0
 		}
@@ -321,13 +322,13 @@ func (p *part) append(b []byte, j *plan.Plan) []byte {
 	if j.Consistent {
 		b = appendUvarint(b, uint64(p.cut))
 	}
-	if p.incomplete || p.rows > 0 || p.caveats != (Caveats{}) {
+	if p.incomplete || p.rows > 0 || p.caveats != (Caveats{}) || p.withheld.Any {
 		b = appendUvarint(b, p.rows<<1|uint64(wire.Flag(p.incomplete, 1)))
 	}
-	if p.caveats != (Caveats{}) {
+	if p.caveats != (Caveats{}) || p.withheld.Any {
 		b = p.caveats.appendTo(b)
 	}
-	return b
+	return p.withheld.AppendTo(b)
 }
 
 func (l *loader) part(name, value *registry.Reader) {
@@ -355,6 +356,9 @@ func (l *loader) part(name, value *registry.Reader) {
 	}
 	if len(value.B) > 0 {
 		s.parts[from].caveats = readCaveats(value)
+	}
+	if len(value.B) > 0 {
+		s.parts[from].withheld = readWithheld(value)
 	}
 	s.stale = l.st.restored && l.st.own.Incarnation != 0
 	s.addUp()

@@ -19,10 +19,13 @@ type StageView struct {
 	Delivery plan.Delivery
 	// Working, if set, is called now and then while a join compares many pairs. Its error ends the read.
 	Working func() error
+	// Withholds, if set, is told of the rows that exceed a limit, among those that are read.
+	Withholds func(rows.Withheld)
 	// Carried is nil, or has the slots of changed keys; see Snapshot.Carry.
 	Carried *carry.Pass
 
 	withheld bool         // see For
+	unnoted  bool         // only Withholds is told
 	upTo     *rows.Prefix // nil, or all that a join shows; see at
 	outlet   string       // whose view it is, if any
 }

@@ -1,8 +1,11 @@
 package evaluator
 
 import (
+	"errors"
+
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/borrowed"
+	"github.com/watershed-db/watershed/processor/expr"
 )
 
 // An input that reads an earlier stage has no records to decode. Its caller sets the fields of each row.
@@ -16,6 +19,10 @@ func (k *Evaluator) EvaluateFields(l *Result) (passes bool, reason string, overs
 	k.lists = borrowed.Release(k.lists)
 	k.oversized = false
 	passes, reason = k.element(l)
+	if reason != "" {
+		failure, ok := errors.AsType[*expr.EvalError](k.cause)
+		k.oversized, k.cause = k.oversized || ok && failure.TooLarge(), nil
+	}
 	return passes, reason, k.oversized
 }
 

@@ -1,8 +1,6 @@
 package join
 
 import (
-	"errors"
-
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 )
@@ -16,8 +14,8 @@ const MaxPairs = 1_000_000
 // root is the square root of MaxPairs. A key with more records than this in both inputs is known from its first pages.
 const root = 1000
 
-// ErrCrowded is why such a key's rows are left out.
-var ErrCrowded = errors.New("the join key has more than a million matches in the window, which is the limit, so that key's rows are left out of the join's result")
+// ErrCrowded is why such a key's rows are withheld.
+var ErrCrowded error = &rows.LimitError{Limit: rows.PairsCut, Reason: rows.PairsCut.String()}
 
 // cutsKey reports whether the present key has no rows in the present window because of MaxPairs, and tells of that.
 func (j *legJoin) cutsKey() bool {

@@ -2,7 +2,6 @@ package over
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -12,8 +11,11 @@ import (
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
-// errLongFrame is why a row is left out whose frame exceeds frame.MaxBytes.
-var errLongFrame = errors.New("the OVER window's frame exceeds 32 MiB: shorten it, or pre-aggregate short windows in an earlier stage")
+// errLongFrame is why a row is withheld whose frame exceeds frame.MaxBytes.
+var errLongFrame error = &rows.LimitError{
+	Limit:  rows.RowCut,
+	Reason: "the OVER window's frame exceeds 32 MiB: shorten it, or pre-aggregate short windows in an earlier stage",
+}
 
 // overInput is what both walks work with, whether they go by time or by position: the records of the present key, and the row being made.
 type overInput struct {
@@ -138,20 +140,22 @@ func (n *neighbour) argument(f *plan.Frame, fields []crdt.Value) crdt.Value {
 	return v
 }
 
-// tooLong returns why a row is left out whose frame exceeds frame.MaxBytes.
+// tooLong returns why a row is withheld whose frame exceeds frame.MaxBytes.
 func (w *overInput) tooLong(i int) error {
-	w.in.Span.Note(rows.RowCut, w.in.End)
 	return fmt.Errorf("over.values.%s: %w", w.Frames[i].Name, errLongFrame)
 }
 
-func (w *overInput) loadResult(i int, f interface{ Result() (crdt.Value, bool) }) {
+// loadResult puts a frame's result into the Output's Fields. It fails if that exceeds a limit.
+func (w *overInput) loadResult(i int, f interface{ Result() (crdt.Value, bool) }) error {
 	var cut bool
-	w.out.Fields[i], cut = f.Result()
-	if cut && w.out.Fields[i].IsNull() {
-		w.in.Span.Note(rows.TopKCut, w.in.End)
-	} else if cut {
-		w.in.Span.Note(rows.ListCut, w.in.End)
+	if w.out.Fields[i], cut = f.Result(); !cut {
+		return nil
 	}
+	limit := rows.ListCut
+	if w.out.Fields[i].IsNull() {
+		limit = rows.TopKCut
+	}
+	return fmt.Errorf("over.values.%s: %w", w.Frames[i].Name, &rows.LimitError{Limit: limit, Reason: limit.String()})
 }
 
 // hasRows reports whether the present key has a record in the present window, from a time on.

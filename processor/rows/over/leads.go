@@ -2,6 +2,7 @@ package over
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -115,8 +116,8 @@ func (w *timeWalk) following(rows int) *neighbour {
 	return nil
 }
 
-// loadRecent puts the frames' results for one of the recent rows into the Output's Fields.
-func (w *timeWalk) loadRecent() {
+// loadRecent puts the frames' results for one of the recent rows into the Output's Fields. It fails if one exceeds a limit.
+func (w *timeWalk) loadRecent() (failure error) {
 	copy(w.out.Fields, w.recent.rows[len(w.recent.rows)-w.behind].results)
 	for _, l := range w.leads {
 		l.frame.Reset()
@@ -124,9 +125,10 @@ func (w *timeWalk) loadRecent() {
 			l.frame.Push(frame.Value{Value: n.args[l.index], Micros: 1000 * n.Time, Row: int64(l.offset)})
 		}
 		l.frame.Slide(frame.Value{})
-		w.loadResult(l.index, l.frame)
+		failure = cmp.Or(failure, w.loadResult(l.index, l.frame))
 	}
 	plan.Fit(w.out.Fields, w.columns)
+	return failure
 }
 
 // compareRecent compares the rows before a time, up to which both states have the same records. It reports false, and does nothing,

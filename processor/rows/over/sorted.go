@@ -1,6 +1,7 @@
 package over
 
 import (
+	"cmp"
 	"math"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -221,7 +222,7 @@ func (w *sortedWalk) load(n *sortedRow) error {
 	if w.long >= 0 {
 		return w.tooLong(w.long)
 	}
-	pair := w.out.Fields
+	pair, failure := w.out.Fields, n.failure
 	copy(pair[len(w.Frames):], n.Values)
 	for i := range w.Frames {
 		switch f := &w.Frames[i]; {
@@ -230,15 +231,15 @@ func (w *sortedWalk) load(n *sortedRow) error {
 		case f.Ranks == plan.RankOfPeers:
 			pair[i] = crdt.Int(w.denseRank)
 		case f.To == plan.LastRow:
-			w.loadResult(i, w.whole.totals[i])
+			failure = cmp.Or(failure, w.loadResult(i, w.whole.totals[i]))
 		case f.From == plan.Unbounded:
-			w.loadResult(i, w.running.totals[i])
+			failure = cmp.Or(failure, w.loadResult(i, w.running.totals[i]))
 		default:
-			w.loadResult(i, w.frames[i].sliding)
+			failure = cmp.Or(failure, w.loadResult(i, w.frames[i].sliding))
 		}
 	}
 	plan.Fit(pair, w.columns)
-	return n.failure
+	return failure
 }
 
 // give makes the result of the present row. Its key and its time don't depend on its position, so a row that moves is updated.

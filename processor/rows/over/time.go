@@ -206,17 +206,17 @@ func (w *timeWalk) load(n *neighbour) error {
 		return n.failure
 	}
 	if w.behind > 0 {
-		w.loadRecent()
-		return n.failure
+		return cmp.Or(n.failure, w.loadRecent())
 	}
 	if w.long >= 0 {
 		return w.tooLong(w.long)
 	}
+	failure := n.failure
 	for i, f := range w.frames {
-		w.loadResult(i, f)
+		failure = cmp.Or(failure, w.loadResult(i, f))
 	}
 	plan.Fit(w.out.Fields, w.columns)
-	return n.failure
+	return failure
 }
 
 // give makes the row of the present record.

@@ -166,7 +166,20 @@ func fold(a *aggregation, rows []numbered) (crdt.Value, error) {
 		at.Offset++
 		cell.Add(0, v, at)
 	}
-	return cell.Result(0), nil
+	return a.resultOf(cell, 0)
+}
+
+// resultOf returns the result of a cell's column. It fails if a limit has truncated that, or made it null.
+func (a *aggregation) resultOf(cell *crdt.Cell, col int) (crdt.Value, error) {
+	v := cell.Result(col)
+	if (v.IsNull() && cell.Overflowed(col)) || (v.Kind() == crdt.KindList && cell.Cut(col)) {
+		return v, a.tooManyValues()
+	}
+	return v, nil
+}
+
+func (a *aggregation) tooManyValues() error {
+	return sql.Errorf(a.at, tooLarge, "fewer or smaller values in each group", "%s has more values than it can hold", a.at.Name)
 }
 
 func concatenate(a *aggregation, rows []numbered) (crdt.Value, error) {

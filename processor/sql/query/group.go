@@ -293,8 +293,8 @@ func (s *groups) fill(g group) (err error) {
 	for col, a := range s.aggregates {
 		if a.finish != nil && g.gathered != nil {
 			results[col], err = s.finish(a, g.gathered[col].rows)
-		} else {
-			results[col], err = conform(a.at, g.cell.Result(col), a.gives)
+		} else if results[col], err = a.resultOf(g.cell, col); err == nil {
+			results[col], err = conform(a.at, results[col], a.gives)
 		}
 		if err != nil {
 			return err

@@ -274,6 +274,9 @@ func (p *partition) slide(f span) (crdt.Value, error) {
 	if !p.slider.Cover(int64(f.from), int64(f.to-1)) {
 		return crdt.Null(), sql.Errorf(p.call.at, tooLarge, "a shorter frame", "the values of a frame have more than %d MiB", frame.MaxBytes>>20)
 	}
-	v, _ := p.slider.Result()
+	v, cut := p.slider.Result()
+	if cut {
+		return v, a.tooManyValues()
+	}
 	return conform(a.at, v, a.gives)
 }

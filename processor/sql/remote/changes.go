@@ -113,9 +113,6 @@ func (f *following) take(m *watershedv1.WatchResponse) error {
 	} else if err := f.reading.check(c); err != nil {
 		return err
 	}
-	for _, cut := range m.GetShard().GetCut() {
-		f.Notice(cut)
-	}
 	if missing := m.GetShard().GetMissing(); len(missing) > 0 {
 		f.Notice(cutOff(slices.Sorted(slices.Values(missing))))
 	}

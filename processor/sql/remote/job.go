@@ -207,9 +207,6 @@ func (j *job) scan(ctx context.Context, s query.Scan) error {
 	if errors.Is(err, query.ErrEnough) && !r.heard {
 		r.askState(ctx)
 	}
-	for _, cut := range r.cut {
-		s.Notice(cut)
-	}
 	if len(r.missing) > 0 {
 		s.Notice(cutOff(r.missing))
 	}
@@ -233,7 +230,6 @@ type reading struct {
 	start, end *int64   // of the window that row has
 	heard      bool     // a shard has told its state
 	missing    []string // regions that can't be reached
-	cut        []string // what limits have done to the rows
 	timeline   []byte   // of the first answer: all keys are read from it
 }
 
@@ -338,13 +334,10 @@ func (r *reading) note(states ...*watershedv1.ShardState) {
 	r.heard = true
 	for _, state := range states {
 		r.missing = append(r.missing, state.GetMissing()...)
-		r.cut = append(r.cut, state.GetCut()...)
 		r.timeline = state.GetTimeline()
 	}
 	slices.Sort(r.missing)
 	r.missing = slices.Compact(r.missing)
-	slices.Sort(r.cut)
-	r.cut = slices.Compact(r.cut)
 }
 
 // askState asks one shard for its state, since a scan that is stopped early does not get the states at its end. The query has all its

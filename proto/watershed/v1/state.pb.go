@@ -739,13 +739,14 @@ type ShardState struct {
 	Missing      []string               `protobuf:"bytes,7,rep,name=missing,proto3" json:"missing,omitempty"`                             // regions that cannot be reached from here
 	StalenessMs  int64                  `protobuf:"varint,8,opt,name=staleness_ms,json=stalenessMs,proto3" json:"staleness_ms,omitempty"` // since the replica last heard from its leader; 0 on the leader
 	Generation   []byte                 `protobuf:"bytes,9,opt,name=generation,proto3" json:"generation,omitempty"`
-	Expired      uint64                 `protobuf:"varint,10,opt,name=expired,proto3" json:"expired,omitempty"`           // records that arrived below the horizon: they are in no row
-	Timeline     []byte                 `protobuf:"bytes,11,opt,name=timeline,proto3" json:"timeline,omitempty"`          // in Get and Scan: identifies the timeline that the answer follows; unset from older builds
-	Segments     []*SegmentState        `protobuf:"bytes,12,rep,name=segments,proto3" json:"segments,omitempty"`          // in Get and Scan, if that timeline has several: all of them, in order
-	Stages       []*StageState          `protobuf:"bytes,13,rep,name=stages,proto3" json:"stages,omitempty"`              // in Show, if the job has several: all of them, in order. The times above are the last one's
-	Cut          []string               `protobuf:"bytes,15,rep,name=cut,proto3" json:"cut,omitempty"`                    // in answers with rows: a sentence for each limit that has cut them, or the rows that they are made of
-	CutId        uint64                 `protobuf:"fixed64,16,opt,name=cut_id,json=cutId,proto3" json:"cut_id,omitempty"` // in answers with the rows of a consistent job: identifies the cut that they reflect
-	Fold         *FoldState             `protobuf:"bytes,20,opt,name=fold,proto3" json:"fold,omitempty"`                  // unset for a job without a fold
+	Expired      uint64                 `protobuf:"varint,10,opt,name=expired,proto3" json:"expired,omitempty"`  // records that arrived below the horizon: they are in no row
+	Timeline     []byte                 `protobuf:"bytes,11,opt,name=timeline,proto3" json:"timeline,omitempty"` // in Get and Scan: identifies the timeline that the answer follows; unset from older builds
+	Segments     []*SegmentState        `protobuf:"bytes,12,rep,name=segments,proto3" json:"segments,omitempty"` // in Get and Scan, if that timeline has several: all of them, in order
+	Stages       []*StageState          `protobuf:"bytes,13,rep,name=stages,proto3" json:"stages,omitempty"`     // in Show, if the job has several: all of them, in order. The times above are the last one's
+	// Deprecated: Marked as deprecated in watershed/v1/state.proto.
+	Cut   []string   `protobuf:"bytes,15,rep,name=cut,proto3" json:"cut,omitempty"`                    // always empty: a read of a row that exceeds a limit fails
+	CutId uint64     `protobuf:"fixed64,16,opt,name=cut_id,json=cutId,proto3" json:"cut_id,omitempty"` // in answers with the rows of a consistent job: identifies the cut that they reflect
+	Fold  *FoldState `protobuf:"bytes,20,opt,name=fold,proto3" json:"fold,omitempty"`                  // unset for a job without a fold
 	// In Watch, if the rows are sessions: those that start at this time or before have expired.
 	SessionsAfterMs *int64 `protobuf:"zigzag64,21,opt,name=sessions_after_ms,json=sessionsAfterMs,proto3,oneof" json:"sessions_after_ms,omitempty"`
 	unknownFields   protoimpl.UnknownFields
@@ -873,6 +874,7 @@ func (x *ShardState) GetStages() []*StageState {
 	return nil
 }
 
+// Deprecated: Marked as deprecated in watershed/v1/state.proto.
 func (x *ShardState) GetCut() []string {
 	if x != nil {
 		return x.Cut
@@ -3361,7 +3363,7 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"\x05chain\x18\b \x01(\fR\x05chain\x12\x12\n" +
 	"\x04last\x18\t \x01(\fR\x04last\x12\x16\n" +
 	"\x06counts\x18\n" +
-	" \x03(\x04R\x06counts\"\xee\x04\n" +
+	" \x03(\x04R\x06counts\"\xf2\x04\n" +
 	"\n" +
 	"ShardState\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x16\n" +
@@ -3380,8 +3382,8 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	" \x01(\x04R\aexpired\x12\x1a\n" +
 	"\btimeline\x18\v \x01(\fR\btimeline\x126\n" +
 	"\bsegments\x18\f \x03(\v2\x1a.watershed.v1.SegmentStateR\bsegments\x120\n" +
-	"\x06stages\x18\r \x03(\v2\x18.watershed.v1.StageStateR\x06stages\x12\x10\n" +
-	"\x03cut\x18\x0f \x03(\tR\x03cut\x12\x15\n" +
+	"\x06stages\x18\r \x03(\v2\x18.watershed.v1.StageStateR\x06stages\x12\x14\n" +
+	"\x03cut\x18\x0f \x03(\tB\x02\x18\x01R\x03cut\x12\x15\n" +
 	"\x06cut_id\x18\x10 \x01(\x06R\x05cutId\x12+\n" +
 	"\x04fold\x18\x14 \x01(\v2\x17.watershed.v1.FoldStateR\x04fold\x12/\n" +
 	"\x11sessions_after_ms\x18\x15 \x01(\x12H\x00R\x0fsessionsAfterMs\x88\x01\x01B\x14\n" +

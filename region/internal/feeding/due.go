@@ -20,8 +20,12 @@ func (e *Feeding) Due() (list []stall.Observation) {
 			work := stall.Work{Generation: g.ID, Kind: stall.Stage, Subject: stageName(fed)}
 			part := stall.Part{Work: work, Number: uint64(edge.Number) << 32} // a stage may have several feeders
 			if from, has := fed.SlowestFeeder(); !has && g.Fed() {
+				cause := fmt.Sprintf("it waits for shard %d", from)
+				if limit, lacks := fed.Lacks(crdt.MinTime); lacks {
+					cause += ", which withholds rows because " + limit.String()
+				}
 				list = append(list, stall.Observation{Part: stall.Part{Work: work, Number: part.Number + 1 + uint64(from)}, Due: 1, Pace: firstFeed,
-					What: "the stage can't be read until every shard has fed it", Cause: fmt.Sprintf("it waits for shard %d", from)})
+					What: "the stage can't be read until every shard has fed it", Cause: cause})
 			}
 			if ready(g) && hasRows(g) {
 				list = append(list, e.observation(feederID{g.ID, outlet}, g, part))

@@ -62,6 +62,7 @@ type feeder struct {
 	sent     atomic.Int64 // Feeds that it has proposed in the present round
 	calm     uint64       // the last index at which it had nothing to pass on
 	inline   inlining
+	suspects shard.Suspects // the rows that the last round has withheld
 
 	// What Due reads.
 	steps stall.Steps
@@ -71,9 +72,10 @@ type feeder struct {
 
 // target is what a feeder knows of the stage on one shard.
 type target struct {
-	at    shard.FeedCursor // as the shard has it
-	floor int64
-	told  shard.Caveats // by this feeder
+	at       shard.FeedCursor // as the shard has it
+	floor    int64
+	told     shard.Caveats  // by this feeder
+	withheld shard.Withheld // as the shard has it
 }
 
 func (e *Feeding) newFeeder(id feederID, g *shard.OutletView) *feeder {
@@ -410,7 +412,7 @@ func (f *feeder) note(to keyspace.ShardID, c *shard.Feed, res *shard.Result, err
 	if err != nil {
 		return fmt.Errorf("shard %d did not accept a batch for the downstream stage: %w", f.shards.At(to), err)
 	}
-	f.targets[to].at, f.targets[to].floor = res.Cursor, res.Floor
+	f.targets[to].at, f.targets[to].floor, f.targets[to].withheld = res.Cursor, res.Floor, res.Withheld
 	f.targets[to].told = f.targets[to].told.With(c.Caveats)
 	return nil
 }

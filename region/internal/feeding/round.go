@@ -54,6 +54,7 @@ type round struct {
 	rows        int                 // that were added
 	read        int                 // these, and those that were withdrawn
 	retraced    []*shard.FeedCursor // by shard: nil, or how far an earlier try was followed; see findHeld
+	withholding withholding
 
 	// Of the shards that are being brought there: those that need the same rows.
 	group []keyspace.ShardID
@@ -79,6 +80,9 @@ func (r *round) run() (err error) {
 	r.steps.Begin(r.g.Outbox.Last)
 	r.g.Working = r.working
 	defer func() { r.series.rows.Add(float64(r.rows)) }()
+	if err := r.recheck(); err != nil {
+		return err
+	}
 	held, err := r.findHeld()
 	if err != nil {
 		return err
@@ -163,7 +167,7 @@ func (r *round) newRelay() *relay.Relay {
 	relay := relay.New(r.g.Plan, r.g.Edge(r.edge), r.feed.From, len(r.targets))
 	relay.MaxSession = r.g.Plan.MaxSession
 	relay.LeftOut = func(row *job.Row, why string) { r.snap.NoteLeftOut(r.g.StageView, row.Key, row.End, errors.New(why)) }
-	relay.Cut = func(row *job.Row) { r.snap.NoteCaveat(r.g.StageView, rows.RowCut, row.End) }
+	relay.Withheld = func(row rows.Withheld) { r.snap.NoteWithheld(r.g.StageView, row) }
 	return relay
 }
 
@@ -319,7 +323,7 @@ func (r *round) finish(changes []change, skipsEmpty bool) error {
 	}
 	return r.start(changes, true, func(id keyspace.ShardID) bool {
 		t := &r.targets[id]
-		return !skipsEmpty || !changes[id].empty() || t.at.Chunk != 0 || t.told.With(r.feed.Caveats) != t.told
+		return !skipsEmpty || !changes[id].empty() || t.at.Chunk != 0 || t.told.With(r.feed.Caveats) != t.told || t.withheld != r.feed.Withheld
 	})
 }
 
@@ -329,6 +333,7 @@ func (r *round) start(changes []change, last bool, needs func(keyspace.ShardID) 
 		return err
 	}
 	r.feed.Caveats = r.snap.FeedCaveats(r.g.StageView)
+	r.tellWithheld(last)
 	to := lists.Filter(r.group, needs)
 	if last && r.hasCourier() {
 		to = r.startShared(changes, to)

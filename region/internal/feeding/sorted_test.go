@@ -157,7 +157,7 @@ func TestASortedTopKOverflowsAndRecoversAsAPlainOneDoes(t *testing.T) {
 	for _, overflows := range []bool{true, false} {
 		r.pass(time.Minute)
 		r.checkSorted(1)
-		if got := r.rowsIn(1); len(got) != 1 || strings.Contains(got[0], "[null]") != overflows {
+		if got := r.rowsIn(1); (len(got) == 0) != overflows {
 			t.Errorf("it has %.80q, and should overflow: %t", got, overflows)
 		}
 		r.put(0, 2000, 0, 0, 7)

@@ -296,7 +296,7 @@ func (f *broadcast) moved() bool {
 	if !f.computed && g != nil && !maps.Equal(f.copies, copiesOf(g)) { // a seal concerns many generations, and its Change names one
 		return true
 	}
-	if g != nil && f.replaced(g) {
+	if g != nil && (f.replaced(g) || lacksRows(g)) {
 		return true
 	}
 	if g != nil && f.needsCut && g.ShownCut() == 0 {
@@ -371,6 +371,7 @@ func (f *broadcast) changedRows(ctx context.Context) (t *changes, err error) {
 		return nil, errOtherSinks
 	}
 	f.index = snap.State.Index
+	f.failWithheld(g)
 	defer f.lend(snap)
 	copies := copiesOf(g)
 	var lacks bool

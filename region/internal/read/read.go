@@ -11,7 +11,6 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/timing"
@@ -47,8 +46,7 @@ const (
 	leastBatchBytes = 32 << 10
 )
 
-// part is a piece of one shard's answer. The first part says what the answer reflects, the others hold rows in order. If a limit has
-// cut these, a last one has the state again.
+// part is a piece of one shard's answer. The first part says what the answer reflects, the others hold rows in order.
 type part struct {
 	state *watershedv1.ShardState
 	rows  []sortedRow
@@ -174,26 +172,17 @@ func (s *Server) readHere(ctx context.Context, r *replica.Replica, q *query, out
 		return err
 	}
 	for _, x := range q.segments {
-		if err := cmp.Or(checkFed(x.in(snap.State)), x.checkRetired(snap.State, q.view)); err != nil {
+		if err := cmp.Or(x.checkInput(x.in(snap.State)), checkFed(x.in(snap.State)), x.checkRetired(snap.State, q.view)); err != nil {
 			return err
 		}
 	}
 	state := q.reflects(snap.State, func(g *shard.StageView) *watershedv1.ShardState {
 		return toAnswerState(r, s.o.Region, snap.State, g, q.sel.omitPoints)
 	})
-	state.Cut = q.cuts(snap)
 	if err := out(part{state: state}); err != nil {
 		return err
 	}
-	if err := s.passRows(ctx, r.Shard(), snap, q, out); err != nil {
-		return err
-	}
-	if cut := q.cuts(snap); len(cut) > len(state.Cut) {
-		state = proto.CloneOf(state)
-		state.Cut = cut
-		return out(part{state: state})
-	}
-	return nil
+	return s.passRows(ctx, r.Shard(), snap, q, out)
 }
 
 // passRows passes on a snapshot's selected rows in batches, within the readers' share of the cores.

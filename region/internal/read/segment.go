@@ -1,6 +1,7 @@
 package read
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/processor/flush"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/shard"
@@ -85,8 +87,21 @@ func (x *segment) rowsIn(snap *shard.Snapshot, g *shard.StageView, span job.Span
 	})
 }
 
-// read calls each with a shard's rows in a span. If the selection names its keys, it reads no others.
+// read calls each with a shard's rows in a span. If the selection names its keys, it reads no others. It fails at a withheld row.
 func (x *segment) read(snap *shard.Snapshot, g *shard.StageView, span job.Span, each func(*job.Row) error) error {
+	var withheld error
+	view := *g
+	view.Withholds = func(row rows.Withheld) { withheld = cmp.Or(withheld, x.checkRow(g, row)) }
+	err := x.readAll(snap, &view, span, func(r *job.Row) error {
+		if withheld != nil {
+			return withheld
+		}
+		return each(r)
+	})
+	return cmp.Or(err, withheld)
+}
+
+func (x *segment) readAll(snap *shard.Snapshot, g *shard.StageView, span job.Span, each func(*job.Row) error) error {
 	if x.keys == nil {
 		return snap.Rows(g, span, each)
 	}

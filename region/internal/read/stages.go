@@ -110,6 +110,9 @@ func checkFed(g *shard.StageView) error {
 	if g == nil || g.Spec.Stored != nil || g.Fed() {
 		return nil
 	}
+	if limit, lacks := g.Lacks(g.Horizon); lacks {
+		return errWithheld(g, limit)
+	}
 	from, _ := g.SlowestFeeder()
 	if g.Spec.IsPreview() && g.Stage(g.Spec.Original().Number).Fed() {
 		return status.Errorf(codes.Unavailable, "job %s is computing its rows with the open windows, as it does after its first query in a region, and waits for shard %d: try again",
@@ -125,6 +128,5 @@ func toAnswerState(r *replica.Replica, region string, st *shard.State, g *shard.
 	if g.Spec.IsLast() {
 		state.CutId = uint64(g.ShownCut())
 	}
-	state.Cut = appendCuts(nil, g.Inherited().After(g.Horizon))
 	return state
 }

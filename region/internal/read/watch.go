@@ -214,7 +214,8 @@ func (w *watch) run(ctx context.Context, begun chan<- struct{}) error {
 	if w.view.outdated(w.replica.State()) { // the broadcast has seen that before this watch joined it
 		return errOtherTimeline
 	}
-	if err := checkFed(w.segment.in(w.replica.State())); err != nil {
+	g := w.segment.in(w.replica.State())
+	if err := cmp.Or(w.segment.checkInput(g), checkFed(g)); err != nil {
 		return err
 	}
 	begun <- struct{}{}

@@ -50,6 +50,7 @@ func (f *broadcast) tappedRows(ctx context.Context) (t *changes, err error) {
 	if f.endOutdated(news.State, g); g == nil {
 		return nil, status.Error(codes.NotFound, "the job was deleted")
 	}
+	f.failWithheld(g)
 	defer f.lend(news.Snapshot)
 	c := f.newCollector(ctx, news.Snapshot, g)
 	err = news.Changed(g, f.watermark, func(r *job.Row) error {

@@ -82,6 +82,9 @@ func (b *Board) post(w *Watch, f findings) {
 // log writes a line a minute for each work that stalls, whatever the number of its shards.
 func (b *Board) log(f findings) {
 	for _, s := range f.stalls {
+		if s.Kind == Withheld { // its cause quotes a key
+			s.Cause = "job show names the row"
+		}
 		if b.logged.Due(fmt.Sprint(s.Work)) {
 			b.Logger.Warn("work is due and does not move", "job", b.Jobs()[s.Generation], "kind", s.Kind, "subject", s.Subject, "shards", f.shards,
 				"for", s.For.Round(time.Second), "due", s.What, "cause", cmp.Or(s.Cause, "unknown"))
@@ -136,7 +139,7 @@ func (b *Board) Collect(out chan<- prometheus.Metric) {
 	}
 	jobs, longest := b.Jobs(), map[series]time.Duration{}
 	for _, name := range jobs {
-		for _, kind := range []Kind{Rows, Fold, Source, Peer, Hold, Stage} {
+		for _, kind := range []Kind{Rows, Fold, Source, Peer, Hold, Stage, Withheld} {
 			longest[series{name, kind}] = 0
 		}
 	}

@@ -15,13 +15,14 @@ type Kind string
 
 // The kinds.
 const (
-	Rows   Kind = "rows"   // are sent to a sink
-	Fold   Kind = "fold"   // steps are made
-	Source Kind = "source" // records of a log reach the shards
-	Peer   Kind = "peer"   // a shard takes what another region holds
-	Stage  Kind = "stage"  // a later stage is fed
-	Cut    Kind = "cut"    // a consistent job takes its next step
-	Hold   Kind = "hold"   // a shard hears the outcome of a switch
+	Rows     Kind = "rows"     // are sent to a sink
+	Fold     Kind = "fold"     // steps are made
+	Source   Kind = "source"   // records of a log reach the shards
+	Peer     Kind = "peer"     // a shard takes what another region holds
+	Stage    Kind = "stage"    // a later stage is fed
+	Cut      Kind = "cut"      // a consistent job takes its next step
+	Hold     Kind = "hold"     // a shard hears the outcome of a switch
+	Withheld Kind = "withheld" // a row that exceeds a limit is given to sinks and readers
 )
 
 // Endless is the Due of work whose end is not known.
@@ -62,6 +63,8 @@ type Observation struct {
 	Cause string
 	// Fails says that Cause is a failure, so the part does not just wait for its turn.
 	Fails bool
+	// Stuck says that waiting does not help, so the part stalls from the second look on.
+	Stuck bool
 	// Waiting says that a call to the sink is in progress. FailedAt is when one last failed, if the rows still wait for that reason.
 	Waiting  bool
 	FailedAt time.Time
@@ -168,6 +171,9 @@ func (w *Watch) remember(now time.Time, observations []Observation) turns {
 // stalls reports whether a part has stood still for too long. One that is not known to fail may wait for its turn, within a bound.
 func (w *Watch) stalls(now time.Time, s *Observation, m memory) bool {
 	still := now.Sub(m.moved) - s.Pace
+	if s.Stuck {
+		return still > 0
+	}
 	return still >= w.After && (s.Fails || now.Sub(m.waited) >= w.After || still >= turnShare*w.After)
 }
 

@@ -57,7 +57,7 @@ func AllRows(t *testing.T, stage *plan.Stage, origins [][]crdt.Delta) map[string
 	return Collect(t, func(emit func(*rows.Row) error) error { return reader.Rows(rows.Everything(), emit) })
 }
 
-// Tally returns how many rows a span has of each key, which rows are left out, and how often cursors have moved.
+// Tally returns how many rows a span has of each key, which rows are left out or withheld, and how often cursors have moved.
 func Tally(t *testing.T, stage *plan.Stage, span rows.Span, arrivals ...[]Arrival) (byKey map[int64]int, leftOut []string, moves int) {
 	t.Helper()
 	byKey = map[int64]int{}
@@ -66,6 +66,7 @@ func Tally(t *testing.T, stage *plan.Stage, span rows.Span, arrivals ...[]Arriva
 		k, _, _ := crdt.CutKey(key)
 		leftOut = append(leftOut, fmt.Sprintf("%d at %d: %v", k.Int(), end, why))
 	}
+	span.Withheld = func(w rows.Withheld) { span.LeftOut(w.Key, w.End, w.Why) }
 	if err := reader.Rows(span, func(r *rows.Row) error { byKey[r.KeyValues[0].Int()]++; return nil }); err != nil {
 		t.Fatal(err)
 	}

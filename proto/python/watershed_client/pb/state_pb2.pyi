@@ -17,6 +17,11 @@ if sys.version_info >= (3, 11):
 else:
     from typing_extensions import TypeAlias as _TypeAlias, Never as _Never
 
+if sys.version_info >= (3, 13):
+    from warnings import deprecated as _deprecated
+else:
+    from typing_extensions import deprecated as _deprecated
+
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class _Consistency:
@@ -400,8 +405,9 @@ class ShardState(_message.Message):
         """in Show, if the job has several: all of them, in order. The times above are the last one's"""
 
     @_builtins.property
+    @_deprecated("""This field has been marked as deprecated using proto field options.""")
     def cut(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """in answers with rows: a sentence for each limit that has cut them, or the rows that they are made of"""
+        """always empty: a read of a row that exceeds a limit fails"""
 
     @_builtins.property
     def fold(self) -> Global___FoldState:

@@ -1092,9 +1092,10 @@ type Result struct {
 	Sources       [][]byte               `protobuf:"bytes,5,rep,name=sources,proto3" json:"sources,omitempty"` // crdt.AppendSource: the mismatched ones
 	Copy          uint32                 `protobuf:"varint,6,opt,name=copy,proto3" json:"copy,omitempty"`
 	Generation    []byte                 `protobuf:"bytes,7,opt,name=generation,proto3" json:"generation,omitempty"`
-	Refusal       uint32                 `protobuf:"varint,10,opt,name=refusal,proto3" json:"refusal,omitempty"` // as region/shard numbers them: why an operation on a table was refused
-	Fed           []byte                 `protobuf:"bytes,11,opt,name=fed,proto3" json:"fed,omitempty"`          // of a Feed: the stage's cursor, then its floor as a varint
-	Each          []*Result              `protobuf:"bytes,15,rep,name=each,proto3" json:"each,omitempty"`        // of a command that carries several Feeds
+	Refusal       uint32                 `protobuf:"varint,10,opt,name=refusal,proto3" json:"refusal,omitempty"`  // as region/shard numbers them: why an operation on a table was refused
+	Fed           []byte                 `protobuf:"bytes,11,opt,name=fed,proto3" json:"fed,omitempty"`           // of a Feed: the stage's cursor, then its floor as a varint
+	Withheld      []byte                 `protobuf:"bytes,21,opt,name=withheld,proto3" json:"withheld,omitempty"` // of a Feed: the windows of the feeding shard whose rows the stage lacks, as region/shard encodes them
+	Each          []*Result              `protobuf:"bytes,15,rep,name=each,proto3" json:"each,omitempty"`         // of a command that carries several Feeds
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1188,6 +1189,13 @@ func (x *Result) GetRefusal() uint32 {
 func (x *Result) GetFed() []byte {
 	if x != nil {
 		return x.Fed
+	}
+	return nil
+}
+
+func (x *Result) GetWithheld() []byte {
+	if x != nil {
+		return x.Withheld
 	}
 	return nil
 }
@@ -1912,9 +1920,8 @@ type StandResponse struct {
 	Waits         string                 `protobuf:"bytes,3,opt,name=waits,proto3" json:"waits,omitempty"`             // why the generation's rows are not being sent; "" if they are
 	Expired       []uint64               `protobuf:"varint,4,rep,packed,name=expired,proto3" json:"expired,omitempty"` // for each of state.points: the source's expired records in this shard
 	Stalls        []*v1.Stall            `protobuf:"bytes,5,rep,name=stalls,proto3" json:"stalls,omitempty"`
-	Overflowed    uint64                 `protobuf:"varint,6,opt,name=overflowed,proto3" json:"overflowed,omitempty"` // rows in which the leader has found an overflowed topk
-	Lineage       []byte                 `protobuf:"bytes,7,opt,name=lineage,proto3" json:"lineage,omitempty"`        // the id of the job's stored lineage, as the shard was told
-	Extent        *v11.Extent            `protobuf:"bytes,8,opt,name=extent,proto3" json:"extent,omitempty"`          // under that lineage; without whole_from
+	Lineage       []byte                 `protobuf:"bytes,7,opt,name=lineage,proto3" json:"lineage,omitempty"` // the id of the job's stored lineage, as the shard was told
+	Extent        *v11.Extent            `protobuf:"bytes,8,opt,name=extent,proto3" json:"extent,omitempty"`   // under that lineage; without whole_from
 	LeftOut       []*LeftOutRows         `protobuf:"bytes,9,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"`
 	Copy          *CopyStatus            `protobuf:"bytes,10,opt,name=copy,proto3" json:"copy,omitempty"`                                   // under that lineage too
 	Caveats       uint32                 `protobuf:"varint,15,opt,name=caveats,proto3" json:"caveats,omitempty"`                            // a bit for each way in which the leader knows the rows to lack something
@@ -1989,13 +1996,6 @@ func (x *StandResponse) GetStalls() []*v1.Stall {
 		return x.Stalls
 	}
 	return nil
-}
-
-func (x *StandResponse) GetOverflowed() uint64 {
-	if x != nil {
-		return x.Overflowed
-	}
-	return 0
 }
 
 func (x *StandResponse) GetLineage() []byte {
@@ -2142,7 +2142,6 @@ func (x *RejectedRows) GetAtMs() int64 {
 type LeftOutRows struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Stage         uint32                 `protobuf:"varint,1,opt,name=stage,proto3" json:"stage,omitempty"`
-	Crowded       bool                   `protobuf:"varint,2,opt,name=crowded,proto3" json:"crowded,omitempty"` // they are of keys with too many pairs, and each key counts once in a window
 	Rows          uint64                 `protobuf:"varint,3,opt,name=rows,proto3" json:"rows,omitempty"`
 	Latest        string                 `protobuf:"bytes,4,opt,name=latest,proto3" json:"latest,omitempty"` // its key and window, and what is wrong
 	unknownFields protoimpl.UnknownFields
@@ -2184,13 +2183,6 @@ func (x *LeftOutRows) GetStage() uint32 {
 		return x.Stage
 	}
 	return 0
-}
-
-func (x *LeftOutRows) GetCrowded() bool {
-	if x != nil {
-		return x.Crowded
-	}
-	return false
 }
 
 func (x *LeftOutRows) GetRows() uint64 {
@@ -4369,7 +4361,7 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x0eProposalAnswer\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x123\n" +
 	"\x06result\x18\x02 \x01(\v2\x1b.watershed.region.v1.ResultR\x06result\x12\x16\n" +
-	"\x06status\x18\x03 \x01(\fR\x06status\"\x93\x02\n" +
+	"\x06status\x18\x03 \x01(\fR\x06status\"\xaf\x02\n" +
 	"\x06Result\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
 	"\aoutcome\x18\x02 \x01(\rR\aoutcome\x12\x16\n" +
@@ -4382,7 +4374,8 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"generation\x12\x18\n" +
 	"\arefusal\x18\n" +
 	" \x01(\rR\arefusal\x12\x10\n" +
-	"\x03fed\x18\v \x01(\fR\x03fed\x12/\n" +
+	"\x03fed\x18\v \x01(\fR\x03fed\x12\x1a\n" +
+	"\bwithheld\x18\x15 \x01(\fR\bwithheld\x12/\n" +
 	"\x04each\x18\x0f \x03(\v2\x1b.watershed.region.v1.ResultR\x04each\"r\n" +
 	"\vReadRequest\x12\x1e\n" +
 	"\n" +
@@ -4460,16 +4453,13 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"generation\x12\x1f\n" +
 	"\vomit_points\x18\x04 \x01(\bR\n" +
 	"omitPoints\x124\n" +
-	"\x05order\x18\x1e \x01(\v2\x1e.watershed.peer.v1.RepairOrderR\x05order\"\xe1\x04\n" +
+	"\x05order\x18\x1e \x01(\v2\x1e.watershed.peer.v1.RepairOrderR\x05order\"\xc7\x04\n" +
 	"\rStandResponse\x12.\n" +
 	"\x05state\x18\x01 \x01(\v2\x18.watershed.v1.ShardStateR\x05state\x12\x1a\n" +
 	"\bregistry\x18\x02 \x01(\x04R\bregistry\x12\x14\n" +
 	"\x05waits\x18\x03 \x01(\tR\x05waits\x12\x18\n" +
 	"\aexpired\x18\x04 \x03(\x04R\aexpired\x12+\n" +
-	"\x06stalls\x18\x05 \x03(\v2\x13.watershed.v1.StallR\x06stalls\x12\x1e\n" +
-	"\n" +
-	"overflowed\x18\x06 \x01(\x04R\n" +
-	"overflowed\x12\x18\n" +
+	"\x06stalls\x18\x05 \x03(\v2\x13.watershed.v1.StallR\x06stalls\x12\x18\n" +
 	"\alineage\x18\a \x01(\fR\alineage\x121\n" +
 	"\x06extent\x18\b \x01(\v2\x19.watershed.peer.v1.ExtentR\x06extent\x12;\n" +
 	"\bleft_out\x18\t \x03(\v2 .watershed.region.v1.LeftOutRowsR\aleftOut\x123\n" +
@@ -4479,18 +4469,17 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\funfit_totals\x18\x14 \x01(\x04R\vunfitTotals\x12\x18\n" +
 	"\aoverdue\x18\x19 \x01(\x04R\aoverdue\x122\n" +
 	"\arepairs\x18\x1e \x03(\v2\x18.watershed.v1.SinkRepairR\arepairs\x12=\n" +
-	"\brejected\x18# \x03(\v2!.watershed.region.v1.RejectedRowsR\brejected\"s\n" +
+	"\brejected\x18# \x03(\v2!.watershed.region.v1.RejectedRowsR\brejectedJ\x04\b\x06\x10\a\"s\n" +
 	"\fRejectedRows\x12\x12\n" +
 	"\x04sink\x18\x01 \x01(\tR\x04sink\x12\x12\n" +
 	"\x04rows\x18\x02 \x01(\x04R\x04rows\x12\x14\n" +
 	"\x05where\x18\x03 \x01(\tR\x05where\x12\x10\n" +
 	"\x03why\x18\x04 \x01(\tR\x03why\x12\x13\n" +
-	"\x05at_ms\x18\x05 \x01(\x03R\x04atMs\"i\n" +
+	"\x05at_ms\x18\x05 \x01(\x03R\x04atMs\"U\n" +
 	"\vLeftOutRows\x12\x14\n" +
-	"\x05stage\x18\x01 \x01(\rR\x05stage\x12\x18\n" +
-	"\acrowded\x18\x02 \x01(\bR\acrowded\x12\x12\n" +
+	"\x05stage\x18\x01 \x01(\rR\x05stage\x12\x12\n" +
 	"\x04rows\x18\x03 \x01(\x04R\x04rows\x12\x16\n" +
-	"\x06latest\x18\x04 \x01(\tR\x06latest\"0\n" +
+	"\x06latest\x18\x04 \x01(\tR\x06latestJ\x04\b\x02\x10\x03\"0\n" +
 	"\x0eObserveRequest\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +

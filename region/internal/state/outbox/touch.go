@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -148,6 +149,7 @@ func (s *Step) touchGlobal(deltas []crdt.Delta, stored keyspace.Lookup) error {
 	for i := 0; i < len(deltas) && s.Planned() >= GlobalEnd; i++ {
 		if maker == nil {
 			maker = rows.NewMaker(s.Stage)
+			maker.FiresWithheld = s.Format >= format.Withheld
 		}
 		fires, err := maker.Fires(deltas[i].Slot, deltas[i].Cell, stored, s.SetCache)
 		if err != nil {

@@ -3,7 +3,6 @@ package querycmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -22,7 +21,6 @@ import (
 func New() *cobra.Command {
 	var o cli.Connection
 	var q rowquery.Query
-	var strict bool
 	cmd := &cobra.Command{
 		Use:   "query JOB",
 		Short: "Print the rows of a job",
@@ -52,7 +50,6 @@ func New() *cobra.Command {
 				if !cmd.Flags().Changed("rank") {
 					q.Rank = q.Top > 0 && (f == output.CSV || f == output.Table && output.IsTerminal(cmd.OutOrStdout()))
 				}
-				q.ToTheEnd = strict
 				printed, err := q.Print(ctx, c, request, f, cmd.OutOrStdout())
 				if err != nil {
 					return fmt.Errorf("query %s: %w", args[0], err)
@@ -60,27 +57,16 @@ func New() *cobra.Command {
 				if f == output.Table {
 					footer(cmd.ErrOrStderr(), printed)
 				}
-				return warnOfCuts(cmd.ErrOrStderr(), printed, strict)
+				return nil
 			})
 		},
 	}
 	q.Flags(cmd.Flags())
-	cmd.Flags().BoolVar(&strict, "strict", false, "exit with status 1 if a limit has truncated the result")
+	cmd.Flags().Bool("strict", true, "a query of a row that exceeds a limit always fails")
+	cmd.Flags().Lookup("strict").Hidden = true
 	o.CSV = true
 	o.AddFlags(cmd, 10*time.Second, "how long to wait for the first result")
 	return cmd
-}
-
-// warnOfCuts tells which limits have cut an answer, and fails if strict forbids that.
-func warnOfCuts(stderr io.Writer, printed rowquery.Printed, strict bool) error {
-	cuts := output.Cuts(printed.Shards)
-	for _, cut := range cuts {
-		fmt.Fprintf(stderr, "watershed: warning: %s\n", output.Printable(cut))
-	}
-	if strict && len(cuts) > 0 {
-		return errors.New("--strict: a limit has truncated the result; see the warning above")
-	}
-	return nil
 }
 
 // footer says what a table reflects, unless that is obvious.

@@ -191,7 +191,7 @@ func inLanguageOf(j *job.Job, err error) error {
 	return err
 }
 
-// report tells what is missing from the rows that were printed, and fails if an exact result is lost, or --strict forbids that.
+// report tells what is missing from the rows that were printed, and fails if --strict forbids that.
 func (o *runOptions) report(r *bounded.Run, res runResult, stats bounded.Stats, rows uint64, took time.Duration, stderr io.Writer) error {
 	left := append(r.LeftOut(), res.left...)
 	for _, w := range append(r.Warnings(), res.warnings...) {
@@ -215,9 +215,6 @@ func (o *runOptions) report(r *bounded.Run, res runResult, stats bounded.Stats, 
 	}
 	if why := r.Lacks(); o.strict && why != "" {
 		return fmt.Errorf("--strict: %s", why)
-	}
-	if r.LostExactResult() {
-		return errors.New("an exact percentile, a mode or a distinct list is null, because its group has more than 4 MiB of different values: round them, or use quantile")
 	}
 	// In YAML that null is what derive promises, and scripts rely on it.
 	if l, ok := lists.Find(left, func(l bounded.LeftOut) bool { return l.Outcome == bounded.Failed }); o.strict && ok && o.inSQL {
@@ -247,12 +244,7 @@ func describeLeftOut(l *bounded.LeftOut, events uint64) string {
 
 // describeRows says how much a stage has left out for one reason.
 func describeRows(l *bounded.LeftOut) string {
-	switch crowded := l.Outcome == "crowded"; {
-	case crowded && l.Events == 1:
-		return "the rows of a key in a window"
-	case crowded:
-		return fmt.Sprintf("the rows of a key in a window %d times", l.Events)
-	case l.Events == 1:
+	if l.Events == 1 {
 		return "1 row"
 	}
 	return fmt.Sprintf("%d rows", l.Events)
