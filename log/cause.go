@@ -10,7 +10,7 @@ import (
 // It is empty where only a message was recorded, as by older builds and formats.
 type Cause string
 
-// The causes. Each but BadRecord and OtherCause stands for one of this package's errors.
+// The causes. Each but BadRecord, ForeignCopies and OtherCause stands for one of this package's errors.
 const (
 	ArchiveFile   Cause = "archive_file"
 	TopicReplaced Cause = "topic_replaced"
@@ -18,8 +18,9 @@ const (
 	Truncated     Cause = "truncated"
 	Rewritten     Cause = "rewritten"
 	UnusableCopy  Cause = "unusable_copy"
-	UnknownTopic  Cause = "unknown_topic" // only older builds stop a source for that
-	BadRecord     Cause = "record"        // the log fits, and the job can't apply its next record
+	UnknownTopic  Cause = "unknown_topic"  // only older builds stop a source for that
+	BadRecord     Cause = "record"         // the log fits, and the job can't apply its next record
+	ForeignCopies Cause = "foreign_copies" // another program copies another region's records into the topic
 	OtherCause    Cause = "other"
 )
 

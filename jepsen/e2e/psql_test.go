@@ -172,7 +172,7 @@ func TestPsqlBuildsAProjectThatLastsAndCanBeExported(t *testing.T) {
 	d.inJob(west, "apply", file)
 	s.awaits("SELECT n FROM total", "10\n")
 
-	// A prepared query follows the view that it reads. A job keeps the one that it has.
+	// A prepared query follows the view that it reads, and so does a job.
 	sum := func() (n int) {
 		noError(t, s.QueryRow(t.Context(), "SELECT sum(n) FROM large WHERE n < $1", 9).Scan(&n))
 		return n
@@ -182,7 +182,7 @@ func TestPsqlBuildsAProjectThatLastsAndCanBeExported(t *testing.T) {
 	if after := sum(); err != nil || tag.String() != "CREATE VIEW" || before != 5 || after != 3 {
 		t.Errorf("the view gives %d, and after %q %d: %v", before, tag, after, err)
 	}
-	contains(t, s.notices, "keep the earlier definition of large", "materialized view total")
+	s.awaits("SELECT n FROM total", "6\n")
 
 	// This sink changes what its view stores, and gets the rows from before it was created.
 	d.produceLines("market.public.customers", `{"op":"c","after":{"id":1,"country":"no"}}`)

@@ -1,6 +1,7 @@
 package bounded
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -47,10 +48,11 @@ func TestANewJobKeepsTheDigitsOfSumsAndQuotients(t *testing.T) {
 func TestALongRankingOfRowsHasRoomForAllItsPlaces(t *testing.T) {
 	j := inSQL(t, "", "SELECT count(v) AS c FROM (SELECT v, ROW_NUMBER() OVER (ORDER BY n) AS r FROM e ) WHERE r <= 100")
 	records := strings.Repeat(record(1, strings.Repeat("x", 16<<10), 1, 1), 110)
-	for inForce, want := range map[uint32]string{format.Repair: "[][100]", format.Repair - 1: "[][64]"} {
-		if got := valuesOf(t, configOver(t, appliedAt(t, inForce, j.File), "e", records)); got != want {
-			t.Errorf("at format %d: %s, want %s", inForce, got, want)
-		}
+	if got := valuesOf(t, configOver(t, appliedAt(t, format.Repair, j.File), "e", records)); got != "[][100]" {
+		t.Errorf("it counts %s places", got)
+	}
+	if n, err := countRows(t, configOver(t, appliedAt(t, format.Repair-1, j.File), "e", records)); n != 0 || !errors.Is(err, ErrWithheld) {
+		t.Errorf("without the room it gives %d rows and the error %v", n, err)
 	}
 }
 

@@ -314,11 +314,7 @@ func (in *Input) describeTopic(d *description, prefix string) {
 	in.CSV.describe(d, prefix)
 	in.describeRecord(d, prefix)
 	in.describeReading(d, prefix)
-	time := ""
-	if in.Time.Field < len(in.Fields) {
-		time = in.Fields[in.Time.Field].Name
-	}
-	d.meaning(prefix+"time", "%q %q %q", time, in.Time.Unit, in.Time.Layout)
+	d.meaning(prefix+"time", "%q %q %q", in.timeName(), in.Time.Unit, in.Time.Layout)
 	if in.Time.Zone != "" {
 		d.meaning(prefix+"time.zone", "%s", in.Time.Zone)
 	}

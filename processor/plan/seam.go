@@ -2,9 +2,11 @@ package plan
 
 import (
 	"slices"
+	"strconv"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/expr"
 )
 
@@ -76,4 +78,33 @@ func (s *Stage) PairsLike(other *Stage) bool {
 		return lists.Map(parts, canon)
 	}
 	return slices.Equal(condition(s), condition(other))
+}
+
+// SessionsLike reports whether two jobs divide the same records into the same sessions. That holds too if neither has any.
+func (p *Plan) SessionsLike(other *Plan) bool {
+	return slices.Equal(p.sessionRules(), other.sessionRules())
+}
+
+// timeName returns the name of the field with a record's event time, or "".
+func (in *Input) timeName() string {
+	if in.Time.Field < 0 || in.Time.Field >= len(in.Fields) {
+		return ""
+	}
+	return in.Fields[in.Time.Field].Name
+}
+
+// sessionRules lists all that decides the bounds of the job's sessions.
+func (p *Plan) sessionRules() (rules []string) {
+	for _, s := range p.Stages {
+		if s.Window.Kind != keyspace.Session || s.Inherits {
+			continue
+		}
+		rules = append(rules, strconv.FormatInt(s.Window.Size, 10))
+		for i := range s.Inputs {
+			in := &s.Inputs[i]
+			rules = append(rules, in.Topic, in.timeName(), in.Explode, canon(in.Where), canon(in.Unique))
+			rules = append(rules, lists.Map(in.Key, canon)...)
+		}
+	}
+	return rules
 }

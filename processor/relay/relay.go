@@ -96,8 +96,8 @@ const (
 	maxRelayed = 32 << 20
 	// itemBytes is about what a slot takes beside its key and its texts.
 	itemBytes = 64
-	// maxListDepth is how deep the lists in a cell can nest. Each stage may put those of the one before into another.
-	maxListDepth = 16
+
+	maxListDepth = evaluator.MaxListDepth
 )
 
 // relayField says where a field of the next stage comes from.

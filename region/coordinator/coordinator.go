@@ -184,6 +184,7 @@ func (c *Coordinator) Run(ctx context.Context) {
 	defer tasks.Wait()
 	tasks.Go(func() { c.assignLoop(ctx) })
 	tasks.Go(func() { c.tickLoop(ctx) })
+	tasks.Go(func() { c.watchMirrorMaker(ctx) })
 	for {
 		changed, reg := c.o.Changed(), c.registry()
 		c.reconcile(ctx)

@@ -76,6 +76,7 @@ func (f *fakeShards) Propose(ctx context.Context, id keyspace.ShardID, c shard.C
 type fakeLogs struct {
 	mu     sync.Mutex
 	topics map[string]log.Topic
+	maker  MirrorMaker
 }
 
 func (f *fakeLogs) set(name string, t log.Topic) {
@@ -104,7 +105,9 @@ func (f *fakeLogs) CopyEnd(_ context.Context, _ crdt.Source, topicID string) (in
 func (f *fakeLogs) Cluster(context.Context) (string, error) { return "ours", nil }
 
 func (f *fakeLogs) MirrorMaker(context.Context, []string) (MirrorMaker, error) {
-	return MirrorMaker{}, nil
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.maker, nil
 }
 
 func (f *fakeLogs) Spans(_ context.Context, topics ...string) (map[log.Partition]log.Span, error) {

@@ -1,10 +1,12 @@
 package coordinator
 
 import (
+	"context"
 	"strings"
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
@@ -38,6 +40,37 @@ func TestTopicsThatMirrorMakerCopiesAreWarnedOf(t *testing.T) {
 		got := strings.Join(copied(j.Plan(), c.names, c.maker, "eu-west", []crdt.RegionID{"eu-west", "us-east"}), "\n")
 		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") || strings.Contains(got, "\n") {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestCopiesThatWouldCountTwiceRejectAJobAndStopARunningOne(t *testing.T) {
+	f := newFixture(t, "b")
+	f.c.o.Members = []crdt.RegionID{"a", "b"}
+	elsewhere := map[string]log.Topic{}
+	f.c.o.Elsewhere = func(context.Context, []string) []RegionTopics {
+		return []RegionTopics{{Region: "b", Topics: elsewhere}}
+	}
+	f.logs.set("events", log.Topic{ID: log.TopicID{1}, Partitions: 3})
+	id := f.apply("")
+	stop := f.run()
+	f.await("sources", func() bool { return f.sources(id) == 3 })
+	stop()
+	j := f.shards.State(0).Generation(id).Plan
+	for _, c := range []struct {
+		from       string
+		partitions int32 // of the topic in the other region
+		rejected   bool
+		stopped    int
+	}{{"dc7", 0, false, 0}, {"dc7", 1, true, 3}, {"b", 0, true, 3}} {
+		f.logs.maker = MirrorMaker{From: []string{c.from}, Whole: true, Copies: []MirrorMakerCopy{{c.from, "events"}}}
+		elsewhere["events"] = log.Topic{Partitions: c.partitions}
+		if _, err := f.c.Check(t.Context(), j); (err != nil) != c.rejected || (c.rejected && !strings.Contains(err.Error(), "IdentityReplicationPolicy")) {
+			t.Errorf("%+v: the check gives %v", c, err)
+		}
+		f.c.stopDoubled(t.Context())
+		if got := f.c.registry().Stopped(id); len(got) != c.stopped {
+			t.Errorf("%+v: it has stopped %v", c, got)
 		}
 	}
 }

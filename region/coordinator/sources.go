@@ -304,6 +304,9 @@ func (c *Coordinator) Check(ctx context.Context, j *plan.Plan, before ...*plan.P
 	if err := checkClockOutput(j, c.o.Shards.State(0).Generations()); err != nil {
 		return nil, err
 	}
+	if err := checkVersions(c.o.Shards.State(0), j, before...); err != nil {
+		return nil, err
+	}
 	here := j.Scope.RunsIn(c.o.Region)
 	if why, _ := c.needsKafka(j); why != "" && here {
 		return nil, errors.New(why)
@@ -348,18 +351,14 @@ func (c *Coordinator) Check(ctx context.Context, j *plan.Plan, before ...*plan.P
 			return nil, err
 		}
 	}
-	all, err := c.o.Logs.Names(ctx)
+	ofCopies, err := c.checkCopies(ctx, j)
 	if err != nil {
-		warnings = append(warnings, fmt.Sprintf("the topics of %s can't be listed, so it is not known whether any is a copy", c.o.Region))
-	}
-	maker, err := c.o.Logs.MirrorMaker(ctx, all)
-	if err != nil {
-		c.o.Logger.Debug("it is not known what MirrorMaker 2 copies here", "error", err) // its names for the region's topics are still checked
+		return nil, err
 	}
 	writers := c.writersFor(j, before...)
 	warnings = slices.Concat(warnings, writers.formWarnings(j), writers.duplicateWarnings(j))
 	warnings = slices.Concat(warnings, tooFewPartitions(j, known, c.o.Shards.Shards(), c.o.Region), c.tableWarnings(ctx, j, known))
-	return slices.Concat(c.topicWarnings(ctx, j, known), copied(j, all, maker, c.o.Region, c.o.Members), warnings), nil
+	return slices.Concat(c.topicWarnings(ctx, j, known), ofCopies, warnings), nil
 }
 
 // topicWarnings tells a job's author about its topics in all regions. known has those of this one.

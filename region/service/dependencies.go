@@ -1,13 +1,21 @@
 package service
 
 import (
+	"context"
+	"fmt"
 	"slices"
+	"strings"
+
+	"google.golang.org/grpc/codes"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sqljob/project"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/workflow"
 )
 
 // addDependencies adds the views that a job reads, and those that read it.
@@ -21,10 +29,7 @@ func addDependencies(out *watershedv1.Job, st *shard.State, l registry.Lineage) 
 	} else if l.Copying() {
 		warn(out, "the job whose state it was copying is lost, so it may lack rows: delete it, and apply it again")
 	}
-	readers := lists.Filter(reg.Lineages(), func(other registry.Lineage) bool {
-		reader := st.Generation(other.Serving().ID)
-		return reader != nil && slices.Contains(reader.Plan.SourceMap().Upstreams(), l.Job)
-	})
+	readers := readersOf(st, l.Job)
 	if readers == nil && g.Plan.SourceMap().Upstreams() == nil {
 		return
 	}
@@ -37,6 +42,65 @@ func addDependencies(out *watershedv1.Job, st *shard.State, l registry.Lineage) 
 			out.ReadBy = append(out.ReadBy, &watershedv1.Dependency{Job: other.Job, State: dependencyState(reader, own)})
 		}
 	}
+}
+
+// readersOf returns the jobs that have a copy of a view's definition.
+func readersOf(st *shard.State, job string) []registry.Lineage {
+	return lists.Filter(st.Registry().Lineages(), func(other registry.Lineage) bool {
+		reader := st.Generation(other.Serving().ID)
+		return reader != nil && slices.Contains(reader.Plan.SourceMap().Upstreams(), job)
+	})
+}
+
+// leftBehind returns the readers that would keep a view's old definition after a switch to a file.
+func leftBehind(st *shard.State, to *plan.Plan, together []string) (jobs []string) {
+	next := project.ViewOf(to.Name, to.SourceMap().Text())
+	if serving := viewOf(st, to.Name); serving == nil || serving.HasDefinitionOf(next) {
+		return nil
+	}
+	for _, l := range readersOf(st, to.Name) {
+		follows := func(part registry.Generation) bool {
+			g := st.Generation(part.ID)
+			if g == nil {
+				return false
+			}
+			m := g.Plan.SourceMap()
+			return !slices.Contains(m.Upstreams(), to.Name) || project.ViewOf(l.Job, m.Text()).HasDefinitionOf(next)
+		}
+		replay, replays := l.Replay()
+		if !slices.Contains(together, l.Job) && !follows(l.Serving()) && !(replays && follows(replay)) {
+			jobs = append(jobs, l.Job)
+		}
+	}
+	return jobs
+}
+
+// checkReaders refuses a switch to a file that would leave readers behind. It names only those that the caller may see.
+func (s *Server) checkReaders(ctx context.Context, to *plan.Plan, in *watershedv1.SwitchRequest) error {
+	behind := leftBehind(s.o.Router.State(0), to, in.GetTogether())
+	if behind == nil || in.GetForce() {
+		return nil
+	}
+	names := lists.Filter(behind, s.grantsOf(ctx).seesJob)
+	if hidden := len(behind) - len(names); hidden > 0 {
+		names = append(names, fmt.Sprintf("%d that you may not see", hidden))
+	}
+	return router.WithReason(codes.FailedPrecondition, workflow.ReasonNeedsForce, "views that read %s would keep its old definition: %s. Give their files to the same "+
+		"`watershed job apply --replace`, which `watershed job export` can write, or replay them with the new definition first. --force switches anyway",
+		to.Name, strings.Join(names, ", "))
+}
+
+// checkReadersOf is checkReaders for the generation that a request names. The switch itself refuses one that does not exist.
+func (s *Server) checkReadersOf(ctx context.Context, in *watershedv1.SwitchRequest) error {
+	st := s.o.Router.State(0)
+	l, _ := st.Registry().Lineage(in.GetName())
+	to, _ := lists.Find(l.Generations, func(g registry.Generation) bool {
+		return g.Label() == in.GetTo() || (in.GetUndo() && g.ID == l.Undo.Generation)
+	})
+	if g := st.Generation(to.ID); g != nil {
+		return s.checkReaders(ctx, g.Plan, in)
+	}
+	return nil
 }
 
 // viewOf returns the SQL of a running job, or nil if there is no such job.

@@ -360,7 +360,7 @@ func (c replayCall) begin(ctx context.Context, l *registry.Lineage, j *plan.Plan
 	warnings, err := c.shareSinks(ctx, l, j)
 	c.out.Warnings = append(c.out.Warnings, warnings...)
 	if err == nil && c.in.GetThenSwitch() != nil {
-		err = c.forecast(ctx, *l, j, crdt.MinTime)
+		err = cmp.Or(c.checkReaders(ctx, j, c.in.GetThenSwitch()), c.forecast(ctx, *l, j, crdt.MinTime))
 	}
 	begin := &registry.JobBegin{Lineage: *l}
 	begin.JobApply = registry.JobApply{Name: plan.replay.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}

@@ -27,7 +27,7 @@ func (s lifecycleService) Switch(ctx context.Context, in *watershedv1.SwitchRequ
 	if err := s.Workflows.Sync(ctx); err != nil {
 		return nil, err
 	}
-	if err := s.checkBorrowed(ctx, in); err != nil {
+	if err := cmp.Or(s.checkBorrowed(ctx, in), s.checkReadersOf(ctx, in)); err != nil {
 		return nil, err
 	}
 	done, err := s.Workflows.Switch(ctx, in)

@@ -34,6 +34,8 @@ const (
 	holdsPerCall = 2
 	// reasonLags is the ErrorDetail.reason of a switch to a generation that has yet to catch up.
 	reasonLags = "lags"
+	// ReasonNeedsForce is that of a switch that would give wrong rows, and is made only if the caller forces it.
+	ReasonNeedsForce = "needs force"
 )
 
 // Switched is the result of Switch.
@@ -254,7 +256,8 @@ func checkTear(d *switching.Decision, l registry.Lineage, h registry.Hold, force
 	}
 	tear := d.Tear + ": rows around the boundary can be repeated, or missed"
 	if !force && h.After != switching.Earliest && l.Undo != (registry.Segment{After: h.After, Generation: h.To}) {
-		return refuse("%s; --at earliest moves that to the oldest windows that the job holds, and --force switches anyway", tear)
+		return router.WithReason(codes.FailedPrecondition, ReasonNeedsForce,
+			"%s; --at earliest moves that to the oldest windows that the job holds, and --force switches anyway", tear)
 	}
 	d.Warnings = append(d.Warnings, tear)
 	return nil

@@ -72,11 +72,22 @@ func (k *Evaluator) argument(a *composed) (v crdt.Value, err error) {
 // checked returns a program's value as an aggregate takes it.
 func checked(op crdt.Op, p *expr.Program, v crdt.Value) (crdt.Value, error) {
 	taken, err := crdt.Check(op, v)
-	if err != nil {
-		return taken, expr.Refuse(p, v, err)
+	switch {
+	case err == nil:
+		return taken, nil
+	case v.Kind() == crdt.KindList && v.DeeperThan(MaxListDepth):
+		return taken, tooDeep{expr.Refuse(p, v, err)}
 	}
-	return taken, nil
+	return taken, expr.Refuse(p, v, err)
 }
+
+// MaxListDepth is how deep the lists in a cell can nest. Each stage may put those of the one before into another.
+const MaxListDepth = 16
+
+// tooDeep is the error of an argument that exceeds it.
+type tooDeep struct{ error }
+
+func (e tooDeep) Unwrap() error { return e.error }
 
 // entry returns the list that an aggregate which ranks takes, or null.
 func (k *Evaluator) entry(a *composed) (crdt.Value, error) {

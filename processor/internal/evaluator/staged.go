@@ -21,7 +21,8 @@ func (k *Evaluator) EvaluateFields(l *Result) (passes bool, reason string, overs
 	passes, reason = k.element(l)
 	if reason != "" {
 		failure, ok := errors.AsType[*expr.EvalError](k.cause)
-		k.oversized, k.cause = k.oversized || ok && failure.TooLarge(), nil
+		_, deep := errors.AsType[tooDeep](k.cause)
+		k.oversized, k.cause = k.oversized || deep || (ok && failure.TooLarge()), nil
 	}
 	return passes, reason, k.oversized
 }

@@ -739,9 +739,11 @@ type SwitchRequest struct {
 	KeepMs  *int64   `protobuf:"varint,4,opt,name=keep_ms,json=keepMs,proto3,oneof" json:"keep_ms,omitempty"` // how long the replaced generation runs on; unset: an hour
 	Without []string `protobuf:"bytes,5,rep,name=without,proto3" json:"without,omitempty"`                    // regions that are not asked
 	Undo    bool     `protobuf:"varint,6,opt,name=undo,proto3" json:"undo,omitempty"`                         // switch back, at the boundary of the last switch
-	Force   bool     `protobuf:"varint,7,opt,name=force,proto3" json:"force,omitempty"`                       // switch a fold or a join although rows around the boundary are then missing or repeated
+	Force   bool     `protobuf:"varint,7,opt,name=force,proto3" json:"force,omitempty"`                       // switch although rows around the boundary are then missing or repeated, or a reader keeps the old definition
 	// Switch although the generation lacks records of these regions, which are lost or removed or have a sealed log.
-	DropHistory   []string `protobuf:"bytes,8,rep,name=drop_history,json=dropHistory,proto3" json:"drop_history,omitempty"`
+	DropHistory []string `protobuf:"bytes,8,rep,name=drop_history,json=dropHistory,proto3" json:"drop_history,omitempty"`
+	// The jobs that the caller changes along with this one. Any other view that reads it must have its new definition, at least in a replay.
+	Together      []string `protobuf:"bytes,9,rep,name=together,proto3" json:"together,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -828,6 +830,13 @@ func (x *SwitchRequest) GetForce() bool {
 func (x *SwitchRequest) GetDropHistory() []string {
 	if x != nil {
 		return x.DropHistory
+	}
+	return nil
+}
+
+func (x *SwitchRequest) GetTogether() []string {
+	if x != nil {
+		return x.Together
 	}
 	return nil
 }
@@ -1251,7 +1260,7 @@ const file_watershed_v1_lifecycle_proto_rawDesc = "" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x14\n" +
 	"\x05stage\x18\x02 \x01(\tR\x05stage\x12\x10\n" +
 	"\x03way\x18\x03 \x01(\tR\x03way\x12\x16\n" +
-	"\x06reason\x18\x04 \x01(\tR\x06reason\"\xf1\x01\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\"\x8d\x02\n" +
 	"\rSwitchRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\x12\x1e\n" +
@@ -1260,7 +1269,8 @@ const file_watershed_v1_lifecycle_proto_rawDesc = "" +
 	"\awithout\x18\x05 \x03(\tR\awithout\x12\x12\n" +
 	"\x04undo\x18\x06 \x01(\bR\x04undo\x12\x14\n" +
 	"\x05force\x18\a \x01(\bR\x05force\x12!\n" +
-	"\fdrop_history\x18\b \x03(\tR\vdropHistoryB\v\n" +
+	"\fdrop_history\x18\b \x03(\tR\vdropHistory\x12\x1a\n" +
+	"\btogether\x18\t \x03(\tR\btogetherB\v\n" +
 	"\t_after_msB\n" +
 	"\n" +
 	"\b_keep_ms\"\xe9\x01\n" +

@@ -10,11 +10,12 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/replays"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sqljob"
-	"github.com/watershed-db/watershed/processor/sqljob/project"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -26,24 +27,58 @@ const (
 	abandonWithin = 10 * time.Second
 )
 
+// change is a draft that is translated and validated.
+type change struct {
+	draft
+	files    []*sqljob.File
+	digest   []byte // that its job must have when the files are applied
+	replaces bool   // it gives a running view another meaning
+
+	answer *watershedv1.ReplayResponse // once its replay is asked for
+	replay *watershedv1.Generation     // nil if it needs none
+}
+
 // apply starts a draft's job, changes it in place, or replaces it. Even a sink may need that, if it changes what the job stores.
-func (s Session) apply(ctx context.Context, d draft) error {
-	files, err := d.translate(ctx, s.API, replays.Deployment(ctx, s.Client))
-	if err != nil {
+func (s Session) apply(ctx context.Context, d draft) error { return s.applyWithReaders(ctx, d, nil) }
+
+// prepare finds out how a draft's files can be applied. It changes nothing.
+func (s Session) prepare(ctx context.Context, d draft, files []*sqljob.File) (*change, error) {
+	x := &change{draft: d, files: files, digest: d.catalog.Digest(d.job)}
+	found, err := s.validate(ctx, files)
+	if (found.GetProblems() != nil || found.GetFindings().GetRefusal() != "") && x.digest != nil && !files[0].Pipe {
+		anew, failed := s.Client.ValidateReplay(ctx, files[0].Name, files[0].Text)
+		x.replaces = failed == nil && anew.GetProblems() == nil
+	}
+	keyJobs := d.catalog.KeyJobs(d.job)
+	switch refusal := found.GetFindings().GetRefusal(); {
+	case x.replaces && keyJobs != nil:
+		return nil, sql.Errorf(sql.Pos{}, sql.Unsupported, "DROP SINK first, or `watershed job export` and `watershed job apply --replace`",
+			"the sinks of %s need the jobs %s, which must be replaced together with it", d.job, strings.Join(keyJobs, ", "))
+	case x.replaces:
+		return x, nil
+	case err == nil && refusal != "" && d.pending: // a reader's refusal must come before anything changes
+		return nil, errors.New(refusal)
+	}
+	return x, err
+}
+
+// applyAll makes some changes in order, as `watershed job apply --replace` does. It switches no job before all replays have caught up.
+func (s Session) applyAll(ctx context.Context, all []*change) error {
+	then := &watershedv1.SwitchRequest{Force: s.ForcesSwitch, Together: lists.Map(all, func(x *change) string { return x.job })}
+	if err := s.replaceAll(ctx, lists.Filter(all, func(x *change) bool { return x.replaces }), then); err != nil {
 		return err
 	}
-	digest := d.catalog.Digest(d.job)
-	found, err := s.validate(ctx, files)
-	if (found.GetProblems() != nil || found.GetFindings().GetRefusal() != "") && digest != nil && !files[0].Pipe {
-		anew, failed := s.Client.ValidateReplay(ctx, files[0].Name, files[0].Text)
-		if failed == nil && anew.GetProblems() == nil {
-			return s.replace(ctx, d, files)
+	for _, x := range all {
+		if x.replaces {
+			if _, err := s.validate(ctx, x.files); err != nil {
+				return err
+			}
+		}
+		if err := s.enter(ctx, x.draft, x.files, x.digest); err != nil {
+			return err
 		}
 	}
-	if err != nil {
-		return err
-	}
-	return s.enter(ctx, d, files, digest)
+	return nil
 }
 
 // enter applies a draft's files if its job still has a digest, and deletes the key jobs that it no longer needs.
@@ -108,59 +143,87 @@ func (s Session) validate(ctx context.Context, files []*sqljob.File) (out *water
 	return out, err
 }
 
-// replace gives a running view another meaning, as `watershed job apply --replace` does.
-func (s Session) replace(ctx context.Context, d draft, files []*sqljob.File) error {
-	old, _ := lists.Find(d.catalog.Named(d.job), (*project.Object).Runs)
-	if keyJobs := d.catalog.KeyJobs(d.job); keyJobs != nil {
-		return sql.Errorf(sql.Pos{}, sql.Unsupported, "DROP SINK first, or `watershed job export` and `watershed job apply --replace`",
-			"the sinks of %s need the jobs %s, which must be replaced together with it", old.Name, strings.Join(keyJobs, ", "))
-	}
-	answer, err := s.Client.ReplayJob(ctx, &watershedv1.ReplayRequest{
-		FileName: files[0].Name, File: files[0].Text, IfChanged: true, KeepState: s.KeepsState, ThenSwitch: &watershedv1.SwitchRequest{},
-	})
-	if err != nil {
-		return err
-	}
-	digest := old.Digest
-	if replay := replays.Of(answer); replay != nil {
-		s.Notice(fmt.Sprintf("%s changes what it stores, so %s is computed beside it", d.job, replay.GetName()))
-		s.report(answer.GetWarnings(), nil)
-		if err := s.takeOver(ctx, old, replay); err != nil {
-			return s.abandon(ctx, answer, err)
+// replaceAll replays some views, and switches them. If it fails before the first switch, all are as before.
+func (s Session) replaceAll(ctx context.Context, all []*change, then *watershedv1.SwitchRequest) error {
+	abandon := func(err error) error {
+		for _, x := range all {
+			s.abandon(ctx, x.answer, err)
 		}
-		digest = new(sha256.Sum256(files[0].Text))[:]
-	}
-	if _, err := s.validate(ctx, files); err != nil {
 		return err
 	}
-	return s.enter(ctx, d, files, digest)
+	for _, x := range all {
+		if err := s.beginReplay(ctx, x, then); err != nil {
+			return abandon(err)
+		}
+	}
+	replayed := lists.Filter(all, func(x *change) bool { return x.replay != nil })
+	for _, x := range replayed {
+		if err := s.awaitReplay(ctx, x); err != nil {
+			return abandon(err)
+		}
+	}
+	for i, x := range replayed {
+		if err := s.switchOver(ctx, x, then); err != nil && i == 0 {
+			return abandon(err)
+		} else if err != nil {
+			s.Warn(fmt.Sprintf("%s is replaced, and %s is not yet: run the statement again", replayed[0].job, x.job))
+			return err
+		}
+	}
+	return nil
 }
 
-// takeOver waits for a replay, and switches to it.
-func (s Session) takeOver(ctx context.Context, old *project.Object, replay *watershedv1.Generation) error {
+func (s Session) beginReplay(ctx context.Context, x *change, then *watershedv1.SwitchRequest) (err error) {
+	x.answer, err = s.Client.ReplayJob(ctx, &watershedv1.ReplayRequest{
+		FileName: x.files[0].Name, File: x.files[0].Text, IfChanged: true, KeepState: s.KeepsState, ThenSwitch: then,
+	})
+	if x.replay = replays.Of(x.answer); err == nil && x.replay != nil {
+		s.Notice(fmt.Sprintf("%s changes what it stores, so %s is computed beside it", x.job, x.replay.GetName()))
+		s.report(x.answer.GetWarnings(), nil)
+	}
+	return inSettings(err)
+}
+
+// awaitReplay waits until a replay has caught up.
+func (s Session) awaitReplay(ctx context.Context, x *change) error {
 	// No statement changes the job while it has a replay. One that came just before has a sink that the replay lacks.
 	now, err := replays.Catalog(ctx, s.Client, true)
 	if err != nil {
 		return err
 	}
-	if !bytes.Equal(now.Digest(old.Job), old.Digest) {
-		return &sql.Error{Code: wrongState, What: "another client has changed job " + old.Job + " meanwhile: try again"}
+	if !bytes.Equal(now.Digest(x.job), x.digest) {
+		return &sql.Error{Code: wrongState, What: "another client has changed job " + x.job + " meanwhile: try again"}
 	}
 	follower := replays.Follower{Show: s.Client.ShowJobBriefly, Tell: s.Notice, GiveUpAfter: giveUpAfter}
-	if err := follower.Await(ctx, replay); err != nil {
+	if err := follower.Await(ctx, x.replay); err != nil {
 		return &sql.Error{Code: wrongState, What: err.Error(), Cause: err}
 	}
-	ctx, cancel := context.WithTimeout(ctx, giveUpAfter)
-	defer cancel()
-	out, err := replays.Switch(ctx, s.Client, &watershedv1.SwitchRequest{Name: old.Job, To: replay.GetName()}, s.Notice)
-	s.report(out.GetWarnings(), out.GetMissing())
-	return err
+	return nil
 }
 
-// abandon deletes the replay of a statement that has failed, so that the view is as before. It returns the statement's error.
-func (s Session) abandon(ctx context.Context, begun *watershedv1.ReplayResponse, err error) error {
-	if !begun.GetBegun() || errors.Is(err, client.ErrOutcomeUnknown) { // it is another client's, or may serve
+func (s Session) switchOver(ctx context.Context, x *change, then *watershedv1.SwitchRequest) error {
+	ctx, cancel := context.WithTimeout(ctx, giveUpAfter)
+	defer cancel()
+	in := proto.CloneOf(then)
+	in.Name, in.To = x.job, x.replay.GetName()
+	out, err := replays.Switch(ctx, s.Client, in, s.Notice)
+	s.report(out.GetWarnings(), out.GetMissing())
+	x.digest = new(sha256.Sum256(x.files[0].Text))[:]
+	return inSettings(err)
+}
+
+// inSettings adds the setting that stands for --force to a refusal which that flag overrides.
+func inSettings(err error) error {
+	if client.Detail(err).GetReason() != "needs force" {
 		return err
+	}
+	return &sql.Error{Code: wrongState, What: err.Error(), Expected: "SET force_switch = on, in place of --force", Cause: err}
+}
+
+// abandon deletes the replay of a statement that has failed, so that the view is as before. begun may be nil.
+func (s Session) abandon(ctx context.Context, begun *watershedv1.ReplayResponse, err error) {
+	if !begun.GetBegun() || errors.Is(err, client.ErrOutcomeUnknown) { // it is another client's, or may serve
+		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abandonWithin)
 	defer cancel()
@@ -174,5 +237,4 @@ func (s Session) abandon(ctx context.Context, begun *watershedv1.ReplayResponse,
 	} else {
 		s.Notice(name + " is deleted, and the view is unchanged")
 	}
-	return err
 }

@@ -51,10 +51,7 @@ func (s Session) define(ctx context.Context, d *sql.Define) error {
 		if err != nil {
 			return err
 		}
-		if err = s.apply(ctx, job); err == nil {
-			s.warnOfReaders(c, old, d)
-		}
-		return err
+		return s.applyWithReaders(ctx, job, old)
 	})
 }
 
@@ -88,12 +85,19 @@ func errExists(o *project.Object, at sql.Name) *sql.Error {
 	return sql.Errorf(at, code, "", "%s %q already exists", o.Kind, o.Name)
 }
 
-// declare stores a source, a plain view or a function.
+// declare stores a source, a plain view or a function. It does that last, so the same statement finds the readers again after a failure.
 func (s Session) declare(ctx context.Context, c *project.Catalog, d *sql.Define, old *project.Object) error {
 	if err := s.checkDeclaration(ctx, c, d); err != nil {
 		return err
 	}
 	_, name := sql.Created(d.What)
+	readers, err := s.prepareReaders(ctx, c, c.With(project.Definition{Name: name.Text, SQL: d.Text}), old)
+	if err == nil {
+		err = s.applyAll(ctx, readers)
+	}
+	if err != nil {
+		return err
+	}
 	in := &watershedv1.DeclareRequest{Name: name.Text, File: []byte(d.Text)}
 	if old != nil {
 		in.Expected = old.Digest
@@ -103,19 +107,7 @@ func (s Session) declare(ctx context.Context, c *project.Catalog, d *sql.Define,
 		return err
 	}
 	s.report(out.GetWarnings(), out.GetMissing())
-	s.warnOfReaders(c, old, d)
 	return nil
-}
-
-// warnOfReaders names the jobs that go on with an object as it was before a statement. old may be nil.
-func (s Session) warnOfReaders(c *project.Catalog, old *project.Object, d *sql.Define) {
-	if old == nil || sql.Format(old.Statement()) == sql.Format(d.What) {
-		return
-	}
-	if readers := lists.Filter(c.Dependents(old), (*project.Object).Runs); readers != nil {
-		slices.Reverse(readers)
-		s.Warn("these keep the earlier definition of " + old.Name + " until CREATE OR REPLACE is run for them, in this order: " + describe(readers...))
-	}
 }
 
 // draftJob returns the SQL of the job or pipe that a materialized view or a sink changes. old is what the statement replaces, or nil.
@@ -137,11 +129,16 @@ func draftJob(c *project.Catalog, d *sql.Define, old *project.Object) (draft, er
 	case old.Statement() == nil:
 		return draft{}, errNoSQL(old, name)
 	}
+	return draftOf(c, job, d, sinksOf(c, job)...), nil
+}
+
+// sinksOf returns the statements of a view's sinks, in the order of its SQL.
+func sinksOf(c *project.Catalog, job string) []string {
 	sinks := lists.Filter(c.Objects(sql.KindSink), func(o *project.Object) bool { return o.Job == job && !o.Pipe })
 	slices.SortFunc(sinks, func(a, b *project.Object) int {
 		return a.Statement().Place().Character - b.Statement().Place().Character
 	})
-	return draftOf(c, job, d, lists.Map(sinks, (*project.Object).SQL)...), nil
+	return lists.Map(sinks, (*project.Object).SQL)
 }
 
 func draftSink(c *project.Catalog, d *sql.Define, sink *sql.CreateSink, old *project.Object) (draft, error) {

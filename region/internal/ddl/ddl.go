@@ -49,8 +49,8 @@ type API struct {
 // Session is what a statement knows of its client.
 type Session struct {
 	API
-	// AcceptsMissingHistory and KeepsState are the flags of `watershed job apply`.
-	AcceptsMissingHistory, KeepsState bool
+	// AcceptsMissingHistory, KeepsState and ForcesSwitch are the flags of `watershed job apply`.
+	AcceptsMissingHistory, KeepsState, ForcesSwitch bool
 	// Notice and Warn take what the client should show at once.
 	Notice, Warn func(text string)
 }

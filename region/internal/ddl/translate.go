@@ -24,6 +24,8 @@ type draft struct {
 	// statement is the client's part of the text, and file is the name under which mistakes in it are reported. It may be nil.
 	statement *sql.Define
 	file      string
+	// pending says that the catalog has changes that are not applied yet.
+	pending bool
 }
 
 // draftOf returns the draft that begins with a client's statement.
@@ -34,6 +36,14 @@ func draftOf(c *project.Catalog, job string, d *sql.Define, more ...string) draf
 func (d draft) project(ctx context.Context, api API) project.Project {
 	p := replays.WithDeployed(ctx, api.Client, project.Project{Files: []project.File{{Name: d.job + ".sql", Text: []byte(d.text)}}})
 	p.Catalog = func() (*project.Catalog, error) { return d.catalog, nil }
+	if deployed := p.Deployed; d.pending {
+		p.Deployed = func(job string) (string, error) {
+			if text := d.catalog.SQLOf(job); text != "" {
+				return text, nil
+			}
+			return deployed(job)
+		}
+	}
 	return p
 }
 

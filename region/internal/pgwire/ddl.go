@@ -18,10 +18,11 @@ import (
 	"github.com/watershed-db/watershed/region/internal/ddl"
 )
 
-// The settings of these statements. The first two are the flags of `watershed job apply`.
+// The settings of these statements. The first three are the flags of `watershed job apply`.
 const (
 	acceptMissingHistory = "accept_missing_history"
 	keepState            = "keep_state"
+	forceSwitch          = "force_switch"
 	readOnlyByDefault    = "default_transaction_read_only"
 	readOnly             = "transaction_read_only"
 )
@@ -89,6 +90,7 @@ func (c *session) ddlSession() ddl.Session {
 	return ddl.Session{
 		API: *c.api, Notice: tell("NOTICE", success), Warn: tell("WARNING", "01000"),
 		AcceptsMissingHistory: c.settings.now[acceptMissingHistory] == "on", KeepsState: c.settings.now[keepState] == "on",
+		ForcesSwitch: c.settings.now[forceSwitch] == "on",
 	}
 }
 

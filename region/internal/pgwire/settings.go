@@ -59,6 +59,7 @@ var known = []setting{
 	{"is_superuser", "off", true, either("off")},
 	{"jit", "off", false, nil},
 	{keepState, "off", false, nil},
+	{forceSwitch, "off", false, nil},
 	{"lock_timeout", "0", false, nil},
 	{"max_identifier_length", "255", false, either("255")},
 	{"max_index_keys", "32", false, either("32")},
@@ -225,7 +226,7 @@ func (s *settings) assign(name, value string) error {
 	switch _, isTime := parseTimeout(value); {
 	case err != nil:
 		return err
-	case k.name == acceptMissingHistory || k.name == keepState || (s.writable && (k.name == readOnlyByDefault || k.name == readOnly)):
+	case k.name == acceptMissingHistory || k.name == keepState || k.name == forceSwitch || (s.writable && (k.name == readOnlyByDefault || k.name == readOnly)):
 		if value = booleans[strings.ToLower(value)]; value == "" {
 			return errorf(sql.WrongValue, "on or off", "parameter %q requires a Boolean value", k.name)
 		}

@@ -1,6 +1,7 @@
 package switching
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -66,7 +67,7 @@ func (v View) Decide(h registry.Hold, now int64) (Decision, error) {
 	siblings := v.siblings(to, after)
 	d.Correction = after < v.closed() || to.global() || slices.ContainsFunc(siblings, (*Generation).global)
 	d.Warnings = append(v.warnings(to, h, after), v.sparedWarnings(to, h)...)
-	d.Tear = v.sew(&d.Lineage, to, h, after)
+	d.Tear = cmp.Or(v.sew(&d.Lineage, to, h, after), mismatch(v.before(to, after), to, after))
 	if err := v.keepHistory(&d, to, h, after); err != nil {
 		return d, err
 	}
@@ -279,6 +280,22 @@ func (v View) fits(to *Generation, correction bool) error {
 	return nil
 }
 
+// mismatch returns why the rows of one generation up to a boundary and those of another after it don't add up to either's, or "".
+func mismatch(old, to *Generation, after int64) string {
+	switch {
+	case old == to || after == crdt.MinTime || to.folds():
+	case pairsUnlike(old, to):
+		return "the join's key, on or where has changed"
+	case !old.Job.SessionsLike(to.Job):
+		return "the gap, the key or the filter of the sessions has changed"
+	case to.floor(after) != after:
+		return fmt.Sprintf("the windows of %s and %s share no boundary", old.Label(), to.Label())
+	case old.placesLateRecordsUnlike(to):
+		return "out_of_orderness has changed, which decides the slices of a select's late records"
+	}
+	return ""
+}
+
 // warnings names no time: a call tells those of its forecast, whose boundary may be an earlier one.
 func (v View) warnings(to *Generation, h registry.Hold, after int64) (list []string) {
 	if len(h.Without) > 0 {
@@ -292,22 +309,10 @@ func (v View) warnings(to *Generation, h registry.Hold, after int64) (list []str
 	if old != to && after != crdt.MinTime && old.Rate == 0 && !old.Retired && old.Final < old.floor(after) {
 		list = append(list, fmt.Sprintf("%s is paused, and its windows up to the boundary may still get records: watershed job resume %[1]s", old.Label()))
 	}
-	if old != to && after != crdt.MinTime && old.placesLateRecordsUnlike(to) {
-		list = append(list, "a select goes by its slices, and out_of_orderness has changed: late records around the boundary can be repeated, or missed")
-	}
 	if old != to && after != crdt.MinTime && !h.ByOffset && byRecord(old, to) {
 		list = append(list, whyNotByOffset(old, to))
 	}
-	if after != crdt.MinTime && pairsUnlike(old, to) {
-		list = append(list, "the join's key, on or where has changed: a record that waits for a partner at the boundary can be repeated, or missed")
-	}
-	switch {
-	case old == to || after == crdt.MinTime || to.folds():
-	case old.gridless() || to.gridless():
-		list = append(list, "sessions go by their end: if the gap or a filter has changed, those around the boundary can overlap, or be missed")
-	case to.floor(after) != after:
-		list = append(list, fmt.Sprintf("the windows of %s and %s share no boundary: those around the switch overlap", old.Label(), to.Label()))
-	case old.floor(old.Closed) < after && to.Closed >= after:
+	if old != to && !old.gridless() && !to.gridless() && after != crdt.MinTime && old.floor(old.Closed) < after && to.Closed >= after {
 		list = append(list, fmt.Sprintf("%s has not closed all its windows up to the boundary: if it is stuck, switch again with an earlier --at",
 			old.Label()))
 	}

@@ -101,8 +101,8 @@ func TestASwitchGetsItsBoundary(t *testing.T) {
 			next, 40 * second, false, "if it is stuck"},
 		"next warns if the old one is paused too early": {tens, tens, func(old, _ *Generation) { old.Rate, old.Final = 0, 29*second },
 			next, 30 * second, false, "job resume j-v1"},
-		"next without a common boundary": {tens, "window: {tumbling: 10s, offset: 5s}", nil, next, 30 * second, false, "share no boundary"},
-		"next of sessions":               {sessions, sessions, nil, next, 35 * second, false, "sessions go by their end"},
+		"next without a common boundary": {tens, "window: {tumbling: 10s, offset: 5s}", nil, next, 30 * second, false, ""},
+		"next of sessions":               {sessions, sessions, nil, next, 35 * second, false, ""},
 		"next of a fold is the greater watermark": {fold, fold, func(_, g *Generation) { g.Closed = 37 * second },
 			next, 37 * second, false, ""},
 		"a global window has none":  {global, global, nil, next, crdt.MinTime, true, ""},
@@ -132,6 +132,21 @@ func TestASwitchGetsItsBoundary(t *testing.T) {
 				t.Errorf("after %d, changed: %v, a correction: %v, warnings %q", got.After, d.Changed, d.Correction, warned)
 			}
 		})
+	}
+}
+
+func TestASwitchTearsRowsIfItsWindowsDoNotMeet(t *testing.T) {
+	for _, c := range []struct{ old, new, tear string }{
+		{tens, "window: {tumbling: 4s}", ""},
+		{sessions, sessions, ""},
+		{tens, "window: {tumbling: 10s, offset: 5s}", "share no boundary"},
+		{sessions, "window: {session: 5s}", "the gap"},
+		{tens, sessions, "the gap"},
+	} {
+		d := replayed(t, c.old, c.new, 35*second).mustDecide(t, v2, registry.NextWindow)
+		if !strings.Contains(d.Tear, c.tear) || (d.Tear == "") != (c.tear == "") {
+			t.Errorf("from %s to %s the tear is %q, want %q", c.old, c.new, d.Tear, c.tear)
+		}
 	}
 }
 

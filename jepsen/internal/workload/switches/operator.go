@@ -110,6 +110,7 @@ func (o *operator) switchTo(ctx context.Context, c tables.Caller, in *watershedv
 		ctx, cancel = context.WithTimeout(ctx, impatience)
 		defer cancel()
 	}
+	in.Force = o.job.window == session // the versions have other filters, though only of whole keys
 	out, err := o.lineage.Switch(ctx, o.stage, c.Client, in)
 	if out.GetChanged() {
 		o.switched++

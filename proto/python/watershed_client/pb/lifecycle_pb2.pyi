@@ -388,6 +388,7 @@ class SwitchRequest(_message.Message):
     UNDO_FIELD_NUMBER: _builtins.int
     FORCE_FIELD_NUMBER: _builtins.int
     DROP_HISTORY_FIELD_NUMBER: _builtins.int
+    TOGETHER_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     """of the job"""
     to: _builtins.str
@@ -401,7 +402,7 @@ class SwitchRequest(_message.Message):
     undo: _builtins.bool
     """switch back, at the boundary of the last switch"""
     force: _builtins.bool
-    """switch a fold or a join although rows around the boundary are then missing or repeated"""
+    """switch although rows around the boundary are then missing or repeated, or a reader keeps the old definition"""
     @_builtins.property
     def without(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """regions that are not asked"""
@@ -409,6 +410,10 @@ class SwitchRequest(_message.Message):
     @_builtins.property
     def drop_history(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """Switch although the generation lacks records of these regions, which are lost or removed or have a sealed log."""
+
+    @_builtins.property
+    def together(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """The jobs that the caller changes along with this one. Any other view that reads it must have its new definition, at least in a replay."""
 
     def __init__(
         self,
@@ -421,10 +426,11 @@ class SwitchRequest(_message.Message):
         undo: _builtins.bool = ...,
         force: _builtins.bool = ...,
         drop_history: _abc.Iterable[_builtins.str] | None = ...,
+        together: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_after_ms", b"_after_ms", "_keep_ms", b"_keep_ms", "after_ms", b"after_ms", "keep_ms", b"keep_ms"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_after_ms", b"_after_ms", "_keep_ms", b"_keep_ms", "after_ms", b"after_ms", "drop_history", b"drop_history", "force", b"force", "keep_ms", b"keep_ms", "name", b"name", "to", b"to", "undo", b"undo", "without", b"without"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_after_ms", b"_after_ms", "_keep_ms", b"_keep_ms", "after_ms", b"after_ms", "drop_history", b"drop_history", "force", b"force", "keep_ms", b"keep_ms", "name", b"name", "to", b"to", "together", b"together", "undo", b"undo", "without", b"without"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__after_ms: _TypeAlias = _typing.Literal["after_ms"]  # noqa: Y015
     _WhichOneofArgType__after_ms: _TypeAlias = _typing.Literal["_after_ms", b"_after_ms"]  # noqa: Y015

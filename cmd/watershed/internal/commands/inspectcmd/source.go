@@ -47,6 +47,7 @@ var advice = map[log.Cause]string{
 	log.Truncated:     "the log lost records that were read already: `source seal --from OFFSET` goes on behind them",
 	log.Rewritten:     "other records stand where some were read already: `source seal --from OFFSET` goes on with the first of them",
 	log.UnusableCopy:  "have `watershed mirror` copy the topic",
+	log.ForeignCopies: "reconfigure MirrorMaker, and `source seal --from OFFSET` goes on behind its copies",
 	log.UnknownTopic:  "make the topic, or have it mirrored where this is a copy",
 }
 

@@ -81,6 +81,7 @@ func (o *replaceOptions) applyAll(ctx context.Context, cmd *cobra.Command, c *cl
 		return err
 	}
 	opened, err := project.Jobs(all)
+	o.switchTo.Together = jobsOf(opened)
 	problems := []error{err}
 	var changes []change
 	replayed := map[*sqljob.File]bool{}
@@ -110,6 +111,11 @@ func (o *replaceOptions) applyAll(ctx context.Context, cmd *cobra.Command, c *cl
 		return printChanges(cmd, f, changes)
 	}
 	return ofJobs.applyEach(cmd, f, batches, func(b batch) ([]applyResult, error) { return o.apply(ctx, cmd, c, f, b) })
+}
+
+// jobsOf returns the jobs among some files that were translated from SQL.
+func jobsOf(files []*sqljob.File) []string {
+	return lists.Map(lists.Filter(files, func(f *sqljob.File) bool { return f.Job != "" }), func(f *sqljob.File) string { return f.Job })
 }
 
 // unanswered reports whether a call has failed for want of a node.
@@ -298,7 +304,8 @@ func (o *replaceOptions) switchBack(ctx context.Context, cmd *cobra.Command, c *
 	if !bytes.Equal(shown.GetJob().GetGeneration(), r.generation.GetId()) {
 		return errors.New("another client has switched the job to a different version in the meantime; check the job with `watershed job show` before you try again")
 	}
-	back, err := switchJob(ctx, cmd, c, &watershedv1.SwitchRequest{Name: r.Replay.Job, Undo: true, Without: o.switchTo.GetWithout()}, true)
+	undo := &watershedv1.SwitchRequest{Name: r.Replay.Job, Undo: true, Without: o.switchTo.GetWithout(), Together: o.switchTo.GetTogether()}
+	back, err := switchJob(ctx, cmd, c, undo, true)
 	cli.Warn(cmd, r.Replay.Job, back.Warnings)
 	return err
 }

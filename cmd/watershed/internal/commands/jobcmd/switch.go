@@ -32,7 +32,7 @@ func switchFlags(cmd *cobra.Command) *switchOptions {
 		"a time in the past corrects the sinks")
 	cmd.Flags().DurationVar(&o.keep, "keep", time.Hour, "the minimum time that the replaced generation keeps running")
 	cmd.Flags().StringSliceVar(&o.without, "without", nil, "don't wait for this unreachable `REGION`; what it emits meanwhile is corrected when it returns")
-	cmd.Flags().BoolVar(&o.force, "force", false, "switch a stuck fold or a join, even if rows near the boundary are then missed or duplicated")
+	cmd.Flags().BoolVar(&o.force, "force", false, "switch even if rows near the boundary are then missed or duplicated, or other views keep the old definition")
 	cmd.Flags().StringSliceVar(&o.drop, "drop-history", nil, "accept that the new generation lacks records of this `REGION`, because it is lost or removed, or its partitions were sealed")
 	return o
 }
