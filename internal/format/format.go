@@ -97,9 +97,10 @@ const (
 
 	Declarations = 19 // the catalog keeps sources, views and functions of SQL, and jobs may be applied on a condition
 
-	Defaults = 20 // job files have one set of defaults; processor/migrate converts those of earlier formats
-	Skips    = 20 // an operator may skip the records at which a partition stops
-	Withheld = 20 // a stage knows which of its input's windows have withheld rows, and a leader notes those of its shard
+	Defaults  = 20 // job files have one set of defaults; processor/migrate converts those of earlier formats
+	Skips     = 20 // an operator may skip the records at which a partition stops
+	Withheld  = 20 // a stage knows which of its input's windows have withheld rows, and a leader notes those of its shard
+	ItemOrder = 20 // jobs have the functions nulls_last and json_spaced
 )
 
 // Commits names a commit that writes each format. Tests of upgrades build it, and open what it wrote.

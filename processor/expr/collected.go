@@ -31,3 +31,18 @@ func fnDeduplicate(list, _, _ crdt.Value) (crdt.Value, string) {
 	}
 	return crdt.ListOf(items...), ""
 }
+
+// fnNullsLast puts before each item whether it is null, also in the lists within. The result nests no deeper than the list.
+func fnNullsLast(list, _, _ crdt.Value) (crdt.Value, string) {
+	if list.Kind() != crdt.KindList {
+		return list, otherForm
+	}
+	var items []crdt.Value
+	for item := range list.Items() {
+		if item.Kind() == crdt.KindList {
+			item, _ = fnNullsLast(item, item, item)
+		}
+		items = append(items, crdt.Bool(item.IsNull()), item)
+	}
+	return crdt.ListOf(items...), ""
+}

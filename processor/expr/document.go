@@ -132,6 +132,14 @@ func sortKeyOfJSON(text string) (_ string, ok bool) {
 	return jsonpath.SortsLast + text, !jsonpath.TooDeep(text)
 }
 
+func (l limit) fnJSONSpaced(x, _, _ crdt.Value) (crdt.Value, string) {
+	v := jsonpath.Read(x.Text())
+	if kind := v.Kind(); kind != "object" && kind != "array" {
+		return jsonText(v), ""
+	}
+	return l.text(v.Spaced())
+}
+
 // whyNoJSON returns the reason for a text that is not valid.
 func whyNoJSON(text string) string {
 	if jsonpath.TooDeep(text) {

@@ -54,6 +54,10 @@ var listFunctions = []function{
 		sql:     []string{"uncut"}, inSQL: "used by `string_agg`",
 	},
 	{
+		name: "nulls_last", subject: "an ORDER BY", since: format.ItemOrder, usage: "nulls_last(list)", takes: []Type{Null | List}, gives: List, evaluate: fnNullsLast,
+		doc: "a list that sorts as if null items were the greatest", inSQL: "used by `ORDER BY`",
+	},
+	{
 		name: "hash_bucket", since: format.Broadcasts, usage: "hash_bucket(list, n)",
 		takes: []Type{Null | List, Integer}, gives: Number, numbers: Integers, evaluate: fnHashBucket,
 		doc: "a hash of the list, from 0 to n - 1", sql: []string{"hash_bucket"}, inSQL: "used by joins without an equality",

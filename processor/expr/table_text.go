@@ -263,6 +263,11 @@ var jsonFunctions = []function{
 		doc: "likewise, a string that sorts as `jsonb` does", inSQL: "used by `<` and `ORDER BY`",
 	},
 	{
+		name: "json_spaced", since: format.ItemOrder, usage: "json_spaced(text)", takes: []Type{Text}, gives: Text | Null,
+		within: func(l limit) evaluator { return l.fnJSONSpaced }, sql: []string{"json_spaced"},
+		doc: "like `json_text`, but objects and arrays are printed as in RisingWave", inSQL: "used by its `->>`",
+	},
+	{
 		name: "json_pair", subject: "jsonb_object_agg", since: format.Documents, usage: "json_pair(name, text)",
 		takes: []Type{Text | Null, Text | Null}, nulls: true, gives: Text, within: func(l limit) evaluator { return l.fnJSONPair },
 		doc: "an object of one field. A null name is an error", inSQL: "used by `jsonb_object_agg`",

@@ -135,7 +135,7 @@ func (s *stage) identity(at sql.Node) (by []sql.Expr, _ error) {
 		columns = lists.Filter(s.in.columns, func(c *column) bool { return s.in.isEventTime(c.at(at)) })
 	}
 	for _, c := range columns {
-		by = append(by, callAt(at, "sort_key", c.at(at)))
+		by = append(by, callAt(at, scalar.NullsFirst, c.at(at)))
 	}
 	return by, nil
 }

@@ -269,7 +269,7 @@ func wasEventTime(e sql.Expr) bool {
 	return c != nil && c.source != nil && c.source.isEventTime(e)
 }
 
-// by returns the one value that rows are ranked by, and whether the greatest comes first. Null comes last, unless NULLS FIRST is written.
+// by returns the one value that rows are ranked by, and whether the greatest comes first.
 func (r *ranking) by(s *stage) (_ scalar.Expr, greatest bool, err error) {
 	order := r.order
 	if len(order) == 0 {
@@ -294,7 +294,7 @@ func (r *ranking) by(s *stage) (_ scalar.Expr, greatest bool, err error) {
 	for i, o := range order {
 		x, ok := terms[i], true
 		// Null is the least of all values.
-		if nullsFirst := o.SaysNulls && o.NullsFirst; nullsFirst == greatest && !s.neverNull(o.Expr) {
+		if o.NullsFirst == greatest && !s.neverNull(o.Expr) {
 			parts = append(parts, scalar.IsNull(x))
 		}
 		if o.Descending != greatest {

@@ -1,6 +1,7 @@
 package sqljob
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -95,6 +96,9 @@ func writeRecords(t *testing.T, dir string) (script string) {
 
 // forSQLite returns a query in SQLite's words. Times are milliseconds there.
 func forSQLite(query string) string {
+	query = regexp.MustCompile(` DESC( NULLS \w+)?`).ReplaceAllStringFunc(query, func(order string) string {
+		return cmp.Or(map[string]string{" DESC": " DESC NULLS FIRST"}[order], order)
+	})
 	if _, own, ok := strings.Cut(query, "-- SQLite"); ok {
 		return own
 	}

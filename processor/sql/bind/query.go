@@ -275,12 +275,14 @@ func (sc *Scope) sorted(e sql.Expr, out Rows, selected func(i int) sql.Expr) sql
 	}
 	if i >= 0 {
 		sc.measure(selected(i))
-		return selected(i)
+		return sc.SortedBy(meaning.Typed{Expr: selected(i), Type: out.Columns[i].Type})
 	}
 	qualified := *sc // or an item of the same name would be meant
 	qualified.joins = true
 	qualified.Stamps = true
-	return meaning.Unnamed(qualified.Expr(e).Expr)
+	x := qualified.Expr(e)
+	x.Expr = meaning.Unnamed(x.Expr)
+	return sc.SortedBy(x)
 }
 
 func (sc *Scope) orderBy(q *sql.Select, out Rows, selected func(i int) sql.Expr) (order []sql.Order) {

@@ -270,8 +270,6 @@ func TestARecordThatWouldGiveAnotherValueIsInvalid(t *testing.T) {
 		{flink, "REGEXP(s, '(?m)^a')", `"b\na"`, "true", `"b\ra"`, "other lines"},
 		{flink, `REGEXP(s, '\ba')`, `"€a"`, "true", `"éa"`, "bounds of words"},
 		{flink, "TRY_CAST(s AS DOUBLE)", `"nan"`, "null", `"NaN"`, "NaN"},
-		{risingWave, "s ->> 'a'", `{"a":1}`, "1", `{"a":[1,2]}`, "nested JSON"},
-		{risingWave, "(s ->> 'a')::jsonb ->> 0", `{"a":[1]}`, "1", `{"a":[{}]}`, "nested JSON"},
 	} {
 		rows, leftOut := runOn(t, fmt.Sprintf("{\"s\":%s}\n{\"s\":%s}\n", c.good, c.bad), c.table+"SELECT "+c.expr+" AS x FROM t")
 		if rows != "(x="+c.want+")" || !strings.Contains(leftOut, c.why) {

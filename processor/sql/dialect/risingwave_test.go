@@ -54,9 +54,8 @@ func TestRisingWavesInnermostFailureIsNull(t *testing.T) {
 
 func TestAValueThatOnlyRisingWaveHasIsNotTakenForNull(t *testing.T) {
 	for e, why := range map[string]string{
-		"length(b) / n": "nested JSON",
-		"s::double":     "NaN",
-		"s::numeric":    "NaN",
+		"s::double":  "NaN",
+		"s::numeric": "NaN",
 		"length(repeat(s, n * 1000000))::bigint + 1": "10 MiB",
 	} {
 		rows, leftOut := runOn(t, probeRecord, probeSource+"SELECT "+e+" AS x FROM (SELECT n, doc ->> 'b' AS b, doc ->> 's' AS s FROM t)")
@@ -68,6 +67,8 @@ func TestAValueThatOnlyRisingWaveHasIsNotTakenForNull(t *testing.T) {
 
 func TestRisingWavesFunctionsGiveItsValues(t *testing.T) {
 	checkValues(t, [][2]string{
+		{`doc ->> 'b' = '[1, "x", {"c": 2, "d": 3}]'`, "true"},
+		{"(doc ->> 'b')::jsonb -> 2 ->> 'd'", "3"},
 		{"array_length(empty, 1)", "0"},
 		{"array_length(cube, n)", "null"},
 		{"cardinality(cube)", "4"},

@@ -129,7 +129,8 @@ func (w *rewriting) call(e *sql.Call) Typed {
 
 func (w *rewriting) orders(list []sql.Order) (out []sql.Order) {
 	for _, o := range list {
-		o.Expr = Unnamed(w.expr(o.Expr).Expr)
+		x := w.expr(o.Expr)
+		o.Expr = w.SortedBy(Typed{Unnamed(x.Expr), x.Type})
 		out = append(out, w.Order(o))
 	}
 	return out

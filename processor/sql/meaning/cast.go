@@ -214,7 +214,6 @@ const hasZone = `:[\d.]+\s*[^\d.:\s]`
 
 // postgresCast casts as RisingWave does.
 func (w *rewriting) postgresCast(x Typed, to Type) Typed {
-	x = inAnySpelling(x) // a cast to text does not come here
 	from := x.Type
 	s, isWritten := written(x)
 	switch {

@@ -48,18 +48,3 @@ func (h hazard) before(write writer) writer {
 		return write(w, c, args)
 	}
 }
-
-const respelled = "RisingWave prints nested JSON otherwise: use ->"
-
-// jsonText returns a part of some JSON as a text. RisingWave prints an object or an array in its own way, so those fail.
-func jsonText(part Typed) Typed {
-	return guarded(around(part, textType, "$1 #>> '{}'"), around(part, booleanType, "jsonb_typeof($1) IN ('object', 'array')"), respelled)
-}
-
-// inAnySpelling takes the guard off a result of jsonText. Other values stay.
-func inAnySpelling(x Typed) Typed {
-	if c, ok := x.Expr.(*sql.Case); ok && c.Else != nil && sql.Equal(c, guarded(Typed{Expr: c.Else}, Typed{Expr: c.When[0]}, respelled).Expr) {
-		x.Expr = c.Else
-	}
-	return x
-}

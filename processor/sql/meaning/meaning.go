@@ -12,6 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // Engine is a system whose SQL is read.
@@ -83,6 +84,14 @@ func (r Rewriter) Order(o sql.Order) sql.Order {
 		o.NullsFirst = o.Descending == (r.Engine == RisingWave)
 	}
 	return o
+}
+
+// SortedBy returns what an ORDER BY compares. To Flink null is the least value within arrays and rows too.
+func (r Rewriter) SortedBy(x Typed) sql.Expr {
+	if r.Engine == Flink && (x.Type.kind == array || x.Type.kind == row) {
+		return sql.Fill(x.Expr, scalar.NullsFirst+"($1)", x.Expr)
+	}
+	return x.Expr
 }
 
 // rewriting keeps the first error. After it, all that is rewritten is null.

@@ -12,7 +12,7 @@ import (
 func (w *rewriting) unary(e *sql.Unary) Typed {
 	x := w.expr(e.X)
 	if e.Op == "IS NULL" {
-		x = inAnySpelling(Typed{Unnamed(x.Expr), x.Type})
+		x.Expr = Unnamed(x.Expr)
 	}
 	out := Typed{&sql.Unary{Pos: e.Pos, Op: e.Op, X: x.Expr}, booleanType}
 	if e.Op != "-" && e.Op != "+" {

@@ -79,7 +79,6 @@ func (w *rewriting) timeOrNull(x Typed, to Type) Typed {
 
 // castOrNull is postgresCast with null for the values that RisingWave can't cast.
 func (w *rewriting) castOrNull(x Typed, to Type) Typed {
-	x = inAnySpelling(x)
 	switch from := x.Type; {
 	case from.kind == jsonb && to.kind == boolean:
 		return around(x, to, "CASE $1::text WHEN 'true' THEN true WHEN 'false' THEN false END")

@@ -35,7 +35,7 @@ func (l *level) asKey(t *term) (*term, error) {
 
 // ordered returns a term whose values a sortKey can compare in place of those of t.
 func (l *level) ordered(t *term) (*term, error) {
-	if !t.Type.HasJSON() && !t.Type.IsInet() {
+	if !t.Type.NeedsOrdering() {
 		return t, nil
 	}
 	return l.compile(scalar.Ordered(t.Expr), t.at)

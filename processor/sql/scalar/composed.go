@@ -78,7 +78,7 @@ func ranks(c *sql.Call) (_ sql.Expr, descending bool) {
 		}
 		by.Args = append(by.Args, sql.Fill(c, "sort_key($1)", o.Expr))
 	}
-	return by, c.OrderBy[0].Descending
+	return sql.Fill(c, NullsFirst+"($1)", by), c.OrderBy[0].Descending
 }
 
 // listed returns the list of all that a call takes, in its order. Only collect leaves nulls out.
@@ -138,9 +138,13 @@ func OfIntervals(c *sql.Call, s Scope) sql.Expr {
 	return compose(c, "justify_hours("+c.Name+"(sort_key($1)) * (INTERVAL '1 ms' / 1000))", c.Args...)
 }
 
+// NullsFirst is the function that gives a sort key in which null items are the least, as they are in a job file and in Flink.
+const NullsFirst = "nulls_first"
+
 // composingFunctions are those that only compositions need.
 var composingFunctions = map[string]function{
 	"sort_key": {"sort_key(x)", []Kind{Any}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr { return SortKey(x[0]) }},
+	NullsFirst: {NullsFirst + "(x)", []Kind{Any}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr { return withNullsFirst(Pack(x[0])) }},
 	"or_zero":  {"or_zero(x)", []Kind{Any}, 0, orZero},
 
 	listedValues: {listedValues, []Kind{List, List}, 1, valuesOfList},

@@ -71,8 +71,26 @@ func keyAs(x Expr, of Type) Expr {
 	return atJSON("json_canonical", x, of, x.Type)
 }
 
-// Ordered returns what sorts as x does in SQL. It is x unless that has JSON, or is an INET.
+// Ordered returns what sorts as x does in SQL. It is x unless its type NeedsOrdering.
 func Ordered(x Expr) Expr {
+	ordered := withNullsFirst(x)
+	if !x.Type.hasItems() || x.Equal(Null) {
+		return ordered
+	}
+	return Call("nulls_last", ordered.Type, ordered)
+}
+
+// NeedsOrdering reports whether the values of a type sort otherwise in SQL than in a job file: JSON, INET, and what may have null items.
+func (t Type) NeedsOrdering() bool { return t.HasJSON() || t.IsInet() || t.hasItems() }
+
+// hasItems reports whether the type is an array or a row of SQL, and no list that only the translation makes.
+func (t Type) hasItems() bool { return t.Kind == List && cmp.Or(t.Nested, t.inner) != nil }
+
+// withNullsFirst is Ordered, except that null items stay the least.
+func withNullsFirst(x Expr) Expr {
+	if x.Type.hasItems() {
+		return orderedAs(x, x.Type).As(Type{Kind: List})
+	}
 	if x.Type.IsInet() {
 		return inetOrder(x)
 	}
@@ -88,7 +106,7 @@ func SortKey(x Expr) Expr { return Ordered(Pack(x)) }
 
 // needsSortKey reports whether the values of a type don't sort as they are.
 func needsSortKey(t Type) bool {
-	return t.sortsPacked() || t.IsInet() || t.HasJSON()
+	return t.sortsPacked() || t.NeedsOrdering()
 }
 
 // comparedAs returns operands in the form that keyAs or orderedAs gives them, if one of them has JSON.

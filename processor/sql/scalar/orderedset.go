@@ -123,6 +123,9 @@ func (t *translator) orderedSet(c *sql.Call) Aggregate {
 	if x.Type.HasJSON() && c.Name != "mode" {
 		t.fail(c, sql.Unsupported, "a number or a text, such as (doc ->> 'n')::numeric", "%s of JSON is not supported", c.Name)
 	}
+	if x.Type.hasItems() && c.Name != "mode" {
+		t.fail(c, sql.Unsupported, "one of its items", "%s of an array or a row is not supported", c.Name)
+	}
 	if x.Type.IsInet() && c.Name != "mode" {
 		t.fail(c, sql.Unsupported, "min or max", "%s of inet is not supported", c.Name)
 	}
