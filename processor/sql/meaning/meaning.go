@@ -12,7 +12,6 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // Engine is a system whose SQL is read.
@@ -89,7 +88,7 @@ func (r Rewriter) Order(o sql.Order) sql.Order {
 // SortedBy returns what an ORDER BY compares. To Flink null is the least value within arrays and rows too.
 func (r Rewriter) SortedBy(x Typed) sql.Expr {
 	if r.Engine == Flink && (x.Type.kind == array || x.Type.kind == row) {
-		return sql.Fill(x.Expr, scalar.NullsFirst+"($1)", x.Expr)
+		return sql.Fill(x.Expr, "nulls_first($1)", x.Expr)
 	}
 	return x.Expr
 }
