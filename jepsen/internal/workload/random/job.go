@@ -152,6 +152,9 @@ func (j *job) applyNewest(ctx context.Context, endpoints []string) error {
 		at = "next"
 	}
 	args := []string{"job", "apply", j.path(j.newest), "--replace", "--abandon", "--from", "earliest", "--at", at, "--keep", "1s"}
+	if at == "next" { // the new filter leaves no event out, which a switch of sessions or an outer join can't know
+		args = append(args, "--force")
+	}
 	for _, r := range j.stage.Cluster.DataRegions() {
 		if !slices.ContainsFunc(r.Nodes, (*cluster.Node).Runs) {
 			args = append(args, "--without", r.Name)
