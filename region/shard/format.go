@@ -24,14 +24,11 @@ func commandFormat(c Command) byte {
 	if needs := max(registry.LineageFormat(c), registry.SkipFormat(c)); needs > 0 {
 		return byte(needs)
 	}
-	if hasFeed(c, func(f *Feed) bool { return f.Withheld.Any }) {
-		return format.Withheld
-	}
 	if x, ok := c.(interface{ Parted() bool }); ok && x.Parted() {
 		return format.TableParts
 	}
-	if hasFeed(c, func(f *Feed) bool { return f.Cut != 0 }) {
-		return format.Consistent
+	if needs := feedFormat(c); needs > 0 {
+		return needs
 	}
 	if x, ok := c.(*Feeds); ok && x.HasSlots() {
 		return format.SharedFeeds
@@ -91,6 +88,17 @@ func commandFormat(c Command) byte {
 		return max(rules[kind(c)].format, format.DrawnActors)
 	}
 	return rules[kind(c)].format
+}
+
+// feedFormat returns the format that a command's Feeds need for withheld rows or a cut, or 0.
+func feedFormat(c Command) byte {
+	switch {
+	case hasFeed(c, func(f *Feed) bool { return f.Withheld.Any }):
+		return format.Withheld
+	case hasFeed(c, func(f *Feed) bool { return f.Cut != 0 }):
+		return format.Consistent
+	}
+	return 0
 }
 
 // hasFeed reports whether a command has a Feed that passes a test.

@@ -147,12 +147,13 @@ func (w *overInput) tooLong(i int) error {
 
 // loadResult puts a frame's result into the Output's Fields. It fails if that exceeds a limit.
 func (w *overInput) loadResult(i int, f interface{ Result() (crdt.Value, bool) }) error {
-	var cut bool
-	if w.out.Fields[i], cut = f.Result(); !cut {
+	v, cut := f.Result()
+	w.out.Fields[i] = v
+	if !cut {
 		return nil
 	}
 	limit := rows.ListCut
-	if w.out.Fields[i].IsNull() {
+	if v.IsNull() {
 		limit = rows.TopKCut
 	}
 	return fmt.Errorf("over.values.%s: %w", w.Frames[i].Name, &rows.LimitError{Limit: limit, Reason: limit.String()})

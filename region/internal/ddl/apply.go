@@ -177,7 +177,8 @@ func (s Session) beginReplay(ctx context.Context, x *change, then *watershedv1.S
 	x.answer, err = s.Client.ReplayJob(ctx, &watershedv1.ReplayRequest{
 		FileName: x.files[0].Name, File: x.files[0].Text, IfChanged: true, KeepState: s.KeepsState, ThenSwitch: then,
 	})
-	if x.replay = replays.Of(x.answer); err == nil && x.replay != nil {
+	x.replay = replays.Of(x.answer)
+	if err == nil && x.replay != nil {
 		s.Notice(fmt.Sprintf("%s changes what it stores, so %s is computed beside it", x.job, x.replay.GetName()))
 		s.report(x.answer.GetWarnings(), nil)
 	}

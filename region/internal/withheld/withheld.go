@@ -84,7 +84,8 @@ func (w *Watch) recheck(ctx context.Context) (err error) {
 			continue
 		}
 		edges := lists.Filter(g.Plan.AllEdges(), func(e plan.Edge) bool { return e.From == id.Number })
-		if w.stages[id], err = snap.Recheck(g, edges, x, ctx.Err); err != nil {
+		w.stages[id], err = snap.Recheck(g, edges, x, ctx.Err)
+		if err != nil {
 			return fmt.Errorf("check whether rows of job %s still exceed a limit: %w", g.Plan.Name, err)
 		}
 		if w.stages[id].Row == nil {
