@@ -27,7 +27,7 @@ func (in *dataset) scan(group bool) []string {
 }
 
 func (in *dataset) run(stats string) []string {
-	args := []string{"run", "--job", filepath.Join(in.jobs, in.job), "--stats", stats}
+	args := []string{"run", "--job", filepath.Join(in.jobs, in.job), "--stats", stats, "--allow-skipped"}
 	for range in.partitions {
 		args = append(args, "--input", in.topic+"="+in.file)
 	}

@@ -2,5 +2,5 @@ package crdt
 
 // Formats returns the versions of this package's encodings, by name.
 func Formats() map[string]int {
-	return map[string]int{"cell": cellVersion, "point": int(peakVersion), "advance": int(peakVersion)}
+	return map[string]int{"cell": cellVersion, "point": int(leadVersion), "advance": int(leadVersion)}
 }

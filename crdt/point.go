@@ -175,6 +175,28 @@ type Point struct {
 	// Of a source that is a clock, it is the time of the last tick. In a job that keeps a database's transactions whole, it is the
 	// position of the last record in the database's log. Otherwise it is 0.
 	Peak uint64
+	Lead Lead
+}
+
+// Lead describes the events before a point that were too far ahead of their records' timestamps to advance the watermark in full.
+// It is zero if there were none.
+type Lead struct {
+	Newest int64 // their greatest time
+	Most   int64 // by how much one was ahead, at most
+	Since  int64 // the timestamp from which all events have been far ahead, or 0
+}
+
+// Newest returns the greatest event time before p, in a source whose watermark has the given delay. It returns MinTime if there is
+// none, and MaxTime if the source has ended.
+func (p Point) Newest(bound int64) int64 {
+	newest := p.Watermark
+	if newest != MinTime && newest != MaxTime {
+		newest += bound
+	}
+	if p.Lead.Most > 0 {
+		newest = max(newest, p.Lead.Newest)
+	}
+	return newest
 }
 
 // Mark is the part of a Point that identifies a prefix: what an Advance's `from` carries.

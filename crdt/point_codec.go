@@ -175,11 +175,14 @@ const (
 	answeredVersion              // with Answers
 	passedVersion                // with Passed too
 	peakVersion                  // and with Peak
+	leadVersion                  // and with Lead
 )
 
 // version returns the least version that holds the point.
 func (p *Point) version() pointVersion {
 	switch {
+	case p.Lead != Lead{}:
+		return leadVersion
 	case p.Peak > 0:
 		return peakVersion
 	case p.Passed > 0:
@@ -192,11 +195,11 @@ func (p *Point) version() pointVersion {
 
 // pointVersion takes a version byte.
 func (r *reader) pointVersion() pointVersion {
-	if len(r.B) > 0 && r.B[0] >= byte(plainVersion) && r.B[0] < byte(peakVersion) {
+	if len(r.B) > 0 && r.B[0] >= byte(plainVersion) && r.B[0] < byte(leadVersion) {
 		return pointVersion(r.Byte())
 	}
-	r.version(byte(peakVersion))
-	return peakVersion
+	r.version(byte(leadVersion))
+	return leadVersion
 }
 
 // leastVersion fails unless what was read in a version needs that version: each value has one encoding.
@@ -239,6 +242,9 @@ func appendPoint(b []byte, p Point, offset, watermark int64, version pointVersio
 	if version >= peakVersion {
 		b = appendUvarint(b, p.Peak)
 	}
+	if version >= leadVersion {
+		b = p.Lead.AppendTo(b)
+	}
 	rest := uint64(p.Offset)
 	for o := Filtered; o < Outcomes; o++ {
 		b = appendUvarint(b, p.Counts[o])
@@ -261,6 +267,9 @@ func (r *reader) point(offset, watermark int64, version pointVersion) (p Point) 
 	if version >= peakVersion {
 		p.Peak = r.Uvarint()
 	}
+	if version >= leadVersion {
+		p.Lead = ReadLead(&r.Reader)
+	}
 	rest := uint64(p.Offset)
 	for o := Filtered; o < Outcomes; o++ {
 		p.Counts[o] = r.Uvarint()
@@ -271,6 +280,16 @@ func (r *reader) point(offset, watermark int64, version pointVersion) (p Point) 
 		r.Fail("offset %d", p.Offset)
 	}
 	return p
+}
+
+// AppendTo appends the lead's encoding. It is for Watershed's own packages.
+func (l Lead) AppendTo(b []byte) []byte {
+	return appendVarint(appendVarint(appendVarint(b, l.Newest), l.Most), l.Since)
+}
+
+// ReadLead reads what Lead.AppendTo has written. It is for Watershed's own packages.
+func ReadLead(r *wire.Reader) Lead {
+	return Lead{Newest: r.Varint(), Most: r.Varint(), Since: r.Varint()}
 }
 
 // Sources returns f's sources in CompareSources order.

@@ -47,6 +47,9 @@ func genPoint(from int64) *rapid.Generator[Point] {
 		}
 		p.Passed = rapid.OneOf(rapid.Just[uint32](0), rapid.Just[uint32](0), rapid.Uint32()).Draw(t, "passed")
 		p.Peak = rapid.OneOf(rapid.Just[uint64](0), rapid.Just[uint64](0), rapid.Uint64()).Draw(t, "peak")
+		if rapid.Bool().Draw(t, "leads") {
+			p.Lead = Lead{Newest: rapid.Int64().Draw(t, "newest"), Most: rapid.Int64().Draw(t, "most"), Since: rapid.Int64().Draw(t, "since")}
+		}
 		for o := range p.Counts {
 			p.Counts[o] = rapid.OneOf(rapid.Uint64Range(0, 9), rapid.Uint64()).Draw(t, "count")
 		}

@@ -154,9 +154,8 @@ func TestAChangedByteIsFoundByAnAuditAndByTheNodes(t *testing.T) {
 		fmt.Sprintf(`toy shard %d of a [1000, 2000) {"k":"x"}; a/n0: n=2 s=4 (records 2); b/n0: n=2 s=5 (records 2)`, shard))
 	awaitAtLeast(t, cs, "watershed_audit_differing", 2, "job_name=toy", fmt.Sprintf("shard=%d", shard))
 	awaitAtLeast(t, cs, "watershed_audit_differences_total", 2)
-	want := fmt.Sprintf(`regions differ: job=toy window=1970-01-01T00:00:01Z/1970-01-01T00:00:02Z shard=%d origin=a key="{\"k\":\"x\"}" `+
-		`here="n=2 s=4 (records 2)" other=b/n0 there="n=2 s=5 (records 2)"`, shard)
-	if got := hashes.ReplaceAllString(logged.String(), ""); !strings.Contains(got, want) {
+	want := fmt.Sprintf(`regions differ: job=toy window=1970-01-01T00:00:01Z/1970-01-01T00:00:02Z shard=%d origin=a other=b/n0`+"\n", shard)
+	if got := logged.String(); !strings.Contains(got, want) {
 		t.Errorf("the log lacks %s:\n%s", want, got)
 	}
 }

@@ -22,7 +22,7 @@ type Folds interface {
 // newFolding returns the runner of a shard's folds, which works while this node leads the shard.
 func (n *Node) newFolding(r *replica.Replica, p *peer.Shard) *folding.Folding {
 	return folding.New(folding.Config{Replica: r, Functions: n.o.Parts.Folds, CrashIsolator: n.o.Parts.Folds, Sinks: taggingOpener{n}, Tell: r.SetBlocked, Warn: r.WarnOfFold,
-		Memory: n.bufferMemory, Metrics: n.foldMetrics, Meter: n.env.Meter, Logger: n.o.Logger,
+		DeadLetters: n.o.Parts.DeadLetters, Memory: n.bufferMemory, Metrics: n.foldMetrics, Meter: n.env.Meter, Logger: n.o.Logger,
 		Gone: func(id crdt.GenerationID, job string) bool { return n.env.Router.State(0).Registry().Gone(id, job) },
 		Told: func(id crdt.GenerationID) map[crdt.RegionID]crdt.Frontier {
 			all := map[crdt.RegionID]crdt.Frontier{}

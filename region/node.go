@@ -87,6 +87,8 @@ type Parts struct {
 	Functions func(context.Context, *job.Process) error
 	// Folds calls the folds of jobs; without it no job has one.
 	Folds Folds
+	// DeadLetters takes the events that folds refuse; without it they are only counted.
+	DeadLetters emit.DeadLetters
 	// Held, if set, lists what the parts can't do although the node is ready, for people.
 	Held func() []string
 	// Check, if set, tries the services that the configuration in force names.

@@ -90,7 +90,7 @@ func agrees(t *testing.T, c cases.Case) {
 		}
 		got, stderr, status := watershed(t, append([]string{"run", "--stats", stats, "--flush-records", flush}, args...)...)
 		left := counts.Late + counts.Implausible + counts.Invalid
-		if status != 0 || strings.Contains(stderr, "not in the rows") != (left > 0) {
+		if (status == 1) != (left > 0) || strings.Contains(stderr, "not in the rows") != (left > 0) {
 			t.Fatalf("status %d, %d events left out: %s", status, left, stderr)
 		}
 		if !bytes.Equal(got, rows) {
@@ -260,7 +260,7 @@ func TestPoisonedRecordsAreCounted(t *testing.T) {
 		`{"ts":8,"user":{"name":"a"},"added":18446744073709551616}`,
 	}
 	dir := files(t, map[string]string{"job.yaml": editsJob, "in.jsonl": strings.Join(lines, "\n")})
-	out, stderr, status := watershed(t, "run", "--job", dir+"/job.yaml", "--input", "edits="+dir+"/in.jsonl", "--stats", dir+"/s")
+	out, stderr, status := watershed(t, "run", "--job", dir+"/job.yaml", "--input", "edits="+dir+"/in.jsonl", "--stats", dir+"/s", "--allow-skipped")
 	want := strings.Replace(row1, `"edits":1,"added":2`, `"edits":2,"added":9007199254740995`, 1)
 	if status != 0 || string(out) != want {
 		t.Errorf("status %d, %s%s", status, out, stderr)
@@ -283,19 +283,23 @@ func TestRunSaysWhyNothingIsCounted(t *testing.T) {
 		{"job", "half", "1 of 2 events is invalid and not in the rows: " + dir + "/half.jsonl line 2: the time field ts is absent"},
 		{"job", "none", ""},
 	} {
-		_, stderr, status := watershed(t, "run", "--job", dir+"/"+tt.job+".yaml", "--input", "edits="+dir+"/"+tt.in+".jsonl")
+		_, stderr, status := watershed(t, "run", "--job", dir+"/"+tt.job+".yaml", "--input", "edits="+dir+"/"+tt.in+".jsonl", "--allow-skipped")
 		if status != 0 || !strings.Contains(stderr, tt.says) || (tt.says == "") != (stderr == "") {
 			t.Errorf("%s over %s: status %d, %q, want %q", tt.job, tt.in, status, stderr, tt.says)
 		}
 	}
 }
 
-// With --strict, the command prints the rows and then fails if any event is missing. --stats has the reasons.
+// The command prints the rows and then fails if any event is missing. --stats has the reasons.
 // --output json is one array.
-func TestStrictRunPrintsItsRowsAndFailsIfAnEventIsMissing(t *testing.T) {
+func TestRunPrintsItsRowsAndFailsIfAnEventIsMissing(t *testing.T) {
 	dir := files(t, map[string]string{"job.yaml": editsJob, "half.jsonl": edit1 + "{}\n", "in.jsonl": edit1 + edit2})
-	out, stderr, status := watershed(t, "run", "--job", dir+"/job.yaml", "--input", "edits="+dir+"/half.jsonl", "--strict", "--stats", dir+"/s")
-	if status != 1 || string(out) != row1 || !strings.Contains(stderr, "--strict: 1 of 2 events are not in the rows") {
+	out, stderr, status := watershed(t, "run", "--job", dir+"/job.yaml", "--input", "edits="+dir+"/half.jsonl", "--stats", dir+"/s")
+	if status != 1 || string(out) != row1 || !strings.Contains(stderr, "1 of 2 events were skipped; to accept these rows, pass --allow-skipped") {
+		t.Errorf("status %d, %s%s", status, out, stderr)
+	}
+	out, stderr, status = watershed(t, "run", "--job", dir+"/job.yaml", "--input", "edits="+dir+"/half.jsonl", "--allow-skipped")
+	if status != 0 || string(out) != row1 {
 		t.Errorf("status %d, %s%s", status, out, stderr)
 	}
 	const left = `"left_out":[{"outcome":"invalid","events":1,"file":`
@@ -308,14 +312,39 @@ func TestStrictRunPrintsItsRowsAndFailsIfAnEventIsMissing(t *testing.T) {
 	}
 }
 
+func TestRunFailsForAMisspelledFieldAndNotForAnOptionalOne(t *testing.T) {
+	for field, want := range map[string]int{"amuont": 1, "Amount": 1, "unit_price": 1, "city": 1, "discount": 0, "name": 0, "y": 0} {
+		dir := files(t, map[string]string{
+			"job.yaml": "{name: j, sources: [{topic: t, format: json, time: date, key: [x], aggregates: {n: max(" + field + ")}}], window: {global: true}}",
+			"in.jsonl": `{"date":"2026-03-05T09:00:00Z","x":1,"z":2,"amount":3,"unitPrice":4,"kind":5,"to":{"city":"Bern"}}`,
+		})
+		if _, stderr, status := watershed(t, "run", "--job", dir+"/job.yaml", "--input", "t="+dir+"/in.jsonl"); status != want {
+			t.Errorf("%s: status %d, %s", field, status, stderr)
+		}
+	}
+}
+
+func TestRunPrintsTheRowsOfAllJobsBeforeItFailsForOne(t *testing.T) {
+	dir := files(t, map[string]string{
+		"job.sql": `CREATE SOURCE s (x INT) WITH (format = 'json');
+			CREATE MATERIALIZED VIEW a AS SELECT sum(6 / x) AS n FROM s;
+			CREATE MATERIALIZED VIEW b AS SELECT count(*) AS n FROM s`,
+		"in.jsonl": `{"x":0}` + "\n" + `{"x":2}`,
+	})
+	out, stderr, status := watershed(t, "run", "--job", dir+"/job.sql", "--input", "s="+dir+"/in.jsonl")
+	if status != 1 || strings.Count(string(out), "\n") != 2 || !strings.Contains(stderr, "a: 1 of 2 events were skipped") {
+		t.Errorf("status %d, %s%s", status, out, stderr)
+	}
+}
+
 func TestRunCountsALineOnceHoweverOftenItsTopicIsRead(t *testing.T) {
 	dir := files(t, map[string]string{
 		"job.sql": `CREATE SOURCE s (id INT, parent INT) WITH (format = 'json');
 			CREATE MATERIALIZED VIEW v AS SELECT a.id, b.parent FROM s a JOIN s b ON a.parent = b.id`,
 		"in.jsonl": `{"id":1,"parent":1}` + "\n{\n",
 	})
-	_, stderr, _ := watershed(t, "run", "--job", dir+"/job.sql", "--input", "s="+dir+"/in.jsonl", "--strict", "--record-time", "2026-03-05T09:00:00Z")
-	if !strings.Contains(stderr, ": 1 of 2 events is invalid") || !strings.Contains(stderr, "--strict: 1 of 2 events") {
+	_, stderr, _ := watershed(t, "run", "--job", dir+"/job.sql", "--input", "s="+dir+"/in.jsonl", "--record-time", "2026-03-05T09:00:00Z")
+	if !strings.Contains(stderr, ": 1 of 2 events is invalid") || !strings.Contains(stderr, "1 of 2 events were skipped") {
 		t.Error(stderr)
 	}
 }

@@ -20,7 +20,7 @@ func TestRunPrintsWhatAPipesSelectWrites(t *testing.T) {
 		}
 	}
 	run := func(file string) (stdout []byte, stderr string, status int) {
-		return watershed(t, "run", "--job", filepath.Join(dir, file), "--input", "in="+filepath.Join(dir, "in"))
+		return watershed(t, "run", "--job", filepath.Join(dir, file), "--input", "in="+filepath.Join(dir, "in"), "--allow-skipped")
 	}
 	for _, file := range []string{"p.yaml", "p.sql"} {
 		out, errs, status := run(file)

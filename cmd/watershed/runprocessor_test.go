@@ -66,8 +66,8 @@ func TestRunCallsFunctions(t *testing.T) {
 		status          int
 		args            []string
 	}{
-		{"twice", rows, "words line 3: the function refused it: an empty word", 0, []string{"--input", words, "--processor", os.Args[0]}},
-		{"once", rows, "an empty word", 0, []string{"--input", words, "--processor", os.Args[0], "--once"}},
+		{"twice", rows, "words line 3: the function refused it: an empty word", 1, []string{"--input", words, "--processor", os.Args[0]}},
+		{"once", rows, "an empty word", 0, []string{"--input", words, "--processor", os.Args[0], "--once", "--allow-skipped"}},
 		{"without", "", "words.parts, for the records of words; give the UDF's program with --processor FILE.py", 1, []string{"--input", words}},
 		{"memory", "", `memory line 2: words.parts: the function is not deterministic: for one record it returned {word: "xx"}, and on a second call: {word: "x"}`, 1,
 			[]string{"--input", memory, "--processor", os.Args[0]}},

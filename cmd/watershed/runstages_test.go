@@ -19,8 +19,8 @@ sources: [{stage: sums, aggregates: {share: "max(6 / v)"}}]
 		flag, out, says string
 		status          int
 	}{
-		{"--any-order", `"share":3}`, leftOut, 0},
-		{"--strict", `"share":3}`, "--strict: the last stage has dropped rows", 1},
+		{"--allow-skipped", `"share":3}`, leftOut, 0},
+		{"--any-order", `"share":3}`, "the last stage has dropped rows", 1},
 		{"--stage=sums", `"key":{"k":"b"},"v":2}`, "", 0},
 		{"--stage=sum", "", `--stage "sum": want one of the job's stages: sums`, 2},
 	} {

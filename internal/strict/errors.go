@@ -82,6 +82,11 @@ func nearest(name string, known []string) string {
 	return best
 }
 
+// IsTypo reports whether two names differ by no more than a slip of the hand. Short names resemble each other by chance.
+func IsTypo(a, b string) bool {
+	return distance(strings.ToLower(a), strings.ToLower(b)) <= min(max(len(a), len(b))/3, 2)
+}
+
 // distance is the number of insertions, deletions, changes and swaps of neighbours between a and b; distances of 3 or more
 // are not exact.
 func distance(a, b string) int {

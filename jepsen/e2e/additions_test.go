@@ -195,7 +195,7 @@ func (x comparedJob) trial(u *upgradeRun) upgradeJob {
 			noError(u.t, u.clients[region].ProduceSync(u.t.Context(), records...).FirstErr())
 		}
 	}, func(int) {
-		args := append([]string{"run", "--job", writeJob(u.t, file), "--record-time", trialTime.Format(time.RFC3339)}, x.flags...)
+		args := append([]string{"run", "--allow-skipped", "--job", writeJob(u.t, file), "--record-time", trialTime.Format(time.RFC3339)}, x.flags...)
 		for region, text := range lines {
 			name := filepath.Join(u.t.TempDir(), x.name+extension)
 			noError(u.t, os.WriteFile(name, []byte(x.header+text), 0o600))

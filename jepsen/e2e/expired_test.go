@@ -78,7 +78,7 @@ func (x *expiryDeployment) await(what string, cond func(sum uint64) bool) {
 
 func (x *expiryDeployment) counted() {
 	x.t.Helper()
-	x.await("the slow source's events to be counted", func(sum uint64) bool { return x.slow.Counted == x.sent && x.slow.Expired == sum })
+	x.await("the slow source's events to be counted", func(sum uint64) bool { return x.slow.Counted+x.slow.Expired == x.sent && x.slow.Expired == sum })
 }
 
 // beginToExpire moves time on until records of the slow source have expired.
@@ -101,7 +101,7 @@ func (x *expiryDeployment) check() {
 	x.t.Helper()
 	before := x.slow
 	x.counted()
-	if x.slow.Expired < before.Expired || (x.slow.Expired > before.Expired) != (x.slow.Counted > before.Counted) {
+	if x.slow.Expired < before.Expired || (x.slow.Expired > before.Expired) != (x.slow.Counted+x.slow.Expired > before.Counted+before.Expired) {
 		x.t.Fatalf("the slow source was %+v, and is %+v", before, x.slow)
 	}
 	tr, end := newTraffic(x.t, x.deployment, nil), time.Now().String()

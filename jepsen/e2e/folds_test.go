@@ -269,7 +269,7 @@ func TestFoldsCountOnce(t *testing.T) {
 	binary(t)
 	t.Run("run", func(t *testing.T) {
 		self, _ := os.Executable()
-		args := []string{"run", "--job", writeJob(t, fmt.Sprintf(mixesJob, "]")), "--processor", self, "--once"}
+		args := []string{"run", "--job", writeJob(t, fmt.Sprintf(mixesJob, "]")), "--processor", self, "--once", "--allow-skipped"}
 		logs := [][]foldEvent{mixedLog(east, 0), mixedLog(west, 1)}
 		for _, log := range logs {
 			file, lines := filepath.Join(t.TempDir(), "numbers"), ""

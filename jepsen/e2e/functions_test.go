@@ -77,7 +77,7 @@ func TestFunctionsCountOnceInTwoRegions(t *testing.T) {
 	job := writeJob(t, digitsJob)
 	d := startDev(t, filepath.Join(dir, "deployment"), "--regions", east+","+west, "--nodes", "1", "--shards", "2", "--partitions", "2",
 		"--job", job, "--processor", self)
-	args := []string{"run", "--job", job, "--once", "--processor", self}
+	args := []string{"run", "--job", job, "--once", "--allow-skipped", "--processor", self}
 	for i, region := range []string{east, west} {
 		var lines strings.Builder
 		for n := range 15_000 {

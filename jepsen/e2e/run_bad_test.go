@@ -147,7 +147,7 @@ func TestRunGoesOnAfterBadRecords(t *testing.T) {
 	dir := t.TempDir()
 	args := badRun{input: input}.write(t, dir)
 	stats := filepath.Join(dir, "stats.json")
-	got := must(t, append([]string{"run", "--stats", stats}, strings.Fields(args)...)...)
+	got := must(t, append([]string{"run", "--allow-skipped", "--stats", stats}, strings.Fields(args)...)...)
 	want := `{"window_start":"1970-01-01T00:00:00Z","window_end":"1970-01-01T00:01:00Z","key":{"who":"a"},"n":1,"total":1}
 {"window_start":"1970-01-01T00:00:00Z","window_end":"1970-01-01T00:01:00Z","key":{"who":"b"},"n":3,"total":9007199254740998}
 `

@@ -36,7 +36,7 @@ func checkRun(t *testing.T, c cases.Case, stdin *os.File, args []string) {
 		t.Fatal(err)
 	}
 	stats := filepath.Join(t.TempDir(), "stats.json")
-	args = append([]string{"run", "--stats", stats}, args...)
+	args = append([]string{"run", "--allow-skipped", "--stats", stats}, args...)
 	var r result
 	if stdin != nil {
 		r = watershed(t, stdin, args...)

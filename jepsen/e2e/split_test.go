@@ -49,7 +49,7 @@ func (m *foldDeployment) sameAsRun(rounds int, to string) map[string][]string {
 	}
 	all := map[string][]string{}
 	for name, file := range splitJobs {
-		all[name] = valuesUpTo(string(must(m.t, append([]string{"run", "--job", writeJob(m.t, file)}, inputs...)...)), to)
+		all[name] = valuesUpTo(string(must(m.t, append([]string{"run", "--allow-skipped", "--job", writeJob(m.t, file)}, inputs...)...)), to)
 		if len(all[name]) < 3 {
 			m.t.Fatalf("%s gives the rows %q", name, all[name])
 		}

@@ -35,6 +35,7 @@ var may = map[string][]string{
 	"internal/format":   {},
 	"internal/edition":  {},
 	"internal/lists":    {},
+	"internal/phrases":  {},
 	"internal/locked":   {},
 	"internal/budget":   {},
 	"internal/cache":    {},
@@ -67,7 +68,7 @@ var may = map[string][]string{
 
 	// From records to cells, from the bottom, as in processor/DESIGN.md.
 	"processor":                     {"crdt", "internal/schema", "log", "processor/plan", "processor/sheet"},
-	"processor/outcome":             {"crdt", "log", "processor/expr"},
+	"processor/outcome":             {"crdt", "processor/decode", "processor/expr"},
 	"processor/money":               {"crdt", "processor/expr", "processor/plan"},
 	"processor/input":               {"crdt", "internal/zone", "processor/plan", "processor/times", "internal/recordformat", "processor/decode"},
 	"processor/internal/column":     {"crdt", "internal/recordformat", "processor/decimal", "processor/decode", "processor/input", "processor/plan", "processor/sourcemap", "processor/expr", "processor/times"},
@@ -80,7 +81,7 @@ var may = map[string][]string{
 	"processor/relay":               {"crdt", "keyspace", "processor/batch", "processor/internal/evaluator", "processor/rows", "processor/plan", "processor/record", "processor/decode", "processor/times", "crdt/wire"},
 	"processor/internal/enginetest": {"crdt", "log", "processor/batcher", "processor/decode", "processor/internal/evaluator", "processor/sheet", "processor/job", "processor/operator", "internal/schema", "keyspace", "processor/encode", "processor/input", "processor/outcome", "processor/rows"},
 
-	"processor/fold":     {"processor/rows", "processor/plan", "crdt", "crdt/wire", "keyspace", "processor/job"},
+	"processor/fold":     {"log", "processor/rows", "processor/plan", "crdt", "crdt/wire", "keyspace", "processor/job"},
 	"processor/sheet":    {"crdt"},
 	"processor/migrate":  {},
 	"processor/job":      {"processor/migrate", "processor/sourcemap", "processor/times", "processor/rows", "processor/plan", "processor/expr", "internal/recordformat", "internal/sinks", "internal/schema", "crdt", "keyspace", "internal/zone", "internal/strict"},
@@ -110,7 +111,7 @@ var may = map[string][]string{
 	"region/checkpoint":             {"internal/objects"},
 	"internal/objects":              {"internal/redial"},
 	"region/internal/state/foldlog": {"processor/plan", "crdt", "crdt/wire", "failover/ownedtable", "failover/election", "keyspace", "processor/fold", "processor/job"},
-	"region/folding":                {"processor/meter", "processor/plan", "region/internal/supervisor", "internal/sinks", "region/internal/stall", "crdt", "failover/ownedtable", "failover/election", "processor/emit", "processor/fold", "processor/job", "region/internal/state/foldlog", "region/internal/state/registry", "region/shard"},
+	"region/folding":                {"log", "processor/deadletter", "processor/meter", "processor/plan", "region/internal/supervisor", "internal/sinks", "region/internal/stall", "crdt", "failover/ownedtable", "failover/election", "processor/emit", "processor/fold", "processor/job", "region/internal/state/foldlog", "region/internal/state/registry", "region/shard"},
 	"region/internal/sharing":       {"processor/plan", "internal/sinks", "crdt", "keyspace", "processor/job", "region/internal/state/registry", "region/shard"},
 	"region/internal/feeding":       {"region/internal/state/cut", "processor/meter", "processor/rows", "region/internal/supervisor", "processor/plan", "crdt", "keyspace", "processor/job", "region/internal/backlog", "region/internal/backpressure", "region/internal/stall", "region/internal/state/outbox", "region/shard", "processor/relay"},
 	"region/internal/supervisor":    {},
@@ -136,7 +137,7 @@ var may = map[string][]string{
 	"region/placement":                  {},
 	"internal/compression":              {},
 	"internal/secure":                   {},
-	"region/access":                     {"region/config", "internal/secure", "log"},
+	"region/access":                     {"internal/sinks", "region/internal/redact", "region/config", "internal/secure", "log"},
 	"region/probe":                      {"region/internal/overload", "region/group/campaign"},
 	"region/owner":                      {"region/internal/overload", "crdt", "failover/ownedtable", "failover/election", "keyspace", "keyspace/table", "proto", "region/group", "region/limit", "region/internal/state/ownedlog", "region/internal/state/registry", "region/internal/state/registrylog", "region/shard", "region/staging"},
 	"region/staging":                    {"region/shard"},
@@ -297,7 +298,7 @@ var may = map[string][]string{
 	"processor/rows":        {"processor/times", "crdt/wire", "internal/strict", "processor/record", "crdt", "keyspace", "processor/plan", "processor/expr"},
 	"processor/decimal":     {"crdt"},
 	"processor/expr":        {"processor/times", "internal/zone", "crdt", "processor/decimal", "internal/strict"},
-	"processor/deadletter":  {"crdt", "log"},
+	"processor/deadletter":  {"crdt", "internal/sinks", "log", "processor/rowheader"},
 	"processor/rowheader":   {"crdt"},
 	"processor/record":      {"crdt", "crdt/wire", "keyspace"},
 	"processor/plan":        {"processor/sourcemap", "processor/record", "crdt", "keyspace", "processor/decimal", "processor/expr", "internal/recordformat", "internal/sinks", "internal/schema"},
@@ -366,7 +367,7 @@ var may = map[string][]string{
 }
 
 // everywhere may be imported by every room: they import nothing themselves.
-var everywhere = []string{"internal/special", "internal/edition", "internal/locked", "internal/borrowed", "internal/budget", "internal/cache", "internal/income", "internal/beat", "internal/pace", "internal/format", "internal/aggregate", "internal/long", "internal/leftout", "internal/lease", "internal/hang", "internal/clock", "internal/cputime", "internal/durable", "internal/lists", "internal/mutant", "internal/offsets", "internal/prefetch", "internal/stack", "internal/timing", "internal/transaction", "internal/unicode15"}
+var everywhere = []string{"internal/phrases", "internal/special", "internal/edition", "internal/locked", "internal/borrowed", "internal/budget", "internal/cache", "internal/income", "internal/beat", "internal/pace", "internal/format", "internal/aggregate", "internal/long", "internal/leftout", "internal/lease", "internal/hang", "internal/clock", "internal/cputime", "internal/durable", "internal/lists", "internal/mutant", "internal/offsets", "internal/prefetch", "internal/stack", "internal/timing", "internal/transaction", "internal/unicode15"}
 
 // longer lists the files that may pass the bound on lines, each with its reason.
 var longer = map[string]string{}

@@ -30,7 +30,8 @@ type source struct {
 	timeZone       *time.Location
 	outOfOrderness int64
 	maxFuture      int64
-	futureKnown    bool // false for max_future: none
+	futureKnown    bool // true if max_future is a duration
+	capped         bool // true without max_future
 	maxPast        int64
 	pastKnown      bool // false without max_past
 	where          Expr
@@ -84,9 +85,10 @@ func parseJob(text []byte, exprs map[string]Expr) (*job, error) {
 		}
 		r.time(&in, s.Time)
 		in.outOfOrderness = r.millis(s.OutOfOrderness, "0s")
-		in.futureKnown = s.MaxFuture != "none"
+		in.capped = s.MaxFuture == ""
+		in.futureKnown = !in.capped && s.MaxFuture != "none"
 		if in.futureKnown {
-			in.maxFuture = r.millis(s.MaxFuture, "1h")
+			in.maxFuture = r.millis(s.MaxFuture, "")
 		}
 		in.pastKnown = s.MaxPast != ""
 		if in.pastKnown {

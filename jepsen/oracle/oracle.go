@@ -22,7 +22,7 @@ type Record struct {
 	Offset int64
 	// Value is the record as it was written: a JSON text or a CSV line, without a line end.
 	Value []byte
-	// LogTime is the log's timestamp in milliseconds since the epoch; NoLogTime switches the check of max_future off.
+	// LogTime is the log's timestamp in milliseconds since the epoch; with NoLogTime no event is ahead of it.
 	LogTime int64
 }
 

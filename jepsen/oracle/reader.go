@@ -9,6 +9,8 @@ type Reader struct {
 	source  Source
 	columns []string
 	final   int64 // the watermark minus the allowed lateness
+	// farOff has the log times of the last events, as far back as all are more than an hour ahead of theirs.
+	farOff []int64
 }
 
 // Reader returns a reader at the start of a source. columns are as in Partition.
@@ -35,7 +37,9 @@ func (r *Reader) Read(rec Record) (e *Event, reason string) {
 		return nil, "implausible"
 	}
 	final := r.final
-	r.final = max(final, at-in.outOfOrderness-r.job.lateness)
+	if shown, ok := r.clock(in, at, rec.LogTime); ok {
+		r.final = max(final, shown-in.outOfOrderness-r.job.lateness)
+	}
 	e, reason = in.judge(env)
 	if e == nil {
 		return nil, reason
@@ -50,6 +54,21 @@ func (r *Reader) Read(rec Record) (e *Event, reason string) {
 	}
 	e.time, e.source, e.offset = at, r.source, rec.Offset
 	return e, ""
+}
+
+// clock returns the time that an event lets the watermark follow, if any.
+func (r *Reader) clock(in *source, at, logTime int64) (shown int64, ok bool) {
+	const skew, hour = 5_000, 3_600_000
+	switch {
+	case !in.capped || logTime == NoLogTime || at <= logTime+skew:
+		r.farOff = nil
+		return at, true
+	case at <= logTime+hour:
+		r.farOff = nil
+		return logTime, true
+	}
+	r.farOff = append(r.farOff, logTime)
+	return logTime, logTime >= r.farOff[0]+skew
 }
 
 // judge takes a record through where, key and arguments; the outcome is "", "filtered" or "invalid".

@@ -72,6 +72,14 @@ func forbidden(err error) bool {
 	return ok && errors.Is(err, kerr.TopicAuthorizationFailed)
 }
 
+// Denied reports whether the cluster has refused a request by its ACLs or its policies.
+func Denied(err error) bool {
+	return slices.ContainsFunc([]error{
+		log.ErrDenied, kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed,
+		kerr.ClusterAuthorizationFailed, kerr.PolicyViolation,
+	}, func(refusal error) bool { return errors.Is(err, refusal) })
+}
+
 // configs returns the settings of topics, each with its own error.
 func (c *Client) configs(ctx context.Context, topics ...string) (kadm.ResourceConfigs, error) {
 	all, err := c.adm.DescribeTopicConfigs(ctx, topics...)

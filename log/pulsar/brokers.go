@@ -36,6 +36,7 @@ const (
 	batched   writing = iota
 	single            // each message is an entry
 	exclusive         // so too, and it is the only producer
+	local             // as single, without sequence ids, and not geo-replicated
 )
 
 // readAhead is how many messages a reader asks for before they are needed.

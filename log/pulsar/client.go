@@ -111,5 +111,7 @@ func (unsupported) Is(err error) bool { return err == errors.ErrUnsupported }
 
 // Transact implements log.Cluster. Readers get the messages that the library has aborted, so there are no transactions.
 func (*Client) Transact(context.Context, string, hclog.Logger) (log.Transactor, error) {
-	return nil, unsupported("this takes Kafka's transactions, and the region's log is Pulsar")
+	return nil, errNoTransactions
 }
+
+const errNoTransactions unsupported = "this takes Kafka's transactions, and the region's log is Pulsar"

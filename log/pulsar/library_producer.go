@@ -49,7 +49,7 @@ func (l *library) produceAs(ctx context.Context, name string, how writing, produ
 	p.failed, p.fail = context.WithCancelCause(context.Background())
 	options := pulsar.ProducerOptions{
 		Topic: l.topic(name), Name: producerName, SendTimeout: sendWithin, CompressionType: pulsar.LZ4, DisableBatching: how != batched,
-		EnableChunking: how == single, // a row may be larger than the brokers' messages
+		EnableChunking: how == single || how == local, // a row may be larger than the brokers' messages
 		// A producer that reconnects sends older messages after newer ones. So it ends instead, and its owner starts over.
 		MaxReconnectToBroker: new(uint),
 		BackOffPolicyFunc: func() backoff.Policy {
@@ -64,6 +64,8 @@ func (l *library) produceAs(ctx context.Context, name string, how writing, produ
 		p.producer, err = l.client.CreateProducer(options)
 		if err != nil && strings.Contains(err.Error(), "ProducerFenced") {
 			err = fmt.Errorf("%w: %v", log.ErrFenced, err)
+		} else if err != nil && strings.Contains(err.Error(), "AuthorizationError") {
+			err = fmt.Errorf("%w: %v", log.ErrDenied, err)
 		}
 		return p, err
 	}, (*libraryProducer).close)
@@ -96,7 +98,7 @@ func (p *libraryProducer) send(ctx context.Context, m *log.Message, confirmed fu
 	for _, h := range m.Headers {
 		properties[h.Key] = string(h.Value)
 	}
-	message := &pulsar.ProducerMessage{Key: string(m.Key), Payload: bytes.Clone(m.Value), Properties: properties, DisableReplication: p.how == exclusive}
+	message := &pulsar.ProducerMessage{Key: string(m.Key), Payload: bytes.Clone(m.Value), Properties: properties, DisableReplication: p.how == exclusive || p.how == local}
 	if p.how == single {
 		message.SequenceID = new(p.next)
 		p.next++

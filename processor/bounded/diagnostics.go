@@ -84,7 +84,7 @@ func (a *diagnostics) take(rec *log.Record, v outcome.Decision, lines func() fil
 		a.counts.timed++
 		if v.Outcome == crdt.Late {
 			a.behind = max(a.behind, a.latest-v.Time)
-		} else if v.Outcome != crdt.Implausible {
+		} else if v.Outcome != crdt.Implausible && v.Reason != outcome.Ahead {
 			a.latest = max(a.latest, v.Time)
 		}
 	}
@@ -237,6 +237,22 @@ func (a *diagnostics) warnings(known bool) []string {
 		}
 	}
 	return out
+}
+
+// shareFields lets a field count as found in all files of an input if it is in one.
+func shareFields(all []*diagnostics) {
+	found := make(map[int][]bool) // by input
+	for _, a := range all {
+		if found[a.input.Index] == nil {
+			found[a.input.Index] = make([]bool, len(a.fieldStats.Fields))
+		}
+		for f, has := range a.fieldStats.Fields {
+			found[a.input.Index][f] = found[a.input.Index][f] || has
+		}
+	}
+	for _, a := range all {
+		copy(a.fieldStats.Fields, found[a.input.Index])
+	}
 }
 
 // merge combines what several files left out, by reason. Within an outcome, the reason with most events comes first.

@@ -105,8 +105,8 @@ func (r *Run) progress() fold.Progress {
 	defer r.mu.Unlock()
 	end := crdt.MinTime
 	for s, p := range r.mu.points {
-		if p.Watermark > crdt.MinTime {
-			end = max(end, p.Watermark+r.sources[s.Input].Bound+1)
+		if newest := p.Newest(r.sources[s.Input].Bound); newest > crdt.MinTime {
+			end = max(end, newest+1)
 		}
 	}
 	return fold.Start().To(r.mu.points, end)

@@ -251,29 +251,18 @@ func (r *Run) LeftOut() []LeftOut {
 
 // Warnings returns what looks wrong though the events were taken. Call it after Read. After Rows it tells of those too.
 func (r *Run) Warnings() []string {
-	seen := make(map[uint16][]bool) // by input: the fields found in any of its files
-	for _, a := range r.allDiagnostics() {
-		all := seen[uint16(a.input.Index)]
-		if all == nil {
-			all = make([]bool, len(a.fieldStats.Fields))
-			seen[uint16(a.input.Index)] = all
-		}
-		for f, has := range a.fieldStats.Fields {
-			all[f] = all[f] || has
-		}
-	}
+	shareFields(r.allDiagnostics())
 	var out []string
 	about := make(map[string]bool) // what warnings say before their first colon: one example of each is enough
+	seen := make(map[int]bool)     // inputs
 	for _, a := range r.allDiagnostics() {
-		all, first := seen[uint16(a.input.Index)]
-		copy(a.fieldStats.Fields, all)
-		for _, w := range a.warnings(first) {
+		for _, w := range a.warnings(!seen[a.input.Index]) {
 			if what, _, _ := strings.Cut(w, ": "); !about[what] {
 				about[what] = true
 				out = append(out, w)
 			}
 		}
-		delete(seen, uint16(a.input.Index))
+		seen[a.input.Index] = true
 	}
 	if p := r.cfg.Job.Plan(); p.Start.Kind == plans.Latest && p.Last().Start.Kind == plans.Earliest {
 		out = append(out, "start is latest, which means nothing for files: all events were taken")
@@ -289,6 +278,17 @@ func (r *Run) Warnings() []string {
 		}
 	}
 	return out
+}
+
+// Misspelled names a field that is in no record although a similar one is, or returns "". Call it after Read.
+func (r *Run) Misspelled() string {
+	shareFields(r.allDiagnostics())
+	for _, a := range r.allDiagnostics() {
+		if field, meant := a.fieldStats.Misspelled(); field != "" {
+			return fmt.Sprintf("the job reads the field %s, but the records of %s have %s", field, a.input.Topic, meant)
+		}
+	}
+	return ""
 }
 
 // Lacks says why the rows lack something besides what LeftOut has, or returns "". Warnings has the details. Call it after Rows.

@@ -1,4 +1,4 @@
-// Package deadletter has the dead-letter topic that all jobs share, and keeps a record that is too large for its topic from blocking
+// Package deadletter has the dead-letter topic that all jobs share. It also keeps a record that is too large for its topic from blocking
 // those behind it.
 package deadletter
 
@@ -9,11 +9,37 @@ import (
 	"strconv"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor/rowheader"
 )
 
-// Topic gets what other topics can't hold.
-const Topic = "watershed-rejected"
+// Topic gets the records that jobs skip, and the rows that sinks can't hold.
+const Topic = sinks.RejectedTopic
+
+// Of readdresses the message for a side output that a job does not have. The message loses its timestamp, by which the Topic might reject
+// it, or delete it at once.
+func Of(job string, m log.Message) log.Message {
+	m.Topic, m.Partition, m.Timestamp = Topic, log.AnyPartition, 0
+	m.Headers = append(slices.Clip(m.Headers), crdt.Header{Key: rowheader.Job, Value: []byte(job)})
+	return m
+}
+
+// Has reports whether a record of a topic is in the Topic, or has come from there after this job set it aside. Writing it again could
+// go on for ever.
+func Has(job, topic string, r *log.Record) bool {
+	if topic == Topic {
+		return true
+	}
+	hasReason := false
+	for _, h := range r.Headers {
+		if hasReason && h.Key == rowheader.Job && string(h.Value) == job {
+			return true
+		}
+		hasReason = hasReason || h.Key == "reason"
+	}
+	return false
+}
 
 // live returns the cluster that is written to, if another one extends it for readers.
 func live(cluster log.Metadata) any {

@@ -5,6 +5,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/phrases"
 )
 
 // Rejects counts and logs the rows that a target can't take, and that outlets have put aside. It is safe for concurrent use.
@@ -39,6 +40,6 @@ func (r *Rejects) Add(spec Spec, rows int, where, why string) {
 		spec.Rejected(rows, where, why)
 	}
 	if r.logged.Due("") {
-		r.logger.Warn("a sink can't take some rows; they are put aside", "job", spec.Stage.Plan.Name, "rows", rows, "in", where, "reason", why)
+		r.logger.Warn("a sink can't take some rows; they are put aside", "job", spec.Stage.Plan.Name, "rows", rows, "in", where, "reason", phrases.ForLog(r.logger, why))
 	}
 }

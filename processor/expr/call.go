@@ -136,7 +136,7 @@ func once(n *Node, eval evalFn) evalFn {
 func call(n *Node, evals []evalFn, at *EvalError) evalFn {
 	f, evaluate := functions[n.Name], n.evaluate
 	fault := func(code Code, reason string) *EvalError {
-		return &EvalError{Where: at.Where, At: at.At, Reason: cmp.Or(f.subject, n.Name) + " " + reason, Code: code, Place: at.Place}
+		return &EvalError{node: at.node, Where: at.Where, At: at.At, Reason: cmp.Or(f.subject, n.Name) + " " + reason, Code: code, Place: at.Place}
 	}
 	faults := make(map[string]*EvalError)
 	for _, reason := range functionReasons {

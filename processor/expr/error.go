@@ -38,6 +38,7 @@ type EvalError struct {
 	Code   Code
 	Place  string // file:line:column, if the job was written in SQL
 
+	node          *Node  // that has failed; nil if it is not known
 	held          string // what an Unusable field holds, as Reason describes it
 	outsideDomain bool   // the function has no value for its arguments, in any engine
 	notATime      bool   // an argument is no time in the years that Watershed has
@@ -46,7 +47,15 @@ type EvalError struct {
 
 // fault makes the error of an evaluation that fails at n.
 func (u *Use) fault(n *Node, code Code, format string, args ...any) *EvalError {
-	return &EvalError{Where: u.Where, At: n.At + 1, Reason: fmt.Sprintf(format, args...), Code: code, Place: u.Scope.place(n.At)}
+	return &EvalError{Where: u.Where, At: n.At + 1, Reason: fmt.Sprintf(format, args...), Code: code, Place: u.Scope.place(n.At), node: n}
+}
+
+// Fields returns those that the failed part of the expression reads.
+func (e *EvalError) Fields() []*Node {
+	if e.node == nil {
+		return nil
+	}
+	return e.node.Fields()
 }
 
 func (s *Scope) place(character int) string {
@@ -98,7 +107,7 @@ func (e *EvalError) of(values ...crdt.Value) *EvalError {
 // unusable returns an error at the same place for a field that holds no value.
 func (e *EvalError) unusable(name string, v crdt.Value) *EvalError {
 	reason := name + " holds " + v.Text() + ", which can't be used here,"
-	return &EvalError{Where: e.Where, At: e.At, Reason: reason, Code: Unusable, Place: e.Place, held: v.Text()}
+	return &EvalError{Where: e.Where, At: e.At, Reason: reason, Code: Unusable, Place: e.Place, node: e.node, held: v.Text()}
 }
 
 // ArgumentError says why an aggregate can't take the value of an expression.
@@ -115,6 +124,9 @@ func Refuse(p *Program, v crdt.Value, why error) error { return &ArgumentError{v
 func (e *ArgumentError) Error() string {
 	return fmt.Sprintf("%.*s: %v", MaxBytes, cmp.Or(e.of.place, e.of.source), e.why)
 }
+
+// Fields returns those that the refused value is made of.
+func (e *ArgumentError) Fields() []*Node { return Tree(e.of).Fields() }
 
 // Unwrap returns the aggregate's error.
 func (e *ArgumentError) Unwrap() error { return e.why }

@@ -110,6 +110,8 @@ func (m *Match) compareReading() string {
 			return "its option " + option + " has changed"
 		case option == "schema":
 			m.Caveat = "the stored records were read with the earlier schema"
+		case option == "max_future" && m.new.CapsWatermark && m.old.MaxFuture == plan.FarLead:
+			m.Caveat = "records that a fast clock has made late or implausible stay left out"
 		case option == "out_of_orderness" && !m.new.hasLateRecords():
 		default:
 			m.add(NoItem, "the changed option "+option)

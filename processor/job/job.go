@@ -41,7 +41,7 @@ type Job struct {
 	Window     keyspace.Window
 	Trigger    Trigger // of a global window
 	Lateness   int64   // allowed_lateness
-	Retention  int64   // never below Lateness
+	Retention  int64   // never below a Lateness that the file names
 	MaxSession int64   // Retention unless the file says otherwise
 
 	KeyNames   []string    // members of a row's key, in declared order
@@ -84,6 +84,8 @@ type Job struct {
 	consistency
 	saysAuto       bool  // the file has parallelism: auto
 	saysIdleAfter  []int // the inputs for which the file does
+	saysDelay      []int // the same, for out_of_orderness
+	saysLateness   bool
 	foldAt         position
 	unfit          strict.ErrorList // for RequireNames
 	unsaid         strict.ErrorList // for RequireTopics

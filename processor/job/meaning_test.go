@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/watershed-db/watershed/internal/format"
 )
 
 // This test changes the sample in one place at a time: what of it is a new meaning, and what changes in place.
@@ -76,8 +78,18 @@ func TestAMeaningDoesNotFollowGosVersionOfUnicode(t *testing.T) {
   key: {k: '$["@"]'}, aggregates: {n: count()}}]}`,
 	} {
 		file = strings.ReplaceAll(file, "@", "\U0001fae9")
-		if got := fmt.Sprintf("%.8x", mustParse(t, file).Meaning()); got != want {
+		if got := fmt.Sprintf("%.8x", mustParseStored(t, file).Meaning()); got != want {
 			t.Errorf("the meaning is %s, want %s:\n%s", got, want, file)
 		}
 	}
+}
+
+// mustParseStored parses a file as one that was stored before format 20.
+func mustParseStored(t *testing.T, file string) *Job {
+	t.Helper()
+	j, err := ParsePinned("job", []byte(file), BuiltinsAt(format.Defaults-1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return j
 }

@@ -18,11 +18,8 @@ import (
 	"github.com/watershed-db/watershed/processor/sourcemap"
 )
 
-// Defaults, in milliseconds.
-const (
-	defaultMaxFuture = int64(3600 * 1000)
-	defaultIdleAfter = int64(30 * 1000)
-)
+// defaultIdleAfter is in milliseconds.
+const defaultIdleAfter = int64(30 * 1000)
 
 var (
 	topicName  = regexp.MustCompile(`^[a-zA-Z0-9._-]{1,249}$`)

@@ -105,7 +105,7 @@ func TestAMinimalJobGetsTheDefaults(t *testing.T) {
 	j := mustParse(t, minimal)
 	in := j.Inputs[0]
 	if j.Lateness != 0 || j.Retention != 7*86_400_000 || j.MaxSession != j.Retention || in.Bound != 0 ||
-		in.MaxFuture != 3_600_000 || in.IdleAfter != 30_000 || j.Having != nil || j.Emit.Partial || j.Emit.EveryRegion {
+		in.MaxFuture != NoMaxFuture || !in.CapsWatermark || in.IdleAfter != 30_000 || j.Having != nil || j.Emit.Partial || j.Emit.EveryRegion {
 		t.Errorf("%+v", j)
 	}
 	if in.Time != (Time{Reader: 2}) || in.Fields[0].Name != "ts" || j.KeyNames[0] != "who" {

@@ -23,6 +23,7 @@ func (p *parser) horizons(root *yaml.Node, m map[string]strict.Pair) {
 	ok := true
 	if l := m["allowed_lateness"]; l.Given() {
 		j.Lateness, ok = p.Duration(l.Value, "allowed_lateness", 0)
+		j.saysLateness = true
 	}
 	retention := m["retention"]
 	if ok = p.retention(root, retention, namesSinks(m["emit"])) && ok; ok && j.Retention < j.Lateness {

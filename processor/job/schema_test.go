@@ -54,7 +54,7 @@ func rideMeaning(t *testing.T, replace ...string) string {
 	if err != nil || again.Meaning() != j.Meaning() {
 		t.Fatalf("%q: with its pins: %v", replace, err)
 	}
-	return fmt.Sprintf("%.8x", j.Meaning())
+	return fmt.Sprintf("%.8x", mustParseStored(t, string(j.File)).Meaning())
 }
 
 // What the schema says about the fields that the job reads, and nothing else. Running jobs have stored the hashes.

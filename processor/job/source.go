@@ -87,7 +87,7 @@ func (p *parser) source(n *yaml.Node, what string, index int) {
 	if n.Kind != yaml.MappingNode {
 		return
 	}
-	in := Input{Index: index, MaxFuture: defaultMaxFuture, MaxPast: NoMaxFuture, IdleAfter: defaultIdleAfter}
+	in := Input{Index: index, MaxPast: NoMaxFuture, IdleAfter: defaultIdleAfter}
 	in.Topic = p.topic(n, m, what)
 	s := p.recordScope(n, m, what, &in)
 	p.unwrap(m, what, &in, s)
@@ -96,17 +96,13 @@ func (p *parser) source(n *yaml.Node, what string, index int) {
 		in.Time = p.time(t, what+".time", s)
 		p.checkUnit(t, what+".time", &in, s)
 	}
-	p.duration(&in.Bound, m["out_of_orderness"], what+".out_of_orderness", 0)
+	if delay := m["out_of_orderness"]; delay.Given() {
+		p.duration(&in.Bound, delay, what+".out_of_orderness", 0)
+		p.job.saysDelay = append(p.job.saysDelay, index)
+	}
 	if idle := m["idle_after"]; idle.Given() {
 		p.duration(&in.IdleAfter, idle, what+".idle_after", 1)
 		p.job.saysIdleAfter = append(p.job.saysIdleAfter, index)
-	}
-	if d := m["max_future"]; d.Given() {
-		if d.Value.Kind == yaml.ScalarNode && d.Value.Value == "none" {
-			in.MaxFuture = NoMaxFuture
-		} else {
-			in.MaxFuture, _ = p.Duration(d.Value, what+".max_future (none switches it off)", 0)
-		}
 	}
 	p.duration(&in.MaxPast, m["max_past"], what+".max_past", 1)
 	p.computedItems(m, what, s)
@@ -119,6 +115,7 @@ func (p *parser) source(n *yaml.Node, what string, index int) {
 		in.Where = p.decision(w.Value, what+".where", s, expr.Bool)
 	}
 	p.followDatabase(n, s, &in)
+	p.maxFuture(m["max_future"], what+".max_future", &in)
 	after := p.process(m["process"], what+".process", s, &in)
 	p.unique(m["unique"], what+".unique", s, after, &in)
 	in.Distinct = p.distinct(m, what+".distinct", s)

@@ -154,6 +154,7 @@ func (p *parser) share() {
 	for _, s := range slices.Backward(last.Stages()) {
 		s.settleChain()
 	}
+	last.settleLateness()
 }
 
 // reserved says why a name of the stage's rows is not free, or returns "". what is as for claim.

@@ -38,7 +38,7 @@ type Job struct {
 // Shown is a job with everything known about it.
 type Shown struct {
 	Job
-	Expired uint64 `json:"expired"` // records that were counted when the answering region had removed their windows
+	Expired uint64 `json:"expired"` // records that came when the answering region had removed their windows
 	File    string `json:"file"`
 	SQL     string `json:"sql,omitempty"` // that File was translated from
 	output.Reflects
@@ -113,7 +113,7 @@ func (j Job) Behind() (sum *int64) {
 // invalid returns a warning for each topic whose records were all invalid so far. Most often the job names a field that they
 // don't have.
 func (j Job) invalid() (warnings []string) {
-	where := ": watershed run over a file with some of them says why; so do the headers in a topic at side_outputs.invalid"
+	where := ": watershed run over a file with some of them says why; so do the headers in topic watershed-rejected, or in side_outputs.invalid"
 	if SaysWhyInvalid(j.LeftOut) {
 		where = ""
 	}
@@ -121,7 +121,7 @@ func (j Job) invalid() (warnings []string) {
 	inputs := map[uint32]counts{}
 	for _, s := range j.Sources {
 		c := inputs[s.Input]
-		c.all += s.Counted + s.Filtered + s.Late + s.Implausible + s.Invalid
+		c.all += s.Counted + s.Filtered + s.Late + s.Implausible + s.Invalid + s.Expired
 		c.invalid += s.Invalid
 		inputs[s.Input] = c
 	}
@@ -157,6 +157,7 @@ func (j Job) Total() (all Source) {
 	for _, s := range j.Sources {
 		all.Events, all.Counted, all.Filtered = all.Events+s.Events, all.Counted+s.Counted, all.Filtered+s.Filtered
 		all.Late, all.Implausible, all.Invalid = all.Late+s.Late, all.Implausible+s.Implausible, all.Invalid+s.Invalid
+		all.Expired += s.Expired
 	}
 	return all
 }
@@ -164,17 +165,17 @@ func (j Job) Total() (all Source) {
 // Balance says the outcomes of the records of all sources.
 func (j Shown) Balance() string {
 	all := j.Total()
-	return fmt.Sprintf("%d events = %d counted + %d filtered + %d late + %d implausible + %d invalid; %d of the counted have expired",
-		all.Events, all.Counted, all.Filtered, all.Late, all.Implausible, all.Invalid, j.Expired)
+	return fmt.Sprintf("%d events = %d counted + %d filtered + %d late + %d implausible + %d invalid + %d expired",
+		all.Events, all.Counted, all.Filtered, all.Late, all.Implausible, all.Invalid, all.Expired)
 }
 
-// expired returns a warning about records that are counted in points, but missing from the rows.
+// expired returns a warning about records that have come too late for the rows.
 func (j Shown) expired() []string {
 	if j.Expired == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("%d records are expired: they are counted, but came when retention had removed their windows here, or their ttl had ended. If the job has "+
-		"side_outputs.late, those that this region has read itself are there. With join.ttl and a primary key, the count also includes "+
+	return []string{fmt.Sprintf("%d records are expired: they came when retention had removed their windows here, or their ttl had ended. Those that "+
+		"this region has read itself are in side_outputs.late, or else in topic watershed-rejected. With join.ttl and a primary key, the count also includes "+
 		"records that were over one TTL late: those are stored, but sinks may lack their rows", j.Expired)}
 }
 

@@ -26,13 +26,13 @@ type Source struct {
 	StopCause   string  `json:"-"`      // the code for Stopped; "" if only the message was recorded
 	Sealed      bool    `json:"sealed"` // its log continues as the next incarnation
 	Copied      bool    `json:"copied"` // another region's source, worked here from the copy of its log
-	Events      uint64  `json:"events"` // records below the offset: the sum of the next five
+	Events      uint64  `json:"events"` // records below the offset: the sum of the next six
 	Counted     uint64  `json:"counted"`
 	Filtered    uint64  `json:"filtered"`
 	Late        uint64  `json:"late"`
 	Implausible uint64  `json:"implausible"`
 	Invalid     uint64  `json:"invalid"`
-	Expired     uint64  `json:"expired"` // counted records whose windows were gone, of those that the answering region has read
+	Expired     uint64  `json:"expired"` // records whose windows were gone, of those that the answering region has read
 	Troubled    bool    `json:"-"`       // it is not being read, and Waits says why
 	Paused      bool    `json:"-"`
 }
@@ -58,6 +58,7 @@ func NewSource(s *watershedv1.JobSource) Source {
 			src.Events += *to
 		}
 	}
+	src.Counted -= min(src.Expired, src.Counted) // a point can't tell them apart; some shards may be ahead of this one
 	return src
 }
 

@@ -10,7 +10,7 @@ import "go.yaml.in/yaml/v3"
 type Pins map[string]uint16
 
 // steps rewrite a file in this order. Each one is about one subject, and has a file of its own.
-var steps = []func(root *yaml.Node, pins Pins){}
+var steps = []func(root *yaml.Node, pins Pins){watermarks}
 
 // Job rewrites the tree of a job or a pipe that was stored before format 20. Its state keeps its meaning.
 func Job(root *yaml.Node, pins Pins) {
@@ -19,5 +19,25 @@ func Job(root *yaml.Node, pins Pins) {
 	}
 	for _, step := range steps {
 		step(root, pins)
+	}
+}
+
+// valueOf returns the value of a mapping's member, or nil.
+func valueOf(mapping *yaml.Node, name string) *yaml.Node {
+	for i := 1; mapping.Kind == yaml.MappingNode && i < len(mapping.Content); i += 2 {
+		if mapping.Content[i-1].Value == name {
+			return mapping.Content[i]
+		}
+	}
+	return nil
+}
+
+// writeOut gives a mapping a member that it lacks.
+func writeOut(mapping *yaml.Node, name, value string) {
+	if valueOf(mapping, name) != nil {
+		return
+	}
+	for _, text := range []string{name, value} {
+		mapping.Content = append(mapping.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: text, Line: mapping.Line, Column: mapping.Column})
 	}
 }

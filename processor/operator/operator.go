@@ -133,10 +133,7 @@ func (o *Operator) Settle(offset int64, l *evaluator.Result) (outcome.Decision, 
 	case o.input.Position != nil && o.repeats(l):
 		v = outcome.Decision{Outcome: crdt.Filtered, Time: v.Time}
 	case l.Moves:
-		watermark = max(before, v.Time-o.input.Bound)
-		if o.input.ProcessingTime || (o.namer != nil && o.namer.keys.BySource) {
-			v.Time = watermark + o.input.Bound
-		}
+		watermark = o.advance(&v, l.Lead)
 	}
 	if v.Outcome == crdt.Counted && o.table != nil {
 		o.placeVersion(offset, l, before)
@@ -157,7 +154,7 @@ func (o *Operator) Settle(offset int64, l *evaluator.Result) (outcome.Decision, 
 		if ok {
 			o.slot.Time, o.slot.Class, o.slot.Key, o.at, o.args = slot, class, l.Key, v.Time, l.Args
 		} else {
-			v.Outcome, v.Reason = crdt.Late, "all its windows are closed"
+			v.Outcome, v.Reason = crdt.Late, outcome.Closed
 		}
 	}
 	if l.Remark != nil && v.Reason == "" {

@@ -117,7 +117,6 @@ func TestARecordTooFarInThePastIsImplausible(t *testing.T) {
 		{ride("970"), crdt.Counted, 968, ""},
 		{ride("1000"), crdt.Counted, 998, ""},
 		{ride("0"), crdt.Implausible, 998, outcome.TooEarly},
-		{ride("3601001"), crdt.Implausible, 998, outcome.TooLate},
 	})
 	play(t, enginetest.NewOperator(t, file), log.NoTimestamp, []step{{ride("0"), crdt.Counted, -2, ""}})
 	play(t, enginetest.NewOperator(t, strings.Replace(tumblingJob, "    max_future: 100ms\n", "", 1)), 1000, []step{{ride("0"), crdt.Counted, -2, ""}})

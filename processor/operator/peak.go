@@ -7,7 +7,7 @@ import (
 )
 
 // followPeak moves the point's Peak past a record, and reports whether the join can do without that record. watermark is the one after it.
-// A point has room for only one peak, that of the source's newest window, so records of earlier windows are all kept.
+// A point has room for only one peak, that of the source's newest window, so records of other windows are all kept.
 func (o *Operator) followPeak(v outcome.Decision, height uint64, watermark int64) (surpassed bool) {
 	if watermark == crdt.MinTime || watermark == crdt.MaxTime {
 		return false
@@ -20,7 +20,7 @@ func (o *Operator) followPeak(v outcome.Decision, height uint64, watermark int64
 	if o.point.Watermark < start-o.input.Bound {
 		o.point.Peak = 0
 	}
-	if v.Outcome != crdt.Counted || v.Time < start {
+	if v.Outcome != crdt.Counted || v.Time < start || v.Time >= end {
 		return false
 	}
 	return evaluator.Climb(&o.point.Peak, height) && o.peak.Confined(v.Time, end)

@@ -4,11 +4,8 @@ package outcome
 
 import (
 	"fmt"
-	"regexp"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor/expr"
 )
 
 // Why records are implausible.
@@ -16,6 +13,13 @@ const (
 	TooLate  = "the event time is too far after the log's timestamp"
 	TooEarly = "the event time is too far before the log's timestamp"
 )
+
+// Closed is why a record is late.
+const Closed = "all its windows are closed"
+
+// Ahead is the doubt about a record whose event time does not advance the watermark in full.
+const Ahead = "the event time is ahead of the record's timestamp, so the watermark does not follow it: correct the producer's clock, " +
+	"or set max_future if times run ahead on purpose"
 
 // Passed is the reason given for a record that a verdict has made invalid.
 const Passed = "it ends its processor, so the regions have agreed to pass it over"
@@ -45,14 +49,6 @@ type flags struct {
 	Duplicate bool
 	// Unasked marks a record whose schema has not been looked up, so that nothing can be decided.
 	Unasked bool
-}
-
-// beyondLargeValue matches how reasons name expr.MaxLargeValue.
-var beyondLargeValue = regexp.MustCompile(fmt.Sprintf("more than (%d bytes|%d MiB)", expr.MaxLargeValue, expr.MaxLargeValue>>20))
-
-// TooLarge reports whether a record is invalid, and it or what the job makes of it is larger than a row may be.
-func TooLarge(r *log.Record, d Decision) bool {
-	return d.Outcome == crdt.Invalid && (len(r.Value) > expr.MaxLargeValue || beyondLargeValue.MatchString(d.Reason))
 }
 
 // TimeError says that the field of the event time is null, or holds no time.

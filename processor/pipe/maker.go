@@ -3,6 +3,7 @@
 package pipe
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -11,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/deadletter"
 	"github.com/watershed-db/watershed/processor/internal/evaluator"
 	"github.com/watershed-db/watershed/processor/internal/fieldstats"
 	"github.com/watershed-db/watershed/processor/job"
@@ -33,7 +35,7 @@ type Maker struct {
 	// to the function.
 	Passed map[int64]string
 	// Invalid, if set, is called with the last invalid record of each poll that has one.
-	Invalid func(offset int64, reason string)
+	Invalid func(offset int64, why error)
 
 	job    *plan.Plan
 	input  *job.Input
@@ -62,7 +64,7 @@ type Poll struct {
 // decision is a record's outcome before the function is called. It is Counted if the function decides.
 type decision struct {
 	outcome crdt.Outcome
-	reason  string
+	why     error  // it is invalid
 	kept    []byte // members of a JSON object
 }
 
@@ -110,10 +112,10 @@ func (m *Maker) Look(records []log.Record) *Poll {
 		f.outcome, f.kept, err = m.look(&records[i], takes)
 		m.stats.TakeFiltered(&records[i], m.filter.Result(err))
 		if err != nil {
-			f.outcome, f.reason = crdt.Invalid, err.Error()
+			f.outcome, f.why = crdt.Invalid, err
 		}
 		if why, ok := m.Passed[records[i].Offset]; ok {
-			f.outcome, f.reason = crdt.Invalid, why
+			f.outcome, f.why = crdt.Invalid, errors.New(why)
 		}
 		if f.outcome == crdt.Counted {
 			p.asked.Append(takes)
@@ -175,14 +177,13 @@ func (m *Maker) Make(at crdt.Point, p *Poll, answer *sheet.Answer, send func([]l
 	}
 	var out []log.Message
 	asked, size := 0, 0
-	invalid, why := -1, ""
+	invalid, why := -1, error(nil)
 	for i := range p.records {
 		r, f := &p.records[i], p.decisions[i]
 		if f.outcome == crdt.Counted {
 			from, to := answer.Rows(asked)
-			f.reason = answer.Refused(asked)
-			if f.reason != "" {
-				f.outcome, to = crdt.Invalid, from
+			if refusal := answer.Refused(asked); refusal != "" {
+				f.outcome, f.why, to = crdt.Invalid, errors.New(refusal), from
 			} else if from == to {
 				f.outcome = crdt.Filtered
 			}
@@ -198,7 +199,7 @@ func (m *Maker) Make(at crdt.Point, p *Poll, answer *sheet.Answer, send func([]l
 			asked++
 		}
 		if f.outcome == crdt.Invalid {
-			out, invalid, why = m.appendInvalid(out, r, f.reason), i, f.reason
+			out, invalid, why = m.appendInvalid(out, r, f.why.Error()), i, f.why
 		}
 		at.Step(r.Offset, r.Hash(&m.hasher), at.Watermark, f.outcome)
 	}
@@ -221,12 +222,16 @@ func (m *Maker) value(kept []byte, answer *sheet.Answer, row int) []byte {
 	return b
 }
 
-// appendInvalid appends the message for an invalid record, if the pipe has a topic for those.
+// appendInvalid appends the message that sets an invalid record aside.
 func (m *Maker) appendInvalid(out []log.Message, r *log.Record, reason string) []log.Message {
-	if topic := m.job.SideOutputs.Invalid; topic != "" {
-		out = append(out, m.message(r, topic, log.AnyPartition, r.Value, "reason", "invalid: "+reason[:min(len(reason), maxReason)]))
+	aside := m.message(r, m.job.SideOutputs.Invalid, log.AnyPartition, r.Value, "reason", "invalid: "+reason[:min(len(reason), maxReason)])
+	switch {
+	case aside.Topic != "":
+		return append(out, aside)
+	case deadletter.Has(m.job.Name, m.source.Topic, r):
+		return out
 	}
-	return out
+	return append(out, deadletter.Of(m.job.Name, aside))
 }
 
 // message returns a message with the key, timestamp and headers of a record, and three more headers: source, offset and the one given.

@@ -17,15 +17,15 @@ const (
 // selected is Make for a pipe with a select. It uses the memory of its messages again after each send.
 func (m *Maker) selected(at crdt.Point, records []log.Record, send func([]log.Message) error) (crdt.Point, error) {
 	m.out, m.values = m.out[:0], m.values[:0]
-	invalid, why := -1, ""
+	invalid, why := -1, error(nil)
 	for i := range records {
 		r := &records[i]
 		m.hasher.Load(r.Offset, r.Timestamp, r.Key, r.Value, r.Headers)
 		outcome, err := m.add(r)
 		m.stats.TakeFiltered(r, m.filter.Result(err))
 		if err != nil {
-			invalid, why = i, err.Error()
-			m.out = m.appendInvalid(m.out, r, why)
+			invalid, why = i, err
+			m.out = m.appendInvalid(m.out, r, why.Error())
 		}
 		var hash crdt.Hash
 		m.hasher.Sum(&hash)

@@ -56,7 +56,7 @@ func written(t *testing.T, m *Maker, records []log.Record) (lines []string, at c
 func TestASelectWritesFlatRecordsInOrderAndAFailedValueMakesItsRecordInvalid(t *testing.T) {
 	m := selecting(t, `format: json, where: "n >= 0"`, `name: who.name, euros: "decimal(price, 2) * 0.9", part: "div(12, n)", at: $offset`)
 	var told string
-	m.Invalid = func(offset int64, reason string) { told = fmt.Sprint(offset, " ", reason) }
+	m.Invalid = func(offset int64, reason error) { told = fmt.Sprint(offset, " ", reason) }
 	records := recordsOf(`{"n":4,"price":1.5,"who":{"name":"a\"b"}}`, `{"n":-1}`, `{"n":1,"price":1,"who":{"name":[]}}`, `{"n":0,"price":2}`, `{"n":12}`)
 	lines, at := written(t, m, records)
 	want := `out/3 77 key 1 {"name":"a\"b","euros":1.350,"part":3,"at":0}

@@ -139,6 +139,9 @@ type Input struct {
 	IdleAfter int64
 	Startup   Startup
 
+	// CapsWatermark says that an event whose lead exceeds ClockSkew advances the watermark no further than its record's timestamp.
+	CapsWatermark bool
+
 	// ProcessingTime says that the log's timestamp stands for the time of arrival, which never goes back: a record counts at the greatest
 	// timestamp of its partition so far. SaysProcessingTime says that the file has chosen, and not the default.
 	ProcessingTime, SaysProcessingTime bool
@@ -319,7 +322,11 @@ func (in *Input) describeTopic(d *description, prefix string) {
 		d.meaning(prefix+"time.zone", "%s", in.Time.Zone)
 	}
 	d.meaning(prefix+"out_of_orderness", "%d", in.Bound)
-	d.meaning(prefix+"max_future", "%d", in.MaxFuture)
+	if in.CapsWatermark {
+		d.meaning(prefix+"max_future", "capped")
+	} else {
+		d.meaning(prefix+"max_future", "%d", in.MaxFuture)
+	}
 	if in.MaxPast != NoMaxFuture {
 		d.meaning(prefix+"max_past", "%d", in.MaxPast)
 	}

@@ -2,11 +2,13 @@ package plan
 
 import (
 	"iter"
+	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
 )
 
-// SideOutputs are topics for what is not counted; an empty one drops the records after counting them.
+// SideOutputs are the topics that a job names for what is not counted. Without one, filtered records are dropped, and the others go to
+// sinks.RejectedTopic.
 type SideOutputs struct {
 	Filtered, Late, Implausible, Invalid string
 }
@@ -38,4 +40,14 @@ func (s *SideOutputs) All() iter.Seq2[crdt.Outcome, string] {
 			}
 		}
 	}
+}
+
+// UsesRejectedTopic reports whether the job may skip a record for which it names no side output.
+func (p *Plan) UsesRejectedTopic() bool {
+	s := &p.SideOutputs
+	if p.Pipe != nil {
+		return !p.Pipe.Copies && s.Invalid == ""
+	}
+	limitsTimes := func(in Input) bool { return in.MaxFuture != NoMaxFuture || in.MaxPast != NoMaxFuture }
+	return s.Invalid == "" || s.Late == "" || (s.Implausible == "" && slices.ContainsFunc(p.Sources(), limitsTimes))
 }

@@ -58,6 +58,8 @@ func (s *source) watermark(w *sql.Watermark) error {
 		}
 		s.node.add(text(minus.Y, "out_of_orderness", behind))
 		e = minus.X
+	} else if s.time == recordTime && s.node.part("out_of_orderness") == nil { // the job file would not show that a watermark is declared
+		s.node.add(text(w.Column, "out_of_orderness", "0s"))
 	}
 	if name, ok := e.(*sql.Column); !ok || s.find(name.Path...) == nil || !s.isEventTime(s.find(name.Path...).at(e)) {
 		return sql.Errorf(e, sql.Unsupported, strings.ReplaceAll(sourcemap.WatermarkExample, "ts", w.Column.Written), "a watermark is its column, or that minus an interval")

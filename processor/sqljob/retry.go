@@ -109,8 +109,9 @@ func (s *source) orTimedBy(err error, e sql.Expr) error {
 			return false
 		}
 		c.retimed[s.create] = true
-		s.create.Watermark = &sql.Watermark{Column: name, As: &sql.Column{Pos: name.Pos, Path: []sql.Name{name}}}
+		s.create.Watermark = nil
 		if by.field != recordTime {
+			s.create.Watermark = &sql.Watermark{Column: name, As: &sql.Column{Pos: name.Pos, Path: []sql.Name{name}}}
 			c.unwatermarked = &name
 			s.create.Options = lists.Filter(s.create.Options, func(o sql.Option) bool { return o.Path[0] != processingTime })
 			s.create.Options = withDefault(s.create.Options, name, "max_future", "none")

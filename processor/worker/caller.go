@@ -12,6 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/phrases"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/internal/evaluator"
@@ -157,7 +158,7 @@ func (a *caller) ask(ctx context.Context, batches []log.Batch) (*evaluator.Resul
 		}
 		why := fmt.Sprintf("its function has not answered: %v", err)
 		if was := a.failure.Swap(&why); was == nil || *was != why {
-			a.logger.Warn("a function does not answer; its sources wait", "error", err)
+			a.logger.Warn("a function does not answer; its sources wait", "error", phrases.ForLog(a.logger, err))
 		}
 		if !backoff.Sleep(ctx) {
 			return nil, ctx.Err()
@@ -311,9 +312,9 @@ func (f *feeder) suspend(input uint16, why string) {
 	in := &f.job.Sources()[input]
 	was, pause := f.mu.suspended[input], firstPause
 	if in.Process == nil {
-		f.logger.Error("a topic's sources wait", "topic", in.Topic, "why", why)
+		f.logger.Error("a topic's sources wait", "topic", in.Topic, "why", phrases.ForLog(f.logger, why))
 	} else if f.w.metrics.waiting.WithLabelValues(in.Process.Call()).Set(1); was.why != why {
-		f.logger.Error("a function's sources wait", "function", in.Process.Call(), "why", why)
+		f.logger.Error("a function's sources wait", "function", in.Process.Call(), "why", phrases.ForLog(f.logger, why))
 	}
 	if time.Since(was.until) < backoffResetAfter {
 		pause = min(2*was.pause, maxCallPause)

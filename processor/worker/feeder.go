@@ -13,6 +13,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/phrases"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/internal/fieldstats"
@@ -256,7 +257,7 @@ func (f *feeder) repeat(ctx context.Context, once func() error) {
 		case err == nil:
 		case backoff.Pause() == maxPause && time.Since(warned) >= warnEvery:
 			warned = time.Now()
-			f.logger.Warn("the worker can't run the job; retrying", "error", err)
+			f.logger.Warn("the worker can't run the job; retrying", "error", phrases.ForLog(f.logger, err))
 		default:
 			f.logger.Debug("task begins again", "error", err, "pause", backoff.Pause())
 		}

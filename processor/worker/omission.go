@@ -8,7 +8,10 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/phrases"
 	"github.com/watershed-db/watershed/processor/outcome"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // maxOmissionReason bounds the bytes of an Omission's reason.
@@ -51,6 +54,7 @@ func (f *feeder) placeLocked(input uint16, doubt string) (oldest int) {
 // of each record.
 type lastOmitted [crdt.Outcomes]struct {
 	offset int64
+	cause  error
 	outcome.Decision
 }
 
@@ -65,12 +69,12 @@ func (l *lastOmitted) report(f *feeder, s crdt.Source) {
 		case last.Outcome != crdt.Invalid:
 			last.Reason += fmt.Sprintf(" (its time is %s)", time.UnixMilli(last.Time).UTC().Format(time.RFC3339Nano))
 		}
-		f.omit(s, last.offset, last.Outcome, last.Reason)
+		f.omit(s, last.offset, last.Outcome, last.Reason, last.cause)
 	}
 }
 
-// omit keeps a record for the reports as the latest of its input and outcome, and logs one of each a minute.
-func (f *feeder) omit(s crdt.Source, offset int64, outcome crdt.Outcome, reason string) {
+// omit keeps a record for the reports as the latest of its input and outcome, and logs one of each a minute. cause may be nil.
+func (f *feeder) omit(s crdt.Source, offset int64, outcome crdt.Outcome, reason string, cause error) {
 	reason = strings.Clone(strings.ToValidUTF8(reason[:min(len(reason), maxOmissionReason)], "?"))
 	kind := omissionKind{input: s.Input, outcome: outcome}
 	f.mu.Lock()
@@ -84,13 +88,26 @@ func (f *feeder) omit(s crdt.Source, offset int64, outcome crdt.Outcome, reason 
 	}
 	f.mu.Unlock()
 	if !again && f.omissions.Due(fmt.Sprint(kind)) {
-		what := "a record is left out"
-		if outcome == crdt.Counted {
-			what = "a record may not count as the job means it to"
-		}
-		f.logger.Warn(what+"; at most one of each outcome is logged each minute", "outcome", outcome.String(),
-			"source", s.String(), "offset", offset, "reason", reason)
+		f.logOmission(Omission{Source: s, Offset: offset, Outcome: outcome, Reason: reason}, cause)
 	}
+}
+
+// logOmission says where a record is and what kind of fault it has. Its reason may quote it.
+func (f *feeder) logOmission(o Omission, cause error) {
+	what := "a record is left out"
+	if o.Outcome == crdt.Counted {
+		what = "a record may not count as the job means it to"
+	}
+	fields := lists.Map(f.job.Sources()[o.Source.Input].Fields, func(f plan.Field) string { return f.Name })
+	summary := outcome.Summarize(o.Reason, cause, fields)
+	line := []any{"outcome", o.Outcome.String(), "source", o.Source.String(), "offset", o.Offset, "kind", summary.Kind}
+	if summary.Columns != nil {
+		line = append(line, "columns", strings.Join(summary.Columns, ", "))
+	}
+	if summary.Place != "" {
+		line = append(line, "at", summary.Place)
+	}
+	f.logger.Warn(what+"; at most one of each outcome is logged each minute", append(line, "reason", phrases.ForLog(f.logger, o.Reason))...)
 }
 
 // omittedLocked returns those of the latest omissions that are of a source.

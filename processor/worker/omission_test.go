@@ -11,6 +11,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // omitted returns what the last reports say of records that were left out. The caller holds the region's lock.
@@ -53,13 +55,43 @@ func TestAPipeReportsItsLatestInvalidRecord(t *testing.T) {
 	})
 }
 
+func loadJobFile(t *testing.T) *plan.Plan {
+	t.Helper()
+	j, err := job.LoadJob("job", []byte(jobFile))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return j
+}
+
+func TestTheLogNamesTheColumnOfAnInvalidRecordAndQuotesNoValue(t *testing.T) {
+	for file, want := range map[string]string{
+		strings.Replace(jobFile, "count()", "'sum(int(card))'", 1):                                      "columns=card",
+		strings.Replace(jobFile, "count()", "'sum(card)'", 1):                                           "columns=card",
+		strings.Replace(jobFile, "field: ts", "field: card", 1):                                         `kind="is no time" columns=card`,
+		"{name: p, from: {topic: events, format: json}, select: {n: 'int(card)'}, to: {topic: marked}}": "columns=card",
+	} {
+		var logged bytes.Buffer
+		b, _ := newPipeBench(t, 2)
+		b.file = file
+		b.configure = func(c *Config) { c.Logger = hclog.New(&hclog.LoggerOptions{Output: &logged}) }
+		b.start()
+		b.produce(2, func(int) string { return `{"ts":1,"k":"a","card":"4111-1111"}` })
+		b.await("the reports quote it", func() bool { return b.everywhereAt(1) && len(b.omitted()) > 0 })
+		b.stop()
+		if text := logged.String(); strings.Contains(text, "4111-") || !strings.Contains(text, "offset=0") || !strings.Contains(text, want) {
+			t.Errorf("%s\nlogs %s", file, text)
+		}
+	}
+}
+
 func TestManyRecordsThatAreLeftOutTakeOneShortReportAndOneLine(t *testing.T) {
 	var logged bytes.Buffer
-	f := &feeder{logger: hclog.New(&hclog.LoggerOptions{Output: &logged})}
+	f := &feeder{job: loadJobFile(t), logger: hclog.New(&hclog.LoggerOptions{Output: &logged})}
 	f.mu.omitted = map[omissionKind]Omission{}
 	s := crdt.Source{Region: "here", Topic: "events"}
 	for _, offset := range []int64{1, 2, 3, 2} { // the last one is read again
-		f.omit(s, offset, crdt.Invalid, "\x1b[2J "+strings.Repeat("é", 1000))
+		f.omit(s, offset, crdt.Invalid, "\x1b[2J "+strings.Repeat("é", 1000), nil)
 	}
 	got := f.omittedLocked(s)
 	if len(got) != 1 || got[0].Offset != 3 || len(got[0].Reason) > maxOmissionReason || !utf8.ValidString(got[0].Reason) {
@@ -71,10 +103,10 @@ func TestManyRecordsThatAreLeftOutTakeOneShortReportAndOneLine(t *testing.T) {
 }
 
 func TestOneDoubtHidesNoOther(t *testing.T) {
-	f := &feeder{logger: hclog.NewNullLogger()}
+	f := &feeder{job: loadJobFile(t), logger: hclog.NewNullLogger()}
 	f.mu.omitted = map[omissionKind]Omission{}
 	for offset, doubt := range []string{"once", "often", "often"} {
-		f.omit(crdt.Source{}, int64(offset), crdt.Counted, doubt)
+		f.omit(crdt.Source{}, int64(offset), crdt.Counted, doubt, nil)
 	}
 	if got := f.omittedLocked(crdt.Source{}); len(got) != 2 || got[0].Reason != "once" || got[1].Offset != 2 {
 		t.Errorf("the report has %+v", got)

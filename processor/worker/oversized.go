@@ -11,27 +11,16 @@ import (
 	"github.com/watershed-db/watershed/processor/rowheader"
 )
 
-// deadLetterTries is how often a worker tries to write an oversized record to the dead-letter topic. The job has not asked for that
-// topic, so it does not wait for it. The record still counts as invalid, and stays in its own topic.
-const deadLetterTries = 3
-
-func isUnasked(r sideRecord) bool { return r.unasked }
-
-// writeOnce tries to write the records of one stream.
-func (s *side) writeOnce(ctx context.Context, list []sideRecord, try int) error {
-	switch {
-	case !slices.ContainsFunc(list, isUnasked):
-	case try < deadLetterTries:
-		if err := deadletter.Create(ctx, s.f.w.config.Cluster); err != nil {
-			return fmt.Errorf("create topic %s: %w", deadletter.Topic, err)
-		}
-	default:
-		s.f.logger.Warn("a record that is too large is not copied to the dead-letter topic, which can't be written", "topic", deadletter.Topic)
-		if list = slices.DeleteFunc(slices.Clone(list), isUnasked); len(list) == 0 {
-			return nil
-		}
+// createRejectedTopic creates the dead-letter topic before the first message for it.
+func (p *pipeTask) createRejectedTopic(ctx context.Context, part []log.Message) error {
+	if p.hasRejectedTopic || !slices.ContainsFunc(part, func(m log.Message) bool { return m.Topic == deadletter.Topic }) {
+		return nil
 	}
-	return s.f.w.sideWriters.write(ctx, s.f.id, s.f.original(), list)
+	if err := deadletter.Check(ctx, p.f.w.config.Cluster); err != nil {
+		return deadletter.Unwritable(err)
+	}
+	p.hasRejectedTopic = true
+	return nil
 }
 
 // divertOversized sends a pipe's rows that its topic can't take to the dead-letter topic, and truncates invalid records that theirs can't.
@@ -65,6 +54,6 @@ func (p *pipeTask) reportDiverted(from int64) {
 	}
 	p.f.w.metrics.pipeRejected.WithLabelValues(p.f.job.Name).Add(float64(p.diverted))
 	p.f.omit(p.ID, from, crdt.Counted, fmt.Sprintf("a row of this record or a later one is too large for topic %s, and is in %s instead: raise max.message.bytes",
-		p.f.job.Pipe.To, deadletter.Topic))
+		p.f.job.Pipe.To, deadletter.Topic), nil)
 	p.diverted = 0
 }

@@ -32,12 +32,11 @@ func (b *bench) produceLarge(size int) {
 }
 
 func TestARecordThatIsTooLargeGoesAsideAndBlocksNothing(t *testing.T) {
-	withoutSide, _, _ := strings.Cut(jobFile, "side_outputs")
 	for _, c := range []struct {
 		file, topic, header string
 		size, kept          int
 	}{
-		{withoutSide, deadletter.Topic, "job", 11 << 20, 11 << 20},
+		{withoutSideOutputs, deadletter.Topic, "job", 11 << 20, 11 << 20},
 		{jobFile, "broken", "truncated", 2 << 20, 1 << 10},
 		{selectPipe, deadletter.Topic, "reason", 2 << 20, 2 << 20},
 	} {

@@ -16,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/loan"
+	"github.com/watershed-db/watershed/internal/phrases"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/meter"
 	"github.com/watershed-db/watershed/processor/pipe"
@@ -52,8 +53,11 @@ type pipeTask struct {
 	retrier  *pipe.Retrier
 	passed   map[int64]string // see pipe.Maker.Passed
 	diverted int              // rows of the open transaction; see divertOversized
-	calling  callMemory
-	writing  writeMemory
+	// hasRejectedTopic says that the dead-letter topic was found since the writer was opened.
+	hasRejectedTopic bool
+
+	calling callMemory
+	writing writeMemory
 
 	mu struct {
 		sync.Mutex
@@ -118,7 +122,7 @@ func (p *pipeTask) waitsFor(err error) {
 	defer p.mu.Unlock()
 	if why := err.Error(); why != p.mu.failure {
 		p.mu.failure = why
-		p.logger.Warn("a pipe's source waits; retrying", "error", err)
+		p.logger.Warn("a pipe's source waits; retrying", "error", phrases.ForLog(p.logger, err))
 	}
 	p.mu.reads, p.mu.unanswered = false, errors.Is(err, errUnanswered)
 }
@@ -132,7 +136,7 @@ func (p *pipeTask) work(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.diverted = 0
+	p.diverted, p.hasRejectedTopic = 0, false
 	w, err := p.openWriter(ctx)
 	if err != nil {
 		return err
@@ -147,7 +151,7 @@ func (p *pipeTask) work(ctx context.Context) error {
 		fieldStats.Whole = w.Point() == p.First
 		p.f.observe(p.ID, fieldStats)
 	}
-	maker.Invalid = func(offset int64, reason string) { p.f.omit(p.ID, offset, crdt.Invalid, reason) }
+	maker.Invalid = func(offset int64, why error) { p.f.omit(p.ID, offset, crdt.Invalid, why.Error(), why) }
 	r, err := p.f.log.Open(p.logger)
 	if err != nil {
 		return err
@@ -193,6 +197,9 @@ func (p *pipeTask) openWriter(ctx context.Context) (*pipe.Writer, error) {
 // a select passes on little at a time, and a copy shares the bytes of the fetched records.
 func (p *pipeTask) write(ctx context.Context, w *pipe.Writer, part []log.Message, made bool) error {
 	if err := p.divertOversized(ctx, part); err != nil {
+		return err
+	}
+	if err := p.createRejectedTopic(ctx, part); err != nil {
 		return err
 	}
 	size := sizeOfAll(part)
@@ -323,7 +330,7 @@ func (p *pipeTask) ask(ctx context.Context, poll *pipe.Poll) (*sheet.Answer, err
 		offset := poll.Offset(fault.Record)
 		if fault.Proved { // the transaction is the verdict: no other region asks about the record
 			p.passed[offset] = "it ends its processor, and is passed over: " + fault.What
-			p.logger.Error("a record ends its processor, and is passed over", "offset", offset, "error", err)
+			p.logger.Error("a record ends its processor, and is passed over", "offset", offset, "error", phrases.ForLog(p.logger, err))
 		}
 		return nil, fmt.Errorf("record %s@%d: %w", partition(p.ID), offset, err)
 	}

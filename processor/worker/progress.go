@@ -16,7 +16,9 @@ func (t *task) note(offsets map[crdt.Source]int64) {
 			continue // another worker has this source: the task ends soon
 		}
 		at := sourceProgress{offset: offsets[s.ID], read: EmptyRange{offsets[s.ID], s.taken}, end: s.end.Committed, idle: s.state == idle, heard: s.heard}
-		switch {
+		switch unwritten := t.side.failure(s.ID); {
+		case unwritten != "":
+			at.waits, at.fails = unwritten, true
 		case !s.open && s.openError != "":
 			at.waits, at.fails = unreadable(s.openError), true
 		case s.readError != "" && s.state == awake: // in other states all is taken

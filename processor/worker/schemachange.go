@@ -39,7 +39,7 @@ func (f *feeder) reportChangesLocked(s crdt.Source, changes []fieldstats.SchemaC
 		hint := strings.ToValidUTF8(c.Explain(fmt.Sprintf("%s offset %d", s, c.First)), "?")
 		warnings = append(warnings, fieldstats.Suspicion{What: c.What, Hint: hint, Proved: true})
 		if !before[c.What].reported && f.omissions.Due(c.What) {
-			f.logger.Warn("the schema of a source has changed", "change", c.What+hint)
+			f.logger.Warn("the schema of a source has changed", "change", c.What, "source", s.String(), "offset", c.First)
 		}
 	}
 	more := len(warnings)

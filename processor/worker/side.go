@@ -1,8 +1,10 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
+	"fmt"
 	"slices"
 	"strconv"
 	"sync"
@@ -18,7 +20,6 @@ import (
 	"github.com/watershed-db/watershed/processor/deadletter"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/outcome"
-	"github.com/watershed-db/watershed/processor/rowheader"
 )
 
 // sideBatch is how many bytes gather before they are written without waiting for a shard's flush. Reading continues meanwhile.
@@ -59,12 +60,14 @@ type side struct {
 	bytes    atomic.Int64  // gathered, and not written yet
 	last     chan struct{} // closed when everything flushed is written
 
-	mu   sync.Mutex
-	next []sideRecord // flushed while others are being written; written after them
+	mu       sync.Mutex
+	next     []sideRecord          // flushed while others are being written; written after them
+	failures map[sideStream]string // why the last write has failed
 }
 
 func (s *side) start(f *feeder) {
 	s.f = f
+	s.failures = make(map[sideStream]string)
 	s.last = make(chan struct{})
 	close(s.last)
 }
@@ -87,7 +90,7 @@ func why(in *job.Input, v outcome.Decision) string {
 	return "filtered: where is not true, or the function gave no row"
 }
 
-// add keeps a copy of a record that is in no row, if the job has a side output for it.
+// add keeps a copy of a record that is in no row, for its side output or else for the dead-letter topic.
 func (s *side) add(feed *batcher.Batcher, src crdt.Source, rec *log.Record, v outcome.Decision) {
 	if v.Outcome == crdt.Counted && !v.Expired {
 		return
@@ -97,11 +100,7 @@ func (s *side) add(feed *batcher.Batcher, src crdt.Source, rec *log.Record, v ou
 	if v.Expired {
 		topic = j.SideOutputs.Late
 	}
-	unasked := topic == "" && j.Sources()[src.Input].LargeRows && outcome.TooLarge(rec, v)
-	if unasked {
-		topic = deadletter.Topic
-	}
-	if topic == "" || v.Duplicate {
+	if v.Duplicate || (topic == "" && (v.Outcome == crdt.Filtered || deadletter.Has(j.Name, src.Topic, rec))) {
 		return
 	}
 	sides, original := s.f.sides.Load(), s.f.original()
@@ -124,12 +123,12 @@ func (s *side) add(feed *batcher.Batcher, src crdt.Source, rec *log.Record, v ou
 		headers = append(headers, crdt.Header{Key: "generation", Value: hex.AppendEncode(nil, original.Generation[:])})
 	}
 	m := log.Message{Topic: topic, Partition: log.AnyPartition, Key: c.Key, Value: c.Value, Headers: headers}
-	if unasked {
-		m.Headers = append(m.Headers, crdt.Header{Key: rowheader.Job, Value: []byte(j.Name)})
+	if topic == "" {
+		m = deadletter.Of(j.Name, m)
 	} else if rec.Timestamp != log.NoTimestamp {
 		m.Timestamp = rec.Timestamp
 	}
-	r := sideRecord{Message: m, stream: sideStream{src, v.Expired}, offset: rec.Offset, unasked: unasked}
+	r := sideRecord{Message: m, stream: sideStream{src, v.Expired}, offset: rec.Offset}
 	if v.Expired {
 		r.expired = feed.Expired()
 		r.expired.Shards = slices.Clone(r.expired.Shards)
@@ -192,13 +191,13 @@ func (s *side) write(ctx context.Context, list []sideRecord) bool {
 	var all sync.WaitGroup
 	for _, list := range of {
 		all.Go(func() {
-			for try := 0; ; try++ {
-				err := s.writeOnce(ctx, list, try)
+			for {
+				err := s.f.w.sideWriters.write(ctx, s.f.id, s.f.original(), list)
+				if ctx.Err() == nil {
+					s.note(list, err)
+				}
 				if err == nil {
 					break
-				}
-				if ctx.Err() == nil {
-					s.f.logger.Warn("side outputs cannot be written; the job waits for them", "records", len(list), "error", err)
 				}
 				if !clock.Sleep(ctx, time.Second) {
 					return
@@ -211,4 +210,31 @@ func (s *side) write(ctx context.Context, list []sideRecord) bool {
 	}
 	all.Wait()
 	return ctx.Err() == nil
+}
+
+// note records how a write of one stream's records has ended.
+func (s *side) note(list []sideRecord, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	stream := list[0].stream
+	switch {
+	case err == nil:
+		delete(s.failures, stream)
+		return
+	case slices.ContainsFunc(list, isRejected):
+		err = deadletter.Unwritable(err)
+	default:
+		err = fmt.Errorf("skipped records can't be written to their side output: %w", err)
+	}
+	if _, known := s.failures[stream]; !known {
+		s.f.logger.Warn("side outputs cannot be written; the job waits for them", "source", stream.source.String(), "records", len(list), "error", err)
+	}
+	s.failures[stream] = err.Error()
+}
+
+// failure returns why a source's records can't be set aside, or "".
+func (s *side) failure(source crdt.Source) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return cmp.Or(s.failures[sideStream{source, false}], s.failures[sideStream{source, true}])
 }

@@ -21,10 +21,11 @@ type sideRecord struct {
 	stream  sideStream
 	offset  int64 // in the source
 	expired batcher.Expired
-	unasked bool // it is too large, and its job has no side output for it
 	// An expired record has the parallelism of its generation, and of the Original.
 	shards, originalShards int
 }
+
+func isRejected(r sideRecord) bool { return r.Topic == deadletter.Topic }
 
 // sideStream is the records that share a transactional id and a cursor.
 type sideStream struct {
@@ -48,6 +49,7 @@ type sideWriter struct {
 	writer   transaction.Writer[log.Message, log.Cursor]
 	cursor   sideCursor // as writer has read or last committed it
 	halvings int        // of maxCursor: one for each cursor that the cluster has rejected
+	checked  bool       // the dead-letter topic was found writable, and nothing has failed since
 }
 
 func newSideWriters(w *Worker) *sideWriters {
@@ -63,6 +65,13 @@ func (a *sideWriters) write(ctx context.Context, generation crdt.GenerationID, a
 	}
 	o := a.lock(id, work{generation, source.Region})
 	defer o.mu.Unlock()
+	o.checked = o.checked && o.writer.IsOpen()
+	if !o.checked && slices.ContainsFunc(list, isRejected) {
+		if err := deadletter.Check(ctx, a.w.config.Cluster); err != nil {
+			return err
+		}
+		o.checked = true
+	}
 	if !o.writer.IsOpen() {
 		if err := a.open(ctx, o, id, list[0].stream); err != nil {
 			return err
@@ -91,7 +100,7 @@ func (a *sideWriters) lock(id string, of work) *sideWriter {
 // open fences the other writers of a stream, and reads which of its records are written. One cursor may lie beside each topic.
 func (a *sideWriters) open(ctx context.Context, o *sideWriter, id string, of sideStream) error {
 	err := o.writer.Fence(func() (transaction.Sink[log.Message, log.Cursor], error) {
-		return a.w.config.Cluster.Transact(ctx, id, a.w.logger)
+		return deadletter.Transact(ctx, a.w.config.Cluster, id, a.w.logger)
 	})
 	if err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/phrases"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/internal/evaluator"
 	"github.com/watershed-db/watershed/processor/sheet"
@@ -119,7 +120,7 @@ func (t *task) noteSuspect(input int, err error) error {
 	defer t.f.mu.Unlock()
 	if s != nil && !slices.Contains(t.f.mu.passed[s.ID], x.offset) {
 		if was := t.f.mu.suspects[s.ID]; was == nil || was.offset != x.offset {
-			t.logger.Error("a record ends its processor; its source waits", "source", s.ID.String(), "error", x)
+			t.logger.Error("a record ends its processor; its source waits", "source", s.ID.String(), "offset", x.offset, "error", phrases.ForLog(t.logger, x))
 		}
 		t.f.mu.suspects[s.ID] = x
 	}

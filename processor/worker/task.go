@@ -388,15 +388,20 @@ func (t *task) fold(s *source, f *fetched, records []log.Record) error {
 	var last lastOmitted
 	defer last.report(t.f, s.ID)
 	done := func(r *log.Record, v outcome.Decision) {
-		counts[v.Outcome]++
+		if !v.Expired {
+			counts[v.Outcome]++
+		}
 		if v.Reason != "" && t.only < 0 {
 			if v.Outcome == crdt.Counted || v.Outcome == crdt.Filtered {
 				t.f.w.metrics.doubtful.Inc()
 				if was := last[v.Outcome]; was.Reason != "" && was.Reason != v.Reason { // one doubt must not hide another
-					t.f.omit(s.ID, was.offset, crdt.Counted, was.Reason)
+					t.f.omit(s.ID, was.offset, crdt.Counted, was.Reason, nil)
 				}
 			}
 			last[v.Outcome].offset, last[v.Outcome].Decision = r.Offset, v
+			if v.Outcome == crdt.Invalid && s.fieldStats != nil {
+				last[v.Outcome].cause = s.fieldStats.Cause
+			}
 		}
 		if v.Expired {
 			t.f.expire(s.ID, r.Offset)

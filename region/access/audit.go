@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/watershed-db/watershed/internal/secure"
+	"github.com/watershed-db/watershed/region/internal/redact"
 )
 
 // byHeader says on whose behalf a node forwards a call.
@@ -43,7 +44,7 @@ func (g *Guard) Audit(ctx context.Context, method string, in any) (_ context.Con
 	return metadata.AppendToOutgoingContext(ctx, byHeader, printable(who)), func(out any, err error) {
 		s := status.Convert(err)
 		if line = append(line, "outcome", s.Code().String()); err != nil {
-			line = append(line, "error", printable(s.Message()))
+			line = append(line, "error", printable(redact.Quoted(s.Message())))
 		} else if name := nameIn(out); name != "" {
 			line = append(line, "name", printable(name))
 		}

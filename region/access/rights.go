@@ -11,6 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/secure"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/region/config"
 )
 
@@ -146,7 +147,16 @@ func Checked(ctx context.Context) context.Context {
 
 // Has reports whether a grant gives a role on a thing.
 func (r *Rights) Has(role secure.Role, on Scope, name string) bool {
+	name = grantFor(role, on, name)
 	return r == nil || r.caller.granted(role, on, func(pattern string) bool { return matches(pattern, name) })
+}
+
+// grantFor returns what a grant must cover to give a role on a thing. The dead-letter topic holds records of all topics.
+func grantFor(role secure.Role, on Scope, name string) string {
+	if on == Topics && role == secure.Reader && sinks.IsRejectedTopic(name) {
+		return "*"
+	}
+	return name
 }
 
 // ByDeployment reports whether a grant on the deployment opens the call's method for all jobs.
@@ -171,7 +181,7 @@ func (r *Rights) Need(role secure.Role, on Scope, name string) error {
 // Refuse counts and logs the lack of a grant, and returns it as a status. That is the same whether or not the thing exists.
 func (r *Rights) Refuse(role secure.Role, on Scope, name string) error {
 	why := fmt.Errorf("%s has no grant of the role %s on the %s %.200q: ask an operator to add that grant to the team %s",
-		r.caller.name, role, on, name, strings.Join(r.caller.teamNames(), " or "))
+		r.caller.name, role, on, grantFor(role, on, name), strings.Join(r.caller.teamNames(), " or "))
 	return r.guard.refuse(grpcPort, r.peer, codes.PermissionDenied, why)
 }
 

@@ -143,3 +143,14 @@ func TestATokenStaysRevokedWhenTheRegionThatSaidSoIsRemoved(t *testing.T) {
 	_, err = restarted.LogIn(t.Context(), from{}, token)
 	must(t, says(err, "the token of ana was revoked"))
 }
+
+func TestOnlyAGrantOnAllTopicsReadsTheDeadLetterTopic(t *testing.T) {
+	for pattern, want := range map[string]bool{"*": true, "watershed-rejected": false, "w*": false, "*rejected": false, "eu.*": false} {
+		r := &Rights{caller: caller{teams: []*config.Team{{Grants: []config.Grant{{Role: secure.Writer, Topics: []string{pattern}}}}}}}
+		for _, topic := range []string{"watershed-rejected", "eu.watershed-rejected"} {
+			if got := r.Has(secure.Reader, Topics, topic); got != want {
+				t.Errorf("a grant on %s reads %s: %t", pattern, topic, got)
+			}
+		}
+	}
+}

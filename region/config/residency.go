@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/watershed-db/watershed/internal/sinks"
 )
 
 // Residency names the topics whose records must stay in the region. A name that ends with * stands for all that begin so.
@@ -17,6 +19,9 @@ func (r Residency) Keeps(topic string) bool {
 	matches := func(pattern string) bool {
 		prefix, open := strings.CutSuffix(pattern, "*")
 		return topic == pattern || (open && strings.HasPrefix(topic, prefix))
+	}
+	if topic == sinks.RejectedTopic { // it gets records of those that stay
+		return len(r.Topics) > 0
 	}
 	return slices.ContainsFunc(r.Topics, matches) && !slices.ContainsFunc(r.Except, matches)
 }

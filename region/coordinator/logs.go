@@ -36,6 +36,12 @@ type ReadOnly interface {
 	ReadOnly() string
 }
 
+// DeadLetters is what Logs offer that take the records which jobs skip.
+type DeadLetters interface {
+	// CheckDeadLetters fails only if the log says that this region may not write them.
+	CheckDeadLetters(ctx context.Context) error
+}
+
 // ends returns spans of which only the ends matter, so that an archive that does not answer holds up nothing.
 func (c *Coordinator) ends(ctx context.Context, topic string) (map[log.Partition]log.Span, error) {
 	if logs, ok := c.o.Logs.(Archived); ok {

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 )
@@ -28,6 +29,9 @@ func (c *Coordinator) Topics(ctx context.Context, names []string) *peerv1.Topics
 		m := &peerv1.TopicState{Name: name, Partitions: t.Partitions, Compacted: t.Compacted, RetentionMs: t.Retention}
 		if t.Refused != nil {
 			m.Refused = t.Refused.Error()
+		}
+		if name == sinks.RejectedTopic && t.ReadOnly { // it is of no use to the region then
+			m.Partitions, m.Refused = 0, "the nodes may not write to it"
 		}
 		out.Topics = append(out.Topics, m)
 	}

@@ -59,7 +59,7 @@ func pairSideWriters(st *shard.State, reg *registry.Registry, tasks []Task) (fre
 	paired = map[Task]Task{}
 	for _, t := range tasks {
 		old := replacedBy(st, reg, t)
-		if old != nil && old.Plan.SideOutputs != (job.SideOutputs{}) && slices.Contains(tasks, Task{old.ID, t.Source}) {
+		if old != nil && slices.Contains(tasks, Task{old.ID, t.Source}) {
 			paired[t] = Task{old.ID, t.Source}
 		} else {
 			free = append(free, t)

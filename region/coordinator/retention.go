@@ -116,7 +116,7 @@ func historyNeeded(j *plan.Plan, in *plan.Input) (needed int64) {
 		return cmp.Or(j.TTL, plan.Forever)
 	}
 	for _, s := range j.Stages {
-		span := s.Window.Original().Size + s.Join().Reach() + s.Lateness
+		span := s.Window.Original().Size + s.Join().Reach() + min(s.Lateness, j.Retention)
 		if s.Window.Kind == keyspace.Session {
 			span = max(span, j.MaxSession)
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -327,7 +328,12 @@ func (c *Coordinator) Check(ctx context.Context, j *plan.Plan, before ...*plan.P
 	if !here {
 		return []string{fmt.Sprintf("its topics and targets were not checked, since it runs in %s and not in %s", j.Scope.Where(), c.o.Region)}, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, describeWithin)
+	return c.checkInLog(ctx, j, before)
+}
+
+// checkInLog is the part of Check that asks the logs.
+func (c *Coordinator) checkInLog(parent context.Context, j *plan.Plan, before []*plan.Plan) (warnings []string, err error) {
+	ctx, cancel := context.WithTimeout(parent, describeWithin)
 	defer cancel()
 	known, err := c.o.Logs.Describe(ctx, topicsOf(j)...)
 	if err != nil {
@@ -358,12 +364,14 @@ func (c *Coordinator) Check(ctx context.Context, j *plan.Plan, before ...*plan.P
 	writers := c.writersFor(j, before...)
 	warnings = slices.Concat(warnings, writers.formWarnings(j), writers.duplicateWarnings(j))
 	warnings = slices.Concat(warnings, tooFewPartitions(j, known, c.o.Shards.Shards(), c.o.Region), c.tableWarnings(ctx, j, known))
-	return slices.Concat(c.topicWarnings(ctx, j, known), ofCopies, warnings), nil
+	warnings = slices.Concat(c.topicWarnings(ctx, j, known), ofCopies, warnings)
+	unkept, err := c.checkDeadLetters(parent, j)
+	return append(warnings, unkept...), err
 }
 
 // topicWarnings tells a job's author about its topics in all regions. known has those of this one.
 func (c *Coordinator) topicWarnings(ctx context.Context, j *plan.Plan, known map[string]log.Topic) []string {
-	others := lists.Filter(c.o.Elsewhere(ctx, topicsOf(j)), func(r RegionTopics) bool { return j.Scope.RunsIn(r.Region) })
+	others := lists.Filter(c.o.Elsewhere(ctx, append(topicsOf(j), sinks.RejectedTopic)), func(r RegionTopics) bool { return j.Scope.RunsIn(r.Region) })
 	remote := c.remoteTopics([]*plan.Plan{j}, known, func([]string) []RegionTopics { return others })
 	all := append([]RegionTopics{{Region: c.o.Region, Topics: known, Archived: c.o.Archived}}, others...)
 	serving, runs := c.registry().Serving(j.Name)
@@ -371,7 +379,7 @@ func (c *Coordinator) topicWarnings(ctx context.Context, j *plan.Plan, known map
 	if g := c.o.Shards.State(0).Generation(serving.Generation); g != nil {
 		told = topicsOf(g.Plan)
 	}
-	warnings := slices.Concat(problems(j, withCopies(j, known), remote, nil, c.o.Region), regionNotes(j, all, remote, told))
+	warnings := slices.Concat(problems(j, withCopies(j, known), remote, nil, c.o.Region), regionNotes(j, all, remote, told), deadLettersElsewhere(j, others))
 	if !runs {
 		warnings = append(warnings, retentionNote(j, all)...)
 	}

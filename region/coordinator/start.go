@@ -20,7 +20,8 @@ import (
 )
 
 // firstStamp returns the least timestamp of a record that can count for a generation in one of its inputs, crdt.MinTime if any can. An
-// earlier record has an earlier event than the first window, or an implausible one. So it can't make a later record late either.
+// earlier record has an earlier event than the first window, or one that is further ahead than the input expects. So it can't make a later
+// record late either.
 //
 // It is not after the time at which the job was applied. A search for a later one finds the log's end, and a region that is restored from
 // an earlier checkpoint would find another end.
@@ -33,10 +34,10 @@ func firstStamp(j *plan.Plan, g registry.Generation, in *job.Input) int64 {
 	stamp := stage.FirstEvent()
 	switch {
 	case stamp == crdt.MinTime, p.Start.Kind == plan.Latest && g.Applied != 0 && g.Number <= 1:
-	case in.MaxFuture == job.NoMaxFuture:
+	case in.MaxLead(0) == job.NoMaxFuture:
 		return crdt.MinTime
 	default:
-		stamp -= in.MaxFuture
+		stamp -= in.MaxLead(0)
 	}
 	return min(stamp, cmp.Or(g.Applied, stamp))
 }
@@ -143,7 +144,8 @@ func (c *Coordinator) stampAt(ctx context.Context, p log.Partition, offset, end 
 // lostUntil returns a time after every event that a source's log has lost before its span.
 func (c *Coordinator) lostUntil(ctx context.Context, g *shard.Generation, s crdt.Source, span log.Span) (int64, error) {
 	stamp, err := c.startStamp(ctx, partitionOf(s), span)
-	return switching.LostUntil(&g.Plan.Sources()[s.Input], readUntil(c.o.Shards.State(0), g, s, span.Start), stamp), err
+	read, lead := readUntil(c.o.Shards.State(0), g, s, span.Start)
+	return switching.LostUntil(&g.Plan.Sources()[s.Input], read, lead, stamp), err
 }
 
 // startStamp returns the timestamp of a log's first record, or the present if it has none.
@@ -156,17 +158,18 @@ func (c *Coordinator) startStamp(ctx context.Context, p log.Partition, span log.
 }
 
 // readUntil returns a time after every event below an offset of a log, as the job's other generations know it from reading them. It
-// returns crdt.MaxTime if none has come that far.
-func readUntil(state *shard.State, g *shard.Generation, s crdt.Source, offset int64) int64 {
-	until := int64(crdt.MaxTime)
+// returns crdt.MaxTime if none has come that far. lead is the greatest that they have seen there.
+func readUntil(state *shard.State, g *shard.Generation, s crdt.Source, offset int64) (until, lead int64) {
+	until = crdt.MaxTime
 	for _, other := range state.Siblings(g) {
 		for _, at := range other.SourceStates(s.Region) {
 			if registry.LogOf(at.Source) == registry.LogOf(s) && at.Point.Offset >= offset {
 				until = min(until, other.AfterEvents(&at))
+				lead = max(lead, at.Point.Lead.Most)
 			}
 		}
 	}
-	return until
+	return until, lead
 }
 
 // unreadUntil returns what a region records of sealed logs and removed regions while an older build may decide a switch. This one

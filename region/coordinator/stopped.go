@@ -7,6 +7,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/phrases"
 	"github.com/watershed-db/watershed/log"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -70,7 +71,7 @@ func (c *Coordinator) resume(ctx context.Context, t Task) {
 		return
 	}
 	if c.propose(ctx, 0, &shard.SourceResumed{Generation: t.Generation, Source: t.Source}) {
-		c.o.Logger.Warn("a source resumes: its log fits again", "source", t.Source, "was", reason)
+		c.o.Logger.Warn("a source resumes: its log fits again", "source", t.Source, "was", phrases.ForLog(c.o.Logger, reason))
 	}
 }
 
@@ -79,7 +80,7 @@ func (c *Coordinator) stop(ctx context.Context, t Task, reason string, cause log
 	if earlier, _ := stopped(c.registry(), t); earlier != "" {
 		return
 	}
-	c.o.Logger.Error("a source is stopped: its log does not fit its point", "source", t.Source, "reason", reason)
+	c.o.Logger.Error("a source is stopped: its log does not fit its point", "source", t.Source, "reason", phrases.ForLog(c.o.Logger, reason))
 	command := &shard.SourceStopped{Generation: t.Generation, Source: t.Source, Reason: shorten(reason)}
 	if c.o.Shards.State(0).Format >= format.StopCauses {
 		command.Cause = string(cause)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/phrases"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -17,7 +18,7 @@ func (c *Coordinator) Suspects() (list []registry.Verdict) {
 		if s.Suspect != nil && *s.Suspect >= 0 {
 			reason := strings.ToValidUTF8(s.Waits[:min(len(s.Waits), registry.MaxVerdictReason)], "")
 			if g := c.o.Shards.State(0).Generation(t.Generation); g == nil || g.Regional() { // every region gets the verdict
-				reason = "the log of node " + s.Worker + " says why"
+				reason = "the debug log of node " + s.Worker + " says why"
 			}
 			list = append(list, registry.Verdict{Generation: t.Generation, Source: t.Source, Offset: *s.Suspect, Finding: registry.Open, Reason: reason})
 		}
@@ -33,7 +34,7 @@ func (c *Coordinator) Undecided(warnings map[crdt.GenerationID][]string) {
 	c.warnings.mu.Unlock()
 	for id, list := range warnings {
 		for _, w := range list {
-			c.warnings.warn(id, w)
+			c.warnings.warn(id, "a record that ends its processor is not decided", "why", phrases.ForLog(c.o.Logger, w))
 		}
 	}
 }

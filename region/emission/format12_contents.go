@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/phrases"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/region/shard"
@@ -140,7 +141,7 @@ func (r *runner) readBack(ctx context.Context, st *shard.State, g *shard.OutletV
 		}
 		return false, errRenewed
 	default:
-		r.logger.Warn("the region's state is an old copy: resending rows that the sink may already have", "job", g.Name, "error", err)
+		r.logger.Warn("the region's state is an old copy: resending rows that the sink may already have", "job", g.Name, "error", phrases.ForLog(r.logger, err))
 	}
 	r.contents = t
 	return err == nil, nil

@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/phrases"
 	"github.com/watershed-db/watershed/internal/timing"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
@@ -52,7 +53,7 @@ func (r *runner) inherit(ctx context.Context, st *shard.State, g *shard.OutletVi
 	if err == nil || ctx.Err() != nil || !h.waits(r.e.c.Replica.State()) {
 		return err
 	}
-	r.logger.Info("the sink is repaired or filled again: nobody can tell what was sent before", "job", g.Name, "owner before", h.from, "error", err)
+	r.logger.Info("the sink is repaired or filled again: nobody can tell what was sent before", "job", g.Name, "owner before", h.from, "error", phrases.ForLog(r.logger, err))
 	r.chase = chase{since: began} // the wait for the former owner has begun then
 	_, err = h.propose(ctx, &outbox.Inherit{Step: outbox.InheritNothing, Shown: r.e.c.Others.Shown(g.Generation)})
 	return err

@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/phrases"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/region/internal/repair"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -215,7 +216,7 @@ func (r *runner) replace(ctx context.Context, st *shard.State, g *shard.OutletVi
 		return err
 	}
 	r.attempts.replaced = true
-	r.logger.Info("a repair can't read what was sent, and sends all rows again", "job", g.Name, "error", r.attempts.why())
+	r.logger.Info("a repair can't read what was sent, and sends all rows again", "job", g.Name, "error", phrases.ForLog(r.logger, r.attempts.why()))
 	return nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/phrases"
 	"github.com/watershed-db/watershed/processor/emit"
 )
 
@@ -111,6 +112,6 @@ func (r *runner) warn(err error) {
 	r.e.c.Metrics.failed(r.job)
 	if now := time.Now(); now.Sub(r.warned) >= warnEvery {
 		r.warned = now
-		r.logger.Warn("rows cannot be sent; they are kept and tried again", "job", r.job, "error", err)
+		r.logger.Warn("rows cannot be sent; they are kept and tried again", "job", r.job, "error", phrases.ForLog(r.logger, err))
 	}
 }

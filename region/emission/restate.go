@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/phrases"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/timing"
 	"github.com/watershed-db/watershed/keyspace"
@@ -231,17 +232,17 @@ func (r *runner) endRestatement(ctx context.Context, st *shard.State) error {
 	r.dropPass()
 	switch logger := r.logger.With("job", r.job, "topic", x.Topic, "region", x.Region); {
 	case x.Outage && errors.Is(p.err, emit.ErrUnreadable): // for a group that is known to have moved, it keeps trying
-		logger.Warn("an upsert topic can't be read, so consumers that came from the other region may keep stale rows: reload their copies", "error", p.err)
+		logger.Warn("an upsert topic can't be read, so consumers that came from the other region may keep stale rows: reload their copies", "error", phrases.ForLog(logger, p.err))
 	case p.err != nil && x.Frozen:
 		progress.fail(p.err, r.e.now().Add(p.took)) // each try reads whole topics
 		if progress.failures%maxTries == 1 {
-			logger.Warn("the topic may lack frozen rows, which can't be copied from the other region yet; this is retried", "error", p.err)
+			logger.Warn("the topic may lack frozen rows, which can't be copied from the other region yet; this is retried", "error", phrases.ForLog(logger, p.err))
 		}
 		return nil
 	case p.err != nil:
 		progress.fail(p.err, r.e.now())
 		if progress.failures%maxTries == 0 {
-			logger.Warn("keys are not restated yet for consumers that came from the other region; this is retried", "error", p.err)
+			logger.Warn("keys are not restated yet for consumers that came from the other region; this is retried", "error", phrases.ForLog(logger, p.err))
 		}
 		return nil
 	case p.written > 0 && x.Frozen:

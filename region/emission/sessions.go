@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/phrases"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -94,5 +95,5 @@ func (r *runner) reportLost(g *shard.OutletView, l lost) {
 	r.e.c.Metrics.lost.WithLabelValues(g.Plan.Name).Add(float64(l.sessions))
 	key, _ := g.Spec.DecodeKey(l.key) // rows were made of such keys
 	r.logger.Warn("sessions are not sent, because retention may have removed their first records: raise max_session", "job", g.Name,
-		"sessions", l.sessions, "key", string(rows.NewJSON(g.Spec).AppendKey(nil, key)), "end", time.UnixMilli(l.end).UTC())
+		"sessions", l.sessions, "key", phrases.ForLog(r.logger, string(rows.NewJSON(g.Spec).AppendKey(nil, key))), "end", time.UnixMilli(l.end).UTC())
 }

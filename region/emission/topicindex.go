@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/watershed-db/watershed/internal/phrases"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -105,7 +106,7 @@ func (r *runner) load(ctx context.Context, g *shard.OutletView, x *topicIndex, r
 		case err == nil:
 			x.topics = append(x.topics, topic)
 		case errors.Is(err, emit.ErrUnreadable) || x.failures >= maxTries:
-			r.logger.Warn(rules.warning, "job", g.Name, "error", err)
+			r.logger.Warn(rules.warning, "job", g.Name, "error", phrases.ForLog(r.logger, err))
 		default:
 			x.closeTopics()
 			if rules.optional {

@@ -51,6 +51,8 @@ type Config struct {
 	Functions     fold.Caller
 	CrashIsolator fold.CrashIsolator
 	Sinks         emit.Opener // completes the specs with Deployment and Tag
+	// DeadLetters takes what a fold without side_outputs.invalid refuses. It may be nil.
+	DeadLetters emit.DeadLetters
 	// Told returns the points that other regions have reported for a generation.
 	Told func(id crdt.GenerationID) map[crdt.RegionID]crdt.Frontier
 	// Gone reports whether the registry has ended a generation of a job.

@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/phrases"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/stall"
@@ -149,7 +150,7 @@ func (r *runner) warn(what string) {
 	r.c.Warn(r.id, what)
 	r.c.Metrics.warnings.WithLabelValues(r.job.Name).Inc()
 	if r.logLimit.Due("warnings") {
-		r.logger.Warn("the fold may lose data; at most one warning is logged each minute", "what", what)
+		r.logger.Warn("the fold may lose data; at most one warning is logged each minute", "what", phrases.ForLog(r.logger, what))
 	}
 }
 
@@ -158,7 +159,7 @@ func (r *runner) warn(what string) {
 func (r *runner) failed(task string, err error, pause time.Duration) time.Duration {
 	r.setWaitReason(task, err)
 	if pause == maxPause && r.logLimit.Due(task) {
-		r.logger.Warn("a fold waits, and tries again", "for", task, "error", err)
+		r.logger.Warn("a fold waits, and tries again", "for", task, "error", phrases.ForLog(r.logger, err))
 	}
 	if errors.Is(err, errTransient) {
 		return min(max(2*pause, firstPause), transientPause)

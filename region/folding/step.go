@@ -109,6 +109,9 @@ func (s *stepper) step(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		if err := s.setAside(ctx, batch.Work); err != nil {
+			return err
+		}
 		if expect, err = s.logBatch(ctx, batch, expect); err != nil {
 			return err
 		}
@@ -357,7 +360,7 @@ func (s *stepper) count(work []*fold.Work) (rows int) {
 		s.c.Metrics.refused.WithLabelValues(s.job.Name).Add(float64(len(w.Refusals)))
 		if s.logLimit.Due("refusals") {
 			s.c.Warn(s.id, s.job.Fold.Call()+" raised an error for "+w.Refusals[0].String())
-			s.logger.Warn("the fold raised an error and continues; at most one error is logged each minute", "for", w.Refusals[0].String())
+			s.logRefusal(w.Refusals[0])
 		}
 	}
 	return rows

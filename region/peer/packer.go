@@ -35,6 +35,10 @@ const (
 	newPeak
 )
 
+// leadCount is the count whose bit also announces a changed crdt.Lead, since the byte has none to spare. The count's difference is then
+// preceded by 0, which it otherwise never is, and by the lead.
+const leadCount = int(crdt.Implausible)
+
 // packer leaves out of an Advance what the stream has carried before: a range nearly always begins where its source's last one ended.
 // Both ends of a stream have one, and both remember the same.
 type packer struct {
@@ -193,7 +197,11 @@ func appendStep(b []byte, from, to crdt.Point, watermark int64) []byte {
 	flags := len(b)
 	b = append(b, wire.Flag(to.Answers != from.Answers, newAnswers)|wire.Flag(to.Passed != from.Passed, newPassed)|wire.Flag(to.Peak != from.Peak, newPeak))
 	for o := range to.Counts {
-		if more := int64(to.Counts[o] - from.Counts[o]); more != 0 {
+		leads := o == leadCount && to.Lead != from.Lead
+		if leads {
+			b = to.Lead.AppendTo(binary.AppendVarint(b, 0))
+		}
+		if more := int64(to.Counts[o] - from.Counts[o]); more != 0 || leads {
 			b[flags] |= 1 << o
 			b = binary.AppendVarint(b, more)
 		}
@@ -216,9 +224,15 @@ func readStep(r *registry.Reader, p crdt.Point, watermark int64) crdt.Point {
 	p.Counts[crdt.Counted] += records
 	flags := r.Byte()
 	for o := range p.Counts {
-		if flags&(1<<o) != 0 {
-			p.Counts[o] += uint64(r.Varint())
+		if flags&(1<<o) == 0 {
+			continue
 		}
+		more := r.Varint()
+		if o == leadCount && more == 0 {
+			p.Lead = crdt.ReadLead(&r.Reader)
+			more = r.Varint()
+		}
+		p.Counts[o] += uint64(more)
 	}
 	if flags&newAnswers != 0 {
 		p.Answers = r.Take16()

@@ -12,7 +12,7 @@ import (
 
 // This file serves the jobs that pass rows on ahead of the watermark; see plan.Delivery and plan.Flow.
 
-// Newest returns the time of the newest event that the shard knows of, or crdt.MinTime.
+// Newest returns the time of the newest event that has advanced a watermark, or crdt.MinTime.
 func (g *Generation) Newest() int64 {
 	newest, inputs := int64(crdt.MinTime), g.Plan.Sources()
 	for _, origin := range g.origins {
@@ -24,6 +24,19 @@ func (g *Generation) Newest() int64 {
 		}
 	}
 	return newest
+}
+
+// furthest is Newest with the events that are ahead of their timestamps. They have rows, but don't tell the time.
+func (g *Generation) furthest() int64 {
+	furthest := g.Newest()
+	for _, origin := range g.origins {
+		for st := range origin.sources.all() {
+			if lead := &st.Point.Lead; lead.Most > 0 {
+				furthest = max(furthest, lead.Newest)
+			}
+		}
+	}
+	return furthest
 }
 
 // Slowest returns about the time of the newest event of the source that holds the partial watermark back, and rather a later one.
@@ -55,9 +68,9 @@ func (g *OutletView) FeedsUpTo() int64 {
 	return g.Plan.FlowOf(g.Outbox.Feeds).NewestEnd(g.Spec, g.newestFed(), g.queried)
 }
 
-// newestFed is Newest for a stage. Other shards may know of newer events than this one, and their cursors tell.
+// newestFed is furthest for a stage. Other shards may know of newer events than this one, and their cursors tell.
 func (g *StageView) newestFed() int64 {
-	newest := g.Newest()
+	newest := g.furthest()
 	for _, e := range g.edgesInto(g.Number()) {
 		for i := range e.parts {
 			if to := e.parts[i].cursor; to != (FeedCursor{}) && to.To > crdt.MinTime && to.To < outbox.GlobalEnd {

@@ -186,7 +186,7 @@ func (s *Snapshot) oldestOpen(g *StageView, base, h int64) (oldest int64, err er
 				r = run{begin: time, lost: w.HeadLost(w.SlotStart(time), g.Horizon)}
 			}
 			r.time, r.last = time, span.last
-			if !r.lost && w.FinalAt(r.last+w.Size, g.Spec.Lateness) > base {
+			if !r.lost && w.FinalAt(r.last+w.Size, min(g.Spec.Lateness, g.Plan.Retention)) > base {
 				h = min(h, saturatingSub(r.begin, w.Size+1))
 				continue
 			}

@@ -39,10 +39,11 @@ func (s *State) Serves(g *Generation) bool {
 
 // AfterEvents returns a time after every event that the generation has read of a source, crdt.MinTime if it has read none.
 func (g *Generation) AfterEvents(at *SourceState) int64 {
-	if w := at.Point.Watermark; w == crdt.MinTime || w == crdt.MaxTime {
-		return w
+	newest := at.Point.Newest(g.Plan.Sources()[at.Source.Input].Bound)
+	if newest == crdt.MinTime || newest == crdt.MaxTime {
+		return newest
 	}
-	return at.Point.Watermark + g.Plan.Sources()[at.Source.Input].Bound + 1
+	return newest + 1
 }
 
 // Keeps reports whether records of a source may still count in the generation's rows. A table's never age, nor do a fold's.

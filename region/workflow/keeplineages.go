@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/phrases"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/switching"
 	"github.com/watershed-db/watershed/region/shard"
@@ -98,7 +99,7 @@ func (w *Runner) keep(ctx context.Context, l registry.Lineage, epoch uint64) {
 		case err == nil:
 			next = decided
 		default:
-			w.Logger.Warn("a switch is given up, and nothing changes", "job", l.Job, "why", status.Convert(err).Message())
+			w.Logger.Warn("a switch is given up, and nothing changes", "job", l.Job, "why", phrases.ForLog(w.Logger, status.Convert(err).Message()))
 		}
 	case l.Copying():
 		if !w.awaitCopy(ctx, l) {

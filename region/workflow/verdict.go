@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/phrases"
 	"github.com/watershed-db/watershed/keyspace"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/config"
@@ -119,7 +120,7 @@ func (w *Runner) decideCase(ctx context.Context, v registry.Verdict) error {
 	entered, err := w.enterVerdict(ctx, v)
 	if entered {
 		w.Logger.Warn("the regions have agreed on a record that ends its processor", "source", v.Source, "offset", v.Offset,
-			"finding", v.Finding.String(), "reason", v.Reason)
+			"finding", v.Finding.String(), "reason", phrases.ForLog(w.Logger, v.Reason))
 	}
 	return err
 }

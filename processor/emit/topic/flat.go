@@ -187,7 +187,7 @@ func (o *outlet) appendFlat(ctx context.Context, messages []log.Message, f *flat
 			continue
 		}
 		if row.Hidden && !f.sink.Flat.Upsert {
-			o.warnOfRetraction(f.sink, row)
+			o.warnOfRetraction(f.sink)
 			continue
 		}
 		m := log.Message{Topic: f.sink.Topic, Partition: o.partition(f.sink)}
@@ -246,10 +246,9 @@ func (o *outlet) appendIfFits(ctx context.Context, messages []log.Message, f *fl
 	return append(messages, m)
 }
 
-func (o *outlet) warnOfRetraction(s job.KafkaSink, row *job.Row) {
+func (o *outlet) warnOfRetraction(s job.KafkaSink) {
 	if o.opener.logged.Due(s.Topic) {
-		o.opener.logger.Warn("a row is gone, and a topic with the form append may still have it", "job", o.spec.Stage.Plan.Name, "topic", s.Topic,
-			"key", string(o.spec.AppendKey(nil, row.KeyValues)))
+		o.opener.logger.Warn("a row is gone, and a topic with the form append may still have it", "job", o.spec.Stage.Plan.Name, "topic", s.Topic)
 	}
 }
 

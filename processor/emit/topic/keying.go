@@ -11,6 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/phrases"
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
@@ -74,7 +75,7 @@ func (k *Opener) inheritKeying(ctx context.Context, f *flatRows) error {
 	found, id, err := k.findKeying(ctx, f)
 	switch {
 	case errors.Is(err, emit.ErrUnreadable):
-		k.warnLimited(f.sink.Topic, "the keys that a topic already has can't be read, so new records may not replace them", "error", err)
+		k.warnLimited(f.sink.Topic, "the keys that a topic already has can't be read, so new records may not replace them", "error", phrases.ForLog(k.logger, err))
 		found = declared
 	case err != nil:
 		return fmt.Errorf("read the keys of topic %s: %w", f.sink.Topic, err)
@@ -111,7 +112,7 @@ func (k *Opener) inheritSchema(ctx context.Context, f *flatRows, id int32) error
 		err = errors.New("it has an enum: give it to the sink as key_avro_schema")
 	}
 	if err != nil {
-		k.warnLimited(f.sink.Topic, "the keys that a topic already has are of another schema, so new records don't replace them", "id", id, "error", err)
+		k.warnLimited(f.sink.Topic, "the keys that a topic already has are of another schema, so new records don't replace them", "id", id, "error", phrases.ForLog(k.logger, err))
 		return nil
 	}
 	if f.sink.Flat.KeyEncoding.Schema != "" && theirs.Types[0].Name != f.key.Schema.Types[0].Name {

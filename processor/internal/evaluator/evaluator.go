@@ -139,7 +139,7 @@ func (k *Evaluator) Evaluate(r *log.Record, l *Result) {
 
 // evaluate is Evaluate, and keeps the lists of earlier records.
 func (k *Evaluator) evaluate(r *log.Record, l *Result) {
-	l.Moves, l.States, l.Taken, l.Made, l.Writer, l.Objection = false, nil, 0, nil, nil, ""
+	l.Moves, l.Lead, l.States, l.Taken, l.Made, l.Writer, l.Objection = false, 0, nil, 0, nil, nil, ""
 	l.Early = k.input.Startup.Mode == plan.FromTimestamp && r.Timestamp != log.NoTimestamp && r.Timestamp < k.input.Startup.Timestamp
 	if k.unhashed {
 		l.Decision = k.judgeAsMeant(r, l)
@@ -205,7 +205,7 @@ func (k *Evaluator) judge(r *log.Record, l *Result) (v outcome.Decision) {
 		l.Moves = false
 		return v
 	}
-	l.Moves = true
+	l.Moves, l.Lead = true, k.lead(et, r.Timestamp)
 	v.Duplicate = k.skipsDuplicate(r, l)
 	if v.Duplicate || et < k.first {
 		v.Outcome = crdt.Filtered
@@ -329,6 +329,14 @@ func (k *Evaluator) implausible(et, timestamp int64) (reason string) {
 		return outcome.TooEarly
 	}
 	return ""
+}
+
+// lead returns Result.Lead.
+func (k *Evaluator) lead(et, timestamp int64) int64 {
+	if et-plan.ClockSkew > timestamp && k.input.CapsWatermark && times.InRange(timestamp) {
+		return et - timestamp
+	}
+	return 0
 }
 
 // key encodes the record's key into l. It returns why the record is invalid, or "".

@@ -13,6 +13,7 @@ type Result struct {
 	Hash     crdt.Hash
 	Decision outcome.Decision // Counted is provisional: the record may still turn out to be late
 	Moves    bool             // its time moves the watermark
+	Lead     int64            // how far that time is ahead of its timestamp, if that caps the watermark; else 0
 	Early    bool             // its timestamp is before that of the input's Startup
 	Noted    bool             // its notes have changed how it was read, which its hash does not show
 	States   []decode.State   // of its fields; nil where it can't be decoded

@@ -13,7 +13,6 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/internal/enginetest"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/processor/outcome"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/rows/join"
@@ -283,8 +282,6 @@ func TestOnlyAJobThatHasPinnedThemTakesLargeRows(t *testing.T) {
 			told, deltas := v.Fold("a", []log.Record{enginetest.Upsert("", fmt.Sprintf(text, strings.Repeat("x", c.size)))}, 1)
 			if counted := len(deltas) == 1 && len(deltas[0].Cell) > c.size; counted != (c.want == crdt.Counted) {
 				t.Errorf("%s of %d bytes at format %d: %d slots, %q", value, c.size, c.format, len(deltas), told)
-			} else if !counted && c.format == format.LargeRows && !outcome.TooLarge(new(log.Record), outcome.Decision{Outcome: c.want, Reason: told[0]}) {
-				t.Errorf("%s: the reason %q is not taken for too large", value, told[0])
 			}
 		}
 	}

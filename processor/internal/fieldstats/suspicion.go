@@ -69,6 +69,35 @@ func (s *Stats) Absent() (all []Suspicion) {
 	return all
 }
 
+// Misspelled returns a field that no record has, and a member of the records that resembles it and that the job does not read. It
+// returns nothing if there is no such pair: a field may be optional.
+func (s *Stats) Misspelled() (field, meant string) {
+	if s.sample == nil || !s.Readable() {
+		return "", ""
+	}
+	unread := lists.Filter(s.sample.value, func(name string) bool {
+		return !slices.ContainsFunc(s.input.Fields, func(f plan.Field) bool { return isWithin(name, f.Name) || isWithin(f.Name, name) })
+	})
+	for i, f := range s.input.Fields {
+		if s.Fields[i] || (f.Item && s.timed == 0) {
+			continue
+		}
+		if name, ok := lists.Find(unread, func(name string) bool { return resembles(name, f.Name) }); ok {
+			return f.Name, name
+		}
+	}
+	return "", ""
+}
+
+// isWithin reports whether a path is that of another member, or of a part of it.
+func isWithin(path, member string) bool { return strings.HasPrefix(path+".", member+".") }
+
+// resembles reports whether a member is a field with a typing error, in another case, or inside an object.
+func resembles(member, field string) bool {
+	plain := strings.NewReplacer("_", "", "-", "")
+	return strict.IsTypo(plain.Replace(member), plain.Replace(field)) || strings.HasSuffix(member, "."+field)
+}
+
 // sample is the names in a record of JSON. It never changes.
 type sample struct{ value, key []string }
 

@@ -226,8 +226,8 @@ func (s *source) addLocal(f *field) {
 func (s *source) create(name, topic sql.Name) *sql.CreateSource {
 	c := &sql.CreateSource{Pos: s.table.Pos, Name: name, Table: s.changes != "", Watermark: s.watermark()}
 	c.Options = append([]sql.Option{option(topic, "topic", topic.Text)}, s.optionsWithStartup()...)
-	if c.Watermark != nil && !slices.ContainsFunc(c.Options, func(o sql.Option) bool { return nameOf(o) == "max_future" }) {
-		c.Options = append(c.Options, option(c.Watermark.Column, "max_future", "none")) // no time is implausible to those engines
+	if c.Table && c.Watermark != nil && !slices.ContainsFunc(c.Options, func(o sql.Option) bool { return nameOf(o) == "max_future" }) {
+		c.Options = append(c.Options, option(c.Watermark.Column, "max_future", "none")) // no change is implausible to those engines
 	}
 	if c.Watermark != nil {
 		c.Options = s.withIdleTimeout(c.Options)

@@ -104,9 +104,8 @@ func (c *recount) plan(ctx context.Context) (list []reading) {
 	}
 	reg := c.router.State(0).Registry()
 	for _, source := range furthest.Sources() {
-		// No record before a point is later than its watermark and the bound.
 		in, at := &c.spec.Plan.Sources()[source.Input], furthest[source]
-		latest := after(at.Watermark, in.Bound)
+		latest := at.Newest(in.Bound)
 		first, decided := lists.Find(reg.Decided(c.id), func(d registry.Decided) bool { return d.Source == source })
 		if !decided || reg.Seal(registry.LogOf(source)) != nil {
 			c.lacks(in, latest, "a log is sealed, or its first point is not known")
@@ -123,8 +122,8 @@ func (c *recount) plan(ctx context.Context) (list []reading) {
 		}
 		r := reading{source, first.Point, start <= first.Point.Offset, slices.Compact(slices.Sorted(slices.Values(stops[source])))}
 		if !r.whole {
-			if in.MaxFuture != plan.NoMaxFuture { // as for a replay: no record that is gone was stamped after the first that is left
-				latest = min(latest, after(timestamp, in.MaxFuture))
+			if lead := in.MaxLead(at.Lead.Most); lead != plan.NoMaxFuture { // as for a replay: no record that is gone was stamped after the first that is left
+				latest = min(latest, after(timestamp, lead))
 			}
 			c.lacks(in, latest, why)
 			r.from = crdt.Point{Offset: start, Watermark: crdt.MinTime}

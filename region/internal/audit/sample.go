@@ -160,6 +160,6 @@ func (a *Auditor) logDifference(d *watershedv1.AuditDifference) {
 		window = format(d.GetWindowStartMs()) + "/" + format(d.GetWindowEndMs())
 	}
 	here, there := d.Values[0], d.Values[1]
-	a.logger.Error("regions differ", "job", d.Generation, "window", window, "shard", d.Shard, "origin", d.Origin, "key", d.Key,
-		"here", cmp.Or(here.Value, "no cell"), "other", there.Holder, "there", cmp.Or(there.Value, "no cell"))
+	a.logger.Error("regions differ", "job", d.Generation, "window", window, "shard", d.Shard, "origin", d.Origin, "other", there.Holder)
+	a.logger.Debug("the cell that differs", "key", d.Key, "here", cmp.Or(here.Value, "no cell"), "there", cmp.Or(there.Value, "no cell"))
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/phrases"
 	"github.com/watershed-db/watershed/region/internal/overload"
 )
 
@@ -63,9 +64,9 @@ func (s *Shard) Report(ctx context.Context, f Fault) error {
 	}
 	switch {
 	case err == nil:
-		s.o.Logger.Warn("the shard was handed over, since "+why, "to", to, "reason", f.Detail)
+		s.o.Logger.Warn("the shard was handed over, since "+why, "to", to, "reason", phrases.ForLog(s.o.Logger, f.Detail))
 	case ctx.Err() == nil && s.warned.Due(""):
-		s.o.Logger.Warn(why+", and the shard can't be handed over", "to", to, "reason", f.Detail, "error", err)
+		s.o.Logger.Warn(why+", and the shard can't be handed over", "to", to, "reason", phrases.ForLog(s.o.Logger, f.Detail), "error", err)
 	}
 	return err
 }

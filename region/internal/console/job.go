@@ -318,6 +318,9 @@ func (p *jobPage) Outcomes() []outcomeShare {
 	shares := []outcomeShare{{Name: "Counted", Level: "busy", Count: all.Counted}, {Name: "Filtered", Level: unknown, Count: all.Filtered},
 		{Name: "Late", Level: warning, Count: all.Late}, {Name: "Implausible", Level: warning, Count: all.Implausible},
 		{Name: "Invalid", Level: critical, Count: all.Invalid}}
+	if all.Expired > 0 {
+		shares = append(shares, outcomeShare{Name: "Expired", Level: warning, Count: all.Expired})
+	}
 	if p.Pipe {
 		shares = slices.Delete(shares, 2, 4)
 		shares[0].Name = "Written"

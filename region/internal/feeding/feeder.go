@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/income"
+	"github.com/watershed-db/watershed/internal/phrases"
 	"github.com/watershed-db/watershed/internal/stack"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/meter"
@@ -130,7 +131,7 @@ func (f *feeder) run(ctx context.Context) {
 		f.cause.Store(&err)
 		f.series.failures.Inc()
 		if time.Since(worked) > warnAfter {
-			f.logger.Warn("the stage can't be fed", "error", err)
+			f.logger.Warn("the stage can't be fed", "error", phrases.ForLog(f.logger, err))
 			worked = time.Now()
 		}
 		backoff.Sleep(ctx)

@@ -1,12 +1,6 @@
 package redact
 
 import (
-	"bytes"
-	"io/fs"
-	"os"
-	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -92,7 +86,7 @@ func TestTheRemedyForAnUnprovedStateIsKept(t *testing.T) {
 	}
 }
 
-func TestTheListsNameFieldsAndPhrasesThatExist(t *testing.T) {
+func TestTheListsNameFieldsThatExist(t *testing.T) {
 	for message, fields := range visible {
 		found, err := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName("watershed.v1").Append(message))
 		if err != nil {
@@ -103,26 +97,5 @@ func TestTheListsNameFieldsAndPhrasesThatExist(t *testing.T) {
 				t.Errorf("there is no field %s.%s", message, field)
 			}
 		}
-	}
-	var missing []string
-	for _, pattern := range ownPhrases {
-		beginning, _ := regexp.MustCompile(pattern).LiteralPrefix()
-		missing = append(missing, beginning)
-	}
-	for _, folder := range []string{"log", "processor", "region"} {
-		err := filepath.WalkDir(filepath.Join("../../..", folder), func(path string, _ fs.DirEntry, err error) error {
-			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") || strings.Contains(path, "redact") {
-				return err
-			}
-			code, err := os.ReadFile(path)
-			missing = slices.DeleteFunc(missing, func(phrase string) bool { return bytes.Contains(code, []byte(phrase)) })
-			return err
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	if len(missing) > 0 {
-		t.Errorf("no error says %q any more", missing)
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/phrases"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -87,7 +88,7 @@ func (b *Board) log(f findings) {
 		}
 		if b.logged.Due(fmt.Sprint(s.Work)) {
 			b.Logger.Warn("work is due and does not move", "job", b.Jobs()[s.Generation], "kind", s.Kind, "subject", s.Subject, "shards", f.shards,
-				"for", s.For.Round(time.Second), "due", s.What, "cause", cmp.Or(s.Cause, "unknown"))
+				"for", s.For.Round(time.Second), "due", s.What, "cause", cmp.Or(phrases.ForLog(b.Logger, s.Cause), "unknown"))
 		}
 	}
 }

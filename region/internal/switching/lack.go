@@ -123,11 +123,11 @@ func UnreadUntil(st *shard.State, g *shard.Generation) int64 {
 }
 
 // LostUntil returns a time after every event that a log has lost before a record with a timestamp. read is such a time as a generation
-// knows it from reading those events, or crdt.MaxTime.
-func LostUntil(in *plan.Input, read, timestamp int64) int64 {
-	switch {
-	case in.MaxFuture != plan.NoMaxFuture:
-		return min(read, timestamp+in.MaxFuture+1)
+// knows it from reading those events, or crdt.MaxTime. lead is the greatest by which it has seen one ahead of its timestamp.
+func LostUntil(in *plan.Input, read, lead, timestamp int64) int64 {
+	switch most := in.MaxLead(lead); {
+	case most != plan.NoMaxFuture:
+		return min(read, timestamp+most+1)
 	case read == crdt.MaxTime: // nothing bounds the lost events, and their timestamps are the best guess
 		return timestamp + 1
 	}

@@ -108,10 +108,12 @@ func (c Change) forgetsFiltered(in Input) bool {
 // deletedUntil returns a time after every deleted event that a replay would miss in a partition.
 func (c Change) deletedUntil(in *plan.Input, start LogStart) int64 {
 	read, known, had := int64(crdt.MaxTime), false, false
+	var lead int64
 	for at := range c.Serving.Sources(start.Log.Region) {
 		if registry.LogOf(at.Source) != start.Log {
 			continue
 		}
+		lead = max(lead, at.Point.Lead.Most)
 		known, had = true, had || at.First == nil || at.First.Offset < start.Offset
 		if at.Point.Offset >= start.Offset {
 			read = min(read, c.Serving.AfterEvents(at))
@@ -125,7 +127,7 @@ func (c Change) deletedUntil(in *plan.Input, start LogStart) int64 {
 	case in.Startup.Mode == plan.FromTimestamp && in.Startup.Timestamp > start.Timestamp, in.Startup.Transient() && !known:
 		return crdt.MinTime
 	}
-	return switching.LostUntil(in, read, start.Timestamp)
+	return switching.LostUntil(in, read, lead, start.Timestamp)
 }
 
 // addUnreadable adds the records of a source that its own region can't read again.

@@ -106,7 +106,7 @@ func topics(jobs []jobFile) []string {
 	return slices.Compact(out)
 }
 
-// topicConfig bounds how far a producer's timestamp may be ahead of the broker's clock, since max_future relies on it. Records stay for good, as
+// topicConfig bounds how far a producer's timestamp may be ahead of the broker's clock, since watermarks rely on it. Records stay for good, as
 // in the embedded broker: a cluster that keeps them for a week would drop the events of an old file within minutes.
 var topicConfig = map[string]string{"message.timestamp.after.max.ms": "3600000", "retention.ms": "-1"}
 

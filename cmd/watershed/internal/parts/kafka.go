@@ -6,6 +6,7 @@ import (
 	"errors"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -46,6 +47,9 @@ type cluster struct {
 	every   time.Duration // pause between refused logins; 0 means loginEvery
 	up      chan struct{} // closed when client and outlets are set
 	ticks   tickWriter
+
+	trialID   string      // a transactional id that no job uses
+	transacts atomic.Bool // a writer with that id has been opened
 
 	mu      sync.Mutex
 	client  client

@@ -32,6 +32,7 @@ type Node struct {
 	processors *processors
 	file       *File // nil if it can't be read again
 	catalogs   Catalogs
+	letters    *deadLetters                  // of folds
 	router     atomic.Pointer[router.Router] // set when the node runs
 }
 
@@ -41,6 +42,8 @@ func New(c config.Config, file *File, logger hclog.Logger) *Node {
 		kafka: &cluster{config: c.Kafka, pulsar: c.Pulsar, skipped: c.SkippedClusters(), archive: c.Archive.URL, region: c.RegionID(), memory: int64(c.FetchMemory()),
 			logger: logger.Named("kafka"), up: make(chan struct{})}}
 	n.kafka.config.Rack = c.Rack()
+	n.kafka.trialID = fmt.Sprintf("watershed-%s-check-%s", c.Deployment, c.Node)
+	n.letters = &deadLetters{kafka: n.kafka}
 	if c.Pulsar != nil {
 		n.kafka.logger = logger.Named("pulsar")
 	}
@@ -66,13 +69,14 @@ func (n *Node) Parts() region.Parts {
 	return region.Parts{
 		Logs: n.kafka, Ends: n.kafka, Prove: n.prove, Reread: rereader{n}, Functions: n.processors.Check, Folds: n.processors, Held: n.kafka.Held,
 		Run: []func(context.Context, *region.Env) error{n.work, n.watchKafka, n.keepCursorsApart, n.followFile}, Sinks: n.sinks,
-		InForce: n.inForce.Load, Check: n.check, Topics: topics{n.kafka, n.catalogs},
+		InForce: n.inForce.Load, Check: n.check, Topics: topics{n.kafka, n.catalogs}, DeadLetters: n.letters,
 	}
 }
 
 // Close closes the connections to the Kafka cluster and ends the processors. Call it when the node has ended.
 func (n *Node) Close() {
 	n.sinks.close()
+	n.letters.Close()
 	n.kafka.close()
 	n.processors.Close()
 	n.catalogs.Close()

@@ -72,14 +72,14 @@ func (ps *processors) list(configs []config.Processor) {
 }
 
 // start starts a program. It gets only PATH and pass_env from the node's environment: anything else would differ between nodes, and
-// may be secret.
+// may be secret. What it prints may quote records.
 func (ps *processors) start(c config.Processor, number int) *entry {
 	e, told := &entry{config: c}, ps.logger.With("command", c.Command)
 	e.number.Store(int64(number))
 	told.Info("a processor starts")
 	e.Processor = remote.Start(remote.Config{
 		Command: c.Command, Folder: c.Folder, Env: environment(c), Processes: c.Processes, Deadline: c.Deadline.D(),
-		Background: true, Guard: ps.guard, Memory: uint64(c.Memory), Output: func(line string) { told.Info("a processor says", "line", line) },
+		Background: true, Guard: ps.guard, Memory: uint64(c.Memory), Output: func(line string) { told.Debug("a processor says", "line", line) },
 		Ended: func(cause string) { ps.restarts.WithLabelValues(strconv.FormatInt(e.number.Load(), 10), cause).Inc() },
 	})
 	return e

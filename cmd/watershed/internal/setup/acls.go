@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/objects"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/region/config"
 )
 
@@ -126,7 +127,7 @@ func (b *builder) acls(r *region, who principals) []acl {
 		{"allow", who.Nodes, "topic", slices.Concat(r.Topics.Read, copies), toRead},
 		{"allow", who.Nodes, "topic", slices.Concat(r.Topics.Write, []string{drillTopics}), toWrite},
 		{"allow", who.Nodes, "topic", r.Topics.Copies, toWrite + " Create Alter"},
-		{"allow", who.Nodes, "topic", []string{"watershed-clock", "watershed-cursors", "watershed-rejected"}, toWrite + " Create"},
+		{"allow", who.Nodes, "topic", []string{"watershed-clock", "watershed-cursors", sinks.RejectedTopic}, toWrite + " Create"},
 		{"allow", who.Nodes, "topic", []string{"watershed-clock"}, "AlterConfigs"},
 		{"allow", who.Nodes, "transactional-id", []string{ours + "-*"}, "Write Describe"},
 		{"allow", who.Nodes, "group", []string{ours, ours + "-*"}, "Read"},
@@ -180,6 +181,9 @@ func comparableSinks(r *region) []string {
 func leaving(wanted []string, keep config.Residency) (allowed, denied []string) {
 	denied = lists.Filter(keep.Topics, func(p string) bool { return !overlaps(keep.Except, p) })
 	undenied := except(keep.Topics, denied...)
+	if keep.Keeps(sinks.RejectedTopic) && within(wanted, sinks.RejectedTopic) && !within(denied, sinks.RejectedTopic) {
+		denied = append(denied, sinks.RejectedTopic)
+	}
 	for _, p := range wanted {
 		switch {
 		case within(denied, p):

@@ -360,7 +360,7 @@ func TestOtherRegionsMayReadNoTopicThatStays(t *testing.T) {
 		wanted := patterns.Draw(t, "wanted")
 		keep := config.Residency{Topics: patterns.Draw(t, "topics"), Except: patterns.Draw(t, "except")}
 		allowed, denied := leaving(wanted, keep)
-		for _, topic := range []string{"a", "ab", "abc", "abd", "ac", "b", "c"} {
+		for _, topic := range []string{"a", "ab", "abc", "abd", "ac", "b", "c", "watershed-rejected"} {
 			may := within(allowed, topic) && !within(denied, topic)
 			if (may && keep.Keeps(topic)) || (!may && !keep.Keeps(topic) && slices.Contains(wanted, topic)) {
 				t.Fatalf("%s may be read: %t, with %q allowed and %q denied", topic, may, allowed, denied)

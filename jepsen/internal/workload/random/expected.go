@@ -135,7 +135,7 @@ func (j *job) compute(ctx context.Context, of *spec, version int, regions []stri
 	}
 	defer os.RemoveAll(dir)
 	file := filepath.Join(dir, j.name+".sql")
-	args := []string{"run", "--job", file, "--memory", "512MiB"}
+	args := []string{"run", "--job", file, "--memory", "512MiB", "--allow-skipped"}
 	if j.clocked { // its rows end as they will be when no more enter or leave
 		args = append(args, "--record-time", time.Now().Add(time.Hour).Format(time.RFC3339))
 	}

@@ -139,7 +139,7 @@ func (in *inputs) end(ctx context.Context) (ok bool) {
 		if name == prices {
 			last = change(last, at)
 		}
-		if !topic.EndWith(ctx, func(string, int) []byte { return last }, time.Time{}) {
+		if !topic.EndWith(ctx, func(string, int) []byte { return last }, at) {
 			return false
 		}
 	}

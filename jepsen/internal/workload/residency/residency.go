@@ -140,13 +140,13 @@ func (w *workload) ask(ctx context.Context) {
 
 // Check implements stage.Workload. Only the sinks of the regional jobs feed the totals, so those judge the sinks too.
 func (w *workload) Check(ctx context.Context) {
-	now := time.Now()
+	end := time.Now().Add(time.Minute)
 	for _, s := range []side{home, control} {
 		for _, ts := range []func(string) any{
 			func(region string) any { return marks.Mark{Label: s.quoted(), Region: region}.String() }, // a node that was restarted quotes no earlier one
-			func(string) any { return now.Add(time.Minute).UnixMilli() },
+			func(string) any { return end.UnixMilli() },
 		} {
-			if !w.topics[s.name("orders")].EndWith(ctx, func(region string, _ int) []byte { return order{Time: ts(region)}.encode() }, now) {
+			if !w.topics[s.name("orders")].EndWith(ctx, func(region string, _ int) []byte { return order{Time: ts(region)}.encode() }, end) {
 				return
 			}
 		}

@@ -166,7 +166,7 @@ func (w *workload) Check(ctx context.Context) {
 // end closes all windows, and returns the model of the whole logs.
 func (w *workload) end(ctx context.Context) (_ *model, ok bool) {
 	end := time.Now().UnixMilli() + endGap
-	if !w.orders.EndWith(ctx, func(string, int) []byte { return marshal(order{TS: end, Account: -1}) }, time.Time{}) ||
+	if !w.orders.EndWith(ctx, func(string, int) []byte { return marshal(order{TS: end, Account: -1}) }, time.UnixMilli(end)) ||
 		!w.accounts.EndWith(ctx, func(string, int) []byte { return marshal(deletion(-1, end)) }, time.Time{}) {
 		return nil, false
 	}

@@ -39,7 +39,8 @@ type runOptions struct {
 	job                      string   // all of those, for messages
 	stage, recordTime, stats string
 	inputs, processors       []string
-	strict, anyOrder, once   bool
+	anyOrder, once           bool
+	allowSkipped             bool
 	flushRecords             int
 	registry                 schemaflags.Registry
 	script                   jobfile.Flags
@@ -59,9 +60,9 @@ func New() *cobra.Command {
 		Long: "Run a job over files and print its rows, one JSON object per line, sorted by window end, window start and key. Each\n" +
 			"--input is one partition of its topic, in the order given. gzip and zstd files are decompressed, and - is standard\n" +
 			"input. If any input fails, nothing is printed. If events are missing from the rows, standard error ends with a line\n" +
-			"for each reason, which says what would include them. The rows of a fold are sorted by time and key. For a pipe with\n" +
-			"select it prints the records that the pipe would write. If a SQL file has several jobs, it prints the rows of one\n" +
-			"after the other, with the field $job. So it does for several files, or a directory of SQL files.\n\n" +
+			"for each reason, which says what would include them, and the exit status is 1. The rows of a fold are sorted by time\n" +
+			"and key. For a pipe with select it prints the records that the pipe would write. If a SQL file has several jobs, it prints\n" +
+			"the rows of one after the other, with the field $job. So it does for several files, or a directory of SQL files.\n\n" +
 			"An input can also name a source, or a view. A view's input has its rows, one JSON object per line, and replaces its query.",
 		Example: "  watershed run --job zones.yaml --input rides=rides.jsonl --processor zones.py\n" +
 			"  watershed run --job edits.yaml --input edits=wiki-edits.jsonl.gz --stats stats.json\n" +
@@ -81,11 +82,13 @@ func New() *cobra.Command {
 	f.StringVar(&o.stage, "stage", "", rowquery.StageUsage)
 	f.StringArrayVar(&o.inputs, "input", nil, "a partition: [REGION/]NAME=FILE, with the name of a topic, a source or a view")
 	f.StringVar(&o.recordTime, "record-time", "",
-		"the Kafka timestamp of all records (RFC 3339), which max_future and max_past refer to, and the value of now(); without it no event is implausible")
+		"the Kafka timestamp of all records (RFC 3339), and the value of now(); without it no event is implausible or ahead of its timestamp")
 	f.StringArrayVar(&o.processors, "processor", nil, "the UDFs that the job calls: FILE.py, FILE.js, FILE.jar, \"COMMAND ARGUMENT...\", or unix:PATH of a process\n"+
 		"that runs in a debugger; every function is called twice under different conditions, and must return the same result")
 	f.BoolVar(&o.once, "once", false, "call functions once: faster, but does not detect a function that depends on more than its record")
-	f.BoolVar(&o.strict, "strict", false, "exit 1 if any event is late, implausible or invalid, or a stage drops a row")
+	f.BoolVar(&o.allowSkipped, "allow-skipped", false, "exit with status 0 although events or rows were skipped, an expression failed, or a field seems misspelled")
+	f.Bool("strict", false, "the default: the opposite of --allow-skipped")
+	cmd.MarkFlagsMutuallyExclusive("allow-skipped", "strict")
 	f.BoolVar(&o.anyOrder, "any-order", false, "hold back the watermark until the end, so that no event is late")
 	o.bounds.flags(f)
 	o.registry.AddFlags(cmd, true)
@@ -94,7 +97,7 @@ func New() *cobra.Command {
 	f.Lookup("output").Usage = "how to print: jsonl, one row per line (default); json, one array; table; or csv, where a text that looks like a formula gets an apostrophe"
 	f.StringVar(&o.stats, "stats", "", "write the event counts by outcome to this file, as one JSON object")
 	f.IntVar(&o.flushRecords, "flush-records", 0, "flush to the shard after this many records; does not change the rows")
-	if err := f.MarkHidden("flush-records"); err != nil {
+	if err := errors.Join(f.MarkHidden("flush-records"), f.MarkHidden("strict")); err != nil {
 		panic(err)
 	}
 	return cmd
@@ -191,7 +194,7 @@ func inLanguageOf(j *job.Job, err error) error {
 	return err
 }
 
-// report tells what is missing from the rows that were printed, and fails if --strict forbids that.
+// report tells what is missing from the rows that were printed, and fails for that unless it is allowed.
 func (o *runOptions) report(r *bounded.Run, res runResult, stats bounded.Stats, rows uint64, took time.Duration, stderr io.Writer) error {
 	left := append(r.LeftOut(), res.left...)
 	for _, w := range append(r.Warnings(), res.warnings...) {
@@ -207,20 +210,28 @@ func (o *runOptions) report(r *bounded.Run, res runResult, stats bounded.Stats, 
 	for _, l := range res.left {
 		missing += l.Events
 	}
-	if o.strict && missing > 0 {
-		return fmt.Errorf("--strict: %d of %d events are not in the rows, because they are late, invalid or have an implausible timestamp", missing, records)
-	}
-	if i := slices.IndexFunc(left, func(l bounded.LeftOut) bool { return l.Stage != "" && l.Outcome != bounded.Failed }); o.strict && i >= 0 {
-		return fmt.Errorf("--strict: %s has dropped rows", left[i].Stage)
-	}
-	if why := r.Lacks(); o.strict && why != "" {
-		return fmt.Errorf("--strict: %s", why)
-	}
-	// In YAML that null is what derive promises, and scripts rely on it.
-	if l, ok := lists.Find(left, func(l bounded.LeftOut) bool { return l.Outcome == bounded.Failed }); o.strict && ok && o.inSQL {
-		return fmt.Errorf("--strict: an expression failed to evaluate in stage %s of the job; correct the SQL or the input, or leave out --strict to accept NULL as its result", l.Stage)
+	if why := o.whyIncomplete(r, left, missing, records); why != "" && !o.allowSkipped {
+		return fmt.Errorf("%s; %w", why, errIncomplete)
 	}
 	return nil
+}
+
+// errIncomplete ends the error of a run that has printed its rows, although they are not the result of the whole input.
+var errIncomplete = errors.New("to accept these rows, pass --allow-skipped")
+
+// whyIncomplete returns why the rows are not the result of the whole input, or "". missing counts the records that are in no row.
+func (o *runOptions) whyIncomplete(r *bounded.Run, left []bounded.LeftOut, missing, records uint64) string {
+	if missing > 0 {
+		return fmt.Sprintf("%d of %d events were skipped", missing, records)
+	}
+	if l, ok := lists.Find(left, func(l bounded.LeftOut) bool { return l.Stage != "" && l.Outcome != bounded.Failed }); ok {
+		return l.Stage + " has dropped rows"
+	}
+	// In YAML that null is what derive promises, and scripts rely on it.
+	if l, ok := lists.Find(left, func(l bounded.LeftOut) bool { return l.Outcome == bounded.Failed }); ok && o.inSQL {
+		return "an expression has failed in " + l.Stage + ", and its result is NULL"
+	}
+	return cmp.Or(r.Lacks(), r.Misspelled())
 }
 
 // describeLeftOut says how many events were left out for one reason, where the first one is, and what would include them.
@@ -318,13 +329,14 @@ func stageOf(j *job.Job, name string) (*job.Job, error) {
 	return nil, cli.Usagef("--stage %q: want one of the job's stages: %s", name, strings.Join(names, ", "))
 }
 
-// assumeTimestamp gives all records one timestamp, since files have none. It is arbitrary, so it makes no event implausible.
+// assumeTimestamp gives all records one timestamp, since files have none. It is arbitrary, so no event time is compared with it.
 func assumeTimestamp(cfg *bounded.Config) {
 	cfg.RecordTime = 0
 	for _, s := range cfg.Job.Stages() {
 		for i := range s.Inputs {
 			s.Inputs[i].MaxFuture = job.NoMaxFuture
 			s.Inputs[i].MaxPast = job.NoMaxFuture
+			s.Inputs[i].CapsWatermark = false
 		}
 	}
 }

@@ -44,9 +44,13 @@ func (o *runOptions) runViews(ctx context.Context, files []*sqljob.File, cfg bou
 	if err := os.Remove(held.Name()); err != nil {
 		return err
 	}
+	var incomplete error // of the first such job, whose rows are printed with the others
 	for _, file := range files {
 		cfg.Inputs = inputs[file]
-		if err := o.runView(ctx, file, cfg, format, held, stderr); err != nil {
+		switch err := o.runView(ctx, file, cfg, format, held, stderr); {
+		case errors.Is(err, errIncomplete):
+			incomplete = cmp.Or(incomplete, fmt.Errorf("%s: %w", file.Job, err))
+		case err != nil:
 			return fmt.Errorf("%s: %w", file.Job, err)
 		}
 	}
@@ -54,10 +58,10 @@ func (o *runOptions) runViews(ctx context.Context, files []*sqljob.File, cfg bou
 		return err
 	}
 	if format == output.JSON {
-		return printAsArray(stdout, held)
+		return cmp.Or(printAsArray(stdout, held), incomplete)
 	}
 	_, err = io.Copy(stdout, held)
-	return err
+	return cmp.Or(err, incomplete)
 }
 
 // runView runs one of several jobs, and says in its rows and messages which one.

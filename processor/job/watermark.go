@@ -1,0 +1,53 @@
+package job
+
+import (
+	"slices"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/plan"
+)
+
+// neverLate is the lateness of a job in which no record is late. It does not depend on the retention, which can change in place.
+const neverLate = 36500 * keyspace.Day
+
+// maxFuture reads how far a source's times may be ahead of its timestamps. It follows followDatabase.
+func (p *parser) maxFuture(m strict.Pair, what string, in *Input) {
+	switch {
+	case !m.Given() && (in.Table || in.Position != nil):
+		// A change's time ranks it, so one from the future would outrank those that follow in other partitions.
+		in.MaxFuture = plan.FarLead
+	case !m.Given():
+		in.MaxFuture = NoMaxFuture
+		in.CapsWatermark = true
+	case m.Value.Kind == yaml.ScalarNode && m.Value.Value == "none":
+		in.MaxFuture = NoMaxFuture
+	default:
+		in.MaxFuture, _ = p.Duration(m.Value, what+" (none switches it off)", 0)
+	}
+}
+
+// settleLateness keeps all windows open to corrections if the file declares neither a watermark nor a lateness. The stages are settled.
+func (j *Job) settleLateness() {
+	if j.Fold != nil || j.saysLateness || !slices.ContainsFunc(j.Stages(), (*Job).impliesWatermark) {
+		return
+	}
+	for _, s := range j.Stages() {
+		s.Lateness = neverLate
+		if s.selects != nil {
+			s.selects.Lateness = neverLate
+		}
+	}
+}
+
+// impliesWatermark reports whether events could be late for the stage by their timestamps, although no delay is declared for those.
+func (j *Job) impliesWatermark() bool {
+	if j.Window.Kind == keyspace.Global || !(j.goesByTime() || plan.HasUnique(j.Inputs)) {
+		return false
+	}
+	return slices.ContainsFunc(j.Inputs, func(in Input) bool {
+		return !in.Table && !in.ProcessingTime && plan.TimedByLog(&in) && !slices.Contains(j.saysDelay, in.Index)
+	})
+}
