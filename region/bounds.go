@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/cache"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	"github.com/watershed-db/watershed/region/group"
@@ -64,6 +65,7 @@ func (n *Node) openBounds() (err error) {
 	if err != nil {
 		return err
 	}
+	n.disk.Largest = n.largestJob
 	n.bounds.Mention("disk_free_bytes", n.disk.Floor, n.disk.Free, n.disk.Refused)
 	n.openMerges()
 	return nil
@@ -149,6 +151,20 @@ func (n *Node) checkDiskSpace(shard uint32) error {
 		list = append(list, limit.Shortage{Node: node, Free: r.Free, Floor: r.Floor})
 	}
 	return n.disk.Majority(g.Voters(), list)
+}
+
+// largestJob returns the job whose state takes the most of this node's disk.
+func (n *Node) largestJob() (job string, bytes uint64) {
+	sizes := map[string]uint64{}
+	for _, r := range n.local.All() {
+		r.AddDiskBytes(sizes)
+	}
+	for _, name := range lists.SortedKeys(sizes) {
+		if job == "" || sizes[name] > bytes {
+			job, bytes = name, sizes[name]
+		}
+	}
+	return job, bytes
 }
 
 // lacksDiskSpace reports whether a node of the region, which may be this one, lacks room on its disk as far as this node knows.

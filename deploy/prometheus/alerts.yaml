@@ -224,12 +224,27 @@ groups:
           summary: "Sink {{ $labels.sink }} of {{ $labels.job_name }} is not repaired yet, and may hold wrong rows."
           runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-repair-does-not-end
 
+      - alert: WatershedDiskFilling
+        expr: >-
+          predict_linear(watershed_disk_free_bytes[6h], 86400) < watershed_disk_reserved_bytes
+          and watershed_disk_free_bytes < 0.9 * max_over_time(watershed_disk_free_bytes[6h])
+        for: 30m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} will stop ingesting within a day, because its disk is filling."
+          description: &largest-job >-
+            {{ with printf "topk(1, sum by (job_name) (watershed_job_disk_bytes{job=%q, region=%q}))" $labels.job $labels.region | query -}}
+            The largest job is {{ . | first | label "job_name" }}, with {{ . | first | value | humanize1024 }}B. Give it a retention or a ttl, or add disk space.
+            {{- end }}
+          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#the-disk-is-full
+
       - alert: WatershedDiskNearlyFull
         expr: watershed_disk_free_bytes < 2 * watershed_disk_reserved_bytes
         for: 5m
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B left."
+          description: *largest-job
           runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#the-disk-is-full
 
       - alert: WatershedCheckpointOld

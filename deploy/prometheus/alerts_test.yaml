@@ -228,6 +228,9 @@ tests:
       - {series: 'watershed_disk_reserved_bytes{job="w", region="a", instance="a-1"}', values: "1073741824x40"}
       - {series: 'watershed_disk_free_bytes{job="w", region="a", instance="a-2"}', values: "3221225472x40"}
       - {series: 'watershed_disk_reserved_bytes{job="w", region="a", instance="a-2"}', values: "1073741824x40"}
+      - {series: 'watershed_job_disk_bytes{job="w", region="a", instance="a-1", job_name="sales"}', values: "1073741824x40"}
+      - {series: 'watershed_job_disk_bytes{job="w", region="a", instance="a-2", job_name="sales"}', values: "1073741824x40"}
+      - {series: 'watershed_job_disk_bytes{job="w", region="a", instance="a-1", job_name="clicks"}', values: "1610612736x40"}
     alert_rule_test:
       - {eval_time: 4m, alertname: WatershedDiskNearlyFull}
       - eval_time: 6m
@@ -236,6 +239,27 @@ tests:
           - exp_labels: {severity: page, job: w, region: a, instance: a-1}
             exp_annotations:
               summary: a-1 has 1.5GiB left.
+              description: The largest job is sales, with 2GiB. Give it a retention or a ttl, or add disk space.
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#the-disk-is-full
+
+  - name: a disk that loses 10 GB an hour is reported while it has hours left, and one that loses 0.1 GB is not
+    interval: 1m
+    input_series:
+      - {series: 'watershed_disk_free_bytes{job="w", region="a", instance="a-1"}', values: "100000000000-166666666x120"}
+      - {series: 'watershed_disk_reserved_bytes{job="w", region="a", instance="a-1"}', values: "1073741824x120"}
+      - {series: 'watershed_disk_free_bytes{job="w", region="a", instance="a-2"}', values: "100000000000-1666666x120"}
+      - {series: 'watershed_disk_reserved_bytes{job="w", region="a", instance="a-2"}', values: "1073741824x120"}
+      - {series: 'watershed_job_disk_bytes{job="w", region="a", instance="a-1", job_name="sales"}', values: "1073741824x120"}
+    alert_rule_test:
+      - {eval_time: 80m, alertname: WatershedDiskFilling}
+      - {eval_time: 100m, alertname: WatershedDiskNearlyFull}
+      - eval_time: 100m
+        alertname: WatershedDiskFilling
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: w, region: a, instance: a-1}
+            exp_annotations:
+              summary: a-1 will stop ingesting within a day, because its disk is filling.
+              description: The largest job is sales, with 1GiB. Give it a retention or a ttl, or add disk space.
               runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#the-disk-is-full
 
   - name: a checkpoint is old after four intervals, by the node that knows the newest

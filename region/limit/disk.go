@@ -21,6 +21,10 @@ const (
 	// defaultFloor and defaultPart bound the space that is kept free by default: whichever is less.
 	defaultFloor = 1 << 30
 	defaultPart  = 10
+	// warnEvery is how often the log says that a disk is filling.
+	warnEvery = 10 * time.Minute
+	// remedy ends what is said of a disk without room.
+	remedy = "give the largest job a retention or a ttl, delete a job, or add disk space"
 )
 
 // Space is a file system's total and available space, in bytes.
@@ -29,6 +33,9 @@ type Space struct{ Total, Free uint64 }
 // Disk keeps some of a file system free: there must be space left for the work that frees space, and for logging what was
 // promised. It is safe for concurrent use.
 type Disk struct {
+	// Largest, if set before Run, returns the job that takes the most space, for the log.
+	Largest func() (job string, bytes uint64)
+
 	path   string
 	floor  uint64 // as configured; 0: by default
 	stat   func(path string) (Space, error)
@@ -54,11 +61,28 @@ func NewDisk(path string, floor uint64, stat func(string) (Space, error), logger
 
 // Run checks the disk until ctx ends. While a check hangs, the previous result applies.
 func (d *Disk) Run(ctx context.Context) {
+	var warned time.Time
 	for clock.Sleep(ctx, clock.Next(lookEvery)) {
-		if s, err := d.stat(d.path); err == nil {
-			d.note(s)
+		s, err := d.stat(d.path)
+		if err != nil {
+			continue
 		}
+		if floor := uint64(d.Floor()); s.Free < 2*floor && time.Since(warned) >= warnEvery {
+			warned = time.Now()
+			d.warn(s.Free, floor)
+		}
+		d.note(s)
 	}
+}
+
+// warn says what fills the disk.
+func (d *Disk) warn(free, floor uint64) {
+	fields := []any{"path", d.path, "free", free, "min_free", floor}
+	if d.Largest != nil {
+		job, bytes := d.Largest()
+		fields = append(fields, "largest_job", job, "job_bytes", bytes)
+	}
+	d.logger.Warn("the disk is filling, and ingestion stops at min_free: "+remedy, fields...)
 }
 
 func (d *Disk) note(s Space) {
@@ -92,7 +116,7 @@ func (d *Disk) Room() error {
 		return nil
 	}
 	d.refused++
-	return &Exhausted{"disk: " + lacking(d.space.Free, d.floorLocked()), diskWait}
+	return &Exhausted{"disk: " + lacking(d.space.Free, d.floorLocked()) + "; " + remedy, diskWait}
 }
 
 func lacking(free, floor uint64) string {
@@ -122,7 +146,7 @@ func (d *Disk) Majority(voters []string, short []Shortage) error {
 	defer d.mu.Unlock()
 	d.refused++
 	slices.Sort(who)
-	what := fmt.Sprintf("disks of %d of %d nodes: %s", len(who), len(voters), strings.Join(who, "; "))
+	what := fmt.Sprintf("disks of %d of %d nodes: %s; %s", len(who), len(voters), strings.Join(who, "; "), remedy)
 	return &Exhausted{what, diskWait}
 }
 

@@ -28,7 +28,7 @@ func (r *Replica) admit(c shard.Command, raw []byte) ([]byte, error) {
 			return nil, err
 		}
 	}
-	if !shard.Grows(c) {
+	if !r.State().Grows(c) {
 		return raw, nil
 	}
 	return raw, r.Room()

@@ -1,7 +1,10 @@
 package shard
 
 import (
+	"slices"
+
 	"github.com/watershed-db/watershed/crdt/table"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
 )
 
@@ -18,6 +21,18 @@ func Grows(c Command) bool {
 		return c.Op != nil && adds(c.Op.Op.Kind)
 	}
 	return rules[kind(c)].grows
+}
+
+// Grows is the function of that name, except for a file that changes its running job in place. That is how a job gets a retention.
+func (s *State) Grows(c Command) bool {
+	if !Grows(c) {
+		return false
+	}
+	files := registry.FilesOf(c)
+	return len(files) == 0 || slices.ContainsFunc(files, func(f *registry.JobApply) bool {
+		live, runs := s.Registry().Serving(f.Name)
+		return !runs || live.Meaning != f.Meaning
+	})
 }
 
 func adds(k table.Kind) bool { return k != table.Clear && k != table.Remove }

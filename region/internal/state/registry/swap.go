@@ -70,3 +70,20 @@ func (x Expected) check(r *Registry) error {
 	}
 	return nil
 }
+
+// FilesOf returns the job files that a command applies under their jobs' own names, or nil.
+func FilesOf(c any) (files []*JobApply) {
+	switch c := c.(type) {
+	case *JobApply:
+		return []*JobApply{c}
+	case *JobApplyTagged:
+		return FilesOf(&c.JobApply)
+	case *JobSwap:
+		return FilesOf(&c.JobBatch)
+	case *JobBatch:
+		for i := range c.Jobs {
+			files = append(files, &c.Jobs[i].JobApply)
+		}
+	}
+	return files
+}
