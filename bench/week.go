@@ -17,7 +17,7 @@ import (
 
 const (
 	day = 24 * time.Hour
-	// weekDays is the default retention. A run has three such weeks: one in which the state grows, and two that are compared.
+	// weekDays is the jobs' retention. A run has three such weeks: one in which the state grows, and two that are compared.
 	weekDays, weeks = 7, 3
 	// levelWithin is how much higher a gauge's mean may be in the third week than in the second. If nothing expired, it would be 1.67.
 	levelWithin = 1.2
@@ -49,7 +49,7 @@ type aging struct {
 	gauges    []*ageGauge
 }
 
-// measureWeek feeds three weeks of event time to a job with short windows and to one with a join, at the default retention. It fails unless
+// measureWeek feeds three weeks of event time to a job with short windows and to one with a join, with a retention of a week. It fails unless
 // files, disk, memory and the times of checkpoints and restarts level off, and the last checkpoint restores the right results.
 func measureWeek(ctx context.Context, args []string) error {
 	f := flags("week")

@@ -64,3 +64,31 @@ func TestTheMarketplacesReportsRunOnTheRowsOfItsSharedView(t *testing.T) {
 		t.Errorf("status %d\n%s%s", status, out, errs)
 	}
 }
+
+func TestAProjectsLinksAreFollowedOrReported(t *testing.T) {
+	const sink = "CREATE SINK FROM total WITH (kafka.topic = 'totals');"
+	dir := writeFiles(t, map[string]string{
+		"p/views.sql":          "CREATE SOURCE a (n INT) WITH (format = 'json'); CREATE MATERIALIZED VIEW total AS SELECT sum(n) AS n FROM a;",
+		"production/kafka.sql": sink,
+	})
+	link := func(target, name string) {
+		if err := os.Symlink(target, filepath.Join(dir, "p", name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	expect := func(wantStatus int, want string) {
+		t.Helper()
+		out, errs, status := watershed(t, "job", "validate", filepath.Join(dir, "p"), "--output", "table")
+		if status != wantStatus || !strings.Contains(string(out)+errs, want) {
+			t.Errorf("want %q: status %d\n%s%s", want, status, out, errs)
+		}
+	}
+	link("../production", "sinks")
+	link("../production", "twice")
+	link(".", "loop")
+	expect(0, "totals")
+	link("../production/kafka.sql", "the copy.sql")
+	expect(1, "the copy.sql:1:")
+	link("../staging", "gone")
+	expect(1, "gone leads nowhere")
+}

@@ -1,7 +1,7 @@
 CREATE SOURCE levels (river TEXT, cm INT, ts TIMESTAMP, WATERMARK FOR ts AS ts - INTERVAL '5' SECOND)
   WITH (format = 'json');
 
-CREATE MATERIALIZED VIEW trend WITH (retention = 'forever') AS
+CREATE MATERIALIZED VIEW trend AS
 SELECT river, ts, cm,
   cm - LAG(cm) OVER w AS rise,
   avg(cm) OVER (w ROWS 2 PRECEDING) AS smooth,

@@ -3,7 +3,7 @@ CREATE TABLE customers (id BIGINT PRIMARY KEY, city TEXT) WITH (format = 'json',
 CREATE TABLE cities (name TEXT PRIMARY KEY, country TEXT) WITH (format = 'json', envelope = 'debezium');
 CREATE TABLE products (sku TEXT PRIMARY KEY, category TEXT) WITH (format = 'json', envelope = 'debezium');
 
-CREATE MATERIALIZED VIEW revenue WITH (retention = 'forever') AS
+CREATE MATERIALIZED VIEW revenue AS
 SELECT t.country, p.category, sum(o.amount) AS total
 FROM orders o
 JOIN customers c ON c.id = o.customer

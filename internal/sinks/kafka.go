@@ -102,7 +102,7 @@ func (s KafkaSink) overlap(sink Sink, _ func(Sink) string) Overlap {
 	if other, ok := sink.(KafkaSink); !ok || s.Topic != other.Topic {
 		return Overlap{}
 	}
-	return Overlap{Text: "topic " + s.Topic + ": only the header job tells their rows apart, and compaction keeps one job's row of a key; give it a topic of its own"}
+	return Overlap{Topic: s.Topic, Text: "topic " + s.Topic + ": only the header job tells their rows apart, and compaction keeps one job's row of a key; give it a topic of its own"}
 }
 
 func (s KafkaSink) nameWarnings(j *Job) (list []string) {

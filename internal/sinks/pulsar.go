@@ -40,7 +40,7 @@ func (s PulsarSink) overlap(sink Sink, place func(Sink) string) Overlap {
 	if !ok || s.Topic != other.Topic || s.Namespace != other.Namespace && (place(s) == "" || place(s) != place(other)) {
 		return Overlap{}
 	}
-	return Overlap{Text: "topic " + s.Topic + ": only the property job tells their rows apart; give it a topic of its own"}
+	return Overlap{Topic: s.Topic, Text: "topic " + s.Topic + ": only the property job tells their rows apart; give it a topic of its own"}
 }
 
 func parsePulsar(f Field, j *Job) described {

@@ -62,6 +62,7 @@ type Overlap struct {
 	Text string // the target, what becomes of the rows, and what to do; empty if the sinks share nothing
 	// Replaces says that a row of one is sure to replace the other's row of the same window and key.
 	Replaces bool
+	Topic    string // the target, if it is one. What becomes of its rows depends on the jobs
 }
 
 // OverlapOf compares the sinks of two jobs. place tells where a sink's target is, since it may have several names, or returns "".

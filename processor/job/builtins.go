@@ -85,6 +85,7 @@ var builtins = slices.Concat(aggregateVersions(), sinkVersions(), functionVersio
 	{plan.StartupPin, 1, format.Lossless},
 	{"syntax.aliases", 1, 7},
 	{namedEditionPin, 1, format.Editions},
+	{forDeliveryPin, 1, format.Defaults},
 	{"syntax.forever", 1, 10},
 	{globalPin, 1, format.Scopes},
 	{"syntax.lists", 1, 7},

@@ -15,7 +15,7 @@ const (
 	FoldSlot = plan.FoldSlot
 
 	defaultFoldEvery     = 1000
-	defaultForgetAfter   = 30 * 24 * 3600 * 1000
+	defaultFoldPast      = 30 * 24 * 3600 * 1000
 	defaultFoldRetention = 3600 * 1000
 
 	foldTakesExpected = "the fields of the fold's events and their types such as {amount: float, country: text}"
@@ -26,7 +26,7 @@ var foldRowMembers = []string{"time", "key", "number", "epoch", "generation"}
 
 // fold reads the fold of a job, instead of its window.
 func (p *parser) fold(m map[string]strict.Pair) {
-	f := &Fold{Every: defaultFoldEvery, ForgetAfter: defaultForgetAfter}
+	f := &Fold{Every: defaultFoldEvery, ForgetAfter: plan.Forever}
 	j := p.job
 	j.foldAt = position{m["fold"].Key.Line, m["fold"].Key.Column}
 	j.Fold, j.Window, j.Retention = f, plan.FoldWindow(), defaultFoldRetention
@@ -48,8 +48,11 @@ func (p *parser) fold(m map[string]strict.Pair) {
 	}
 	p.duration(&f.Every, fields["every"], "fold.every", 10)
 	p.duration(&f.ForgetAfter, fields["forget_after"], "fold.forget_after", 1)
-	if j.versions.of("fold") > 1 {
-		f.Past = f.ForgetAfter // further back is a mistake, such as seconds for milliseconds
+	if j.versions.of("fold") > 1 { // further back is a mistake, such as seconds for milliseconds
+		f.Past = f.ForgetAfter
+		if f.ForgetAfter == plan.Forever {
+			f.Past = defaultFoldPast
+		}
 	}
 }
 

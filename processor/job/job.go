@@ -42,7 +42,7 @@ type Job struct {
 	Trigger    Trigger // of a global window
 	Lateness   int64   // allowed_lateness
 	Retention  int64   // never below a Lateness that the file names
-	MaxSession int64   // Retention unless the file says otherwise
+	MaxSession int64   // see plan.Plan
 
 	KeyNames   []string    // members of a row's key, in declared order
 	Aggregates []Aggregate // of all inputs, in the order of the file; the columns of a Cell
@@ -88,8 +88,6 @@ type Job struct {
 	saysLateness   bool
 	foldAt         position
 	unfit          strict.ErrorList // for RequireNames
-	unsaid         strict.ErrorList // for RequireTopics
-	unbounded      []string         // a warning that only a region gives: a run over files keeps everything anyway
 	json           rows.JSON
 	columns        []RowColumn // as in rows.Maker
 	keys           plan.Keys
@@ -97,6 +95,8 @@ type Job struct {
 	ttl, freeze    int64    // as in plan.Plan
 	forgetsDeletes bool     // the same; only the last stage has it
 	idleRetention  []string // the warning, if the file's retention frees nothing
+	saysForever    bool     // the file has that retention
+	saysDelivery   bool     // or this one
 	sqlNulls       bool
 	where          plan.Scope
 	saysGlobal     bool       // the file spells out that default
@@ -143,13 +143,10 @@ func (j *Job) Warnings() []string {
 }
 
 // RequireTopics checks what a job needs when its sources are topics: a CSV source must declare its columns, since a
-// topic has no header line. And a job that keeps records must say for how long. filename is for the messages. The error is a strict.ErrorList.
+// topic has no header line. filename is for the messages. The error is a strict.ErrorList.
 func (j *Job) RequireTopics(filename string) error {
 	j = j.First()
-	errs := slices.Clone(j.unsaid)
-	for i := range errs {
-		errs[i].File = filename
-	}
+	var errs strict.ErrorList
 	if j.Fold != nil && len(j.Emit.Sinks) == 0 {
 		errs = append(errs, strict.Error{File: filename, Line: j.foldAt.line, Column: j.foldAt.column, What: "the fold's rows go nowhere: regions don't keep them for queries",
 			Expected: "emit: {sinks: [{kafka: {topic: out}}]}"})

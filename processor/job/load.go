@@ -36,7 +36,7 @@ func (j *Job) reviewed(filename string) *plan.Plan {
 		Uses:         j.uses(),
 		SinkFormat:   formatOf(j.SinkPins()),
 		SyntaxFormat: formatOf(j.SyntaxPins()),
-		Warnings:     append(j.Warnings(), j.Last().unbounded...),
+		Warnings:     j.Warnings(),
 		Corrections:  j.CorrectionWarnings(),
 		Consistency:  j.consistencyWarnings(p),
 		Loop:         j.Loop(),

@@ -20,7 +20,7 @@ func TestDiffTellsANewMeaningFromAChangeInPlace(t *testing.T) {
 		{"zone: UTC", "zone: 'UTC'", "[]", "[]"},
 		// what changes in place
 		{"topic: surge}", "topic: surge2}", "[]", "[emit.sinks]"},
-		{"retention: 1d12h", "retention: 2d", "[]", "[retention max_session]"},
+		{"retention: 1d12h", "retention: 2d", "[]", "[retention]"},
 		{"idle_after: 20s", "idle_after: 21s", "[]", "[sources[0].idle_after]"},
 		{"from: every-region", "from: owner", "[]", "[emit.from]"},
 		{"{partial: 5s}", "wait", "[]", "[emit.unreachable]"},

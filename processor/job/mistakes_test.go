@@ -82,8 +82,6 @@ var mistakes = []mistake{
 	{"lateness of more than a century", "", "window:", "allowed_lateness: 40000d\nwindow:", "8:19: allowed_lateness: \"40000d\" is more than a hundred years", 0},
 	{"retention below lateness", "", "window:", "allowed_lateness: 2d\nretention: 36h\nwindow:",
 		"9:12: retention 36h is less than allowed_lateness 2d; expected a retention of at least 2d", 0},
-	{"default retention below lateness", "", "window:", "allowed_lateness: 8d\nwindow:",
-		"8:19: the default retention 7d is less than allowed_lateness 8d", 0},
 	{"start of a source", "", "time:", "start: latest\n    time:", "5:12: sources[0].start differs from the job's start", 0},
 	{"start", "", "window:", "start: 2026-01-01\nwindow:", `8:8: start is "2026-01-01"; expected earliest, latest, or a time`, 0},
 	// where

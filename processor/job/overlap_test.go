@@ -24,8 +24,8 @@ func TestTwoJobsThatWriteToOnePlaceAreDetected(t *testing.T) {
 		{"{files: {target: sea, path: a}}", "{files: {target: sea, path: a/b}}", "in", "maybe: emit.sinks[0] and job j both write to the files of sea/a"},
 		{"{files: {target: sea, path: a}}", "{files: {target: sea, path: ab}}", "in", ""},
 		{"{files: {target: lake, path: a/b}}", "{files: {target: pond, path: b}}", "in", "maybe: "},
-		{table + ", {kafka: {topic: out}}", "{kafka: {topic: out}}", "in", "maybe: emit.sinks[1] and job j both write to topic out"},
-		{"{pulsar: {target: b, topic: t}}", "{pulsar: {target: b, topic: t}}", "in", "maybe: "},
+		{table + ", {kafka: {topic: out}}", "{kafka: {topic: out}}", "in", "sure: emit.sinks[1] and job j both write to topic out"},
+		{"{pulsar: {target: b, topic: t}}", "{pulsar: {target: b, topic: t}}", "in", "sure: "},
 		{"{pulsar: {target: b, topic: t}}", "{pulsar: {target: b, topic: u}}", "in", ""},
 		{"{valkey: {target: c, prefix: p}}", "{valkey: {target: c, prefix: p, keep: windows}}", "in", ""},
 		{"{valkey: {target: c, prefix: p}}", "{valkey: {target: c, prefix: p, ttl: 1h}}", "in", "sure: emit.sinks[0] and job j both write to the keys p:*"},
@@ -47,5 +47,35 @@ func TestTwoJobsThatWriteToOnePlaceAreDetected(t *testing.T) {
 		if !strings.HasPrefix(got, c.want) || c.want == "" && got != "" {
 			t.Errorf("%s beside %s: %q, want %q", c.mine, c.theirs, got, c.want)
 		}
+	}
+}
+
+func TestTwoJobsMayShareATopicUnlessRowsAreDoubledOrReplaced(t *testing.T) {
+	file := func(source, key, form string) *Job {
+		return mustParse(t, fmt.Sprintf("{name: j, sources: [{topic: %s, format: json, time: ts, key: [%s], aggregates: {n: count()}}], "+
+			"window: {tumbling: 1m}, emit: {from: every-region, sinks: [{kafka: {topic: out, form: %s}}]}}", source, key, form))
+	}
+	for _, c := range []struct {
+		mine, theirs *Job
+		harm         string
+	}{
+		{file("a", "k", "append"), file("b", "k", "append"), ""},
+		{file("a", "k", "append"), file("a", "k", "append"), "twice"},
+		{file("a", "k", "upsert"), file("b", "k", "upsert"), "replaces"},
+		{file("a", "k", "append"), file("b", "k", "upsert"), "replaces"},
+		{file("a", "k", "rows"), file("b", "k", "rows"), "replaces"},
+		{file("a", "k", "rows"), file("a", "other", "rows"), ""},
+	} {
+		o := c.mine.Overlaps(c.theirs, func(Sink) string { return "" })[0]
+		if o.Replaces != (c.harm != "") || !strings.Contains(o.Text, c.harm) {
+			t.Errorf("%s\nbeside\n%s\n%+v, want %q", c.mine.File, c.theirs.File, o, c.harm)
+		}
+	}
+}
+
+func TestANewJobCannotWriteOneTopicTwice(t *testing.T) {
+	p, err := LoadJob("j.yaml", withSink("k", "{kafka: {topic: out}}, {kafka: {topic: out}}"))
+	if err != nil || !strings.Contains(fmt.Sprint(p.Review.Unfit), "emit.sinks[1] writes to topic out, as an earlier sink does") {
+		t.Errorf("%v, %+v", err, p)
 	}
 }

@@ -45,6 +45,9 @@ func parseAs(filename string, src []byte, v versions, what, members string, read
 	if root := p.Root(src, MaxFileBytes, what, members); root != nil {
 		if !v.has(plan.FilePin) {
 			migrate.Job(root, migrate.Pins(v))
+			if p.sourceMap != nil {
+				migrate.Script(root, p.sourceMap.Dialect, p.sourceMap.SQL)
+			}
 		}
 		named := p.readEdition(root)
 		read(p, root)

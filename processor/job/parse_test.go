@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // sample is the job file of the contract, less what is not supported yet.
@@ -60,7 +61,7 @@ func mustParse(t testing.TB, src string) *Job {
 
 func TestTheSampleJobParsesToItsSettings(t *testing.T) {
 	j := mustParse(t, sample)
-	if j.Name != "surge" || j.Lateness != 60_000 || j.Retention != 129_600_000 || j.MaxSession != j.Retention ||
+	if j.Name != "surge" || j.Lateness != 60_000 || j.Retention != 129_600_000 || j.MaxSession != longestSession ||
 		j.Window != (keyspace.Window{Kind: keyspace.Tumbling, Size: 30_000}) {
 		t.Errorf("%+v", j)
 	}
@@ -89,7 +90,7 @@ func TestTheSampleJobParsesToItsSettings(t *testing.T) {
 	if s := j.Schema(); s.Spans || !reflect.DeepEqual(s.Ops, ops) || j.Aggregates[0].Arg != nil || j.Aggregates[2].Input != 1 {
 		t.Errorf("%+v", s)
 	}
-	if got := fmt.Sprint(j.Builtins()); got != "[{aggregate.count() 1} {aggregate.distinct 1} {aggregate.sum 1} {delivery 1} {expression 2} {fixed_epoch 1} "+
+	if got := fmt.Sprint(j.Builtins()); got != "[{aggregate.count() 1} {aggregate.distinct 1} {aggregate.sum 1} {delivery 1} {expression 2} {file 1} {fixed_epoch 1} "+
 		"{format.json 1} {function.geohash 1} {function.max 1} {large_rows 1} {time 2}]" {
 		t.Error(got)
 	}
@@ -104,7 +105,7 @@ func TestTheSampleJobParsesToItsSettings(t *testing.T) {
 func TestAMinimalJobGetsTheDefaults(t *testing.T) {
 	j := mustParse(t, minimal)
 	in := j.Inputs[0]
-	if j.Lateness != 0 || j.Retention != 7*86_400_000 || j.MaxSession != j.Retention || in.Bound != 0 ||
+	if j.Lateness != 0 || j.Retention != plan.Forever || j.MaxSession != longestSession || in.Bound != 0 ||
 		in.MaxFuture != NoMaxFuture || !in.CapsWatermark || in.IdleAfter != 30_000 || j.Having != nil || j.Emit.Partial || j.Emit.EveryRegion {
 		t.Errorf("%+v", j)
 	}

@@ -72,7 +72,7 @@ func (p *parser) pipe(root *yaml.Node) {
 		return
 	}
 	j := p.job
-	j.Pipe, j.Window.Kind, j.Retention, j.MaxSession = new(Pipe), keyspace.Global, defaultRetention, defaultRetention
+	j.Pipe, j.Window.Kind = new(Pipe), keyspace.Global
 	p.name(root, m, "the pipe")
 	p.regionScope(m)
 	p.stage.selects = m["select"].Given()

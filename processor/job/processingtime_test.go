@@ -14,7 +14,6 @@ func TestRunningJobsKeepTheirRulesOfTimeAndAreTold(t *testing.T) {
 		corrected     func(*plan.Plan) bool
 	}{
 		{`sources: [{topic: t, format: json, time: ts}], select: {n: n}`, "may expire", (*plan.Plan).NeverExpires},
-		{`sources: [{topic: t, format: json, time: ts}], select: {n: n}`, "may expire", func(p *plan.Plan) bool { return p.Retention == plan.Forever }},
 		{`sources: [{topic: t, format: json, time: $timestamp, aggregates: {n: last(n)}}], window: {global: true}`, "producers' clocks",
 			func(p *plan.Plan) bool { return p.Sources()[0].ProcessingTime }},
 		{`sources: [{as: e, topic: e, format: json, time: ts, key: [k]}, {as: t, topic: t, format: json, table: true, envelope: upsert, key: [k]}],

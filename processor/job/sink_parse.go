@@ -120,6 +120,9 @@ func (p *parser) parseSink(item sinkItem) Sink {
 		p.Fail(n, fmt.Sprintf("at most %d bytes", maxTarget), "the target of %s has a name of %d bytes", what, len(s.Target()))
 	case !item.kind.SharesOutlet && slices.Contains(p.job.Emit.Outlets(), OutletOf(s)):
 		p.Fail(n, "each target once", "%s writes to %s, as an earlier sink does", what, OutletOf(s))
+	case slices.ContainsFunc(p.job.Emit.Sinks, func(other Sink) bool { return other.Kind() == s.Kind() && other.Target() == s.Target() }):
+		p.unfit(n, "each topic once", "%s writes to topic %s, as an earlier sink does, so it would get every row twice", what, s.Target())
+		return s // a job that runs so must still load
 	default:
 		return s
 	}

@@ -64,7 +64,7 @@ func (p *parser) stages(root *yaml.Node, m map[string]strict.Pair) {
 	}
 	p.settleExpiries(root)
 	if p.job.Fold == nil {
-		p.horizons(root, m)
+		p.horizons(m)
 	}
 }
 
@@ -136,11 +136,12 @@ func (p *parser) nextStage() {
 func (p *parser) share() {
 	last := p.job
 	for _, s := range last.Stages() {
-		s.chain, s.Emit, s.SideOutputs, s.unfit, s.unsaid = last.chain, last.Emit, last.SideOutputs, last.unfit, last.unsaid
+		s.chain, s.Emit, s.SideOutputs, s.unfit = last.chain, last.Emit, last.SideOutputs, last.unfit
 		s.Lateness, s.Retention, s.MaxSession, s.aliases, s.longLists = last.Lateness, last.Retention, last.MaxSession, last.aliases, last.longLists
 		s.longExpressions = last.longExpressions
 		s.where = last.where
 		s.saysGlobal = last.saysGlobal
+		s.saysForever, s.saysDelivery = last.saysForever, last.saysDelivery
 		if b := s.selects; b != nil {
 			b.Window, b.Trigger, b.Lateness = s.Window, s.Trigger, s.Lateness
 		}

@@ -205,41 +205,6 @@ func TestEarlierStagesStartEarlyEnoughToFillTheFirstWindowOfTheLast(t *testing.T
 	}
 }
 
-func TestARegionAsksForTheRetentionOfRecords(t *testing.T) {
-	without := func(file string) string { return regexp.MustCompile(`retention: .*\n`).ReplaceAllString(file, "") }
-	for _, c := range []struct {
-		file      string
-		retention int64
-		lacks     string
-	}{
-		{twoStages, 7 * keyspace.Day, ""},
-		{loneSelect, plan.Forever, ""},
-		{loneSelect + "emit: {sinks: [{kafka: {topic: out}}]}\n", 3600_000, ""},
-		{loneTable, 7 * keyspace.Day, ""},
-		{minimal + "retention: forever\n", plan.Forever, ""},
-		{without(uniqueCount), 7 * keyspace.Day, "it keeps each record"},
-		{without(intervalJoin), 7 * keyspace.Day, "it keeps each record"},
-		{without(bestCountries), 7 * keyspace.Day, "it keeps each record"},
-		{twoStages + "window: {global: true}\n", plan.Forever, "expected retention: forever"},
-		{strings.Replace(without(uniqueCount), "tumbling: 1m", "global: true", 1), plan.Forever, "a global window over records"},
-	} {
-		j := mustParse(t, c.file)
-		if err := j.RequireTopics("job.yaml"); j.Retention != c.retention || (err == nil) != (c.lacks == "") || !strings.Contains(fmt.Sprint(err), c.lacks) {
-			t.Errorf("%s\nhas the retention %d: %v", c.file, j.Retention, err)
-		}
-	}
-}
-
-func TestSessionsThatAStageReadsNeedALength(t *testing.T) {
-	file := strings.Replace(twoStages, "hopping: 10s, every: 2s", "session: 10s", 1) + "window: {tumbling: 1m}\nretention: 0s\n"
-	if _, err := Parse("job.yaml", []byte(file)); err == nil || !strings.Contains(err.Error(), "max_session") {
-		t.Errorf("without max_session: %v", err)
-	}
-	if _, err := Parse("job.yaml", []byte(file+"max_session: 1h\n")); err != nil {
-		t.Error(err)
-	}
-}
-
 func TestTablesAndGlobalStagesPassChangesOnEachSecond(t *testing.T) {
 	table, global := mustParse(t, loneTable), mustParse(t, twoStages+"window: {global: true}\n")
 	if table.Trigger.Every != 1000 || table.Inputs[0].IdleAfter != 1000 || global.Trigger.Every != 1000 || table.Warnings() != nil {

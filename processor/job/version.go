@@ -93,6 +93,7 @@ const (
 	autoPin    = syntaxPin + "partial_auto"
 
 	namedEditionPin = syntaxPin + "edition"
+	forDeliveryPin  = syntaxPin + "for_delivery"
 	parallelismPin  = syntaxPin + "parallelism"
 )
 
@@ -104,8 +105,11 @@ func (j *Job) SyntaxPins() (pins []Pinned) {
 	if j.namedEdition != "" {
 		pins = append(pins, Pinned{namedEditionPin, 1})
 	}
-	if j.Retention == plan.Forever {
+	if j.saysForever {
 		pins = append(pins, Pinned{foreverPin, 1})
+	}
+	if j.saysDelivery {
+		pins = append(pins, Pinned{forDeliveryPin, 1})
 	}
 	if j.saysGlobal {
 		pins = append(pins, Pinned{globalPin, 1})

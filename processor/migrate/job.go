@@ -10,7 +10,7 @@ import "go.yaml.in/yaml/v3"
 type Pins map[string]uint16
 
 // steps rewrite a file in this order. Each one is about one subject, and has a file of its own.
-var steps = []func(root *yaml.Node, pins Pins){watermarks}
+var steps = []func(root *yaml.Node, pins Pins){watermarks, keepForgetAfter, keepMaxSession}
 
 // Job rewrites the tree of a job or a pipe that was stored before format 20. Its state keeps its meaning.
 func Job(root *yaml.Node, pins Pins) {
@@ -22,9 +22,9 @@ func Job(root *yaml.Node, pins Pins) {
 	}
 }
 
-// valueOf returns the value of a mapping's member, or nil.
+// valueOf returns the value of a mapping's member, or nil. The mapping may be nil too.
 func valueOf(mapping *yaml.Node, name string) *yaml.Node {
-	for i := 1; mapping.Kind == yaml.MappingNode && i < len(mapping.Content); i += 2 {
+	for i := 1; mapping != nil && mapping.Kind == yaml.MappingNode && i < len(mapping.Content); i += 2 {
 		if mapping.Content[i-1].Value == name {
 			return mapping.Content[i]
 		}
@@ -34,7 +34,7 @@ func valueOf(mapping *yaml.Node, name string) *yaml.Node {
 
 // writeOut gives a mapping a member that it lacks.
 func writeOut(mapping *yaml.Node, name, value string) {
-	if valueOf(mapping, name) != nil {
+	if mapping == nil || mapping.Kind != yaml.MappingNode || valueOf(mapping, name) != nil {
 		return
 	}
 	for _, text := range []string{name, value} {

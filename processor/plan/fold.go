@@ -30,7 +30,7 @@ type Fold struct {
 	Gives     []Column
 	// Every is the least time between two steps, by the clock. The rows don't depend on it.
 	Every int64
-	// ForgetAfter is the event time after a key's last event at which its state and timers are dropped.
+	// ForgetAfter is the event time after a key's last event at which its state and timers are dropped, or Forever.
 	ForgetAfter int64
 	// Past is how far before its own time an event may set a timer. It is 0 in the first version, which also moves a timer that is
 	// overdue to the time at which it fires.

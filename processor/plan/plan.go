@@ -41,6 +41,8 @@ type Plan struct {
 	Retention, MaxSession int64
 	Emit                  Emit
 	SideOutputs           SideOutputs
+	// OnlyDelivers says that the Retention is what the sinks need, and no length that the file names. A query of dropped rows fails.
+	OnlyDelivers bool
 
 	// Versions has the version of everything that the job may use, by name.
 	Versions map[string]uint16
@@ -161,6 +163,9 @@ func (s *Stage) Closed(t int64) int64 {
 
 // Forever is the Retention of a job that keeps everything.
 const Forever = crdt.MaxTime
+
+// ForDelivery is the `retention` of a job that exists for its sinks; see Plan.OnlyDelivers.
+const ForDelivery = "delivery"
 
 // Body is what a stage does with its records: *Windows, *Select, *Fold or *Pipe.
 type Body interface {

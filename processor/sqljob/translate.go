@@ -118,6 +118,7 @@ func (s *script) jobFile() (*node, error) {
 		return nil, err
 	}
 	s.timing.keeps = s.timing.keeps || asked
+	restoreDelivery := s.takeDelivery()
 	s.chooseKey()
 	stages, err := stagesOf(s, s.view.Select, false)
 	if err == nil && s.beginsFreezing(stages) {
@@ -144,6 +145,7 @@ func (s *script) jobFile() (*node, error) {
 	if err := cmp.Or(s.addSinks(root), setViewOptions(stages, s.viewOptions())); err != nil {
 		return nil, err
 	}
+	restoreDelivery(root)
 	s.writeOrder(root, last)
 	s.sendEverywhere(root)
 	if err := s.sendOnClose(root); err != nil {

@@ -19,7 +19,7 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-const appendsFile = `{name: counts, select: {n: v},
+const appendsFile = `{name: counts, select: {n: v}, retention: 1h,
 	sources: [{topic: events, format: json, time: {field: ts, unit: ms}, out_of_orderness: 5s, columns: {v: int}}],
 	emit: {from: every-region, sinks: [{kafka: {topic: out, form: append}}]}}`
 

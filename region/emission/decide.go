@@ -285,12 +285,12 @@ func owesOlderRows(o *outbox.State) bool {
 	return o.PendingRepair.Lacks() && (o.PassDue() || o.Partial < o.PendingRepair.Skip)
 }
 
-// refillsAppends reports whether new windows wait until a topic of appends has its lost rows back. A handoff holds up the job's input,
-// so its rows never wait.
+// refillsAppends reports whether new windows wait until a topic of appends has its lost rows back, or an added one its earlier rows.
+// A handoff holds up the job's input, so its rows never wait.
 func refillsAppends(g *shard.OutletView) bool {
 	o := &g.Outbox
-	return o.PendingRepair.Causes.Has(outbox.LostCommits) && owesOlderRows(o) && !draining(g) &&
-		sinks.KindOf(o.Outlet).Watched && g.Plan.Emit.AppendTopics() != nil
+	lost := o.PendingRepair.Causes.Has(outbox.LostCommits) && owesOlderRows(o) && sinks.KindOf(o.Outlet).Watched && g.Plan.Emit.AppendTopics() != nil
+	return (lost || fillsInOrder(g)) && !draining(g)
 }
 
 // keepsOrder reports whether an outlet's readers rely on windows that come in time order.
@@ -309,6 +309,8 @@ func (s *situation) repairStep() action {
 		return action{verb: askRepair, causes: outbox.Requested}
 	case s.pass == settling:
 		return action{verb: settlePass}
+	case o.MustAskToFill():
+		return action{verb: askRepair, causes: outbox.Added}
 	case outage != nil:
 		return action{verb: askRestatement, restatement: outage}
 	case s.pass != noPass:

@@ -79,7 +79,7 @@ func (w *writer) repair(snap *shard.Snapshot, p *pass, full int64) error {
 	}
 	deadline := e.now().Add(within)
 	before := w.sent
-	w.watchers = nil
+	w.watchers, w.fills = nil, p.restatement == nil && p.fills()
 	if x := p.restatement; x != nil && x.Frozen {
 		return w.copyFrozen(snap, p)
 	}

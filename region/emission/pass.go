@@ -278,7 +278,7 @@ func (r *runner) diffFailed(ctx context.Context, g *shard.OutletView, err error)
 		tries /= 2
 	}
 	a.tries++
-	again := a.tries < tries || (!elsewhere && sweepsMissRows(r.e.c.Replica.State(), g))
+	again := a.tries < tries || g.Outbox.OnlyFills() || (!elsewhere && sweepsMissRows(r.e.c.Replica.State(), g))
 	if (!final && again) || a.unread != nil {
 		a.failure = err
 		r.nextPass = r.e.now().Add(a.backoff.Next())

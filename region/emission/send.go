@@ -212,6 +212,7 @@ type writer struct {
 	has                 uint64    // see runner.sinkHas
 	watchers            *watchers // nil, or told of what is written
 	pass                *pass     // nil, or the one whose next page the batch takes
+	fills               bool      // it is writing a page for added topics
 	// past is the view of the last batch if the outlet is Compared, and else nil. present is the one that this batch reads.
 	past     *shard.Past
 	present  *shard.Snapshot
@@ -396,7 +397,7 @@ func idOf(stage *plan.Stage, row *job.Row) rowID {
 // put buffers a row or its retraction, with its final revision. It skips a row that the sink is known to have, or that belongs to a
 // sibling generation.
 func (w *writer) put(row job.Row, retracted bool) error {
-	if !w.g.Outbox.Share.ServesRow(row.End, row.Key) {
+	if !w.g.Outbox.Share.ServesRow(row.End, row.Key) && !w.fills {
 		return nil
 	}
 	row.Hidden = retracted

@@ -53,6 +53,7 @@ type sinkDiff struct {
 	dry      bool            // nothing will be written
 	sent     *nameSet
 	sink     sinks.Traits // of the one that it compares now
+	lacks    bool         // that one may lack rows which it has never had
 
 	siblings []*shard.Generation // the consistent ones, as they were when it took their rows
 
@@ -118,14 +119,18 @@ func (s *sinkDiff) order() repair.Order {
 }
 
 // run computes the differences. An outlet's topics get the same rows in one transaction, so it usually reads only the first. It reads
-// all of them if they may differ: after lost commits, at an operator's request, or if one is flat and so keeps rows by other rules.
+// all of them if they may differ: after lost commits, at an operator's request, or if one is new, or flat and so keeps rows by other rules.
 func (s *sinkDiff) run(ctx context.Context) error {
 	defer s.awaitSiblings(ctx)
 	all := s.g.Plan.Emit.SinksOf(s.r.sink)
 	flat := slices.ContainsFunc(all, func(sink job.Sink) bool { return sinks.TraitsOf(sink).Flat != nil })
-	if len(all) == 1 || s.unread || !(flat || s.dry || s.g.Outbox.PendingRepair.Causes.Has(outbox.Requested|outbox.LostCommits)) {
+	runSink := s.runSink
+	if s.fills() {
+		runSink = s.fillSink
+	}
+	if len(all) == 1 || s.unread || !(flat || s.dry || s.g.Outbox.PendingRepair.Causes.Has(outbox.Requested|outbox.LostCommits|outbox.Added)) {
 		s.keep = s.differences.Add
-		return s.runSink(ctx, 0)
+		return runSink(ctx, 0)
 	}
 	order := func(a, b *repair.Entry) int { return cmp.Or(s.order()(a, b), cmp.Compare(a.Intact, b.Intact)) }
 	union := repair.NewSorter(s.differences.Dir, order, s.r.e.c.SinkMemory)
@@ -135,7 +140,7 @@ func (s *sinkDiff) run(ctx context.Context) error {
 			difference.Intact = ^(uint64(1) << place)
 			return union.Add(difference)
 		}
-		if err := s.runSink(ctx, place); err != nil {
+		if err := runSink(ctx, place); err != nil {
 			return err
 		}
 	}
@@ -168,6 +173,7 @@ func (s *sinkDiff) mergeDifferences(union *repair.Sorter) error {
 func (s *sinkDiff) runSink(ctx context.Context, place uint32) error {
 	scans := s.r.e.c.Scans
 	s.sink = sinks.TraitsOf(s.g.Plan.Emit.SinksOf(s.r.sink)[place])
+	s.lacks = s.g.Outbox.PendingRepair.Lacks() || s.g.Outbox.IsUnfilled(int(place))
 	entries := repair.NewSorter(s.differences.Dir, s.order(), s.r.e.c.SinkMemory)
 	defer entries.Close()
 	if s.unread {
@@ -176,7 +182,7 @@ func (s *sinkDiff) runSink(ctx context.Context, place uint32) error {
 	take := func(e *repair.Entry) error {
 		s.read.Add(1)
 		if e.Kind == repair.Version {
-			if !s.g.Outbox.Share.ServesRow(e.End, e.Key) {
+			if !s.g.Outbox.Share.ServesRow(e.End, e.Key) && !s.fills() {
 				return nil
 			}
 			s.ahead = max(s.ahead, min(e.End, outbox.GlobalEnd))
@@ -191,7 +197,7 @@ func (s *sinkDiff) runSink(ctx context.Context, place uint32) error {
 	history := target.History()
 	target.Close()
 	for i := 0; history && i < len(s.regions); i++ {
-		if err := s.readRegion(ctx, s.regions[i], place, take); err != nil {
+		if err := s.readRegion(ctx, s.regions[i], place, take); err != nil && !s.fills() { // an added topic need not wait for a region
 			return &regionError{s.regions[i], err}
 		}
 	}
@@ -245,7 +251,7 @@ func (s *sinkDiff) compare(ctx context.Context, entries *repair.Sorter, target e
 				return err
 			}
 		}
-		if s.blind || (target.History() && g.Outbox.PendingRepair.Causes.Has(outbox.Corrected)) {
+		if s.blind || (target != nil && target.History() && g.Outbox.PendingRepair.Causes.Has(outbox.Corrected)) {
 			if err := s.addSiblings(snap, g, entries); err != nil {
 				return err
 			}
@@ -299,9 +305,10 @@ func (s *sinkDiff) rules(snap *shard.Snapshot, g *shard.OutletView, upTo int64) 
 	return rules
 }
 
-// holds reports whether an outlet's generation can tell what a row is to be.
+// holds reports whether an outlet's generation can tell what a row is to be. No sibling writes an added topic, so that gets all rows.
 func holds(g *shard.OutletView, n *repair.Name) bool {
-	return n.End > g.Horizon && g.Outbox.Share.ServesRow(n.End, n.Key) && !g.Spec.Window.HeadLost(n.Start, g.Horizon)
+	serves := g.Outbox.Share.ServesRow(n.End, n.Key) || g.Outbox.OnlyFills()
+	return n.End > g.Horizon && serves && !g.Spec.Window.HeadLost(n.Start, g.Horizon)
 }
 
 // belowCount reports whether a row has too few records for its trigger.
@@ -363,8 +370,8 @@ func (s *sinkDiff) addOwn(ctx context.Context, snap *shard.Snapshot, g *shard.Ou
 // it. There are two exceptions. A row that may never have been written is tried once, so that it reaches the dead-letter topic. And
 // before a sweep every row is written, since the sweep invalidates all older versions.
 func (s *sinkDiff) mayLack(e emit.Expected) bool {
-	unsentReject := e.Sum == 0 && !s.dry && s.g.Outbox.PendingRepair.Lacks()
-	removed := e.MayBeRemoved && !s.g.Outbox.PendingRepair.Lacks()
+	unsentReject := e.Sum == 0 && !s.dry && s.lacks
+	removed := e.MayBeRemoved && !s.lacks
 	return (!e.Kept || removed) && !unsentReject && (!s.sweeps() || s.appends())
 }
 

@@ -109,7 +109,7 @@ func (w *writer) revision() uint64 {
 
 // putStaged is put for a later stage. A Hidden row is a retraction.
 func (w *writer) putStaged(row job.Row) error {
-	if !w.g.Outbox.Share.ServesRow(row.End, row.Key) {
+	if !w.g.Outbox.Share.ServesRow(row.End, row.Key) && !w.fills {
 		return nil
 	}
 	row.Revision = w.revision()

@@ -206,7 +206,7 @@ func TestRowsRankAboveThoseOfAGenerationThatIsGone(t *testing.T) {
 
 func TestHorizonsWaitForWhatASwitchMayNeedAndNoLonger(t *testing.T) {
 	t.Parallel()
-	r := newReplayed(t, file)
+	r := newReplayed(t, file+"retention: 1h\n")
 	r.count(r.v1, "x", 5, 50)
 	r.count(r.v2, "y", 5, 90)
 	if got := r.floor(r.v2); got != 50 {

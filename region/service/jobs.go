@@ -114,7 +114,7 @@ func (s jobService) pin(ctx context.Context, name string, j *plan.Plan, format u
 		return nil, tooNew{fmt.Errorf("%s: the job's use of `emit.sinks`, `side_outputs`, or a window's `every` or `count` needs storage format %d, which is not in force in every region: run `watershed upgrade --to %[2]d`", name, needs)}
 	}
 	if needs := j.Review.SyntaxFormat; needs > max(format, 1) {
-		return nil, tooNew{fmt.Errorf("%s: the job file needs storage format %d, which is not in force in every region: run `watershed upgrade --to %[2]d`. The file uses at least one of these features: YAML aliases, an expression beyond %[3]d bytes, `edition`, `parallelism`, `partial: auto`, `scope`, `retention: forever`", name, needs, job.MaxExpressionBytes)}
+		return nil, tooNew{fmt.Errorf("%s: the job file needs storage format %d, which is not in force in every region: run `watershed upgrade --to %[2]d`. The file uses at least one of these features: YAML aliases, an expression beyond %[3]d bytes, `edition`, `parallelism`, `partial: auto`, `scope`, `retention: forever` or `delivery`", name, needs, job.MaxExpressionBytes)}
 	}
 	pins, why := job.BuiltinsAt(format), "not every region has the newest format in force (watershed upgrade), and"
 	live, runs := s.o.Router.State(0).Registry().Serving(j.Name)
@@ -268,7 +268,7 @@ func (s jobService) entered(j *plan.Plan, before registry.Entry, result shard.Re
 	// SQL that is only laid out anew is stored, so that messages point into it, but it changes no job.
 	onlySQL := before.Generation == result.Generation && !slices.Equal(before.File, j.File) && sourcemap.Same(before.File, j.File)
 	return &watershedv1.ApplyJobResponse{
-		Changed: result.Code == shard.Applied && !onlySQL, Warnings: slices.Clone(warnings),
+		Changed: result.Code == shard.Applied && !onlySQL, Warnings: slices.Clone(warnings), Sinks: sinkChangesSince(before, j),
 		Job: &watershedv1.Job{Name: j.Name, Generation: result.Generation[:], State: "running", File: sourcemap.Strip(j.File), Warnings: warnings, Pipe: s.pipes},
 	}, nil
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/sharing"
@@ -58,6 +59,9 @@ func (s jobService) checkSinks(file string, j *plan.Plan) (problems, warnings []
 			problems = append(problems, fmt.Sprintf("%s: the sink %s %s %s", file, sink.Kind(), sink.Target(), why))
 		}
 	}
+	if twice := s.writesTwice(j); twice != "" && (live == nil || s.writesTwice(live) == "") {
+		problems = append(problems, file+": "+twice)
+	}
 	replaces := func(o job.Overlap) bool { return o.Replaces }
 	for _, other := range others {
 		known := live != nil && slices.ContainsFunc(live.Overlaps(other, s.place), replaces)
@@ -70,6 +74,18 @@ func (s jobService) checkSinks(file string, j *plan.Plan) (problems, warnings []
 		}
 	}
 	return problems, append(warnings, orderWarnings(j, others)...)
+}
+
+// writesTwice names two sinks of a job that reach one target under different names, or returns "". The parser finds those with one name.
+func (s *Server) writesTwice(j *plan.Plan) string {
+	for i, sink := range j.Emit.Sinks {
+		for k, earlier := range j.Emit.Sinks[:i] {
+			if o := sinks.OverlapOf(sink, earlier, s.place); (o.Replaces || o.Topic != "") && sink.Target() != earlier.Target() {
+				return fmt.Sprintf("%s and %s both write to %s", j.SourceMap().Sink(i), j.SourceMap().Sink(k), o.Text)
+			}
+		}
+	}
+	return ""
 }
 
 // orDelete returns the other way out of a clash with a job, unless that comes with the same file.

@@ -204,6 +204,7 @@ func (c replayCall) needless(l registry.Lineage) bool {
 		return false
 	}
 	_, c.out.Updates = old.Changes(j)
+	c.out.Sinks = sinkChanges(old, j)
 	c.out.Lineage = toLineage(l)
 	return true
 }
@@ -337,6 +338,7 @@ func (c replayCall) plan(ctx context.Context, l registry.Lineage) (_ *plan.Plan,
 		c.out.Warnings = append(c.out.Warnings, "if the job is written in SQL, this replay keeps its earlier translation: --job FILE.sql --abandon gives it the corrected one")
 	}
 	c.out.Changes, c.out.Updates = a.serving.Plan.Changes(a.job)
+	c.out.Sinks = sinkChanges(a.serving.Plan, a.job)
 	return a.job, plan, nil
 }
 

@@ -170,6 +170,7 @@ func (a *applier) touchTopics(g *Generation, stored []crdt.Delta) {
 // touch marks the rows of a stage that deltas change. For edges that may be fed inline, feedInline sees to that.
 func (a *applier) touch(g *Generation, stage int, deltas []crdt.Delta) {
 	a.change.touched = append(a.change.touched, touched{stage: stageID{g.ID, stage}, deltas: deltas})
+	a.noteOldest(g, stage, deltas)
 	for box := range a.outboxesOf(g, stage) {
 		if tracksDirtyRows(box) && !a.st.FeedsInline(g, box.Feeds) {
 			a.mark(g, stage, box, deltas)

@@ -66,23 +66,8 @@ func commandFormat(c Command) byte {
 	if x, ok := c.(*Advance); ok && x.Expiry != nil {
 		return format.Expiry
 	}
-	if outbox.CopiesFrozen(c) {
-		return format.FrozenCopy
-	}
-	if outbox.Restates(c) {
-		return format.Restating
-	}
-	if outbox.Repairing(c) {
-		return format.Repair
-	}
-	if outbox.Refills(c) {
-		return format.Refill
-	}
-	if outbox.Staged(c) {
-		return format.Stages
-	}
-	if outbox.Shared(c) {
-		return format.Lineages
+	if needs := outboxFormat(c); needs > 0 {
+		return needs
 	}
 	if x, ok := c.(interface{ Drawn() bool }); ok && x.Drawn() {
 		return max(rules[kind(c)].format, format.DrawnActors)
@@ -110,6 +95,27 @@ func hasFeed(c Command, test func(*Feed) bool) bool {
 		return slices.ContainsFunc(c.List, test)
 	}
 	return false
+}
+
+// outboxFormat is the first format that has a command's repair or handover, or 0.
+func outboxFormat(c Command) byte {
+	switch {
+	case outbox.Fills(c):
+		return format.Filling
+	case outbox.CopiesFrozen(c):
+		return format.FrozenCopy
+	case outbox.Restates(c):
+		return format.Restating
+	case outbox.Repairing(c):
+		return format.Repair
+	case outbox.Refills(c):
+		return format.Refill
+	case outbox.Staged(c):
+		return format.Stages
+	case outbox.Shared(c):
+		return format.Lineages
+	}
+	return 0
 }
 
 // delivers reports whether a command has a field of format.Delivery.

@@ -112,6 +112,7 @@ func (a *applier) updateGeneration(c *UpdateGeneration) {
 		}
 		box.FollowWriters(before)
 		box.FollowKeyTypes(before.Emit.SinksOf(box.Outlet))
+		box.FollowTargets(before.Emit.SinksOf(box.Outlet))
 	}
 	a.Set(fileKey(g.ID), j.File)
 	a.end(Applied, "")
@@ -143,6 +144,9 @@ func (a *applier) dropGeneration(c *DropGeneration) {
 	}
 	if g.queried {
 		a.Set(queriedKey(c.ID), nil)
+	}
+	if g.oldest != nil {
+		a.Set(oldestKey(c.ID), nil)
 	}
 	if g.Plan.Consistent {
 		a.Set(stepsKey(c.ID), nil)

@@ -57,6 +57,9 @@ func (a *applier) stageChunk(c *StageChunk) {
 		keep := slices.DeleteFunc(slices.Clone(c.Deltas), g.passed)
 		if len(keep) > 0 {
 			a.Adds = append(a.Adds, Add{g.ID, c.Origin, c.Copy, keep, a.inParts(g)})
+			if holder := holderOf(g.Plan); g.Plan.OnlyDelivers && holder.ReadsTopics() {
+				a.noteOldest(g, holder.Number, holder.Own(keep))
+			}
 		}
 		a.end(Applied, "")
 	}

@@ -69,6 +69,7 @@ func load(cfg *Config, v *keyspace.View) (*State, error) {
 	l.scan(nameHidden, l.hidden)
 	l.scan(nameSource, l.source)
 	l.scan(nameQueried, l.queried)
+	l.scan(nameOldest, l.oldest)
 	l.scan(nameSteps, l.steps)
 	l.scan(namePart, l.part)
 	outbox.LoadDirtyRows(l.scanName, func(name *registry.Reader) outbox.Set { return l.of(name).outboxes })

@@ -22,6 +22,7 @@ import (
 //	'T' generation                            what it remembers of the deletes that it has dropped
 //	'E' generation                            which expired events it hides
 //	'Q' generation                            that it has been queried
+//	'L' generation                            its oldest window, if it keeps rows only for its sinks
 //	'C' generation                            how far it has merged its inboxes
 //	'k' generation region                     head of an origin
 //	'p' generation source                     state of a source
@@ -53,6 +54,7 @@ const (
 	nameDropped    = 'T'
 	nameHidden     = 'E'
 	nameQueried    = 'Q'
+	nameOldest     = 'L'
 	nameSteps      = 'C'
 	nameOrigin     = 'k'
 	nameSource     = 'p'

@@ -215,14 +215,14 @@ func (s *Split) Small(key, value []byte, put func(part int, key, value []byte)) 
 
 // Kinds of small values that a split does not change. 'e' is of the package members, 's' and 'x' of seals.
 var (
-	sameInAllParts = []byte{nameNote, nameFormat, nameReach, nameAbsence, nameHidden, nameQueried, nameSteps, nameFile, nameOrigin, nameMark, nameEra, 'e', 's', 'x'}
+	sameInAllParts = []byte{nameNote, nameFormat, nameReach, nameAbsence, nameHidden, nameQueried, nameOldest, nameSteps, nameFile, nameOrigin, nameMark, nameEra, 'e', 's', 'x'}
 	ofTheRegistry  = []byte{nameDecided, nameStopped, nameWhole}
 )
 
 // ofKeyless reports whether a name is that of a record of a Keyless generation, which only the new shard 0 keeps.
 func (s *Split) ofKeyless(name []byte) bool {
 	switch name[0] {
-	case nameGeneration, nameFile, nameAbsence, nameDropped, nameHidden, nameQueried, nameOrigin, nameSource, nameMark, nameEra:
+	case nameGeneration, nameFile, nameAbsence, nameDropped, nameHidden, nameQueried, nameOldest, nameOrigin, nameSource, nameMark, nameEra:
 		g := s.st.generations[readerOf(name[1:]).Take16()]
 		return g != nil && g.Keyless
 	}

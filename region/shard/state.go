@@ -75,6 +75,7 @@ type Generation struct {
 
 	edges   []edge // by number; replaced, never changed
 	queried bool   // see Queried
+	oldest  *int64 // see Dropped; nil before the first row
 	steps   steps  // zero unless the job is consistent
 }
 

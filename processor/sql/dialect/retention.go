@@ -6,22 +6,17 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 )
 
-// discardedRetention is that of a stateless job whose engine keeps none of its rows. It equals the default of one that has a sink.
-const discardedRetention = "1h"
-
-// setRetention overrides a job's default retention where that is unlike the engine's. A materialized view of RisingWave keeps all its
-// rows, also if it has a sink. Print and blackhole keep none, although they become no sink.
+// setRetention says whether a result with windows is kept for queries, or exists for its sink. Print and blackhole count as sinks.
+// A materialized view spells out its default, by which processor/migrate tells it from the others.
 func (r *result) setRetention(v *sql.CreateView) {
 	limited := hasOption(v.Options, "retention") || hasOption(v.Options, "ttl") || hasOption(v.Options, "join.ttl")
-	if limited {
-		return
-	}
 	timed := slices.ContainsFunc(r.sources, func(s *source) bool { return s.byWatermark || s.byArrival || s.byTimestamp })
 	switch {
-	case r.of.view != nil && !r.isFlink() && (timed || r.isStateless()):
+	case limited || !(timed || r.isStateless()):
+	case r.of.view != nil && !r.isFlink():
 		v.Options = override(v.Options, option(v, "retention", "forever"))
-	case r.of.table != nil && r.isStateless() && discards(r.sinkOptions(r.of).connector().Text):
-		v.Options = override(v.Options, option(v, "retention", discardedRetention))
+	case r.hasSink() || (r.of.table != nil && discards(r.sinkOptions(r.of).connector().Text)):
+		v.Options = override(v.Options, option(v, "retention", "delivery"))
 	}
 }
 

@@ -109,15 +109,8 @@ func (r *result) followFiring(by *bind.Column, w sql.Window) {
 	if lateness == nil || !isTrue(r.setting(lateFire)) || isArrival(by) {
 		return
 	}
-	ms := millisOf(lateness)
-	r.set(lateness, "allowed_lateness", strict.FormatDuration(ms))
-	if ms > defaultRetention {
-		r.set(lateness, "retention", strict.FormatDuration(ms))
-	}
+	r.set(lateness, "allowed_lateness", strict.FormatDuration(millisOf(lateness)))
 }
-
-// defaultRetention is that of a job with windows, in milliseconds.
-const defaultRetention = 7 * day
 
 // checkSearchPath refuses a name whose relation may depend on RisingWave's search path.
 func (s *script) checkSearchPath(n sql.Name) {

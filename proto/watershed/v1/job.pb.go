@@ -485,6 +485,7 @@ type ApplyJobResponse struct {
 	// run all, those that lack any, and all warnings.
 	Results       []*ApplyJobResponse `protobuf:"bytes,6,rep,name=results,proto3" json:"results,omitempty"`
 	CopyOf        string              `protobuf:"bytes,7,opt,name=copy_of,json=copyOf,proto3" json:"copy_of,omitempty"` // as in ValidateJobResponse
+	Sinks         *SinkChanges        `protobuf:"bytes,30,opt,name=sinks,proto3" json:"sinks,omitempty"`                // unset unless the job ran before, with other sinks
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -568,6 +569,66 @@ func (x *ApplyJobResponse) GetCopyOf() string {
 	return ""
 }
 
+func (x *ApplyJobResponse) GetSinks() *SinkChanges {
+	if x != nil {
+		return x.Sinks
+	}
+	return nil
+}
+
+// SinkChanges lists the sinks that a file adds to a running job, and those that it removes. Each is a kind and a target, such as "kafka sales".
+type SinkChanges struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Added         []string               `protobuf:"bytes,1,rep,name=added,proto3" json:"added,omitempty"`
+	Removed       []string               `protobuf:"bytes,2,rep,name=removed,proto3" json:"removed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SinkChanges) Reset() {
+	*x = SinkChanges{}
+	mi := &file_watershed_v1_job_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SinkChanges) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SinkChanges) ProtoMessage() {}
+
+func (x *SinkChanges) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_job_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SinkChanges.ProtoReflect.Descriptor instead.
+func (*SinkChanges) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *SinkChanges) GetAdded() []string {
+	if x != nil {
+		return x.Added
+	}
+	return nil
+}
+
+func (x *SinkChanges) GetRemoved() []string {
+	if x != nil {
+		return x.Removed
+	}
+	return nil
+}
+
 type Job struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -607,7 +668,7 @@ type Job struct {
 
 func (x *Job) Reset() {
 	*x = Job{}
-	mi := &file_watershed_v1_job_proto_msgTypes[7]
+	mi := &file_watershed_v1_job_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -619,7 +680,7 @@ func (x *Job) String() string {
 func (*Job) ProtoMessage() {}
 
 func (x *Job) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[7]
+	mi := &file_watershed_v1_job_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -632,7 +693,7 @@ func (x *Job) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Job.ProtoReflect.Descriptor instead.
 func (*Job) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{7}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Job) GetName() string {
@@ -863,7 +924,7 @@ type Dependency struct {
 
 func (x *Dependency) Reset() {
 	*x = Dependency{}
-	mi := &file_watershed_v1_job_proto_msgTypes[8]
+	mi := &file_watershed_v1_job_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -875,7 +936,7 @@ func (x *Dependency) String() string {
 func (*Dependency) ProtoMessage() {}
 
 func (x *Dependency) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[8]
+	mi := &file_watershed_v1_job_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -888,7 +949,7 @@ func (x *Dependency) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Dependency.ProtoReflect.Descriptor instead.
 func (*Dependency) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{8}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Dependency) GetJob() string {
@@ -921,7 +982,7 @@ type Cut struct {
 
 func (x *Cut) Reset() {
 	*x = Cut{}
-	mi := &file_watershed_v1_job_proto_msgTypes[9]
+	mi := &file_watershed_v1_job_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -933,7 +994,7 @@ func (x *Cut) String() string {
 func (*Cut) ProtoMessage() {}
 
 func (x *Cut) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[9]
+	mi := &file_watershed_v1_job_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -946,7 +1007,7 @@ func (x *Cut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cut.ProtoReflect.Descriptor instead.
 func (*Cut) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{9}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Cut) GetTimeMs() int64 {
@@ -1009,7 +1070,7 @@ type ShardRange struct {
 
 func (x *ShardRange) Reset() {
 	*x = ShardRange{}
-	mi := &file_watershed_v1_job_proto_msgTypes[10]
+	mi := &file_watershed_v1_job_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1021,7 +1082,7 @@ func (x *ShardRange) String() string {
 func (*ShardRange) ProtoMessage() {}
 
 func (x *ShardRange) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[10]
+	mi := &file_watershed_v1_job_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1034,7 +1095,7 @@ func (x *ShardRange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardRange.ProtoReflect.Descriptor instead.
 func (*ShardRange) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{10}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ShardRange) GetFirst() uint32 {
@@ -1064,7 +1125,7 @@ type Autoscale struct {
 
 func (x *Autoscale) Reset() {
 	*x = Autoscale{}
-	mi := &file_watershed_v1_job_proto_msgTypes[11]
+	mi := &file_watershed_v1_job_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1076,7 +1137,7 @@ func (x *Autoscale) String() string {
 func (*Autoscale) ProtoMessage() {}
 
 func (x *Autoscale) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[11]
+	mi := &file_watershed_v1_job_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1089,7 +1150,7 @@ func (x *Autoscale) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Autoscale.ProtoReflect.Descriptor instead.
 func (*Autoscale) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{11}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Autoscale) GetState() string {
@@ -1125,7 +1186,7 @@ type WarningParts struct {
 
 func (x *WarningParts) Reset() {
 	*x = WarningParts{}
-	mi := &file_watershed_v1_job_proto_msgTypes[12]
+	mi := &file_watershed_v1_job_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1137,7 +1198,7 @@ func (x *WarningParts) String() string {
 func (*WarningParts) ProtoMessage() {}
 
 func (x *WarningParts) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[12]
+	mi := &file_watershed_v1_job_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1150,7 +1211,7 @@ func (x *WarningParts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WarningParts.ProtoReflect.Descriptor instead.
 func (*WarningParts) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{12}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *WarningParts) GetStatus() string {
@@ -1185,7 +1246,7 @@ type Regional struct {
 
 func (x *Regional) Reset() {
 	*x = Regional{}
-	mi := &file_watershed_v1_job_proto_msgTypes[13]
+	mi := &file_watershed_v1_job_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1197,7 +1258,7 @@ func (x *Regional) String() string {
 func (*Regional) ProtoMessage() {}
 
 func (x *Regional) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[13]
+	mi := &file_watershed_v1_job_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1210,7 +1271,7 @@ func (x *Regional) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Regional.ProtoReflect.Descriptor instead.
 func (*Regional) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{13}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Regional) GetRegions() []string {
@@ -1241,7 +1302,7 @@ type Outage struct {
 
 func (x *Outage) Reset() {
 	*x = Outage{}
-	mi := &file_watershed_v1_job_proto_msgTypes[14]
+	mi := &file_watershed_v1_job_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1253,7 +1314,7 @@ func (x *Outage) String() string {
 func (*Outage) ProtoMessage() {}
 
 func (x *Outage) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[14]
+	mi := &file_watershed_v1_job_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1266,7 +1327,7 @@ func (x *Outage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outage.ProtoReflect.Descriptor instead.
 func (*Outage) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{14}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Outage) GetRegions() []string {
@@ -1321,7 +1382,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_watershed_v1_job_proto_msgTypes[15]
+	mi := &file_watershed_v1_job_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1333,7 +1394,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[15]
+	mi := &file_watershed_v1_job_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1346,7 +1407,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{15}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Progress) GetRecordsLeft() int64 {
@@ -1409,7 +1470,7 @@ type CopyProgress struct {
 
 func (x *CopyProgress) Reset() {
 	*x = CopyProgress{}
-	mi := &file_watershed_v1_job_proto_msgTypes[16]
+	mi := &file_watershed_v1_job_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1421,7 +1482,7 @@ func (x *CopyProgress) String() string {
 func (*CopyProgress) ProtoMessage() {}
 
 func (x *CopyProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[16]
+	mi := &file_watershed_v1_job_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1434,7 +1495,7 @@ func (x *CopyProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyProgress.ProtoReflect.Descriptor instead.
 func (*CopyProgress) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{16}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *CopyProgress) GetShards() uint32 {
@@ -1472,7 +1533,7 @@ type Addition struct {
 
 func (x *Addition) Reset() {
 	*x = Addition{}
-	mi := &file_watershed_v1_job_proto_msgTypes[17]
+	mi := &file_watershed_v1_job_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1484,7 +1545,7 @@ func (x *Addition) String() string {
 func (*Addition) ProtoMessage() {}
 
 func (x *Addition) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[17]
+	mi := &file_watershed_v1_job_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1497,7 +1558,7 @@ func (x *Addition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Addition.ProtoReflect.Descriptor instead.
 func (*Addition) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{17}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Addition) GetTopic() string {
@@ -1553,7 +1614,7 @@ type Lineage struct {
 
 func (x *Lineage) Reset() {
 	*x = Lineage{}
-	mi := &file_watershed_v1_job_proto_msgTypes[18]
+	mi := &file_watershed_v1_job_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1565,7 +1626,7 @@ func (x *Lineage) String() string {
 func (*Lineage) ProtoMessage() {}
 
 func (x *Lineage) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[18]
+	mi := &file_watershed_v1_job_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1578,7 +1639,7 @@ func (x *Lineage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lineage.ProtoReflect.Descriptor instead.
 func (*Lineage) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{18}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Lineage) GetJob() string {
@@ -1655,7 +1716,7 @@ type Rescale struct {
 
 func (x *Rescale) Reset() {
 	*x = Rescale{}
-	mi := &file_watershed_v1_job_proto_msgTypes[19]
+	mi := &file_watershed_v1_job_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1667,7 +1728,7 @@ func (x *Rescale) String() string {
 func (*Rescale) ProtoMessage() {}
 
 func (x *Rescale) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[19]
+	mi := &file_watershed_v1_job_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1680,7 +1741,7 @@ func (x *Rescale) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rescale.ProtoReflect.Descriptor instead.
 func (*Rescale) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{19}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Rescale) GetFrom() uint32 {
@@ -1757,7 +1818,7 @@ type Cutover struct {
 
 func (x *Cutover) Reset() {
 	*x = Cutover{}
-	mi := &file_watershed_v1_job_proto_msgTypes[20]
+	mi := &file_watershed_v1_job_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1769,7 +1830,7 @@ func (x *Cutover) String() string {
 func (*Cutover) ProtoMessage() {}
 
 func (x *Cutover) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[20]
+	mi := &file_watershed_v1_job_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1782,7 +1843,7 @@ func (x *Cutover) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cutover.ProtoReflect.Descriptor instead.
 func (*Cutover) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{20}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Cutover) GetGeneration() string {
@@ -1810,7 +1871,7 @@ type DroppedHistory struct {
 
 func (x *DroppedHistory) Reset() {
 	*x = DroppedHistory{}
-	mi := &file_watershed_v1_job_proto_msgTypes[21]
+	mi := &file_watershed_v1_job_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1822,7 +1883,7 @@ func (x *DroppedHistory) String() string {
 func (*DroppedHistory) ProtoMessage() {}
 
 func (x *DroppedHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[21]
+	mi := &file_watershed_v1_job_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1835,7 +1896,7 @@ func (x *DroppedHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DroppedHistory.ProtoReflect.Descriptor instead.
 func (*DroppedHistory) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{21}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *DroppedHistory) GetRegion() string {
@@ -1868,7 +1929,7 @@ type Generation struct {
 
 func (x *Generation) Reset() {
 	*x = Generation{}
-	mi := &file_watershed_v1_job_proto_msgTypes[22]
+	mi := &file_watershed_v1_job_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1880,7 +1941,7 @@ func (x *Generation) String() string {
 func (*Generation) ProtoMessage() {}
 
 func (x *Generation) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[22]
+	mi := &file_watershed_v1_job_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1893,7 +1954,7 @@ func (x *Generation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Generation.ProtoReflect.Descriptor instead.
 func (*Generation) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{22}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Generation) GetName() string {
@@ -1948,7 +2009,7 @@ type Segment struct {
 
 func (x *Segment) Reset() {
 	*x = Segment{}
-	mi := &file_watershed_v1_job_proto_msgTypes[23]
+	mi := &file_watershed_v1_job_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1960,7 +2021,7 @@ func (x *Segment) String() string {
 func (*Segment) ProtoMessage() {}
 
 func (x *Segment) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[23]
+	mi := &file_watershed_v1_job_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1973,7 +2034,7 @@ func (x *Segment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Segment.ProtoReflect.Descriptor instead.
 func (*Segment) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{23}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Segment) GetAfterMs() int64 {
@@ -2004,7 +2065,7 @@ type LeftOut struct {
 
 func (x *LeftOut) Reset() {
 	*x = LeftOut{}
-	mi := &file_watershed_v1_job_proto_msgTypes[24]
+	mi := &file_watershed_v1_job_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2016,7 +2077,7 @@ func (x *LeftOut) String() string {
 func (*LeftOut) ProtoMessage() {}
 
 func (x *LeftOut) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[24]
+	mi := &file_watershed_v1_job_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2029,7 +2090,7 @@ func (x *LeftOut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeftOut.ProtoReflect.Descriptor instead.
 func (*LeftOut) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{24}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *LeftOut) GetOutcome() string {
@@ -2092,7 +2153,7 @@ type SinkRepair struct {
 
 func (x *SinkRepair) Reset() {
 	*x = SinkRepair{}
-	mi := &file_watershed_v1_job_proto_msgTypes[25]
+	mi := &file_watershed_v1_job_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2104,7 +2165,7 @@ func (x *SinkRepair) String() string {
 func (*SinkRepair) ProtoMessage() {}
 
 func (x *SinkRepair) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[25]
+	mi := &file_watershed_v1_job_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2117,7 +2178,7 @@ func (x *SinkRepair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkRepair.ProtoReflect.Descriptor instead.
 func (*SinkRepair) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{25}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *SinkRepair) GetSink() string {
@@ -2242,7 +2303,7 @@ type Stall struct {
 
 func (x *Stall) Reset() {
 	*x = Stall{}
-	mi := &file_watershed_v1_job_proto_msgTypes[26]
+	mi := &file_watershed_v1_job_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2254,7 +2315,7 @@ func (x *Stall) String() string {
 func (*Stall) ProtoMessage() {}
 
 func (x *Stall) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[26]
+	mi := &file_watershed_v1_job_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2267,7 +2328,7 @@ func (x *Stall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stall.ProtoReflect.Descriptor instead.
 func (*Stall) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{26}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Stall) GetKind() string {
@@ -2349,7 +2410,7 @@ type JobSource struct {
 
 func (x *JobSource) Reset() {
 	*x = JobSource{}
-	mi := &file_watershed_v1_job_proto_msgTypes[27]
+	mi := &file_watershed_v1_job_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2361,7 +2422,7 @@ func (x *JobSource) String() string {
 func (*JobSource) ProtoMessage() {}
 
 func (x *JobSource) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[27]
+	mi := &file_watershed_v1_job_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2374,7 +2435,7 @@ func (x *JobSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobSource.ProtoReflect.Descriptor instead.
 func (*JobSource) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{27}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *JobSource) GetPoint() *SourcePoint {
@@ -2479,7 +2540,7 @@ type Halt struct {
 
 func (x *Halt) Reset() {
 	*x = Halt{}
-	mi := &file_watershed_v1_job_proto_msgTypes[28]
+	mi := &file_watershed_v1_job_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2491,7 +2552,7 @@ func (x *Halt) String() string {
 func (*Halt) ProtoMessage() {}
 
 func (x *Halt) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[28]
+	mi := &file_watershed_v1_job_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2504,7 +2565,7 @@ func (x *Halt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Halt.ProtoReflect.Descriptor instead.
 func (*Halt) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{28}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Halt) GetOffset() int64 {
@@ -2536,7 +2597,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[29]
+	mi := &file_watershed_v1_job_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2548,7 +2609,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[29]
+	mi := &file_watershed_v1_job_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2561,7 +2622,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{29}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ListJobsRequest) GetWithPipes() bool {
@@ -2616,7 +2677,7 @@ type ListJobsResponse struct {
 
 func (x *ListJobsResponse) Reset() {
 	*x = ListJobsResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[30]
+	mi := &file_watershed_v1_job_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2628,7 +2689,7 @@ func (x *ListJobsResponse) String() string {
 func (*ListJobsResponse) ProtoMessage() {}
 
 func (x *ListJobsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[30]
+	mi := &file_watershed_v1_job_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2641,7 +2702,7 @@ func (x *ListJobsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsResponse.ProtoReflect.Descriptor instead.
 func (*ListJobsResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{30}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ListJobsResponse) GetJobs() []*Job {
@@ -2672,7 +2733,7 @@ type ShowJobRequest struct {
 
 func (x *ShowJobRequest) Reset() {
 	*x = ShowJobRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[31]
+	mi := &file_watershed_v1_job_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2684,7 +2745,7 @@ func (x *ShowJobRequest) String() string {
 func (*ShowJobRequest) ProtoMessage() {}
 
 func (x *ShowJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[31]
+	mi := &file_watershed_v1_job_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2697,7 +2758,7 @@ func (x *ShowJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowJobRequest.ProtoReflect.Descriptor instead.
 func (*ShowJobRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{31}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ShowJobRequest) GetName() string {
@@ -2739,7 +2800,7 @@ type ShowJobResponse struct {
 
 func (x *ShowJobResponse) Reset() {
 	*x = ShowJobResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[32]
+	mi := &file_watershed_v1_job_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2751,7 +2812,7 @@ func (x *ShowJobResponse) String() string {
 func (*ShowJobResponse) ProtoMessage() {}
 
 func (x *ShowJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[32]
+	mi := &file_watershed_v1_job_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2764,7 +2825,7 @@ func (x *ShowJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowJobResponse.ProtoReflect.Descriptor instead.
 func (*ShowJobResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{32}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ShowJobResponse) GetJob() *Job {
@@ -2798,7 +2859,7 @@ type DeleteJobRequest struct {
 
 func (x *DeleteJobRequest) Reset() {
 	*x = DeleteJobRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[33]
+	mi := &file_watershed_v1_job_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2810,7 +2871,7 @@ func (x *DeleteJobRequest) String() string {
 func (*DeleteJobRequest) ProtoMessage() {}
 
 func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[33]
+	mi := &file_watershed_v1_job_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2823,7 +2884,7 @@ func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobRequest.ProtoReflect.Descriptor instead.
 func (*DeleteJobRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{33}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *DeleteJobRequest) GetName() string {
@@ -2850,7 +2911,7 @@ type DeleteJobResponse struct {
 
 func (x *DeleteJobResponse) Reset() {
 	*x = DeleteJobResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[34]
+	mi := &file_watershed_v1_job_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2862,7 +2923,7 @@ func (x *DeleteJobResponse) String() string {
 func (*DeleteJobResponse) ProtoMessage() {}
 
 func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[34]
+	mi := &file_watershed_v1_job_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2875,7 +2936,7 @@ func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobResponse.ProtoReflect.Descriptor instead.
 func (*DeleteJobResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{34}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *DeleteJobResponse) GetExisted() bool {
@@ -2935,7 +2996,7 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\bexpected\x18\x05 \x03(\v2\x19.watershed.v1.ExpectedJobR\bexpected\"9\n" +
 	"\vExpectedJob\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
-	"\x06digest\x18\x02 \x01(\fR\x06digest\"\xf4\x01\n" +
+	"\x06digest\x18\x02 \x01(\fR\x06digest\"\xa5\x02\n" +
 	"\x10ApplyJobResponse\x12#\n" +
 	"\x03job\x18\x01 \x01(\v2\x11.watershed.v1.JobR\x03job\x12\x18\n" +
 	"\achanged\x18\x02 \x01(\bR\achanged\x12\x18\n" +
@@ -2943,7 +3004,11 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\amissing\x18\x04 \x03(\tR\amissing\x12\x1a\n" +
 	"\bwarnings\x18\x05 \x03(\tR\bwarnings\x128\n" +
 	"\aresults\x18\x06 \x03(\v2\x1e.watershed.v1.ApplyJobResponseR\aresults\x12\x17\n" +
-	"\acopy_of\x18\a \x01(\tR\x06copyOf\"\xa3\t\n" +
+	"\acopy_of\x18\a \x01(\tR\x06copyOf\x12/\n" +
+	"\x05sinks\x18\x1e \x01(\v2\x19.watershed.v1.SinkChangesR\x05sinks\"=\n" +
+	"\vSinkChanges\x12\x14\n" +
+	"\x05added\x18\x01 \x03(\tR\x05added\x12\x18\n" +
+	"\aremoved\x18\x02 \x03(\tR\aremoved\"\xa3\t\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
 	"\n" +
@@ -3193,7 +3258,7 @@ func file_watershed_v1_job_proto_rawDescGZIP() []byte {
 	return file_watershed_v1_job_proto_rawDescData
 }
 
-var file_watershed_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
+var file_watershed_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
 var file_watershed_v1_job_proto_goTypes = []any{
 	(*ValidateJobRequest)(nil),  // 0: watershed.v1.ValidateJobRequest
 	(*ValidateJobResponse)(nil), // 1: watershed.v1.ValidateJobResponse
@@ -3202,37 +3267,38 @@ var file_watershed_v1_job_proto_goTypes = []any{
 	(*ApplyJobRequest)(nil),     // 4: watershed.v1.ApplyJobRequest
 	(*ExpectedJob)(nil),         // 5: watershed.v1.ExpectedJob
 	(*ApplyJobResponse)(nil),    // 6: watershed.v1.ApplyJobResponse
-	(*Job)(nil),                 // 7: watershed.v1.Job
-	(*Dependency)(nil),          // 8: watershed.v1.Dependency
-	(*Cut)(nil),                 // 9: watershed.v1.Cut
-	(*ShardRange)(nil),          // 10: watershed.v1.ShardRange
-	(*Autoscale)(nil),           // 11: watershed.v1.Autoscale
-	(*WarningParts)(nil),        // 12: watershed.v1.WarningParts
-	(*Regional)(nil),            // 13: watershed.v1.Regional
-	(*Outage)(nil),              // 14: watershed.v1.Outage
-	(*Progress)(nil),            // 15: watershed.v1.Progress
-	(*CopyProgress)(nil),        // 16: watershed.v1.CopyProgress
-	(*Addition)(nil),            // 17: watershed.v1.Addition
-	(*Lineage)(nil),             // 18: watershed.v1.Lineage
-	(*Rescale)(nil),             // 19: watershed.v1.Rescale
-	(*Cutover)(nil),             // 20: watershed.v1.Cutover
-	(*DroppedHistory)(nil),      // 21: watershed.v1.DroppedHistory
-	(*Generation)(nil),          // 22: watershed.v1.Generation
-	(*Segment)(nil),             // 23: watershed.v1.Segment
-	(*LeftOut)(nil),             // 24: watershed.v1.LeftOut
-	(*SinkRepair)(nil),          // 25: watershed.v1.SinkRepair
-	(*Stall)(nil),               // 26: watershed.v1.Stall
-	(*JobSource)(nil),           // 27: watershed.v1.JobSource
-	(*Halt)(nil),                // 28: watershed.v1.Halt
-	(*ListJobsRequest)(nil),     // 29: watershed.v1.ListJobsRequest
-	(*ListJobsResponse)(nil),    // 30: watershed.v1.ListJobsResponse
-	(*ShowJobRequest)(nil),      // 31: watershed.v1.ShowJobRequest
-	(*ShowJobResponse)(nil),     // 32: watershed.v1.ShowJobResponse
-	(*DeleteJobRequest)(nil),    // 33: watershed.v1.DeleteJobRequest
-	(*DeleteJobResponse)(nil),   // 34: watershed.v1.DeleteJobResponse
-	(*Columns)(nil),             // 35: watershed.v1.Columns
-	(*SourcePoint)(nil),         // 36: watershed.v1.SourcePoint
-	(*ShardState)(nil),          // 37: watershed.v1.ShardState
+	(*SinkChanges)(nil),         // 7: watershed.v1.SinkChanges
+	(*Job)(nil),                 // 8: watershed.v1.Job
+	(*Dependency)(nil),          // 9: watershed.v1.Dependency
+	(*Cut)(nil),                 // 10: watershed.v1.Cut
+	(*ShardRange)(nil),          // 11: watershed.v1.ShardRange
+	(*Autoscale)(nil),           // 12: watershed.v1.Autoscale
+	(*WarningParts)(nil),        // 13: watershed.v1.WarningParts
+	(*Regional)(nil),            // 14: watershed.v1.Regional
+	(*Outage)(nil),              // 15: watershed.v1.Outage
+	(*Progress)(nil),            // 16: watershed.v1.Progress
+	(*CopyProgress)(nil),        // 17: watershed.v1.CopyProgress
+	(*Addition)(nil),            // 18: watershed.v1.Addition
+	(*Lineage)(nil),             // 19: watershed.v1.Lineage
+	(*Rescale)(nil),             // 20: watershed.v1.Rescale
+	(*Cutover)(nil),             // 21: watershed.v1.Cutover
+	(*DroppedHistory)(nil),      // 22: watershed.v1.DroppedHistory
+	(*Generation)(nil),          // 23: watershed.v1.Generation
+	(*Segment)(nil),             // 24: watershed.v1.Segment
+	(*LeftOut)(nil),             // 25: watershed.v1.LeftOut
+	(*SinkRepair)(nil),          // 26: watershed.v1.SinkRepair
+	(*Stall)(nil),               // 27: watershed.v1.Stall
+	(*JobSource)(nil),           // 28: watershed.v1.JobSource
+	(*Halt)(nil),                // 29: watershed.v1.Halt
+	(*ListJobsRequest)(nil),     // 30: watershed.v1.ListJobsRequest
+	(*ListJobsResponse)(nil),    // 31: watershed.v1.ListJobsResponse
+	(*ShowJobRequest)(nil),      // 32: watershed.v1.ShowJobRequest
+	(*ShowJobResponse)(nil),     // 33: watershed.v1.ShowJobResponse
+	(*DeleteJobRequest)(nil),    // 34: watershed.v1.DeleteJobRequest
+	(*DeleteJobResponse)(nil),   // 35: watershed.v1.DeleteJobResponse
+	(*Columns)(nil),             // 36: watershed.v1.Columns
+	(*SourcePoint)(nil),         // 37: watershed.v1.SourcePoint
+	(*ShardState)(nil),          // 38: watershed.v1.ShardState
 }
 var file_watershed_v1_job_proto_depIdxs = []int32{
 	3,  // 0: watershed.v1.ValidateJobRequest.together:type_name -> watershed.v1.JobFile
@@ -3240,63 +3306,64 @@ var file_watershed_v1_job_proto_depIdxs = []int32{
 	1,  // 2: watershed.v1.ValidateJobResponse.results:type_name -> watershed.v1.ValidateJobResponse
 	3,  // 3: watershed.v1.ApplyJobRequest.together:type_name -> watershed.v1.JobFile
 	5,  // 4: watershed.v1.ApplyJobRequest.expected:type_name -> watershed.v1.ExpectedJob
-	7,  // 5: watershed.v1.ApplyJobResponse.job:type_name -> watershed.v1.Job
+	8,  // 5: watershed.v1.ApplyJobResponse.job:type_name -> watershed.v1.Job
 	6,  // 6: watershed.v1.ApplyJobResponse.results:type_name -> watershed.v1.ApplyJobResponse
-	27, // 7: watershed.v1.Job.sources:type_name -> watershed.v1.JobSource
-	24, // 8: watershed.v1.Job.left_out:type_name -> watershed.v1.LeftOut
-	26, // 9: watershed.v1.Job.stalls:type_name -> watershed.v1.Stall
-	35, // 10: watershed.v1.Job.columns:type_name -> watershed.v1.Columns
-	18, // 11: watershed.v1.Job.lineage:type_name -> watershed.v1.Lineage
-	15, // 12: watershed.v1.Job.progress:type_name -> watershed.v1.Progress
-	25, // 13: watershed.v1.Job.repairs:type_name -> watershed.v1.SinkRepair
-	14, // 14: watershed.v1.Job.outage:type_name -> watershed.v1.Outage
-	17, // 15: watershed.v1.Job.additions:type_name -> watershed.v1.Addition
-	13, // 16: watershed.v1.Job.regional:type_name -> watershed.v1.Regional
-	12, // 17: watershed.v1.Job.warning_parts:type_name -> watershed.v1.WarningParts
-	10, // 18: watershed.v1.Job.shards:type_name -> watershed.v1.ShardRange
-	11, // 19: watershed.v1.Job.autoscale:type_name -> watershed.v1.Autoscale
-	8,  // 20: watershed.v1.Job.reads:type_name -> watershed.v1.Dependency
-	8,  // 21: watershed.v1.Job.read_by:type_name -> watershed.v1.Dependency
-	9,  // 22: watershed.v1.Job.cut:type_name -> watershed.v1.Cut
-	36, // 23: watershed.v1.Cut.holder:type_name -> watershed.v1.SourcePoint
-	16, // 24: watershed.v1.Progress.copy:type_name -> watershed.v1.CopyProgress
-	36, // 25: watershed.v1.Addition.cutover:type_name -> watershed.v1.SourcePoint
-	22, // 26: watershed.v1.Lineage.generations:type_name -> watershed.v1.Generation
-	23, // 27: watershed.v1.Lineage.timeline:type_name -> watershed.v1.Segment
-	21, // 28: watershed.v1.Lineage.dropped:type_name -> watershed.v1.DroppedHistory
-	20, // 29: watershed.v1.Lineage.cutovers:type_name -> watershed.v1.Cutover
-	19, // 30: watershed.v1.Lineage.rescale:type_name -> watershed.v1.Rescale
-	36, // 31: watershed.v1.Cutover.offsets:type_name -> watershed.v1.SourcePoint
-	36, // 32: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
-	28, // 33: watershed.v1.JobSource.halt:type_name -> watershed.v1.Halt
-	7,  // 34: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
-	7,  // 35: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
-	37, // 36: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
-	0,  // 37: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	4,  // 38: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	29, // 39: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
-	31, // 40: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
-	33, // 41: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	0,  // 42: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	4,  // 43: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	29, // 44: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
-	31, // 45: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
-	33, // 46: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	1,  // 47: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	6,  // 48: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	30, // 49: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
-	32, // 50: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
-	34, // 51: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	1,  // 52: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	6,  // 53: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	30, // 54: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
-	32, // 55: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
-	34, // 56: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	47, // [47:57] is the sub-list for method output_type
-	37, // [37:47] is the sub-list for method input_type
-	37, // [37:37] is the sub-list for extension type_name
-	37, // [37:37] is the sub-list for extension extendee
-	0,  // [0:37] is the sub-list for field type_name
+	7,  // 7: watershed.v1.ApplyJobResponse.sinks:type_name -> watershed.v1.SinkChanges
+	28, // 8: watershed.v1.Job.sources:type_name -> watershed.v1.JobSource
+	25, // 9: watershed.v1.Job.left_out:type_name -> watershed.v1.LeftOut
+	27, // 10: watershed.v1.Job.stalls:type_name -> watershed.v1.Stall
+	36, // 11: watershed.v1.Job.columns:type_name -> watershed.v1.Columns
+	19, // 12: watershed.v1.Job.lineage:type_name -> watershed.v1.Lineage
+	16, // 13: watershed.v1.Job.progress:type_name -> watershed.v1.Progress
+	26, // 14: watershed.v1.Job.repairs:type_name -> watershed.v1.SinkRepair
+	15, // 15: watershed.v1.Job.outage:type_name -> watershed.v1.Outage
+	18, // 16: watershed.v1.Job.additions:type_name -> watershed.v1.Addition
+	14, // 17: watershed.v1.Job.regional:type_name -> watershed.v1.Regional
+	13, // 18: watershed.v1.Job.warning_parts:type_name -> watershed.v1.WarningParts
+	11, // 19: watershed.v1.Job.shards:type_name -> watershed.v1.ShardRange
+	12, // 20: watershed.v1.Job.autoscale:type_name -> watershed.v1.Autoscale
+	9,  // 21: watershed.v1.Job.reads:type_name -> watershed.v1.Dependency
+	9,  // 22: watershed.v1.Job.read_by:type_name -> watershed.v1.Dependency
+	10, // 23: watershed.v1.Job.cut:type_name -> watershed.v1.Cut
+	37, // 24: watershed.v1.Cut.holder:type_name -> watershed.v1.SourcePoint
+	17, // 25: watershed.v1.Progress.copy:type_name -> watershed.v1.CopyProgress
+	37, // 26: watershed.v1.Addition.cutover:type_name -> watershed.v1.SourcePoint
+	23, // 27: watershed.v1.Lineage.generations:type_name -> watershed.v1.Generation
+	24, // 28: watershed.v1.Lineage.timeline:type_name -> watershed.v1.Segment
+	22, // 29: watershed.v1.Lineage.dropped:type_name -> watershed.v1.DroppedHistory
+	21, // 30: watershed.v1.Lineage.cutovers:type_name -> watershed.v1.Cutover
+	20, // 31: watershed.v1.Lineage.rescale:type_name -> watershed.v1.Rescale
+	37, // 32: watershed.v1.Cutover.offsets:type_name -> watershed.v1.SourcePoint
+	37, // 33: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
+	29, // 34: watershed.v1.JobSource.halt:type_name -> watershed.v1.Halt
+	8,  // 35: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
+	8,  // 36: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
+	38, // 37: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
+	0,  // 38: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	4,  // 39: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	30, // 40: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
+	32, // 41: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
+	34, // 42: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	0,  // 43: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	4,  // 44: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	30, // 45: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
+	32, // 46: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
+	34, // 47: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	1,  // 48: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	6,  // 49: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	31, // 50: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
+	33, // 51: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
+	35, // 52: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	1,  // 53: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	6,  // 54: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	31, // 55: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
+	33, // 56: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
+	35, // 57: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	48, // [48:58] is the sub-list for method output_type
+	38, // [38:48] is the sub-list for method input_type
+	38, // [38:38] is the sub-list for extension type_name
+	38, // [38:38] is the sub-list for extension extendee
+	0,  // [0:38] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_job_proto_init() }
@@ -3306,18 +3373,18 @@ func file_watershed_v1_job_proto_init() {
 	}
 	file_watershed_v1_state_proto_init()
 	file_watershed_v1_job_proto_msgTypes[2].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[15].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[17].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[22].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[29].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[31].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[16].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[18].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[23].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[30].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[32].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_job_proto_rawDesc), len(file_watershed_v1_job_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   35,
+			NumMessages:   36,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

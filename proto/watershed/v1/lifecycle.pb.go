@@ -556,6 +556,7 @@ type ReplayResponse struct {
 	Records       *int64                 `protobuf:"varint,8,opt,name=records,proto3,oneof" json:"records,omitempty"` // with dry_run: about how many it would read in the answering region; unset if that is not known
 	Copies        bool                   `protobuf:"varint,9,opt,name=copies,proto3" json:"copies,omitempty"`         // it begins with the running generation's state, and does not read the log again
 	Inputs        []*InputWay            `protobuf:"bytes,10,rep,name=inputs,proto3" json:"inputs,omitempty"`
+	Sinks         *SinkChanges           `protobuf:"bytes,30,opt,name=sinks,proto3" json:"sinks,omitempty"` // unset if the file has the running job's sinks
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -656,6 +657,13 @@ func (x *ReplayResponse) GetCopies() bool {
 func (x *ReplayResponse) GetInputs() []*InputWay {
 	if x != nil {
 		return x.Inputs
+	}
+	return nil
+}
+
+func (x *ReplayResponse) GetSinks() *SinkChanges {
+	if x != nil {
+		return x.Sinks
 	}
 	return nil
 }
@@ -1239,7 +1247,7 @@ const file_watershed_v1_lifecycle_proto_rawDesc = "" +
 	"thenSwitchB\n" +
 	"\n" +
 	"\b_from_msB\a\n" +
-	"\x05_rate\"\xd4\x02\n" +
+	"\x05_rate\"\x85\x03\n" +
 	"\x0eReplayResponse\x12/\n" +
 	"\alineage\x18\x01 \x01(\v2\x15.watershed.v1.LineageR\alineage\x12\x1e\n" +
 	"\n" +
@@ -1253,7 +1261,8 @@ const file_watershed_v1_lifecycle_proto_rawDesc = "" +
 	"\arecords\x18\b \x01(\x03H\x00R\arecords\x88\x01\x01\x12\x16\n" +
 	"\x06copies\x18\t \x01(\bR\x06copies\x12.\n" +
 	"\x06inputs\x18\n" +
-	" \x03(\v2\x16.watershed.v1.InputWayR\x06inputsB\n" +
+	" \x03(\v2\x16.watershed.v1.InputWayR\x06inputs\x12/\n" +
+	"\x05sinks\x18\x1e \x01(\v2\x19.watershed.v1.SinkChangesR\x05sinksB\n" +
 	"\n" +
 	"\b_records\"`\n" +
 	"\bInputWay\x12\x14\n" +
@@ -1344,37 +1353,39 @@ var file_watershed_v1_lifecycle_proto_goTypes = []any{
 	(*RepairRequest)(nil),      // 14: watershed.v1.RepairRequest
 	(*RepairResponse)(nil),     // 15: watershed.v1.RepairResponse
 	(*Lineage)(nil),            // 16: watershed.v1.Lineage
-	(*SinkRepair)(nil),         // 17: watershed.v1.SinkRepair
+	(*SinkChanges)(nil),        // 17: watershed.v1.SinkChanges
+	(*SinkRepair)(nil),         // 18: watershed.v1.SinkRepair
 }
 var file_watershed_v1_lifecycle_proto_depIdxs = []int32{
 	16, // 0: watershed.v1.SetRateResponse.lineage:type_name -> watershed.v1.Lineage
 	10, // 1: watershed.v1.ReplayRequest.then_switch:type_name -> watershed.v1.SwitchRequest
 	16, // 2: watershed.v1.ReplayResponse.lineage:type_name -> watershed.v1.Lineage
 	9,  // 3: watershed.v1.ReplayResponse.inputs:type_name -> watershed.v1.InputWay
-	16, // 4: watershed.v1.SwitchResponse.lineage:type_name -> watershed.v1.Lineage
-	16, // 5: watershed.v1.RescaleResponse.lineage:type_name -> watershed.v1.Lineage
-	17, // 6: watershed.v1.RepairResponse.sinks:type_name -> watershed.v1.SinkRepair
-	3,  // 7: watershed.v1.LifecycleService.SetRate:input_type -> watershed.v1.SetRateRequest
-	7,  // 8: watershed.v1.LifecycleService.Replay:input_type -> watershed.v1.ReplayRequest
-	10, // 9: watershed.v1.LifecycleService.Switch:input_type -> watershed.v1.SwitchRequest
-	12, // 10: watershed.v1.LifecycleService.Rescale:input_type -> watershed.v1.RescaleRequest
-	14, // 11: watershed.v1.LifecycleService.Repair:input_type -> watershed.v1.RepairRequest
-	5,  // 12: watershed.v1.LifecycleService.Skip:input_type -> watershed.v1.SkipRequest
-	0,  // 13: watershed.v1.LifecycleService.Defaults:input_type -> watershed.v1.DefaultsRequest
-	1,  // 14: watershed.v1.LifecycleService.SetDefaults:input_type -> watershed.v1.SetDefaultsRequest
-	4,  // 15: watershed.v1.LifecycleService.SetRate:output_type -> watershed.v1.SetRateResponse
-	8,  // 16: watershed.v1.LifecycleService.Replay:output_type -> watershed.v1.ReplayResponse
-	11, // 17: watershed.v1.LifecycleService.Switch:output_type -> watershed.v1.SwitchResponse
-	13, // 18: watershed.v1.LifecycleService.Rescale:output_type -> watershed.v1.RescaleResponse
-	15, // 19: watershed.v1.LifecycleService.Repair:output_type -> watershed.v1.RepairResponse
-	6,  // 20: watershed.v1.LifecycleService.Skip:output_type -> watershed.v1.SkipResponse
-	2,  // 21: watershed.v1.LifecycleService.Defaults:output_type -> watershed.v1.DefaultsResponse
-	2,  // 22: watershed.v1.LifecycleService.SetDefaults:output_type -> watershed.v1.DefaultsResponse
-	15, // [15:23] is the sub-list for method output_type
-	7,  // [7:15] is the sub-list for method input_type
-	7,  // [7:7] is the sub-list for extension type_name
-	7,  // [7:7] is the sub-list for extension extendee
-	0,  // [0:7] is the sub-list for field type_name
+	17, // 4: watershed.v1.ReplayResponse.sinks:type_name -> watershed.v1.SinkChanges
+	16, // 5: watershed.v1.SwitchResponse.lineage:type_name -> watershed.v1.Lineage
+	16, // 6: watershed.v1.RescaleResponse.lineage:type_name -> watershed.v1.Lineage
+	18, // 7: watershed.v1.RepairResponse.sinks:type_name -> watershed.v1.SinkRepair
+	3,  // 8: watershed.v1.LifecycleService.SetRate:input_type -> watershed.v1.SetRateRequest
+	7,  // 9: watershed.v1.LifecycleService.Replay:input_type -> watershed.v1.ReplayRequest
+	10, // 10: watershed.v1.LifecycleService.Switch:input_type -> watershed.v1.SwitchRequest
+	12, // 11: watershed.v1.LifecycleService.Rescale:input_type -> watershed.v1.RescaleRequest
+	14, // 12: watershed.v1.LifecycleService.Repair:input_type -> watershed.v1.RepairRequest
+	5,  // 13: watershed.v1.LifecycleService.Skip:input_type -> watershed.v1.SkipRequest
+	0,  // 14: watershed.v1.LifecycleService.Defaults:input_type -> watershed.v1.DefaultsRequest
+	1,  // 15: watershed.v1.LifecycleService.SetDefaults:input_type -> watershed.v1.SetDefaultsRequest
+	4,  // 16: watershed.v1.LifecycleService.SetRate:output_type -> watershed.v1.SetRateResponse
+	8,  // 17: watershed.v1.LifecycleService.Replay:output_type -> watershed.v1.ReplayResponse
+	11, // 18: watershed.v1.LifecycleService.Switch:output_type -> watershed.v1.SwitchResponse
+	13, // 19: watershed.v1.LifecycleService.Rescale:output_type -> watershed.v1.RescaleResponse
+	15, // 20: watershed.v1.LifecycleService.Repair:output_type -> watershed.v1.RepairResponse
+	6,  // 21: watershed.v1.LifecycleService.Skip:output_type -> watershed.v1.SkipResponse
+	2,  // 22: watershed.v1.LifecycleService.Defaults:output_type -> watershed.v1.DefaultsResponse
+	2,  // 23: watershed.v1.LifecycleService.SetDefaults:output_type -> watershed.v1.DefaultsResponse
+	16, // [16:24] is the sub-list for method output_type
+	8,  // [8:16] is the sub-list for method input_type
+	8,  // [8:8] is the sub-list for extension type_name
+	8,  // [8:8] is the sub-list for extension extendee
+	0,  // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_lifecycle_proto_init() }

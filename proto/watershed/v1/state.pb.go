@@ -1264,7 +1264,10 @@ type Selection struct {
 	EdgesOnly bool `protobuf:"varint,13,opt,name=edges_only,json=edgesOnly,proto3" json:"edges_only,omitempty"`
 	// For a regional job: the region whose rows are wanted. A node of another region fails with FAILED_PRECONDITION and the reason
 	// "other region", as does one that does not run the job. It means nothing for a global job. Older builds ignore it.
-	Region        string `protobuf:"bytes,14,opt,name=region,proto3" json:"region,omitempty"`
+	Region string `protobuf:"bytes,14,opt,name=region,proto3" json:"region,omitempty"`
+	// For Get and Scan of a job with `retention: delivery`: the rows that it still has will do. Otherwise a selection that reaches past them
+	// fails with FAILED_PRECONDITION and the reason "dropped".
+	OnlyRetained  bool `protobuf:"varint,30,opt,name=only_retained,json=onlyRetained,proto3" json:"only_retained,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1395,6 +1398,13 @@ func (x *Selection) GetRegion() string {
 		return x.Region
 	}
 	return ""
+}
+
+func (x *Selection) GetOnlyRetained() bool {
+	if x != nil {
+		return x.OnlyRetained
+	}
+	return false
 }
 
 // Completeness makes a read wait until its answer holds every record before an event time that the logs had when the call began, and
@@ -3421,7 +3431,7 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"\x06unsent\x18\x06 \x01(\x04R\x06unsent\x12\x18\n" +
 	"\arefused\x18\a \x01(\x04R\arefused\x12!\n" +
 	"\flast_refusal\x18\b \x01(\tR\vlastRefusal\x12\x18\n" +
-	"\awarning\x18\t \x01(\tR\awarning\"\x97\x04\n" +
+	"\awarning\x18\t \x01(\tR\awarning\"\xbc\x04\n" +
 	"\tSelection\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12)\n" +
 	"\x03key\x18\x02 \x03(\v2\x17.watershed.v1.KeyFilterR\x03key\x12\x1c\n" +
@@ -3439,7 +3449,8 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"\x05stage\x18\f \x01(\tR\x05stage\x12\x1d\n" +
 	"\n" +
 	"edges_only\x18\r \x01(\bR\tedgesOnly\x12\x16\n" +
-	"\x06region\x18\x0e \x01(\tR\x06regionB\n" +
+	"\x06region\x18\x0e \x01(\tR\x06region\x12#\n" +
+	"\ronly_retained\x18\x1e \x01(\bR\fonlyRetainedB\n" +
 	"\n" +
 	"\b_from_msB\b\n" +
 	"\x06_to_msB\x10\n" +

@@ -143,6 +143,7 @@ func (r *liveRows) scan(ctx context.Context, key []*watershedv1.KeyFilter, after
 	defer cancel()
 	stream, err := r.state.Scan(ctx, &watershedv1.ScanRequest{Selection: &watershedv1.Selection{
 		Job: r.job, Region: r.region, Key: key, EndsAfterMs: after, Consistency: watershedv1.Consistency_CONSISTENCY_LOCAL, OmitPoints: true,
+		OnlyRetained: true,
 	}})
 	for bytes := 0; err == nil; {
 		var m *watershedv1.ScanResponse

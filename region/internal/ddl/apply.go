@@ -100,6 +100,9 @@ func (s Session) enter(ctx context.Context, d draft, files []*sqljob.File, diges
 	if out.GetCopyOf() != "" {
 		s.Notice(fmt.Sprintf("%s starts with a copy of the state of %s", d.job, out.GetCopyOf()))
 	}
+	for _, one := range append([]*watershedv1.ApplyJobResponse{out}, out.GetResults()...) {
+		s.reportSinks(one.GetJob().GetName(), one.GetSinks())
+	}
 	warnings := out.GetWarnings()
 	for _, f := range files {
 		warnings = append(warnings, f.Warnings...)
@@ -118,6 +121,13 @@ func (s Session) enter(ctx context.Context, d draft, files []*sqljob.File, diges
 		}
 	}
 	return nil
+}
+
+// reportSinks tells the client of each sink that a job has gained or lost.
+func (s Session) reportSinks(job string, changes *watershedv1.SinkChanges) {
+	for _, line := range replays.SinkChangesOf(changes).Lines() {
+		s.Notice(job + ": " + line)
+	}
 }
 
 // filesOfRequest returns the fields of a request that has one file, or several.
@@ -169,6 +179,7 @@ func (s Session) replaceAll(ctx context.Context, all []*change, then *watershedv
 			s.Warn(fmt.Sprintf("%s is replaced, and %s is not yet: run the statement again", replayed[0].job, x.job))
 			return err
 		}
+		s.reportSinks(x.job, x.answer.GetSinks())
 	}
 	return nil
 }

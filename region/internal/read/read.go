@@ -176,6 +176,9 @@ func (s *Server) readHere(ctx context.Context, r *replica.Replica, q *query, out
 			return err
 		}
 	}
+	if err := q.checkDropped(snap.State); err != nil {
+		return err
+	}
 	state := q.reflects(snap.State, func(g *shard.StageView) *watershedv1.ShardState {
 		return toAnswerState(r, s.o.Region, snap.State, g, q.sel.omitPoints)
 	})

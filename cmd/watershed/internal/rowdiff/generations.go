@@ -154,7 +154,7 @@ func (d *Diff) look(ctx context.Context, c *client.Client) error {
 }
 
 func (s *Side) selection() *watershedv1.Selection {
-	return &watershedv1.Selection{Job: s.Name, Region: s.region, Timeline: s.timeline, OmitPoints: true}
+	return &watershedv1.Selection{Job: s.Name, Region: s.region, Timeline: s.timeline, OmitPoints: true, OnlyRetained: true}
 }
 
 // incomparable says why no row of one side can be matched with one of the other, or returns "".

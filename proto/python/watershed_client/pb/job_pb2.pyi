@@ -264,6 +264,7 @@ class ApplyJobResponse(_message.Message):
     WARNINGS_FIELD_NUMBER: _builtins.int
     RESULTS_FIELD_NUMBER: _builtins.int
     COPY_OF_FIELD_NUMBER: _builtins.int
+    SINKS_FIELD_NUMBER: _builtins.int
     changed: _builtins.bool
     copy_of: _builtins.str
     """as in ValidateJobResponse"""
@@ -285,6 +286,10 @@ class ApplyJobResponse(_message.Message):
         run all, those that lack any, and all warnings.
         """
 
+    @_builtins.property
+    def sinks(self) -> Global___SinkChanges:
+        """unset unless the job ran before, with other sinks"""
+
     def __init__(
         self,
         *,
@@ -295,14 +300,41 @@ class ApplyJobResponse(_message.Message):
         warnings: _abc.Iterable[_builtins.str] | None = ...,
         results: _abc.Iterable[Global___ApplyJobResponse] | None = ...,
         copy_of: _builtins.str = ...,
+        sinks: Global___SinkChanges | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["job", b"job"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["job", b"job", "sinks", b"sinks"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["changed", b"changed", "copy_of", b"copy_of", "job", b"job", "missing", b"missing", "regions", b"regions", "results", b"results", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["changed", b"changed", "copy_of", b"copy_of", "job", b"job", "missing", b"missing", "regions", b"regions", "results", b"results", "sinks", b"sinks", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___ApplyJobResponse: _TypeAlias = ApplyJobResponse  # noqa: Y015
+
+@_typing.final
+class SinkChanges(_message.Message):
+    """SinkChanges lists the sinks that a file adds to a running job, and those that it removes. Each is a kind and a target, such as "kafka sales"."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ADDED_FIELD_NUMBER: _builtins.int
+    REMOVED_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def added(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def removed(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    def __init__(
+        self,
+        *,
+        added: _abc.Iterable[_builtins.str] | None = ...,
+        removed: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["added", b"added", "removed", b"removed"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___SinkChanges: _TypeAlias = SinkChanges  # noqa: Y015
 
 @_typing.final
 class Job(_message.Message):

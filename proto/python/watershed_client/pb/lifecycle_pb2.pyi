@@ -293,6 +293,7 @@ class ReplayResponse(_message.Message):
     RECORDS_FIELD_NUMBER: _builtins.int
     COPIES_FIELD_NUMBER: _builtins.int
     INPUTS_FIELD_NUMBER: _builtins.int
+    SINKS_FIELD_NUMBER: _builtins.int
     generation: _builtins.str
     """the name of the replay; "" if if_changed needs none"""
     begun: _builtins.bool
@@ -319,6 +320,10 @@ class ReplayResponse(_message.Message):
 
     @_builtins.property
     def inputs(self) -> _containers.RepeatedCompositeFieldContainer[Global___InputWay]: ...
+    @_builtins.property
+    def sinks(self) -> _job_pb2.SinkChanges:
+        """unset if the file has the running job's sinks"""
+
     def __init__(
         self,
         *,
@@ -332,10 +337,11 @@ class ReplayResponse(_message.Message):
         records: _builtins.int | None = ...,
         copies: _builtins.bool = ...,
         inputs: _abc.Iterable[Global___InputWay] | None = ...,
+        sinks: _job_pb2.SinkChanges | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_records", b"_records", "lineage", b"lineage", "records", b"records"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_records", b"_records", "lineage", b"lineage", "records", b"records", "sinks", b"sinks"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_records", b"_records", "begun", b"begun", "changes", b"changes", "copies", b"copies", "generation", b"generation", "inputs", b"inputs", "lineage", b"lineage", "missing", b"missing", "records", b"records", "updates", b"updates", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_records", b"_records", "begun", b"begun", "changes", b"changes", "copies", b"copies", "generation", b"generation", "inputs", b"inputs", "lineage", b"lineage", "missing", b"missing", "records", b"records", "sinks", b"sinks", "updates", b"updates", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__records: _TypeAlias = _typing.Literal["records"]  # noqa: Y015
     _WhichOneofArgType__records: _TypeAlias = _typing.Literal["_records", b"_records"]  # noqa: Y015

@@ -629,6 +629,7 @@ class Selection(_message.Message):
     STAGE_FIELD_NUMBER: _builtins.int
     EDGES_ONLY_FIELD_NUMBER: _builtins.int
     REGION_FIELD_NUMBER: _builtins.int
+    ONLY_RETAINED_FIELD_NUMBER: _builtins.int
     job: _builtins.str
     """NAME follows the job's timeline; NAME-v2 reads one generation"""
     from_ms: _builtins.int
@@ -653,6 +654,10 @@ class Selection(_message.Message):
     region: _builtins.str
     """For a regional job: the region whose rows are wanted. A node of another region fails with FAILED_PRECONDITION and the reason
     "other region", as does one that does not run the job. It means nothing for a global job. Older builds ignore it.
+    """
+    only_retained: _builtins.bool
+    """For Get and Scan of a job with `retention: delivery`: the rows that it still has will do. Otherwise a selection that reaches past them
+    fails with FAILED_PRECONDITION and the reason "dropped".
     """
     @_builtins.property
     def key(self) -> _containers.RepeatedCompositeFieldContainer[Global___KeyFilter]:
@@ -683,10 +688,11 @@ class Selection(_message.Message):
         stage: _builtins.str = ...,
         edges_only: _builtins.bool = ...,
         region: _builtins.str = ...,
+        only_retained: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_ends_after_ms", b"_ends_after_ms", "_from_ms", b"_from_ms", "_to_ms", b"_to_ms", "complete", b"complete", "ends_after_ms", b"ends_after_ms", "from_ms", b"from_ms", "to_ms", b"to_ms"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_ends_after_ms", b"_ends_after_ms", "_from_ms", b"_from_ms", "_to_ms", b"_to_ms", "closed", b"closed", "complete", b"complete", "consistency", b"consistency", "edges_only", b"edges_only", "ends_after_ms", b"ends_after_ms", "from_ms", b"from_ms", "job", b"job", "key", b"key", "omit_points", b"omit_points", "region", b"region", "seen", b"seen", "stage", b"stage", "timeline", b"timeline", "to_ms", b"to_ms"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_ends_after_ms", b"_ends_after_ms", "_from_ms", b"_from_ms", "_to_ms", b"_to_ms", "closed", b"closed", "complete", b"complete", "consistency", b"consistency", "edges_only", b"edges_only", "ends_after_ms", b"ends_after_ms", "from_ms", b"from_ms", "job", b"job", "key", b"key", "omit_points", b"omit_points", "only_retained", b"only_retained", "region", b"region", "seen", b"seen", "stage", b"stage", "timeline", b"timeline", "to_ms", b"to_ms"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__ends_after_ms: _TypeAlias = _typing.Literal["ends_after_ms"]  # noqa: Y015
     _WhichOneofArgType__ends_after_ms: _TypeAlias = _typing.Literal["_ends_after_ms", b"_ends_after_ms"]  # noqa: Y015

@@ -102,7 +102,8 @@ func LoadDirtyRows(scan func(prefix []byte, f func(name, value *registry.Reader)
 
 // Append appends the set without its dirty rows. It must be the end of its record.
 func (s Set) Append(b []byte) []byte {
-	rescaled := slices.ContainsFunc(s, func(o State) bool { return o.Handoff != Handoff{} })
+	unfilled := slices.ContainsFunc(s, func(o State) bool { return o.Unfilled != 0 })
+	rescaled := unfilled || slices.ContainsFunc(s, func(o State) bool { return o.Handoff != Handoff{} })
 	shared := rescaled || slices.ContainsFunc(s, func(o State) bool { return o.SharedTarget })
 	restates := shared || slices.ContainsFunc(s, func(o State) bool { return len(o.Restatements) > 0 })
 	delivers := restates || slices.ContainsFunc(s, func(o State) bool { return o.Release.ByRow || o.releasing.ByRow || o.Eager })
@@ -133,6 +134,9 @@ func (s Set) Append(b []byte) []byte {
 	}
 	for i := 0; i < len(s) && rescaled; i++ { // since format.Parallelism
 		b = s[i].Handoff.append(b)
+	}
+	for i := 0; i < len(s) && unfilled; i++ { // since format.Filling
+		b = binary.AppendUvarint(b, s[i].Unfilled)
 	}
 	return b
 }
@@ -183,6 +187,11 @@ func ReadSet(r *registry.Reader) Set {
 	if r.Err == nil && len(r.B) > 0 {
 		for i := range s {
 			s[i].Handoff = readHandoff(r)
+		}
+	}
+	if r.Err == nil && len(r.B) > 0 {
+		for i := range s {
+			s[i].Unfilled = r.Uvarint()
 		}
 	}
 	return s

@@ -31,13 +31,14 @@ const (
 	Remainder                      // the sink has rows of windows that were open during the last pass
 	Upgraded                       // before format.Repair, rows were voided without a retraction
 	Rescaled                       // other shards have written the rows, and may have had others, or lost commits
+	Added                          // the outlet has Unfilled topics
 
 	// lacking are the causes after which rows are missing unless a repair sends them.
 	lacking = NewOwner | LostCommits | OldState | Corrected | Rewritten
 )
 
 var causeNames = []string{"new owner", "lost commits", "older state", "correction", "replaced state", "request", "flip",
-	"returned region", "removed region", "too many changes", "open windows", "upgrade", "rescale"}
+	"returned region", "removed region", "too many changes", "open windows", "upgrade", "rescale", "added topic"}
 
 // Has reports whether any of some causes is in the set.
 func (c Causes) Has(some Causes) bool { return c&some != 0 }
@@ -390,8 +391,15 @@ func (s *Step) replace(c *Repair) {
 // endPass shrinks the pending repair to the windows that were still open during the pass, and clears it if there are none.
 func (s *Step) endPass(c *Repair) {
 	d := &s.PendingRepair
+	if s.OnlyFills() {
+		s.endFill()
+		return
+	}
 	if c.Whole && d.After == crdt.MinTime {
 		s.Doubt, s.Rescan = 0, 0
+		if d.Causes.Has(Added) {
+			s.Unfilled = 0
+		}
 	}
 	s.Unreadable = c.Unreadable
 	s.Away = c.Away || (s.Away && d.After > crdt.MinTime && !c.Unreadable)

@@ -62,6 +62,9 @@ type State struct {
 	Release   Release
 	releasing Release // of the open plan
 
+	// Unfilled has a bit for each of the outlet's topics, by its place, that may lack the rows from before it was added.
+	Unfilled uint64
+
 	Repairs
 	Restatements []Restatement // replaced, never modified
 	Handoff

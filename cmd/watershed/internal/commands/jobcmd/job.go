@@ -343,6 +343,7 @@ type applyResult struct {
 
 	CopyOf   string       `json:"copy_of,omitempty"` // the job whose state it has begun with
 	Replaced *replacement `json:"replaced,omitempty"`
+	replays.SinkChanges
 }
 
 func (a applyResult) result() string {
@@ -406,7 +407,7 @@ func warnOfResults(cmd *cobra.Command, f output.Format, results []applyResult) {
 			warnings.add(a.name(), a.Warnings)
 		}
 		if f == output.Table && a.Changed {
-			notes.add(a.name(), a.Assumes)
+			notes.add(a.name(), slices.Concat(a.Lines(), a.Assumes))
 		}
 	}
 	notes.printAsNotes(cmd)
@@ -422,7 +423,7 @@ func (k registered) resultOf(file *sqljob.File, answer *watershedv1.ApplyJobResp
 		Assumes: assumes,
 		named:   k.of(file).named(answer.GetJob().GetName()), Generation: jobview.ID(answer.GetJob().GetGeneration()), Changed: answer.GetChanged(),
 		Regions: orEmpty(answer.GetRegions()), Missing: orEmpty(answer.GetMissing()), Warnings: append(orEmpty(answer.GetWarnings()), file.Warnings...),
-		CopyOf: answer.GetCopyOf(),
+		CopyOf: answer.GetCopyOf(), SinkChanges: replays.SinkChangesOf(answer.GetSinks()),
 	}
 }
 

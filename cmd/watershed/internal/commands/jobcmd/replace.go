@@ -139,6 +139,7 @@ type change struct {
 
 	CopyOf string     `json:"copy_of,omitempty"` // the job whose state a new one would begin with
 	Inputs []inputWay `json:"inputs,omitempty"`
+	replays.SinkChanges
 }
 
 // ask asks for the replay that a file needs. The answer is nil if no such job runs, and names no generation if it needs none.
@@ -172,6 +173,7 @@ func (o *replaceOptions) foresee(ctx context.Context, c *client.Client, file *sq
 	}
 	r := newReplayJSON(answer, file)
 	x.File, x.Job, x.Changes, x.Updates, x.Warnings = file.Name, r.Job, r.Changes, orEmpty(answer.GetUpdates()), r.Warnings
+	x.SinkChanges = replays.SinkChangesOf(answer.GetSinks())
 	switch {
 	case r.Replay != "":
 		x.Action, x.Replay, x.Running, x.From, x.Copies, x.Records = "replace", r.Replay, !r.Begun, r.From, r.Copies, answer.Records
@@ -212,6 +214,7 @@ func printChanges(cmd *cobra.Command, f output.Format, list []change) error {
 
 func (x change) lines() []string {
 	head := fmt.Sprintf("%s: job %s ", x.File, x.Job)
+	sinks := lists.Map(x.SinkChanges.Lines(), func(line string) string { return "  " + line })
 	switch x.Action {
 	case "start":
 		if x.CopyOf != "" {
@@ -223,7 +226,7 @@ func (x change) lines() []string {
 	case "none":
 		return []string{head + "would be unchanged"}
 	case "update":
-		return []string{head + "would change in place: " + strings.Join(x.Updates, ", ")}
+		return append([]string{head + "would change in place: " + strings.Join(x.Updates, ", ")}, sinks...)
 	}
 	takes := fmt.Sprintf("a replay from %s, as %s", replayJSON{From: x.From, Copies: x.Copies}.from(), x.Replay)
 	if x.Running {
@@ -232,7 +235,7 @@ func (x change) lines() []string {
 		takes += fmt.Sprintf(": about %d records in this region", *x.Records)
 	}
 	lines := []string{head + "needs --replace, because the change affects its results", "  changes: " + cli.Listed(slices.Concat(x.Changes, x.Updates)), "  takes:   " + takes}
-	return append(lines, lists.Map(x.Inputs, inputWay.line)...)
+	return slices.Concat(lines, lists.Map(x.Inputs, inputWay.line), sinks)
 }
 
 // replacement is what --replace has done to a job.
@@ -243,6 +246,7 @@ type replacement struct {
 
 	generation *watershedv1.Generation // nil if the job needs no replay
 	switched   bool
+	sinks      replays.SinkChanges
 }
 
 // apply replaces the jobs whose files need that, and then applies all files, which confirms that they serve.
@@ -265,7 +269,7 @@ func (o *replaceOptions) apply(ctx context.Context, cmd *cobra.Command, c *clien
 	for i, r := range all {
 		if r.replays() {
 			results[i].Changed = true
-			results[i].Replaced = r
+			results[i].Replaced, results[i].SinkChanges = r, r.sinks
 		} else {
 			results[i].Warnings = append(results[i].Warnings, r.Replay.Warnings...)
 		}
@@ -336,7 +340,7 @@ func (o *replaceOptions) begin(ctx context.Context, cmd *cobra.Command, c *clien
 	if err != nil {
 		return nil, err
 	}
-	r := &replacement{Replay: newReplayJSON(answer, file)}
+	r := &replacement{Replay: newReplayJSON(answer, file), sinks: replays.SinkChangesOf(answer.GetSinks())}
 	if r.Replay.Replay == "" {
 		return r, nil
 	}
