@@ -149,6 +149,11 @@ steps:
     seconds: 200
     e2e: [alerts]
     paths: [jepsen/e2e/alertsconnector_test.go, region/internal/stepping, region/internal/state/cut, region/shard/step.go, region/shard/cuts.go, processor/job/transactions.go]
+  - name: e2e-debezium
+    seconds: 200
+    e2e: [debezium]
+    paths: [jepsen/debezium, processor/job/transactions.go, processor/plan/transactions.go, processor/internal/evaluator/origin.go,
+      processor/internal/evaluator/position.go, processor/operator/repeats.go, processor/rows/truncates.go]
   - name: e2e-upgrade
     seconds: 110
     e2e: [builds, oldcheckpoint, released, upgrade]

@@ -60,7 +60,7 @@ perform() {
   else
     local arguments
     case $1 in
-    types) eval "$(.ci/tools mysql)" ;;
+    types | e2e-debezium) eval "$(.ci/tools mysql)" ;;
     mysql) eval "$(.ci/tools mariadb mysql)" ;;
     e2e-mysql) eval "$(.ci/tools mariadb)" ;;
     esac

@@ -175,7 +175,9 @@ type Point struct {
 	// Of a source that is a clock, it is the time of the last tick. In a job that keeps a database's transactions whole, it is the
 	// position of the last record in the database's log. Otherwise it is 0.
 	Peak uint64
-	Lead Lead
+	// Position goes with the Peak of such a job: it is the last record's own position, which tells a repeat within a transaction.
+	Position uint64
+	Lead     Lead
 }
 
 // Lead describes the events before a point that were too far ahead of their records' timestamps to advance the watermark in full.

@@ -176,11 +176,14 @@ const (
 	passedVersion                // with Passed too
 	peakVersion                  // and with Peak
 	leadVersion                  // and with Lead
+	positionVersion              // and with Position
 )
 
 // version returns the least version that holds the point.
 func (p *Point) version() pointVersion {
 	switch {
+	case p.Position > 0:
+		return positionVersion
 	case p.Lead != Lead{}:
 		return leadVersion
 	case p.Peak > 0:
@@ -195,11 +198,11 @@ func (p *Point) version() pointVersion {
 
 // pointVersion takes a version byte.
 func (r *reader) pointVersion() pointVersion {
-	if len(r.B) > 0 && r.B[0] >= byte(plainVersion) && r.B[0] < byte(leadVersion) {
+	if len(r.B) > 0 && r.B[0] >= byte(plainVersion) && r.B[0] < byte(positionVersion) {
 		return pointVersion(r.Byte())
 	}
-	r.version(byte(leadVersion))
-	return leadVersion
+	r.version(byte(positionVersion))
+	return positionVersion
 }
 
 // leastVersion fails unless what was read in a version needs that version: each value has one encoding.
@@ -245,6 +248,9 @@ func appendPoint(b []byte, p Point, offset, watermark int64, version pointVersio
 	if version >= leadVersion {
 		b = p.Lead.AppendTo(b)
 	}
+	if version >= positionVersion {
+		b = appendUvarint(b, p.Position)
+	}
 	rest := uint64(p.Offset)
 	for o := Filtered; o < Outcomes; o++ {
 		b = appendUvarint(b, p.Counts[o])
@@ -269,6 +275,9 @@ func (r *reader) point(offset, watermark int64, version pointVersion) (p Point) 
 	}
 	if version >= leadVersion {
 		p.Lead = ReadLead(&r.Reader)
+	}
+	if version >= positionVersion {
+		p.Position = r.Uvarint()
 	}
 	rest := uint64(p.Offset)
 	for o := Filtered; o < Outcomes; o++ {

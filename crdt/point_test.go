@@ -47,6 +47,7 @@ func genPoint(from int64) *rapid.Generator[Point] {
 		}
 		p.Passed = rapid.OneOf(rapid.Just[uint32](0), rapid.Just[uint32](0), rapid.Uint32()).Draw(t, "passed")
 		p.Peak = rapid.OneOf(rapid.Just[uint64](0), rapid.Just[uint64](0), rapid.Uint64()).Draw(t, "peak")
+		p.Position = rapid.OneOf(rapid.Just[uint64](0), rapid.Just[uint64](0), rapid.Uint64()).Draw(t, "position")
 		if rapid.Bool().Draw(t, "leads") {
 			p.Lead = Lead{Newest: rapid.Int64().Draw(t, "newest"), Most: rapid.Int64().Draw(t, "most"), Since: rapid.Int64().Draw(t, "since")}
 		}

@@ -105,7 +105,7 @@ func (r Reader) keepConverted(offset int64, d crdt.Delta, first bool) (expired b
 	expiry := rows.ExpiryOf(f.plan, d.Slot)
 	kept := batch.Record{Slot: d.Slot, Cell: d.Cell}
 	kept.Slot.Key = d.Slot.Key[len(s.stage.Prefix):]
-	if s.op.Input().FollowsSweeps && d.Slot.Time == rows.SweepsTime {
+	if s.op.Input().HasSweeps() && d.Slot.Time == rows.SweepsTime {
 		r.broadcast(offset, &kept)
 		return false
 	}

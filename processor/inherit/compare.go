@@ -84,13 +84,18 @@ func (m *Match) compareTables() string {
 	switch old, changed := m.old, m.new; {
 	case old.isLookedUp() != changed.isLookedUp():
 		return "only one of the two versions reads it in a temporal join"
-	case old.TableRules != changed.TableRules, old.FollowsSweeps != changed.FollowsSweeps, old.FollowsRebuilds != changed.FollowsRebuilds:
+	case old.TableRules != changed.TableRules, old.FollowsSweeps != changed.FollowsSweeps, old.FollowsRebuilds != changed.FollowsRebuilds,
+		old.Truncates() && !changed.Truncates():
 		return "the job orders its rows by the rules of an earlier release"
 	case old.FollowsSweeps && old.index != changed.index:
 		return "it has moved to the other side of its join"
 	}
 	m.differs = m.old.FollowsSweeps && len(m.old.stage.Inputs) > 1 // see Conversion.convert
 	m.differs = m.differs || m.old.RanksRevisions != m.new.RanksRevisions || m.old.OrdersRevisions != m.new.OrdersRevisions
+	if m.new.Truncates() && !m.old.Truncates() {
+		m.differs = true
+		m.add(NoItem, "the positions that a TRUNCATE goes by")
+	}
 	return ""
 }
 

@@ -79,6 +79,9 @@ func (c *Conversion) Append(out []crdt.Delta, slot crdt.Slot, cell []byte) ([]cr
 func (c *Conversion) convert(group []*Match, slot crdt.Slot, cell []byte) ([]crdt.Delta, error) {
 	m := group[0]
 	moved := crdt.Slot{Time: slot.Time, Class: slot.Class, Key: slices.Concat([]byte(m.new.stage.Prefix), slot.Key)}
+	if key, ok := rows.TruncateIn(slot); ok {
+		return m.convertTruncate(key, cell)
+	}
 	if m.old.FollowsSweeps && slot.Time == rows.SweepsTime { // it does not say whose it is, and another input's voids nothing
 		var sweep record.Cell
 		err := sweep.Read(cell)

@@ -114,7 +114,7 @@ func check(t *testing.T, err error) {
 const records = 300
 
 // recordAt returns the same record for a topic and an offset each time. Events repeat, some are too large for a bundle, and some
-// updates leave a value unchanged.
+// updates leave a value unchanged. The table is truncated now and then.
 func recordAt(topic string, offset int64) log.Record {
 	id := uint64(offset)
 	if topic == "events" {
@@ -125,7 +125,11 @@ func recordAt(topic string, offset int64) log.Record {
 		[]string{"null", "1", "2", "3", "5", "8"}[random.IntN(6)], random.IntN(30), 100*id, strings.Repeat("x", random.IntN(400)))
 	if topic == "rows" {
 		row = strings.Replace(row, `"c3"`, `"__debezium_unavailable_value"`, 1)
-		row = fmt.Sprintf([]string{`{"op":"d","before":%s}`, `{"op":"u","after":%s}`}[min(random.IntN(5), 1)], row)
+		row = fmt.Sprintf([]string{`"op":"d","before":%s`, `"op":"u","after":%s`}[min(random.IntN(5), 1)], row)
+		if offset%70 == 69 {
+			row = `"op":"t"`
+		}
+		row = fmt.Sprintf(`{%s,"source":{"lsn":%d}}`, row, offset+1)
 	}
 	return log.Record{Offset: offset, Timestamp: 100 * offset, Value: []byte(row)}
 }
@@ -324,6 +328,31 @@ func TestAnUnchangedValueKeepsARowOnItsSideOfAChangedFilter(t *testing.T) {
 			if rows.Deletes(&cell) == c.passes || guessed != c.guessed {
 				t.Errorf("%+v, copied at offset %d: deleted %v, guessed %v", c, copied, rows.Deletes(&cell), guessed)
 			}
+		}
+	}
+}
+
+func TestRowsWithoutPositionsAreKeptOnlyOnRequestAndTruncatedByTheirTimes(t *testing.T) {
+	file := rowsOf("", "a: n")
+	_, changed, _ := load(t, [2]string{file, file})
+	old, err := job.Load("job.yaml", []byte("name: j\nnulls: sql\n"+file), job.BuiltinsAt(format.Defaults-1))
+	check(t, err)
+	if m := inherit.Matches(old, changed)[0]; m.Fit != inherit.Partial {
+		t.Errorf("the fit is %v", m.Fit)
+	}
+	conversion, err := inherit.NewConversion(old, changed, []int{0})
+	check(t, err)
+	var sweeps rows.Sweeps
+	for _, d := range (state{}).readTo(t, changed, 70).cells {
+		if d.Slot.Time == rows.SweepsTime {
+			check(t, sweeps.Add(d.Slot, d.Cell))
+		}
+	}
+	for _, d := range (state{}).readTo(t, old, 60).cells {
+		converted, err := conversion.Append(nil, d.Slot, d.Cell)
+		check(t, err)
+		if !rows.HoldsDelete(d.Cell) && !sweeps.Concern(converted[0].Cell) {
+			t.Errorf("the row %q would outlive a truncate", d.Slot.Key)
 		}
 	}
 }

@@ -130,7 +130,7 @@ func match(old, changed *plan.Plan, from, to int) *Match {
 	} else {
 		m.planColumns()
 	}
-	m.differs = m.differs || m.old.ByCommit != m.new.ByCommit || (m.old.Position == nil) != (m.new.Position == nil) // the points differ
+	m.differs = m.differs || m.old.ByCommit != m.new.ByCommit || m.old.FiltersRepeats != m.new.FiltersRepeats // the points differ
 	m.differs = m.differs || m.old.stage.Bundles(m.old.index) != m.new.stage.Bundles(m.new.index)
 	m.differs = m.differs || m.Caveat != "" || m.old.index != m.new.index || m.differsInItems()
 	switch {

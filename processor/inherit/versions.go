@@ -80,9 +80,27 @@ func (s *slotRecords) convertVersion(name, encoded []byte, cell record.Cell) err
 		cell.Patch = crdt.EmptyPatchHeader()
 	}
 	cell.Values = append(head, cell.Values...)
+	if s.new.Truncates() {
+		rows.MovePlace(&cell, s.new.index)
+	}
 	converted, err := withSpanOf(encoded, cell.AppendTo(nil, s.new.stage.Schema()), cell.Copies)
 	s.emit(s.versionName(name), converted)
 	return err
+}
+
+// convertTruncate returns what the slot of a truncate becomes. That of another input is left to its own Match.
+func (m *Match) convertTruncate(key rows.TruncateKey, encoded []byte) ([]crdt.Delta, error) {
+	if key.Input != m.old.index {
+		return nil, nil
+	}
+	var cell record.Cell
+	if err := cell.Read(encoded); err != nil {
+		return nil, err
+	}
+	key.Input = m.new.index
+	rows.MovePlace(&cell, key.Input)
+	converted, err := withSpanOf(encoded, cell.AppendTo(nil, m.new.stage.Schema()), cell.Copies)
+	return []crdt.Delta{{Slot: crdt.Slot{Time: rows.SweepsTime, Key: key.AppendTo([]byte(m.new.stage.Prefix))}, Cell: converted}}, err
 }
 
 // resolve gives a version with gaps its final values, and takes the gaps away, unless a reader of the new input can do that. It reports

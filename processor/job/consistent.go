@@ -88,7 +88,7 @@ func (p *parser) settleConsistency(m strict.Pair) {
 		for i := range s.Inputs {
 			in := &s.Inputs[i]
 			in.ByCommit = in.Tallies || (in.Table && in.Envelope == Debezium && plan.TimedByLog(in))
-			if in.Position != nil && (!in.ByCommit || in.Bound > 0) {
+			if in.FiltersRepeats && (!in.ByCommit || in.Bound > 0) {
 				p.Fail(m.Key, "the table without a time of its own", "a job with transactions takes the changes of %s at the times of their commits", in.Topic)
 			}
 			if !in.Staged && !slices.Contains(s.saysIdleAfter, i) {

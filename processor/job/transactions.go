@@ -10,15 +10,14 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
-	"github.com/watershed-db/watershed/internal/unicode15"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // The members by which a job keeps the transactions of a database whole.
 const transactionsMember, transactionsFromMember = "transactions", "transactions_from"
 
-// tallyOfEnds reads Debezium's topic of transactions. Its parameters are the topic, the first time that counts, the condition for a table
-// of the job, and the weights of a transaction. The aggregates are those of plan.TallyChanges and so on.
+// tallyOfEnds reads Debezium's topic of transactions. Its parameters are the topic, the first time that counts, the tallyForm's
+// condition, and the weights of a transaction. The aggregates are those of plan.TallyChanges and so on.
 const tallyOfEnds = `topic: %q
 time: {field: ts_ms, unit: ms}
 explode: data_collections
@@ -41,11 +40,37 @@ aggregates:
   copied%[1]d: {of: 'max($envelope.source.ts_ms)', where: '$envelope.op == "r" && ($envelope.source.snapshot ?? "incremental") != "incremental"'}
   done%[1]d: {of: 'max($envelope.source.ts_ms)', where: '($envelope.source.snapshot ?? "") in ["last", "last_in_data_collection"]'}`
 
-// weights returns the expressions for the number of a transaction, and for a hash of it. PostgreSQL's connector appends a position to the
-// number, which differs from record to record.
+// tallyForm completes the sources of the tally.
+type tallyForm struct {
+	keyOfEnds, keyOfTable string
+	announces             string // the condition for an announced table that counts
+	// weights returns the expressions for the number of a transaction, and for a hash of its name.
+	weights func(idField string) (id, hash string)
+}
+
+// tallyByTables counts the changes of each of the database's tables, by the name that they have in their envelopes. MySQL has no schemas.
+var tallyByTables = tallyForm{
+	keyOfEnds: `
+key: {all: '0', collection: data_collections.data_collection, truncate: '""'}`,
+	keyOfTable: `
+key:
+  all: '0'
+  collection: 'concat($envelope.source.schema ?? $envelope.source.db ?? "", ".", $envelope.source.table ?? "")'
+  truncate: '$envelope.op == "t" ? ($envelope.transaction.id ?? "") : ""'`,
+	announces: `data_collections.event_count > 0`,
+	weights:   weights,
+}
+
+// weights takes the ids of MySQL, which are SERVER:NUMBER or file=FILE,pos=OFFSET, and those of PostgreSQL. These are NUMBER:LSN, and
+// the LSN differs from record to record.
 func weights(idField string) (id, hash string) {
-	id = fmt.Sprintf(`int(split(%s, ":", 0))`, idField)
-	return id, fmt.Sprintf("hash_bucket(row(%s), %d)", id, 1<<30)
+	name := fmt.Sprintf(`(%s contains "-" || %[1]s contains "=" ? %[1]s : split(%[1]s, ":", 0))`, idField)
+	number := fmt.Sprintf(`%s contains "=" ? split(%[1]s, "=", -1) : split(%s, ":", -1)`, idField, name)
+	return fmt.Sprintf(`(try(int(%s)) ?? 0)`, number), hashOf(name)
+}
+
+func hashOf(expression string) string {
+	return fmt.Sprintf("hash_bucket(row(%s), %d)", expression, 1<<30)
 }
 
 // tallyEntry returns the entry of `stages` for the plan.TallyStage, if the job has transactions. It follows the file's own entries.
@@ -70,7 +95,7 @@ func (p *parser) tallyEntry(root *yaml.Node, m map[string]strict.Pair) (entry []
 	default:
 		p.keepsTransactions = true
 		stage := nodeAt(option.Value, "window: {global: true}\nsources: []")
-		memberOf(stage, "sources").Content = tallySources(option.Value, topic, p.transactionsFrom(m[transactionsFromMember]), tables)
+		memberOf(stage, "sources").Content = p.tallySources(option.Value, topic, p.transactionsFrom(m[transactionsFromMember]), tables)
 		return []strict.Pair{{Key: nodeAt(option.Key, plan.TallyStage), Value: stage}}
 	}
 	return nil
@@ -104,26 +129,20 @@ func (p *parser) transactionsFrom(m strict.Pair) int64 {
 	return max(at.UnixMilli(), 0)
 }
 
-func tallySources(at *yaml.Node, topic string, from int64, tables []*yaml.Node) []*yaml.Node {
-	id, hash := weights("id")
-	ofJob := strings.ReplaceAll(strings.Join(lists.Map(tables, isCollection), " || "), "'", "''")
-	ends := nodeAt(at, fmt.Sprintf(tallyOfEnds, topic, from, ofJob, id, hash))
+func (p *parser) tallySources(at *yaml.Node, topic string, from int64, tables []*yaml.Node) []*yaml.Node {
+	form := tallyByTables
+	if !p.job.versions.has(plan.FilePin) {
+		form = format19Tally(tables)
+	}
+	id, hash := form.weights("id")
+	ends := nodeAt(at, fmt.Sprintf(tallyOfEnds, topic, from, form.announces, id, hash)+form.keyOfEnds)
 	sources := []*yaml.Node{withMembers(ends, tables[0], "format", "framing", "unframed")}
-	id, hash = weights("$envelope.transaction.id")
+	id, hash = form.weights("$envelope.transaction.id")
 	for i, table := range tables {
-		changes := nodeAt(at, fmt.Sprintf(tallyOfTable, i, from, id, hash))
+		changes := nodeAt(at, fmt.Sprintf(tallyOfTable, i, from, id, hash)+form.keyOfTable)
 		sources = append(sources, withMembers(changes, table, "topic", "format", "framing", "unframed", "schema", "message", "copy"))
 	}
 	return sources
-}
-
-// isCollection returns the condition by which the end of a transaction names a table. Its topic is PREFIX.SCHEMA.TABLE, or ends with TABLE.
-func isCollection(table *yaml.Node) string {
-	parts := strings.Split(textOf(table, "topic"), ".")
-	if len(parts) < 3 {
-		return "data_collections.data_collection endsWith " + unicode15.Quote("."+parts[len(parts)-1])
-	}
-	return "data_collections.data_collection == " + unicode15.Quote(strings.Join(parts[len(parts)-2:], "."))
 }
 
 // nodeAt parses YAML of this package. Mistakes in it are reported at another node.
@@ -160,24 +179,20 @@ func textOf(n *yaml.Node, member string) string {
 	return ""
 }
 
-// followDatabase prepares a source of a job with transactions. Each of its records counts once, at the time of its commit.
+// followDatabase prepares a source that goes by a database's log. With transactions, each of its records counts once, at the time of its commit.
 func (p *parser) followDatabase(n *yaml.Node, s *scope, in *Input) {
 	in.Tallies = p.keepsTransactions && p.job.stageName == plan.TallyStage
-	slot := func(name string) int {
-		if field := p.field(n, name, s); field != nil {
-			slot, _ := field.Bare()
-			return slot
-		}
-		return 0
-	}
+	in.KeepsPositions = p.job.versions.has(plan.FilePin) && (in.Tallies || (in.Table && in.Envelope == Debezium))
+	in.FiltersRepeats = in.Tallies || (p.keepsTransactions && plan.HasImages(in.Envelope))
 	switch {
-	case !p.keepsTransactions || (!in.Tallies && !plan.HasImages(in.Envelope)):
+	case !in.FiltersRepeats:
 	case in.Envelope == plan.NoEnvelope:
-		id := slot("id")
-		in.Position, in.Unwraps = &plan.Position{Sequence: id, LSN: id, Order: id}, in.Format == JSON
-	case in.Tallies || in.Table:
-		in.Position = &plan.Position{Sequence: slot("$envelope.source.sequence"), LSN: slot("$envelope.source.lsn"), Order: slot("$envelope.transaction.total_order")}
-	default:
+		in.Unwraps = in.Format == JSON
+	case !in.Tallies && !in.Table:
 		p.Fail(n, p.sourceMap.Either("table: true", "a PRIMARY KEY"), "a job with transactions reads %s as events", in.Topic)
+	case !in.KeepsPositions:
+		for _, name := range format19Fields {
+			p.field(n, name, s)
+		}
 	}
 }

@@ -16,7 +16,7 @@ const neverLate = 36500 * keyspace.Day
 // maxFuture reads how far a source's times may be ahead of its timestamps. It follows followDatabase.
 func (p *parser) maxFuture(m strict.Pair, what string, in *Input) {
 	switch {
-	case !m.Given() && (in.Table || in.Position != nil):
+	case !m.Given() && (in.Table || in.FiltersRepeats):
 		// A change's time ranks it, so one from the future would outrank those that follow in other partitions.
 		in.MaxFuture = plan.FarLead
 	case !m.Given():

@@ -130,7 +130,7 @@ func (o *Operator) Settle(offset int64, l *evaluator.Result) (outcome.Decision, 
 	switch {
 	case l.Early && before == crdt.MinTime: // the source has not begun: a log's search by time may stop short
 		v = outcome.Decision{Outcome: crdt.Filtered, Time: v.Time}
-	case o.input.Position != nil && o.repeats(l):
+	case o.input.FiltersRepeats && o.repeats(l):
 		v = outcome.Decision{Outcome: crdt.Filtered, Time: v.Time}
 	case l.Moves:
 		watermark = o.advance(&v, l.Lead)

@@ -17,7 +17,7 @@ type versioner struct {
 	join     *plan.Join // nil for a single table
 	ownTimes bool       // see plan.HasOwnTimes
 	class    uint16     // of the source's slots
-	source   []byte     // scratch, for a rows.Revision
+	source   []byte     // scratch, for a rows.Revision or a rows.Place
 }
 
 // newVersioner returns nil for an input that is no table.
@@ -102,6 +102,9 @@ func (o *Operator) Override(r *batch.Record) bool {
 // nameVersion returns the slot of a version, and the hash that chooses its shard.
 func (o *Operator) nameVersion() (slot crdt.Slot, hash uint64) {
 	k, join, key := o.namer, o.table.join, o.slot.Key
+	if o.version.Sweeps && o.input.Truncates() {
+		return o.nameTruncate(), 0
+	}
 	if o.version.Sweeps {
 		return crdt.Slot{Time: rows.SweepsTime, Key: key}, 0
 	}
@@ -132,6 +135,16 @@ func (o *Operator) nameVersion() (slot crdt.Slot, hash uint64) {
 	return crdt.Slot{Time: rows.VersionsTime, Key: k.key, Class: class}, xxh3.Hash(key)
 }
 
+// nameTruncate returns the slot of a truncate.
+func (o *Operator) nameTruncate() crdt.Slot {
+	key := rows.TruncateKey{Input: o.input.Index, Table: o.version.Place.Table, Class: o.table.class, Since: crdt.MinTime}
+	if o.table.looksUp() {
+		key.Since = o.version.Since
+	}
+	o.namer.key = key.AppendTo(o.namer.key[:0])
+	return crdt.Slot{Time: rows.SweepsTime, Key: o.namer.key}
+}
+
 // versionCell returns the cell of a version.
 func (o *Operator) versionCell() []byte {
 	k, deletes := o.namer, o.version.Deletes || o.rank == evaluator.OldKeyRank
@@ -139,7 +152,10 @@ func (o *Operator) versionCell() []byte {
 	if o.input.FollowsSweeps && !o.version.Sweeps {
 		o.version.Tag(&c)
 	}
-	if t := o.table; o.input.RanksRevisions && o.version.Revision != (rows.Revision{}) {
+	if t := o.table; o.input.Truncates() {
+		t.source = o.version.Place.AppendSource(t.source[:0], o.input.Index, o.version.Minor)
+		c.Source = t.source
+	} else if o.input.RanksRevisions && o.version.Revision != (rows.Revision{}) {
 		if o.input.OrdersRevisions {
 			t.source = o.version.Revision.AppendOrderedSource(t.source[:0], o.source.Region, o.version.Minor)
 		} else {

@@ -74,9 +74,10 @@ type Input struct {
 	Halts bool
 	// ByCommit says that a change counts at the time at which its database has committed it, if its envelope tells.
 	ByCommit bool
-	// Position is nil unless the job keeps the transactions of the input's database whole. Tallies says that the input is of the TallyStage.
-	Position *Position
-	Tallies  bool
+	// FiltersRepeats says that the job keeps the transactions of the input's database whole. Tallies says that the input is of the TallyStage.
+	FiltersRepeats, Tallies bool
+	// KeepsPositions says that versions and points have the positions of Debezium's changes in their database's log, as from format 20 on.
+	KeepsPositions bool
 	// Clock says that the table is ClockTopic, with one row for each region. It has no watermark.
 	Clock bool
 	// VersionsByTime says of a plain table that the version with the latest time wins, wherever it stands in the log.

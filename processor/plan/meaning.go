@@ -190,7 +190,7 @@ func (p *Plan) SameCells(other *Plan) bool {
 			s.Start.describe(&d)
 			d.meaning("processing time", "%t", lists.Map(s.Inputs, func(in Input) bool { return in.ProcessingTime })) // later stages set its default
 			d.meaning("commit time", "%t", lists.Map(s.Inputs, func(in Input) bool { return in.ByCommit }))
-			d.meaning("repeats", "%t", lists.Map(s.Inputs, func(in Input) bool { return in.Position != nil }))
+			d.meaning("repeats", "%t", lists.Map(s.Inputs, func(in Input) bool { return in.FiltersRepeats }))
 			if s.ClosedBy != nil {
 				d.slots(nil, &Windows{Window: *s.ClosedBy})
 			}

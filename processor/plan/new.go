@@ -39,6 +39,7 @@ func New(p Plan) *Plan {
 	}
 	p.Outputs = p.outputs()
 	p.placeAggregates()
+	p.placeTally()
 	p.planDelivery()
 	p.Autoscales = p.Autoscales && !p.StartsOnOneShard()
 	return &p

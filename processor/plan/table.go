@@ -23,6 +23,12 @@ const PlainTablePin = "plain_table"
 // record that Where rejects is left out.
 func (in *Input) IsPlainTable() bool { return in.Table && in.Envelope == NoEnvelope }
 
+// Truncates reports whether the input is a table that applies its database's TRUNCATE.
+func (in *Input) Truncates() bool { return in.Table && in.KeepsPositions }
+
+// HasSweeps reports whether one record of the input may delete rows on all shards.
+func (in *Input) HasSweeps() bool { return in.FollowsSweeps || in.Truncates() }
+
 // FieldsOfKey returns all Fields that the input's key reads, also those that it can do without.
 func (in *Input) FieldsOfKey() (fields []int) { return slotsOf(in.Key) }
 

@@ -1,14 +1,23 @@
 package plan
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
 )
 
 // TallyStage is the name of the stage that counts a database's changes against the records that end its transactions. Only a Consistent job
-// may have it. No stage reads it: its one row tells whether a cut has whole transactions.
+// may have it. No stage reads it: its rows tell whether a cut has whole transactions.
 const TallyStage = "_transactions"
+
+// The members of the tally's key. A tally from before format 20 has none, and one row for the tables that its topics are named after.
+const (
+	_               = iota // a constant, which brings all rows to one shard
+	tallyCollection        // SCHEMA.TABLE, as the database has it
+	tallyTruncate          // empty, or the id of a truncate: it has no key, so its repeat may be in another partition
+)
 
 // The tally's sources are the topic of transactions, and then those of the tables. Each has these aggregates, in this order.
 const (
@@ -23,19 +32,23 @@ const (
 	tallyOfEnds, tallyOfTable = TallyClosed + 1, TallyDone + 1
 )
 
-// Position names the fields that tell where a record of Debezium is in its database's log. A connector that restarts writes some
-// records again, which have no later positions than those before them.
-type Position struct {
-	// Of a change: source.sequence, source.lsn and transaction.total_order. Of a transaction's end, all are its id.
-	Sequence, LSN, Order int
-}
-
 // Tally returns the TallyStage, or nil.
 func (p *Plan) Tally() *Stage {
 	if i := slices.IndexFunc(p.Stages, func(s *Stage) bool { return s.Name == TallyStage }); i >= 0 && p.Consistent {
 		return p.Stages[i]
 	}
 	return nil
+}
+
+func (p *Plan) placeTally() {
+	if s := p.Tally(); s != nil && len(s.Key) > tallyCollection {
+		s.placed = 1
+	}
+}
+
+// KeepsPositions reports whether one of the job's inputs does.
+func (p *Plan) KeepsPositions() bool {
+	return slices.ContainsFunc(p.Sources(), func(in Input) bool { return in.KeepsPositions })
 }
 
 // Balance is what the records of a cut leave open of their transactions. The zero Balance is that of whole transactions.
@@ -45,21 +58,88 @@ type Balance struct {
 	InSnapshot           bool
 }
 
-// BalanceOf reads the values of the tally's row.
-func BalanceOf(values []crdt.Value) Balance {
-	ends := values[:tallyOfEnds]
-	b := Balance{Changes: wrapped(ends[TallyChanges]), IDs: wrapped(ends[TallyIDs]), Hashes: wrapped(ends[TallyHashes])}
-	closed, copied := wrapped(ends[TallyClosed]), int64(0)
-	allDone := true
-	for table := range slices.Chunk(values[tallyOfEnds:], tallyOfTable) {
-		b.Changes -= wrapped(table[TallyChanges])
-		b.IDs -= wrapped(table[TallyIDs])
-		b.Hashes -= wrapped(table[TallyHashes])
-		closed, copied = max(closed, wrapped(table[TallyClosed])), max(copied, wrapped(table[TallyCopied]))
-		allDone = allDone && !table[TallyDone].IsNull() && wrapped(table[TallyDone]) >= wrapped(table[TallyCopied])
+func (b *Balance) add(changes, ids, hashes int64) {
+	b.Changes, b.IDs, b.Hashes = b.Changes+changes, b.IDs+ids, b.Hashes+hashes
+}
+
+// TallyReader makes a Balance of the tally's rows.
+//
+// The end of a transaction names all tables that it has changed. Those whose changes the job's topics have had are the job's. Until a
+// topic has had one, its name stands for its table.
+type TallyReader struct {
+	topics         []talliedTopic
+	collections    map[string]*talliedCollection
+	closed, copied int64
+	copying        bool // a table's last snapshot lacks its last row
+}
+
+type talliedTopic struct {
+	name        string
+	known, done bool // it has had a change that names its table; the last row of a snapshot
+}
+
+type talliedCollection struct {
+	Balance
+	ofJob bool
+}
+
+// NewTallyReader returns a reader of the rows of a TallyStage.
+func NewTallyReader(tally *Stage) *TallyReader {
+	r := &TallyReader{collections: map[string]*talliedCollection{}}
+	for i := range tally.Inputs[1:] {
+		in := &tally.Inputs[1+i]
+		r.topics = append(r.topics, talliedTopic{name: cmp.Or(in.CopyOf, in.Topic)})
 	}
-	b.InSnapshot = copied > closed && !allDone
+	return r
+}
+
+// Add takes a row, and does not keep it.
+func (r *TallyReader) Add(key, values []crdt.Value) {
+	name, truncate := ".", false
+	if len(key) > tallyTruncate {
+		name, truncate = key[tallyCollection].Text(), key[tallyTruncate].Text() != ""
+	}
+	c, named := r.collections[name], !strings.HasSuffix(name, ".")
+	if c == nil {
+		c = &talliedCollection{ofJob: !named}
+		r.collections[strings.Clone(name)] = c
+	}
+	c.add(wrapped(values[TallyChanges]), wrapped(values[TallyIDs]), wrapped(values[TallyHashes]))
+	r.closed = max(r.closed, wrapped(values[TallyClosed]))
+	for i := range r.topics {
+		topic, table := &r.topics[i], values[tallyOfEnds+i*tallyOfTable:]
+		changes, copies := wrapped(table[TallyChanges]), int64(1)
+		if truncate {
+			copies = max(changes, 1)
+		}
+		c.add(-changes/copies, -wrapped(table[TallyIDs])/copies, -wrapped(table[TallyHashes])/copies)
+		if changes > 0 || !table[TallyCopied].IsNull() {
+			c.ofJob, topic.known = true, topic.known || named
+		}
+		copied := wrapped(table[TallyCopied])
+		r.closed, r.copied = max(r.closed, wrapped(table[TallyClosed])), max(r.copied, copied)
+		r.copying = r.copying || wrapped(table[TallyDone]) < copied
+		topic.done = topic.done || !table[TallyDone].IsNull()
+	}
+}
+
+// Balance returns that of the rows so far.
+func (r *TallyReader) Balance() (b Balance) {
+	for name, c := range r.collections {
+		if c.ofJob || slices.ContainsFunc(r.topics, func(t talliedTopic) bool { return !t.known && isNamedAfter(t.name, name) }) {
+			b.add(c.Changes, c.IDs, c.Hashes)
+		}
+	}
+	b.InSnapshot = r.copied > r.closed && (r.copying || slices.ContainsFunc(r.topics, func(t talliedTopic) bool { return !t.done }))
 	return b
+}
+
+// isNamedAfter reports whether a topic is PREFIX.SCHEMA.TABLE for a collection, or is shorter and ends with TABLE.
+func isNamedAfter(topic, collection string) bool {
+	if strings.Count(topic, ".") < 2 {
+		return strings.HasSuffix(collection, "."+topic[strings.LastIndexByte(topic, '.')+1:])
+	}
+	return strings.HasSuffix(topic, "."+collection)
 }
 
 // wrapped returns a whole number modulo 2^64, and 0 for null.

@@ -31,8 +31,9 @@ func NewVersionReader(in *Scanner) *VersionReader {
 	return &VersionReader{in: in, table: in.body.Join.Table, logTimed: plan.TimedByLog(&in.stage.Inputs[1])}
 }
 
-// AsOf sets Current to a key's row as of a time, and returns the time of its newest slot; crdt.MinTime if there is none.
-func (v *VersionReader) AsOf(key []byte, time int64) int64 {
+// AsOf sets Current to a key's row as of a time, and returns since when it is so: the time of its newest slot, or of the truncate that has
+// deleted it. That is crdt.MinTime if there is no slot.
+func (v *VersionReader) AsOf(key []byte, time int64) (since int64) {
 	v.version.Reset()
 	v.key, v.Current = key, nil
 	s := v.seekVersion(time)
@@ -42,7 +43,7 @@ func (v *VersionReader) AsOf(key []byte, time int64) int64 {
 		}
 		return crdt.MinTime
 	}
-	_, time, err := CutVersionKey(s.least.at.Key[len(v.key):])
+	_, since, err := CutVersionKey(s.least.at.Key[len(v.key):])
 	v.in.Fail(err)
 	// The walk ends with the first time that is a version's own. v.sought follows it.
 	slots, based := within{seeker: s, time: VersionsTime, prefix: v.sought[:len(v.key)+record.InputSize]}, false
@@ -53,13 +54,19 @@ func (v *VersionReader) AsOf(key []byte, time int64) int64 {
 		copy(v.sought, slot.Key)
 	}
 	v.Current = v.version.Cell()
+	if v.Current != nil && v.in.sweeps != nil {
+		if from := v.in.sweeps.truncates.voidFrom(v.Current); from <= time {
+			MakeDelete(v.Current)
+			v.Current.Values, since = v.Current.Values[:0], max(since, from)
+		}
+	}
 	if v.Current != nil && !Deletes(v.Current) {
 		v.fillFromOlder(&slots)
 		v.in.Fail(v.in.patchers[v.table].resolveIn(&v.in.Span, v.in.End, v.Current))
 	}
 	s.walkedPast(v.sought)
 	v.in.Fail(slots.Err())
-	return time
+	return since
 }
 
 // seekVersion moves to the key's newest slot at or before a time. It returns nil if there is none.

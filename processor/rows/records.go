@@ -64,7 +64,7 @@ func (r *Records) Next() bool {
 	r.err = r.take()
 	if r.err == nil && r.Cell.IsVersion() {
 		r.err = r.mergeVersions()
-		if HasRevision(&r.Cell) { // it is no part of the row's order
+		if HasRevision(&r.Cell) || hasPlace(&r.Cell) { // these are no part of the row's order
 			r.Cell.Source = anySource
 		}
 		return r.err == nil

@@ -37,7 +37,7 @@ func (r Revision) AppendOrderedSource(b []byte, region crdt.RegionID, offset int
 }
 
 // HasRevision reports whether a version has a Revision.
-func HasRevision(c *record.Cell) bool { return len(c.Source) > len(anySource) }
+func HasRevision(c *record.Cell) bool { return len(c.Source) > len(anySource) && !hasPlace(c) }
 
 // revisionOf is the reverse of Revision.AppendSource and Revision.AppendOrderedSource.
 func revisionOf(c *record.Cell) (_ Revision, region []byte) {

@@ -69,6 +69,7 @@ type Scanner struct {
 	visit   uint64 // changes with the window or the key
 	sieve   sieve
 
+	sweeps  *Sweeps // nil unless the stage FollowsSweeps
 	seekers [allSeekers]*seeker
 	within  within
 	records Records
@@ -82,10 +83,11 @@ func NewScanner(stage *plan.Stage, store Store) Scanner {
 	if stage.IsFed() {
 		store = fedStore(store, stage.Keys())
 	}
-	if FollowsSweeps(stage.Inputs) {
-		store = sweptStore(store)
-	}
 	in := Scanner{stage: stage, body: stage.Selection(), store: store, lanes: make([]lane, 1), leading: []int{0}}
+	if FollowsSweeps(stage.Inputs) {
+		in.sweeps = new(Sweeps)
+		in.store = sweptStore(store, stage.Inputs, in.sweeps)
+	}
 	for i := range stage.Inputs {
 		in.bundles[i] = stage.Bundles(i)
 		in.grows[i] = stage.OnlyGrows(i)

@@ -40,12 +40,12 @@ type selection struct {
 }
 
 // selected calls emit with the row of each slot in the span. The deleted rows of a table come only if the span asks for Hidden ones.
-// If the table holds another job's rows, those that the job has swept away count as deleted (sweeps.go).
+// Rows that another job has swept away, or that their database has truncated, count as deleted (sweeps.go).
 func (m *Maker) selected(span Span, s Stream, emit func(*Row) error) error {
 	b := selection{Maker: m, record: make([]crdt.Value, m.Keys, len(m.Columns))}
 	b.table = len(m.Inputs) > 0 && m.Inputs[0].Table
 	if FollowsSweeps(m.Inputs) {
-		s = &swept{Stream: s, sweeps: new(Sweeps)}
+		s = &swept{Stream: s, sweeps: new(Sweeps), tagged: ReadsJobSweeps(m.Inputs)}
 	}
 	var r Records
 	patcher := NewPatcher(m.stage, 0)

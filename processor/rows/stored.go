@@ -47,7 +47,7 @@ func ReadStored(stage *plan.Stage, store Store, keys [][]byte, span Span, emit f
 		r.versions = NewVersionReader(new(NewScanner(r.Holder, store)))
 	}
 	if FollowsSweeps(stage.Inputs) {
-		store = sweptStore(store)
+		store = sweptStore(store, stage.Inputs, new(Sweeps))
 	}
 	r.slots, err = newSeeker(store)
 	if err != nil {

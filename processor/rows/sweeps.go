@@ -10,8 +10,9 @@ import (
 	"github.com/watershed-db/watershed/processor/record"
 )
 
-// SweepsTime is the time of the slots in which a table keeps the sweeps of another job. The rows that one voids may be on any shard, so
-// every shard has all of these slots. They are applied when rows are read, which keeps the state a function of log prefixes.
+// SweepsTime is the time of the slots in which a table keeps its sweeps: those of another job, or a database's truncates (truncates.go).
+// The rows that one voids may be on any shard, so every shard has all of these slots. They are applied when rows are read, which keeps the
+// state a function of log prefixes.
 const SweepsTime = VersionsTime - 1
 
 // Sweepable is what sweeps know a row by.
@@ -41,6 +42,16 @@ func (s Sweepable) AppendSweepKey(key []byte, after int64) []byte {
 
 // FollowsSweeps reports whether a stage with these inputs may have slots at SweepsTime.
 func FollowsSweeps(inputs []plan.Input) bool {
+	for i := range inputs {
+		if inputs[i].HasSweeps() {
+			return true
+		}
+	}
+	return false
+}
+
+// ReadsJobSweeps reports whether one of some inputs has the rows of another job, and follows its sweeps.
+func ReadsJobSweeps(inputs []plan.Input) bool {
 	for i := range inputs {
 		if inputs[i].FollowsSweeps {
 			return true
@@ -83,12 +94,17 @@ func cutAt(list []stretch, end int64) ([]stretch, int) {
 
 // Sweeps are those that a shard has. The zero value has none. It is not safe for concurrent use.
 type Sweeps struct {
-	bySender map[int64][]stretch
-	values   []crdt.Value // of the last cell that was read
+	bySender  map[int64][]stretch
+	truncates truncates
+	complete  bool         // all of a store's have been added
+	values    []crdt.Value // of the last cell that was read
 }
 
 // Add takes a slot at SweepsTime.
 func (s *Sweeps) Add(slot crdt.Slot, cell []byte) error {
+	if key, ok := TruncateIn(slot); ok {
+		return s.addTruncate(key, cell)
+	}
 	var key [3]crdt.Value
 	var c record.Cell
 	if err := cmp.Or(cutKey(key[:], slot.Key), c.Read(cell)); err != nil {
@@ -109,12 +125,12 @@ func (s *Sweeps) Add(slot crdt.Slot, cell []byte) error {
 	return nil
 }
 
-// read decodes a cell, and reports whether it was tagged. A damaged one is left to those who make its row.
-func (s *Sweeps) read(c *record.Cell, cell []byte) (tagged bool) {
-	err := c.Read(cell)
-	if err != nil || !c.IsVersion() || !slices.Equal(c.Source, sweepableSource) {
+// readTag reports whether a cell has the tag of a Sweepable, and then decodes its values.
+func (s *Sweeps) readTag(c *record.Cell) (tagged bool) {
+	if !c.IsVersion() || !slices.Equal(c.Source, sweepableSource) {
 		return false
 	}
+	var err error
 	s.values, err = c.AppendValues(s.values[:0])
 	return err == nil && len(s.values) >= 2
 }
@@ -126,16 +142,17 @@ func (s *Sweeps) voids(c *record.Cell) bool {
 	return i < len(list) && rankOf(c).below(list[i].rank)
 }
 
-// Void reports whether a cell has a version that a sweep voids.
-func (s *Sweeps) Void(cell []byte) bool {
+// Concern reports whether a cell has a version whose row these sweeps may have changed.
+func (s *Sweeps) Concern(cell []byte) bool {
 	var c record.Cell
-	return s.read(&c, cell) && s.voids(&c)
+	return c.Read(cell) == nil && (s.truncates.concern(&c) || (s.readTag(&c) && s.voids(&c)))
 }
 
 // swept gives a table's slots without their tags, and a version that is void as its delete. It takes the sweeps that it meets.
 type swept struct {
 	Stream
 	sweeps       *Sweeps
+	tagged       bool // an input has another job's rows
 	values, cell []byte
 	err          error
 }
@@ -147,7 +164,9 @@ func (s *swept) Next() bool { return s.skipSweeps(s.Stream.Next()) }
 
 func (s *swept) skipSweeps(live bool) bool {
 	for ; live && s.err == nil && s.Slot().Time == SweepsTime; live = s.Stream.Next() {
-		s.err = s.sweeps.Add(s.Slot(), s.Stream.Cell())
+		if !s.sweeps.complete {
+			s.err = s.sweeps.Add(s.Slot(), s.Stream.Cell())
+		}
 	}
 	return live && s.err == nil
 }
@@ -155,17 +174,22 @@ func (s *swept) skipSweeps(live bool) bool {
 // SeekGE implements Cursor, if the Stream is one.
 func (s *swept) SeekGE(to crdt.Slot) bool { return s.skipSweeps(s.Stream.(Cursor).SeekGE(to)) }
 
-// Cell implements Stream.
+// Cell implements Stream. A damaged one is left to those who make its row.
 func (s *swept) Cell() []byte {
 	var c record.Cell
-	if cell := s.Stream.Cell(); !s.sweeps.read(&c, cell) {
+	cell := s.Stream.Cell()
+	if (!s.tagged && len(s.sweeps.truncates) == 0) || c.Read(cell) != nil {
 		return cell
 	}
 	s.values = s.values[:0]
-	if s.sweeps.voids(&c) {
+	switch tagged := s.sweeps.readTag(&c); {
+	case tagged && s.sweeps.voids(&c), s.sweeps.truncates.voidFrom(&c) == crdt.MinTime:
 		MakeDelete(&c)
-	} else {
+		c.Patch = nil
+	case tagged:
 		s.values = crdt.AppendValues(s.values, s.sweeps.values[2:]...)
+	default:
+		return cell
 	}
 	c.Values, c.Source = s.values, anySource
 	s.cell = c.AppendTo(s.cell[:0], sweptSchema)
@@ -175,16 +199,18 @@ func (s *swept) Cell() []byte {
 // Err implements Stream.
 func (s *swept) Err() error { return cmp.Or(s.err, s.Stream.Err()) }
 
-// sweptStore returns a Store whose cursors apply the sweeps of all origins.
-func sweptStore(store Store) Store {
+// sweptStore returns a Store of a stage with some inputs, whose cursors apply the sweeps of all origins. Opening it fills sweeps.
+func sweptStore(store Store, inputs []plan.Input, sweeps *Sweeps) Store {
 	return func() ([]Cursor, error) {
 		cursors, err := store()
-		sweeps := new(Sweeps)
 		for i, c := range cursors {
-			cursors[i] = &swept{Stream: c, sweeps: sweeps}
-			cursors[i].SeekGE(crdt.Slot{Time: SweepsTime})
-			err = cmp.Or(err, cursors[i].Err())
+			cursors[i] = &swept{Stream: c, sweeps: sweeps, tagged: ReadsJobSweeps(inputs)}
+			if !sweeps.complete {
+				cursors[i].SeekGE(crdt.Slot{Time: SweepsTime})
+				err = cmp.Or(err, cursors[i].Err())
+			}
 		}
+		sweeps.complete = err == nil
 		return cursors, err
 	}
 }

@@ -102,7 +102,7 @@ type Version struct {
 type lastVersion struct {
 	class  uint16
 	cell   record.Cell // owns its bytes
-	source []byte      // memory for a Revision
+	source []byte      // memory for a Revision or a Place
 }
 
 // Reset empties v for another row.
@@ -138,7 +138,7 @@ func (v *Version) Merge(class uint16, cell []byte) error {
 	}
 	*held = record.Cell{Values: append(borrowed.Release(held.Values), c.Values...), Patch: slices.Clone(c.Patch), Time: c.Time, Offset: c.Offset,
 		Source: anySource, Since: held.Since}
-	if last := &v.sources[i]; HasRevision(&c) {
+	if last := &v.sources[i]; HasRevision(&c) || hasPlace(&c) {
 		last.source = append(last.source[:0], c.Source...)
 		held.Source = last.source
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/job"
@@ -20,7 +21,7 @@ const (
 
 // changeOf returns a change of a transaction, which has the time of its number. commit is the LSN of the commit before.
 func changeOf(transaction, commit, order int) string {
-	return fmt.Sprintf(`{"op":"c","after":{"id":%d},"source":{"ts_ms":%[1]d,"sequence":"[\"%d\",\"7\"]"},"transaction":{"id":"%[1]d:7","total_order":%[3]d}}`,
+	return fmt.Sprintf(`{"op":"c","after":{"id":%d},"source":{"ts_ms":%[1]d,"lsn":7,"sequence":"[\"%d\",\"7\"]"},"transaction":{"id":"%[1]d:7","total_order":%[3]d}}`,
 		transaction, commit, order)
 }
 
@@ -33,17 +34,29 @@ func snapshotRow(time int, marker string) string {
 	return fmt.Sprintf(`{"op":"r","after":{"id":1},"source":{"ts_ms":%d,"snapshot":%q},"transaction":null}`, time, marker)
 }
 
-// balanceAfter runs the tally of a view over some records of its three topics.
-func balanceAfter(t *testing.T, options string, topics map[string][]string) (b plan.Balance) {
+// namingTable returns a change with the name of its table.
+func namingTable(schema, table, change string) string {
+	return strings.Replace(change, `"source":{`, fmt.Sprintf(`"source":{"db":"shop","schema":%q,"table":%q,`, schema, table), 1)
+}
+
+// announcing returns the end of a transaction with one change of each table.
+func announcing(id string, time int, tables ...string) string {
+	counts := lists.Map(tables, func(name string) string { return fmt.Sprintf(`{"data_collection":%q,"event_count":1}`, name) })
+	return fmt.Sprintf(`{"status":"END","id":%q,"ts_ms":%d,"data_collections":[%s]}`, id, time, strings.Join(counts, ","))
+}
+
+func changeOfMySQL(id, table string, pos int) string {
+	return fmt.Sprintf(`{"op":"c","after":{"id":1},"source":{"connector":"mysql","ts_ms":20,"db":"shop","table":%q,"file":"binlog.000001","pos":%d,"row":0},`+
+		`"transaction":{"id":%q,"total_order":1}}`, table, pos, id)
+}
+
+// balanceAfter runs the tally of a view over some records of its three topics. An empty record begins another partition.
+func balanceAfter(t *testing.T, options string, topics map[string][]string) plan.Balance {
 	t.Helper()
 	_, j := mustParse(t, "v.sql", viewWithSink(withTransactions+options, emptyOrders))
 	c := bounded.Config{Job: j.Stages()[j.Plan().Tally().Number], RecordTime: log.NoTimestamp}
 	for _, topic := range []string{"orders", "lines", "shop.transaction"} {
-		file := filepath.Join(t.TempDir(), topic+".jsonl")
-		if err := os.WriteFile(file, []byte(strings.Join(append(topics[topic], ""), "\n")), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		c.Inputs = append(c.Inputs, bounded.Input{Region: bounded.DefaultRegion, Topic: topic, File: file})
+		c.Inputs = append(c.Inputs, partitionsOf(t, topic, topics[topic])...)
 	}
 	r, err := bounded.New(c)
 	if err != nil {
@@ -52,10 +65,36 @@ func balanceAfter(t *testing.T, options string, topics map[string][]string) (b p
 	if stats, err := r.Read(t.Context()); err != nil || stats.Invalid > 0 {
 		t.Fatalf("%v, %+v", err, r.LeftOut())
 	}
-	if err := r.Rows(func(row *job.Row) error { b = plan.BalanceOf(row.Values); return nil }); err != nil {
+	tally := plan.NewTallyReader(j.Plan().Tally())
+	if err := r.Rows(func(row *job.Row) error { tally.Add(row.KeyValues, row.Values); return nil }); err != nil {
 		t.Fatal(err)
 	}
-	return b
+	return tally.Balance()
+}
+
+func partitionsOf(t *testing.T, topic string, records []string) (inputs []bounded.Input) {
+	t.Helper()
+	for partition := range strings.SplitSeq(strings.Join(records, "\n"), "\n\n") {
+		file := filepath.Join(t.TempDir(), topic+".jsonl")
+		if err := os.WriteFile(file, []byte(partition), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		inputs = append(inputs, bounded.Input{Region: bounded.DefaultRegion, Topic: topic, File: file})
+	}
+	return inputs
+}
+
+// openIn describes a balance.
+func openIn(b plan.Balance) string {
+	switch id, single := b.Transaction(); {
+	case b == plan.Balance{}:
+		return "whole"
+	case b.InSnapshot:
+		return "snapshot"
+	case single:
+		return fmt.Sprintf("%d of %d", b.Changes, id)
+	}
+	return "several"
 }
 
 func TestTheTallyTellsWhatIsOpen(t *testing.T) {
@@ -87,17 +126,37 @@ func TestTheTallyTellsWhatIsOpen(t *testing.T) {
 		"a snapshot after the last one": {"", map[string][]string{"orders": {snapshotRow(5, "last"), snapshotRow(9, "first")}}, "snapshot"},
 		"an incremental one":            {"", map[string][]string{"orders": {snapshotRow(5, "incremental")}}, "whole"},
 	} {
-		b, got := balanceAfter(t, c.options, c.topics), "several"
-		switch id, single := b.Transaction(); {
-		case b == plan.Balance{}:
-			got = "whole"
-		case b.InSnapshot:
-			got = "snapshot"
-		case single:
-			got = fmt.Sprintf("%d of %d", b.Changes, id)
+		if b := balanceAfter(t, c.options, c.topics); openIn(b) != c.want {
+			t.Errorf("%s: %s (%+v), want %s", name, openIn(b), b, c.want)
 		}
-		if got != c.want {
-			t.Errorf("%s: %s (%+v), want %s", name, got, b, c.want)
+	}
+}
+
+func TestTheTallyGoesByTheNamesAndPositionsInTheChanges(t *testing.T) {
+	const ends, first, second = "shop.transaction", "file=binlog.000001,pos=4", "file=binlog.000001,pos=300"
+	order, next := namingTable("public", "orders_2026", changeOf(20, 100, 1)), namingTable("public", "orders_2026", changeOf(21, 200, 1))
+	end := announcing("20:200", 20, "public.orders_2026")
+	truncate := strings.Replace(order, `"op":"c","after":{"id":20}`, `"op":"t"`, 1)
+	for name, c := range map[string]struct {
+		topics map[string][]string
+		want   string
+	}{
+		"a routed table":               {map[string][]string{"orders": {order}, ends: {end}}, "whole"},
+		"its next change is missing":   {map[string][]string{"orders": {order}, ends: {end, announcing("21:300", 21, "public.orders_2026")}}, "1 of 21"},
+		"its next end is missing":      {map[string][]string{"orders": {order, next}, ends: {end}}, "-1 of 21"},
+		"a namesake in another schema": {map[string][]string{"orders": {order}, ends: {end, announcing("21:300", 21, "audit.orders")}}, "whole"},
+		"a table's first change":       {map[string][]string{"orders": {order}, ends: {announcing("20:200", 20, "public.orders_2026", "public.lines")}}, "1 of 20"},
+		"one after its snapshot":       {map[string][]string{"orders": {namingTable("public", "orders_2026", snapshotRow(5, "last"))}, ends: {end}}, "1 of 20"},
+
+		"a truncate":                     {map[string][]string{"orders": {truncate}, ends: {end}}, "whole"},
+		"repeated in another partition":  {map[string][]string{"orders": {truncate, "", truncate}, ends: {end}}, "whole"},
+		"MySQL":                          {map[string][]string{"orders": {changeOfMySQL(first, "o", 90), changeOfMySQL(second, "o", 390)}, ends: {announcing(first, 20, "shop.o")}}, "-1 of 300"},
+		"its ends are repeated":          {map[string][]string{"orders": {changeOfMySQL(first, "o", 90)}, ends: {announcing(first, 20, "shop.o"), announcing(first, 20, "shop.o")}}, "whole"},
+		"with GTIDs, in one millisecond": {map[string][]string{"orders": {changeOfMySQL("a-b:7", "o", 90)}, ends: {announcing("a-b:7", 20, "shop.o"), announcing("a-b:8", 20, "shop.o"), announcing("a-b:7", 20, "shop.o")}}, "1 of 8"},
+		"of two servers":                 {map[string][]string{"orders": {changeOfMySQL("a-b:7", "o", 90)}, ends: {announcing("a-c:7", 20, "shop.o")}}, "several"},
+	} {
+		if b := balanceAfter(t, "", c.topics); openIn(b) != c.want {
+			t.Errorf("%s: %s (%+v), want %s", name, openIn(b), b, c.want)
 		}
 	}
 }

@@ -39,6 +39,9 @@ const (
 // preceded by 0, which it otherwise never is, and by the lead.
 const leadCount = int(crdt.Implausible)
 
+// newPosition is set in the number that follows newPassed, since the flags have no bit left.
+const newPosition = 1 << 32
+
 // packer leaves out of an Advance what the stream has carried before: a range nearly always begins where its source's last one ended.
 // Both ends of a stream have one, and both remember the same.
 type packer struct {
@@ -194,8 +197,8 @@ func appendStep(b []byte, from, to crdt.Point, watermark int64) []byte {
 	b = binary.AppendVarint(wire.AppendNumbers(b, to.Offset-from.Offset), to.Watermark-watermark)
 	b = append(append(b, to.Chain[:]...), to.Last[:]...)
 	from.Counts[crdt.Counted] += uint64(to.Offset - from.Offset)
-	flags := len(b)
-	b = append(b, wire.Flag(to.Answers != from.Answers, newAnswers)|wire.Flag(to.Passed != from.Passed, newPassed)|wire.Flag(to.Peak != from.Peak, newPeak))
+	flags, moves := len(b), to.Position != from.Position
+	b = append(b, wire.Flag(to.Answers != from.Answers, newAnswers)|wire.Flag(to.Passed != from.Passed || moves, newPassed)|wire.Flag(to.Peak != from.Peak, newPeak))
 	for o := range to.Counts {
 		leads := o == leadCount && to.Lead != from.Lead
 		if leads {
@@ -209,7 +212,9 @@ func appendStep(b []byte, from, to crdt.Point, watermark int64) []byte {
 	if to.Answers != from.Answers {
 		b = append(b, to.Answers[:]...)
 	}
-	if to.Passed != from.Passed {
+	if moves {
+		b = binary.AppendVarint(binary.AppendUvarint(b, uint64(to.Passed)|newPosition), int64(to.Position-from.Position))
+	} else if to.Passed != from.Passed {
 		b = wire.AppendNumbers(b, to.Passed)
 	}
 	if to.Peak != from.Peak {
@@ -238,7 +243,11 @@ func readStep(r *registry.Reader, p crdt.Point, watermark int64) crdt.Point {
 		p.Answers = r.Take16()
 	}
 	if flags&newPassed != 0 {
-		p.Passed = r.Uint32()
+		passed := r.UvarintTo(2*newPosition - 1)
+		p.Passed = uint32(passed)
+		if passed&newPosition != 0 {
+			p.Position += uint64(r.Varint())
+		}
 	}
 	if flags&newPeak != 0 {
 		p.Peak = r.Uvarint()

@@ -130,7 +130,7 @@ func (a replayAsk) copies(start int64) bool {
 // corrects reports whether the serving generation's file could give other cells with the replay's versions.
 func (a replayAsk) corrects() bool {
 	anew, err := job.Load(a.serving.Name, a.serving.Plan.File, job.VersionsOf(a.job))
-	return err != nil || !slices.Equal(pinsOfCells(anew), pinsOfCells(a.serving.Plan))
+	return err != nil || !slices.Equal(pinsOfCells(anew), pinsOfCells(a.serving.Plan)) || anew.KeepsPositions() != a.serving.Plan.KeepsPositions()
 }
 
 func pinsOfCells(p *plan.Plan) []job.Pinned {

@@ -123,6 +123,10 @@ func (s *Snapshot) Carry(g *OutletView) (end func() error) {
 	if !ok {
 		return func() error { return nil }
 	}
+	if truncated, err := source.isTruncated(s.carriedState().View); truncated || err != nil {
+		s.carries.get(g).Forget()
+		return func() error { return err }
+	}
 	past := s.views.sent(s.Generation(g.ID).For(g.Outbox.Outlet), s.Index)
 	if past == nil {
 		past = s.Share()

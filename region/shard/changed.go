@@ -71,7 +71,7 @@ type changedSlots struct {
 // Next implements job.Stream.
 func (c changedSlots) Next() bool {
 	for c.Iter.Next() {
-		if c.Changed() > c.after || (c.sweeps != nil && c.sweeps.Void(c.Cell())) {
+		if c.Changed() > c.after || (c.sweeps != nil && c.sweeps.Concern(c.Cell())) {
 			return true
 		}
 	}

@@ -24,9 +24,15 @@ var errEnough = errors.New("scan stopped early: the reader needs no more rows (n
 func (s *Snapshot) ChangeMarks(g *OutletView, upTo int64, each func([]rows.ChangeMark) error) error {
 	var swept iter.Seq[[]byte]
 	var failed error
+	pages := s.pagesOf(g.StageView, upTo, each)
 	if index, ok := g.Outbox.SweptAfter(); ok {
+		sweeps, err := s.sweepsAfter(g.Source(), index)
+		if err != nil {
+			return err
+		}
+		pages.Truncated = sweeps.FirstTruncate()
 		swept = func(yield func([]byte) bool) {
-			failed = s.ChangedKeys(g.StageView, index, comparedKeys, func(keys [][]byte) error {
+			failed = s.ChangedKeys(g.Source(), index, comparedKeys, func(keys [][]byte) error {
 				if !lists.All(keys, yield) {
 					return errEnough
 				}
@@ -34,7 +40,7 @@ func (s *Snapshot) ChangeMarks(g *OutletView, upTo int64, each func([]rows.Chang
 			})
 		}
 	}
-	err := s.pagesOf(g.StageView, upTo, each).Read(s.view, g.ID, &g.Outbox, swept)
+	err := pages.Read(s.view, g.ID, &g.Outbox, swept)
 	return cmp.Or(err, failed)
 }
 

@@ -1,7 +1,6 @@
 package shard
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -123,10 +122,13 @@ func (s *Snapshot) Standing(c *Config, g *Generation) (*cut.Standing, error) {
 	if !x.Held || !x.Merged {
 		return x, nil
 	}
-	return x, s.Rows(g.Stage(g.Plan.Tally().Number), rows.Everything(), func(r *rows.Row) error {
-		x.Balance = cmp.Or(x.Balance, plan.BalanceOf(r.Values))
+	tally := plan.NewTallyReader(g.Plan.Tally())
+	err := s.Rows(g.Stage(g.Plan.Tally().Number), rows.Everything(), func(r *rows.Row) error {
+		tally.Add(r.KeyValues, r.Values)
 		return nil
 	})
+	x.Balance = tally.Balance()
+	return x, err
 }
 
 func (g *Generation) reachedBy(region crdt.RegionID) cut.Origin {

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -81,7 +82,9 @@ func (a *applier) feedOrMark(g *Generation, e plan.Edge) {
 	if len(changed) == 0 || box == nil {
 		return
 	}
-	if len(changed) <= MaxInlineSlots && a.isFedUpToDate(g, e, box) {
+	if slices.ContainsFunc(changed, func(d crdt.Delta) bool { return d.Slot.Time == rows.SweepsTime }) {
+		changed = slices.SortedStableFunc(slices.Values(changed), func(x, y crdt.Delta) int { return cmp.Compare(x.Slot.Time, y.Slot.Time) })
+	} else if len(changed) <= MaxInlineSlots && a.isFedUpToDate(g, e, box) {
 		switch err := a.feedChanges(g, e, changed); {
 		case err == nil:
 			a.outbox(g, box).FedInline()
@@ -107,6 +110,9 @@ func (a *applier) isFedUpToDate(g *Generation, e plan.Edge, box *outbox.State) b
 
 // feedChanges writes what some changed slots do to the next stage. It writes nothing if it fails.
 func (a *applier) feedChanges(g *Generation, e plan.Edge, changed []crdt.Delta) error {
+	if truncated, err := g.Stage(e.From).isTruncated(a.View); truncated || err != nil {
+		return cmp.Or(err, errNotInline)
+	}
 	feed, err := a.feedOf(g, e, changed)
 	if err != nil {
 		return err

@@ -103,7 +103,7 @@ func (s *Snapshot) rows(g *StageView, span job.Span, each func(*job.Row) error,
 	}
 	if rows.FollowsSweeps(g.Spec.Inputs) { // the rows of any key need them all
 		var sweeps []*keyspace.Iter
-		sweeps, err = s.openSweeps(g)
+		sweeps, err = g.openSweeps(s.view)
 		defer func() { err = errors.Join(err, closeAll(sweeps)) }()
 		if err != nil || to < rows.VersionsTime {
 			return err

@@ -103,12 +103,12 @@ func (v *Versions) Fold(region crdt.RegionID, records []log.Record, size int) (t
 		for shard := range shards {
 			a := feed.Flush(shard)
 			v.Check(a.Validate(stage.Cells().Schema))
-			for _, d := range a.Deltas {
+			for _, d := range stage.Own(a.Deltas) {
 				if d.Slot.Time != rows.SweepsTime && int(keyspace.ShardOf(stage.Keys().ShardKey(d.Slot.Key), shards)) != shard {
 					v.T.Errorf("shard %d gets the key %q", shard, d.Slot.Key)
 				}
 			}
-			deltas = append(deltas, a.Deltas...)
+			deltas = append(deltas, stage.Own(a.Deltas)...)
 		}
 	}
 	return told, deltas

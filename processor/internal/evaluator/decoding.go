@@ -30,7 +30,7 @@ func (k *Evaluator) see(r *log.Record, l *Result) error {
 // openDecoder creates the decoder for the input's records, or a view if the value alone is not enough.
 func (k *Evaluator) openDecoder(source crdt.Source, layout decode.Layout) (err error) {
 	if view.Needed(k.input) {
-		k.view, err = view.New(k.input, source, layout)
+		k.view, err = view.New(k.withOrigin(k.input), source, layout)
 	} else {
 		k.decoder, err = column.NewDecoder(k.input, layout)
 	}

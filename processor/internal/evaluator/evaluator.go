@@ -32,6 +32,7 @@ type Evaluator struct {
 	table    *table               // nil unless the input is one
 	patcher  *patcher             // nil unless its updates may leave fields out
 	peak     *plan.PeakFilter     // nil without
+	origin   int                  // where originFields begin in the row, if the input reads them
 	writers  view.Writers
 	decoder  decode.Decoder // nil if there is a view
 	view     *view.View
@@ -148,14 +149,11 @@ func (k *Evaluator) evaluate(r *log.Record, l *Result) {
 		l.Decision = k.judgeAsMeant(r, l)
 		k.hasher.Sum(&l.Hash)
 	}
+	if k.input.FiltersRepeats || k.input.Truncates() {
+		k.locate(r, l)
+	}
 	if k.input.Halts && (l.Decision.Outcome == crdt.Invalid || l.Decision.Outcome == crdt.Implausible) {
 		l.Objection = l.Decision.Reason
-	}
-	if k.input.Position != nil {
-		l.Position = 0
-		if l.Decision.Outcome == crdt.Counted {
-			l.Position = k.position()
-		}
 	}
 	if k.row.Remark != nil || l.Remark != nil {
 		l.Remark, k.row.Remark = k.row.Remark, nil

@@ -25,11 +25,11 @@ type Result struct {
 	Written  crdt.Hash    // of the schema that it was read with
 	Made     *Made        // the rows from a UDF or an unnested array; if nil, Key and Args are the only row
 	Remark   *decode.Remark
-	Cause    error   // of an invalid record, if there is more to it than its reason
-	Version  Version // of a table
-	Height   uint64  // of an input with a plan.PeakFilter
-	Position uint64  // of a counted record, if its input has a plan.Position; else 0
-	FlatRow  FlatRow // of an input with UniqueRows
+	Cause    error    // of an invalid record, if there is more to it than its reason
+	Version  Version  // of a table
+	Height   uint64   // of an input with a plan.PeakFilter
+	Position Position // of a counted record, if its input FiltersRepeats
+	FlatRow  FlatRow  // of an input with UniqueRows
 	// Objection says why the partition stops at the record. It decides no outcome: once it is skipped, the record counts as Decision says.
 	Objection string
 }

@@ -2,7 +2,6 @@ package evaluator
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -54,6 +53,7 @@ type Version struct {
 	Patch    []byte
 	Filtered bool
 	Revision rows.Revision
+	Place    rows.Place // if its input Truncates
 	sweeping
 }
 
@@ -100,7 +100,7 @@ func (k *Evaluator) openTable(body *plan.Select, source crdt.Source, layout deco
 	if err != nil {
 		return err
 	}
-	k.view, err = view.New(&read, source, layout)
+	k.view, err = view.New(k.withOrigin(&read), source, layout)
 	return err
 }
 
@@ -111,6 +111,9 @@ func (k *Evaluator) judgeVersion(r *log.Record, l *Result) outcome.Decision {
 	deletes, err := k.seeVersion(r, l)
 	if err != nil {
 		return k.undecoded(err)
+	}
+	if k.view.Op == "t" {
+		return k.judgeTruncate(r, l)
 	}
 	if l.Version.Sweeps {
 		return outcome.Decision{Outcome: crdt.Counted, Time: crdt.MinTime}
@@ -192,13 +195,14 @@ func (k *Evaluator) nulls(p *expr.Program, failure error, l *Result) bool {
 func (k *Evaluator) seeVersion(r *log.Record, l *Result) (deletes bool, err error) {
 	in, keys := k.input, &k.table.keys
 	tombstone := !r.Oversized && (r.Value == nil || in.SpelledTombstones && view.IsTombstone(r.Value))
+	if tombstone && in.FiltersRepeats { // it has no position, so its repeat would delete a row that has come again
+		return false, view.ErrNoRow
+	}
 	if tombstone {
 		if err := k.view.SeeTombstone(r, k.row, &l.Written); err != nil {
 			return false, err
 		}
-	} else if err = k.see(r, l); errors.Is(err, view.ErrNoRow) && k.view.Op == "t" {
-		return false, view.ErrTruncate
-	} else if err != nil {
+	} else if err = k.see(r, l); err != nil {
 		return false, err
 	}
 	switch {

@@ -55,7 +55,7 @@ func TestATableFollowsDebeziumsChangesInEveryFormat(t *testing.T) {
 				of("d", `{"id":2,"n":null}`, `null`), log.Record{},
 				of("c", `null`, `{"id":3,"n":1}`), of("u", `{"id":3,"n":1}`, `{"id":4,"n":2}`), of("u", `{"id":4,"n":2}`, `{"id":4,"n":3}`),
 				of("t", `null`, `null`), of("m", `null`, `null`),
-			).Want("0=7 1=130 2=- 3=- 4=3", "filtered", "invalid the source table was truncated", "filtered")
+			).Want("0=7 1=130 2=- 3=- 4=3", "filtered", "invalid the source table was truncated, and the change has neither", "filtered")
 		})
 	}
 }

@@ -22,7 +22,6 @@ const (
 	partialBefore = "a delete's before lacks fields that the job reads, so its values are not taken back: the table needs REPLICA IDENTITY FULL, or its database's like"
 	keyMoves      = "an update moves a row to another key, and its old values stay in the old key's aggregates: a change counts for one key only"
 	whereMoves    = "an update moves a row into or out of where, so its old values are taken back wrongly or not at all: put the condition into the aggregates"
-	truncated     = "the table is truncated, and its rows stay in the aggregates"
 )
 
 // oldRow finds what the job's fields were before an update. Nothing in it decides a record's outcome.

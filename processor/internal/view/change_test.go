@@ -113,7 +113,7 @@ func TestChangesThatASumDoesNotFollowAreDoubted(t *testing.T) {
 				{"u", `{"k":"b","n":2}`, `{"k":"shut","n":2}`, view.WhereMoves},
 				{"d", `{"k":null,"n":null}`, `null`, view.PartialBefore},
 				{"d", `{"k":"a","n":2}`, `null`, ""},
-				{"t", `null`, `null`, view.Truncated},
+				{"t", `null`, `null`, view.ErrTruncate.Error()},
 				{"c", `null`, `{"k":"a","n":1}`, ""},
 			} {
 				if v := r.Take(int32(id), fmt.Sprintf(`{"op":%q,"before":%s,"after":%s}`, c[0], c[1], c[2])); v.Reason != c[3] {

@@ -5,6 +5,5 @@ const (
 	KeyMoves      = keyMoves
 	NoBefore      = noBefore
 	PartialBefore = partialBefore
-	Truncated     = truncated
 	WhereMoves    = whereMoves
 )

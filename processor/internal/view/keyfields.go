@@ -91,7 +91,7 @@ func headersOf(r *log.Record) crdt.Value {
 
 // complete adds to a row the fields of the record's key, and then its computed time.
 func (v *View) complete(r *log.Record, row *decode.Row, schemas *crdt.Hash) error {
-	if v.keys != nil {
+	if v.keys != nil && v.Op != "t" { // a truncate has no key
 		if err := v.keys.read(r.Key, row, schemas); err != nil {
 			return err
 		}

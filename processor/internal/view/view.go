@@ -70,8 +70,8 @@ var (
 	ErrOversized = fmt.Errorf("the record is too long: more than %d MiB", decode.MaxRecord>>20)
 	// ErrNoRow is returned for a valid record that holds no row for the job.
 	ErrNoRow = errors.New("no row")
-	// ErrTruncate is why a truncate is invalid where rows would have to go.
-	ErrTruncate = errors.New("the source table was truncated, but the job does not apply TRUNCATE, so it still has the old rows. To remove them, send a delete event for each, or replay the job from a new topic")
+	// ErrTruncate is why a truncate is invalid where the old rows of changes are taken back.
+	ErrTruncate = errors.New("the source table was truncated, and a TRUNCATE does not have the old rows that the job would take back: declare the table's primary key in the job")
 )
 
 // Needed reports whether one decoder is not enough for an input.
@@ -208,9 +208,7 @@ func (v *View) See(r *log.Record, row *decode.Row, schemas *crdt.Hash) error {
 		err = v.takeWrapperOff(r.Value)
 	}
 	if err == nil && v.input.Envelope != plan.NoEnvelope {
-		if err = v.unwrap(r.Value); v.Op == "t" && v.input.Undoes {
-			row.Doubt(truncated)
-		}
+		err = v.unwrap(r.Value)
 	}
 	if err != nil {
 		return err
@@ -302,7 +300,14 @@ func (v *View) unwrap(value []byte) error {
 		if before = 1; v.input.Envelope != plan.DebeziumWithDeletes {
 			return ErrNoRow
 		}
-	case "t", "m": // a truncate, a message
+	case "t":
+		if v.input.Undoes {
+			return ErrTruncate
+		}
+		if !v.input.Table && !v.input.Tallies { // those read its envelope
+			return ErrNoRow
+		}
+	case "m": // a message
 		return ErrNoRow
 	default:
 		return unknownOp(v.Op)

@@ -17,7 +17,7 @@ func (q *query) wantsEdges() bool {
 // edges is rows for a caller that needs only a row of the first window and one of the last.
 func (x *segment) edges(snap *shard.Snapshot, g *shard.StageView, each func(*job.Row) error) error {
 	// Sessions don't start in the order of their ends, and rows that are made of versions need all of those for any span.
-	if kind := g.Spec.Window.Kind; kind == keyspace.Session || kind == keyspace.Global || rows.FollowsSweeps(g.Spec.Inputs) {
+	if kind := g.Spec.Window.Kind; kind == keyspace.Session || kind == keyspace.Global || rows.ReadsJobSweeps(g.Spec.Inputs) {
 		return x.rows(snap, g, each)
 	}
 	return edgesOf(x.span(g), func(span job.Span, each func(*job.Row) error) error { return x.rowsIn(snap, g, span, each) }, each)

@@ -82,8 +82,16 @@ func OpenTransactions(v cut.Survey) string {
 
 // Remedy says what to do about OpenTransactions.
 func Remedy(v cut.Survey) string {
+	open, _ := v.Held()
+	if open == (plan.Balance{InSnapshot: true}) {
+		return "Check that the connector runs. If its snapshot has ended, write to any table that it captures"
+	}
+	lost := "those records are lost or deleted"
+	if open.Changes < 0 {
+		lost += ", or a Debezium before 3.6.1 was restarted within a transaction"
+	}
 	after := time.UnixMilli(v[0].Step.Times.Latest()).Truncate(time.Second).Add(time.Second).UTC().Format(time.RFC3339)
-	return "Check that the connector runs. If those records are lost or deleted, replace the job with transactions_from = '" + after + "'"
+	return "Check that the connector runs. If " + lost + ", replace the job with transactions_from = '" + after + "'"
 }
 
 // Metrics show how far the cuts are that a node steps.

@@ -40,7 +40,7 @@ func (in *inputs) writeBeat(region string, now time.Time) {
 	}
 	number := in.beatAt(now)
 	key, value := fmt.Sprintf("%s%06d-%.2s", beatPrefix, number, region), aboveExcluded+number
-	in.write(prices, region, 0, change(event(0, key, value, now), now))
+	in.write(prices, region, 0, change(keptTable, event(0, key, value, now), now))
 	in.write(events, region, number%in.stage.Schedule.Size.Partitions, event(in.lastID, key, value, now))
 	in.lastID++
 	in.write(others, region, 0, event(in.lastID, key, value+1, now)) // no duplicate of the event

@@ -70,8 +70,16 @@ func event(id int, key string, value int, at time.Time) []byte {
 	return fmt.Appendf(nil, `{"id":%d,"k":%q,"v":%d,"ts":%d,"millis":%[4]d}`, id, key, value, at.UnixMilli())
 }
 
-func change(row []byte, at time.Time) []byte {
-	return fmt.Appendf(nil, `{"op":"c","ts_ms":%d,"before":null,"after":%s}`, at.UnixMilli(), row)
+// The topic of prices has the changes of two tables, of which one is truncated now and then.
+const truncatedTable, keptTable = "prices", "beats"
+
+// change returns an insert, or without a row a truncate. Its time stands for its LSN.
+func change(table string, row []byte, at time.Time) []byte {
+	op := "c"
+	if row == nil {
+		op, row = "t", []byte("null")
+	}
+	return fmt.Appendf(nil, `{"op":%q,"ts_ms":%d,"source":{"table":%q,"lsn":%[2]d},"before":null,"after":%[4]s}`, op, at.UnixMilli(), table, row)
 }
 
 func (in *inputs) write(input, region string, partition int, value []byte) {
@@ -96,7 +104,10 @@ func (in *inputs) produce(ctx context.Context) {
 			// A script orders a table's changes by Kafka's timestamps, which files lack. So each key stays in one partition.
 			key := in.random.IntN(keys)
 			row := event(0, fmt.Sprint("k", key), 1+in.random.IntN(values), now)
-			in.write(prices, regions[key%len(regions)].Name, 0, change(row, now))
+			if in.random.IntN(12) == 0 {
+				row = nil
+			}
+			in.write(prices, regions[key%len(regions)].Name, 0, change(truncatedTable, row, now))
 		}
 	}
 }
@@ -137,7 +148,7 @@ func (in *inputs) end(ctx context.Context) (ok bool) {
 	for name, topic := range in.topics {
 		last := event(0, endKey, 0, at)
 		if name == prices {
-			last = change(last, at)
+			last = change(keptTable, last, at)
 		}
 		if !topic.EndWith(ctx, func(string, int) []byte { return last }, at) {
 			return false

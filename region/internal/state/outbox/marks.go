@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -113,16 +114,20 @@ func (s *Step) count(end int64) {
 	s.Pending, s.Oldest = all.count, all.oldest
 }
 
-// touchSweep notes that any row of a table may be void.
-func (s *Step) touchSweep() {
+// touchSweep notes that any row of a table may be void: in the global window, or in a lookup from the time of a truncate on.
+func (s *Step) touchSweep(slot crdt.Slot) {
+	first := int64(GlobalEnd)
+	if key, ok := rows.TruncateIn(slot); ok && s.Stage.Source().Needs().Versions {
+		first = s.Stage.Source().Window.NextEnd(max(key.Since, s.Horizon))
+	}
 	switch {
-	case s.Planned() < GlobalEnd:
+	case s.Planned() < first:
 	case s.marking():
 		s.marks.swept = s.Index
 		s.marks.altered = s.Index
-		s.count(GlobalEnd)
+		s.count(first)
 	default:
-		s.Rewind(below(GlobalEnd))
+		s.Rewind(below(first))
 	}
 }
 

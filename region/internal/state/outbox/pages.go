@@ -36,6 +36,8 @@ type Pages struct {
 	Stage   *plan.Stage
 	Seams   []plan.Seam
 	Windows Stretch // other ones are left out
+	// Truncated is the time from which a lookup's table may have lost the rows of the keys that Read is given.
+	Truncated int64
 	// Each takes a page, and must not keep it. Its error ends the walk.
 	Each func([]rows.ChangeMark) error
 
@@ -46,7 +48,7 @@ type Pages struct {
 	begun int // where those of the last mark begin
 }
 
-// Read gives the marks and dirty rows of an outbox in a view, and those of some more sorted keys of a global window, if that is not nil.
+// Read gives the marks and dirty rows of an outbox in a view, and those of the sorted keys that sweeps have changed, if that is not nil.
 func (p *Pages) Read(view *keyspace.View, id crdt.GenerationID, o *State, more iter.Seq[[]byte]) error {
 	var all iter.Seq[stored]
 	var failed error
@@ -61,7 +63,7 @@ func (p *Pages) Read(view *keyspace.View, id crdt.GenerationID, o *State, more i
 	}
 	if more != nil {
 		all = union(all, func(yield func(stored) bool) {
-			more(func(key []byte) bool { return yield(stored{end: GlobalEnd, key: key}) })
+			more(func(key []byte) bool { return yield(p.sweptMark(key)) })
 		})
 	}
 	if all == nil {
@@ -76,6 +78,15 @@ func (p *Pages) Read(view *keyspace.View, id crdt.GenerationID, o *State, more i
 		return failed
 	}
 	return p.flush()
+}
+
+// sweptMark returns the mark that a delete of a key's row would have made.
+func (p *Pages) sweptMark(key []byte) stored {
+	if !p.Stage.Needs().Versions {
+		return stored{end: GlobalEnd, key: key}
+	}
+	k := slotMark(p.Stage, crdt.Slot{Time: rows.VersionsTime, Key: rows.AppendVersionKey(slices.Clone(key), p.Truncated)})
+	return stored{end: k.end, key: []byte(k.key), slot: true}
 }
 
 // MarkList holds the marks of a join or of a global window in memory. Its zero value is empty.

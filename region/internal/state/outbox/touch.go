@@ -68,8 +68,9 @@ func (m DirtyRow) Session() (key []byte, start int64, ok bool) {
 // sessions and global windows ask it, and its errors are the only ones.
 func (s *Step) Touch(deltas []crdt.Delta, stored keyspace.Lookup) error {
 	for ; len(deltas) > 0 && deltas[0].Slot.Time == rows.SweepsTime; deltas = deltas[1:] {
-		s.touchSweep()
-		if !s.Stage.Plan.Expires() { // the walk after a sweep finds the other slots too, unless they may be gone by then
+		s.touchSweep(deltas[0].Slot)
+		// The walk after a sweep finds the other slots too, unless they may be gone by then, or are in windows.
+		if !s.Stage.Plan.Expires() && s.Stage.Source().Window.Kind == keyspace.Global {
 			return nil
 		}
 	}

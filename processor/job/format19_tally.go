@@ -1,0 +1,32 @@
+package job
+
+import (
+	"fmt"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/unicode15"
+)
+
+// format19Tally is the tally whose state a job from before format 20 has. It has one row, for the tables that the topics are named after.
+func format19Tally(tables []*yaml.Node) tallyForm {
+	ofJob := strings.ReplaceAll(strings.Join(lists.Map(tables, isCollection), " || "), "'", "''")
+	return tallyForm{announces: ofJob, weights: func(idField string) (id, hash string) {
+		id = fmt.Sprintf(`int(split(%s, ":", 0))`, idField)
+		return id, hashOf(id)
+	}}
+}
+
+// format19Fields are read by the tables of such a job. Its meaning has their types, if a table has a schema.
+var format19Fields = []string{"$envelope.source.sequence", "$envelope.source.lsn", "$envelope.transaction.total_order"}
+
+// isCollection returns the condition by which the end of a transaction names a table. Its topic is PREFIX.SCHEMA.TABLE, or ends with TABLE.
+func isCollection(table *yaml.Node) string {
+	parts := strings.Split(textOf(table, "topic"), ".")
+	if len(parts) < 3 {
+		return "data_collections.data_collection endsWith " + unicode15.Quote("."+parts[len(parts)-1])
+	}
+	return "data_collections.data_collection == " + unicode15.Quote(strings.Join(parts[len(parts)-2:], "."))
+}
