@@ -7,6 +7,7 @@ import (
 	"math"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/inherit"
 	"github.com/watershed-db/watershed/processor/record"
@@ -124,6 +125,9 @@ func (s *Snapshot) Waiting(g *Generation, origin crdt.RegionID, each func([]crdt
 	}
 	return nil
 }
+
+// ReadMemory returns what the reads of the node share, or nil.
+func (s *Snapshot) ReadMemory() budget.Memory { return s.memory }
 
 // dropInbox empties the inbox of an origin whose slots are replaced or discarded.
 func (a *applier) dropInbox(g *Generation, origin crdt.RegionID) {

@@ -7,37 +7,65 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/processor/inherit"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// maxWaiting bounds the bytes of an inbox that an audit merges in memory.
-const maxWaiting = 32 << 20
+// maxWaiting bounds the bytes of an inbox that an audit merges in memory. So does half of the node's memory for reads.
+const maxWaiting = 128 << 20
+
+// deltaBytes is about what a waiting record takes beside its key and its cell: its stamp, and its place in a growing list. That is most of it.
+const deltaBytes = 160
 
 var errLongInbox = status.Error(codes.Unavailable, "too many records of the consistent job wait for a cut: run the audit again when `watershed explain` shows that it has caught up")
 
 // withInbox returns a cursor over an origin's slots as they will be when its inbox is merged. Only that is equal wherever the points are.
-func withInbox(snap *shard.Snapshot, g *shard.Generation, origin crdt.RegionID, stored rows.Cursor) (rows.Cursor, error) {
+// The inbox counts towards memory until release is called, also after a failure.
+func withInbox(snap *shard.Snapshot, g *shard.Generation, origin crdt.RegionID, stored rows.Cursor) (_ rows.Cursor, release func(), _ error) {
 	var waiting []crdt.Delta
-	size := 0
+	room := newInboxRoom(snap.ReadMemory())
+	fits := true
 	err := snap.Waiting(g, origin, func(deltas []crdt.Delta) bool {
-		for _, d := range deltas {
-			size += len(d.Slot.Key) + len(d.Cell)
+		if fits = room.take(deltas); fits {
+			waiting = append(waiting, deltas...)
 		}
-		waiting = append(waiting, deltas...)
-		return size <= maxWaiting
+		return fits
 	})
 	switch {
 	case err != nil:
-		return nil, err
-	case size > maxWaiting:
-		return nil, errLongInbox
+		return nil, room.Release, err
+	case !fits:
+		return nil, room.Release, errLongInbox
 	case len(waiting) == 0:
-		return stored, nil
+		return stored, room.Release, nil
 	}
 	waiting, err = inherit.InOrder(waiting)
-	return &overlay{stored: stored, waiting: waiting}, err
+	return &overlay{stored: stored, waiting: waiting}, room.Release, err
+}
+
+// inboxRoom is the memory of one inbox.
+type inboxRoom struct {
+	budget.Reservation
+	most int64
+}
+
+func newInboxRoom(memory budget.Memory) *inboxRoom {
+	r := &inboxRoom{Reservation: budget.In(memory), most: maxWaiting}
+	if memory != nil {
+		r.most = min(r.most, memory.Most()/2)
+	}
+	return r
+}
+
+// take reports whether there is room for further records.
+func (r *inboxRoom) take(deltas []crdt.Delta) bool {
+	size := 0
+	for _, d := range deltas {
+		size += deltaBytes + len(d.Slot.Key) + len(d.Cell)
+	}
+	return r.Bytes()+int64(size) <= r.most && r.Grow(size)
 }
 
 // overlay merges some cells into those of a cursor.

@@ -200,7 +200,10 @@ func (s *snapshot) page(in *peerv1.DigestPage) (*peerv1.DigestResponse, error) {
 	}
 	var all rows.Cursor = cells
 	if s.edge == 0 {
-		if all, err = withInbox(s.held, g, s.origin, cells); err != nil {
+		var release func()
+		all, release, err = withInbox(s.held, g, s.origin, cells)
+		defer release()
+		if err != nil {
 			return nil, errors.Join(err, cells.Close())
 		}
 	}
