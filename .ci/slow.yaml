@@ -121,6 +121,10 @@ steps:
     seconds: 90
     e2e: [badconditions, cut, devnodes, diskcorruption, diskfull, diskhang, elastic, grow, node, nodereplacement, placement]
     paths: [region/group, region/placement, region/carrier, region/replica, region/router, region/internal/admission, region/internal/datadir]
+  - name: e2e-soak
+    seconds: 100
+    e2e: [soak]
+    paths: [region/internal/read, region/group/tidy.go, region/group/retention.go, keyspace/reclaim.go, keyspace/losses.go, region/config/memory.go]
   - name: e2e-manual
     seconds: 210
     e2e: [apipage, formats, httppage, install, pulsar, readme, reference, tutorial]
