@@ -131,6 +131,8 @@ type Topic struct {
 	// Compacted says that its cleanup.policy has "compact": records are removed by key, so its prefixes change and it can't
 	// be a source of aggregates.
 	Compacted bool
+	// OnlyCompacted says that the policy lacks "delete" too. Wherever the log starts, it then has the last record of each key.
+	OnlyCompacted bool
 	// DeleteRetention is how long compaction keeps a record without a value, in ms; 0 if that is not known.
 	DeleteRetention int64
 	// LogAppendTime says that the broker stamps records itself.

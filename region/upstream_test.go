@@ -2,63 +2,77 @@ package region
 
 import (
 	"context"
-	"slices"
-	"sync/atomic"
+	"strings"
 	"testing"
 
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/coordinator"
 )
 
-// heldLogs answer the first request for offsets after hold is set only once released is closed.
-type heldLogs struct {
-	coordinator.Logs
-	hold           atomic.Bool
-	held, released chan struct{}
-}
+// compactingLogs have the topics kept and expiring beside the others, which are both compacted. Only the second also deletes old records.
+type compactingLogs struct{ coordinator.Logs }
 
-func (l *heldLogs) Spans(ctx context.Context, topics ...string) (map[log.Partition]log.Span, error) {
-	if l.hold.Swap(false) {
-		close(l.held)
-		<-l.released
+func (l compactingLogs) Describe(ctx context.Context, topics ...string) (map[string]log.Topic, error) {
+	known, err := l.Logs.Describe(ctx, topics...)
+	for _, name := range topics {
+		switch {
+		case err != nil:
+		case name == "kept" || name == "expiring":
+			known[name] = log.Topic{Name: name, Partitions: 1, Compacted: true, OnlyCompacted: name == "kept"}
+		case strings.HasSuffix(name, ".copy"):
+			delete(known, name)
+		}
 	}
-	return l.Logs.Spans(ctx, topics...)
+	return known, err
 }
 
-// A job that runs already may have begun with a copy, so what Kafka lacks says nothing about its rows.
-func TestTheLaterOfTwoEqualAppliesWarnsOfNoLostRows(t *testing.T) {
+func (l compactingLogs) Spans(ctx context.Context, topics ...string) (map[log.Partition]log.Span, error) {
+	spans, err := l.Logs.Spans(ctx, topics...)
+	for _, name := range topics {
+		if err == nil && (name == "kept" || name == "expiring") {
+			spans[log.Partition{Topic: name}] = log.Span{Start: 5, End: 5}
+		}
+	}
+	return spans, err
+}
+
+// The log of the topic events does not start at offset 0.
+func TestATableOverATrimmedTopicIsRejectedUnlessThatIsAccepted(t *testing.T) {
 	t.Parallel()
-	const file = "{name: t, select: {n: n}, sources: [{topic: events, format: json, table: true, envelope: upsert, key: [id]}]}"
-	lost := coordinator.LostRows("events", "a")
-	logs := &heldLogs{held: make(chan struct{}), released: make(chan struct{})}
-	c := newClustersWith(t, 1, 1, func(o *Options) { logs.Logs, o.Parts.Logs = o.Parts.Logs, logs }, "a")[0]
+	c := newClustersWith(t, 1, 1, func(o *Options) { o.Parts.Logs = compactingLogs{o.Parts.Logs} }, "a")[0]
 	jobs := watershedv1.NewJobServiceClient(c.conn(0))
-	until(t, "start", func(ctx context.Context) error {
-		_, err := watershedv1.NewTableServiceClient(c.conn(0)).Apply(ctx, &watershedv1.ApplyTableRequest{File: []byte("{type: counter, name: other}")})
+	over := func(topic string) []byte {
+		return []byte("{name: t, select: {n: n}, sources: [{topic: " + topic + ", format: json, table: true, envelope: upsert, key: [id]}]}")
+	}
+	for topic, lacks := range map[string]bool{"events": true, "kept, copy: kept.copy": false, "expiring, copy: expiring.copy": true} {
+		var answer *watershedv1.ValidateJobResponse
+		until(t, "validate", func(ctx context.Context) (err error) {
+			answer, err = jobs.Validate(ctx, &watershedv1.ValidateJobRequest{File: over(topic)})
+			if answer.GetFindings().GetStarting() {
+				return context.DeadlineExceeded
+			}
+			return err
+		})
+		if refusal := answer.GetFindings().GetRefusal(); strings.Contains(refusal, "--accept-missing-history") != lacks || len(answer.GetProblems()) > 0 {
+			t.Errorf("%s: %v", topic, answer)
+		}
+	}
+	until(t, "a rejection", func(ctx context.Context) error {
+		_, err := jobs.Apply(ctx, &watershedv1.ApplyJobRequest{File: over("events")})
+		if err == nil {
+			t.Fatal("the job is accepted")
+		}
+		if client.Detail(err).GetReason() == "missing history" {
+			return nil
+		}
 		return err
 	})
-
-	logs.hold.Store(true)
-	var later *watershedv1.ApplyJobResponse
-	done := make(chan error, 1)
-	go func() {
-		var err error
-		later, err = jobs.Apply(t.Context(), &watershedv1.ApplyJobRequest{File: []byte(file)})
-		done <- err
-	}()
-	select {
-	case <-logs.held:
-	case err := <-done:
-		t.Fatalf("the apply has not asked for offsets: %v", err)
-	}
-	func() {
-		defer close(logs.released)
-		if first := c.apply(0, file); !slices.Contains(first.GetWarnings(), lost) {
-			t.Errorf("the apply that starts the job warns of %q", first.GetWarnings())
-		}
-	}()
-	if err := <-done; err != nil || later.GetChanged() || slices.Contains(later.GetWarnings(), lost) {
-		t.Errorf("the later apply: %v, %v", later, err)
+	for _, accepts := range []bool{true, false} { // a job that runs is applied again without the flag
+		until(t, "apply", func(ctx context.Context) error {
+			_, err := jobs.Apply(ctx, &watershedv1.ApplyJobRequest{File: over("events"), AcceptMissingHistory: accepts})
+			return err
+		})
 	}
 }

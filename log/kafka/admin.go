@@ -104,6 +104,7 @@ func applyConfig(t *log.Topic, key, value string) {
 	switch key {
 	case "cleanup.policy":
 		t.Compacted = slices.Contains(strings.Split(value, ","), "compact")
+		t.OnlyCompacted = t.Compacted && !strings.Contains(value, "delete")
 	case "retention.ms":
 		if ms, err := strconv.ParseInt(value, 10, 64); err == nil && ms > 0 && ms < math.MaxInt64/2 { // -1 and the greatest number mean for ever
 			t.Retention = ms

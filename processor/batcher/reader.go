@@ -177,6 +177,9 @@ func (r Reader) keep(offset int64, first bool) (expired bool) {
 	if s.op.Override(&kept) {
 		f.keep(s, offset, &kept, f.batches[shard])
 	}
+	if s.op.Backdate(&kept) {
+		f.keep(s, offset, &kept, f.batches[shard])
+	}
 	if f.expiries[shard].admits(expiry) {
 		return false
 	}

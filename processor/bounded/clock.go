@@ -10,10 +10,18 @@ import (
 	plans "github.com/watershed-db/watershed/processor/plan"
 )
 
-// errNoTime is the error of a job with now() and no RecordTime. The machine's clock would give other rows each time.
-var errNoTime = fmt.Errorf("%w: the job uses now(): give its value with --record-time, such as 2026-03-01T12:00:00Z", ErrInputs)
+// errNoTime is the error of a job with now() and no value for it. The machine's clock would give other rows each time.
+var errNoTime = fmt.Errorf("%w: the job uses now(): give its value with --now, such as 2026-03-01T12:00:00Z", ErrInputs)
 
-// readClock gives each source that is the clock one tick, at the run's RecordTime.
+// now returns the value of now() in ms, or log.NoTimestamp.
+func (c *Config) now() int64 {
+	if c.Now.IsZero() {
+		return c.RecordTime
+	}
+	return c.Now.UnixMilli()
+}
+
+// readClock gives each source that is the clock one tick.
 func (r *Run) readClock() error {
 	for i := range r.sources {
 		if !r.sources[i].Clock {
@@ -24,7 +32,7 @@ func (r *Run) readClock() error {
 		if _, err := feed.Add(source, input.DeclaredLayout(&r.sources[i]), []crdt.Point{crdt.FirstPoint(source, 0)}); err != nil {
 			return err
 		}
-		tick := log.Record{Key: []byte(source.Region), Value: plans.Tick(r.cfg.RecordTime), Timestamp: r.cfg.RecordTime}
+		tick := log.Record{Key: []byte(source.Region), Value: plans.Tick(r.cfg.now()), Timestamp: r.cfg.now()}
 		reader, err := feed.Reader(source)
 		if err != nil {
 			return err

@@ -8,7 +8,6 @@ import (
 
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/processor/sqljob"
 )
 
 // appliedAt returns the job that replicas run for a file which was applied at a format.
@@ -53,29 +52,5 @@ func TestALongRankingOfRowsHasRoomForAllItsPlaces(t *testing.T) {
 	}
 	if n, err := countRows(t, configOver(t, appliedAt(t, format.Repair-1, j.File), "e", records)); n != 0 || !errors.Is(err, ErrWithheld) {
 		t.Errorf("without the room it gives %d rows and the error %v", n, err)
-	}
-}
-
-func TestATimeWhoseUnitIsGuessedIsReported(t *testing.T) {
-	const file = `CREATE TABLE p (k INT PRIMARY KEY, at %s) WITH (format = 'json', envelope = 'debezium'); CREATE MATERIALIZED VIEW j AS SELECT * FROM p`
-	for _, c := range []struct {
-		declared string
-		at       int64
-		doubted  bool
-	}{{"TIMESTAMP", 1209600e6, true}, {"TIMESTAMP", 1772323200e6, false}, {"TIMESTAMP(6)", 1209600e6, false}, {"TIMESTAMP(3)", 1209600e6, false}} {
-		f, err := sqljob.Open("j.sql", fmt.Appendf(nil, file, c.declared), nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		r, err := New(configOver(t, parse(t, string(f.Text)), "p", fmt.Sprintf(`{"op":"c","after":{"k":1,"at":%d}}`, c.at)))
-		if err == nil {
-			_, err = r.Read(t.Context())
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := strings.Join(r.Warnings(), "; "); strings.Contains(got, "near 1970") != c.doubted {
-			t.Errorf("%+v: %q", c, got)
-		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
@@ -33,8 +34,10 @@ import (
 type Config struct {
 	Job    *job.Job // or one of its Stages, for the rows of that one
 	Inputs []Input  // partitions; those of one topic in order of their numbers
-	// RecordTime is the log timestamp of every record, and the value of now(), in ms. With log.NoTimestamp no event is implausible.
+	// RecordTime is the log timestamp of every record, in ms. With log.NoTimestamp no event is implausible.
 	RecordTime int64
+	// Now is the value of now(). Default: RecordTime.
+	Now time.Time
 	// AnyOrder holds back the watermark until the end, so that no event is late.
 	AnyOrder bool
 	// Open opens an input's file for sources over one topic. Default: OpenFile.
@@ -161,7 +164,7 @@ func New(cfg Config) (*Run, error) {
 	if cfg.AnyOrder {
 		cfg.Job = cfg.Job.InAnyOrder()
 	}
-	if cfg.RecordTime == log.NoTimestamp && slices.ContainsFunc(declared, func(in job.Input) bool { return in.Clock }) {
+	if cfg.now() == log.NoTimestamp && slices.ContainsFunc(declared, func(in job.Input) bool { return in.Clock }) {
 		return nil, errNoTime
 	}
 	parts, err := plan(cfg.Job, cfg.Inputs)
@@ -377,6 +380,7 @@ func (t *partitionFolder) add(source crdt.Source, f File) error {
 			return err
 		}
 	}
+	layout.Private = true
 	if _, err := t.feed.Add(source, layout, []crdt.Point{crdt.FirstPoint(source, 0)}); err != nil {
 		return err
 	}

@@ -38,6 +38,8 @@ type Layout struct {
 	Noted   **schema.Type // see Schemas
 	// Deployment is the one that reads the records, or "". Only it skips the duplicates that its own jobs have written.
 	Deployment string
+	// Private says that what is made of the records never leaves the process.
+	Private bool
 }
 
 // separator returns the byte between two fields.

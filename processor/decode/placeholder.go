@@ -8,16 +8,16 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/special"
 )
 
-// Placeholder is what Debezium writes for a large value that an update has left unchanged.
-const Placeholder = "__debezium_unavailable_value"
+const placeholder = special.Placeholder
 
 // placeholderUUID is the UUID of version 3 that Java derives from its bytes.
 const placeholderUUID = "b68a35a7-17ad-35b3-af2a-ae46edb4545a"
 
 // placeholderTexts are that text, and its bytes as JSON holds those of a binary column.
-var placeholderTexts = []string{Placeholder, base64.StdEncoding.EncodeToString([]byte(Placeholder)), hex.EncodeToString([]byte(Placeholder))}
+var placeholderTexts = []string{placeholder, base64.StdEncoding.EncodeToString([]byte(placeholder)), hex.EncodeToString([]byte(placeholder))}
 
 // placeholderTraces has a part of each form of it, except for arrays of numbers in a binary format or with spaces.
 var placeholderTraces = [][]byte{[]byte("zium_unavailable"), []byte(placeholderTexts[1]), []byte(placeholderTexts[2]), []byte(placeholderUUID), []byte("[95,95,100,")}
@@ -29,7 +29,7 @@ func MayHavePlaceholder(record []byte) bool {
 
 // IsPlaceholderText reports whether a text stands for an unchanged string, binary value or hstore.
 func IsPlaceholderText(s string) bool {
-	return len(s) >= len(Placeholder) && (slices.Contains(placeholderTexts, strings.TrimPrefix(s, `\x`)) || s == `{"`+Placeholder+`":"`+Placeholder+`"}`)
+	return len(s) >= len(placeholder) && (slices.Contains(placeholderTexts, strings.TrimPrefix(s, `\x`)) || s == `{"`+placeholder+`":"`+placeholder+`"}`)
 }
 
 // IsPlaceholder reports whether the document stands for an unchanged value of any type. A map has the placeholder as its one key and value.
@@ -40,7 +40,7 @@ func (d Described) IsPlaceholder() bool {
 	}
 	var parts []Described
 	for part := range d.Parts() {
-		if len(parts) == len(Placeholder) {
+		if len(parts) == len(placeholder) {
 			return false
 		}
 		parts = append(parts, d.Part("", part))
@@ -48,13 +48,13 @@ func (d Described) IsPlaceholder() bool {
 	text := func(d Described) string { return d.Value().Text() }
 	switch {
 	case d.IsObject():
-		return len(parts) == 2 && text(parts[0]) == Placeholder && text(parts[1]) == Placeholder
+		return len(parts) == 2 && text(parts[0]) == placeholder && text(parts[1]) == placeholder
 	case len(parts) == 1 && parts[0].IsObject(): // Connect writes a map as an array of entries in Protobuf
-		return text(parts[0].Find("key")) == Placeholder
+		return text(parts[0].Find("key")) == placeholder
 	case len(parts) == 1:
 		return IsPlaceholderText(text(parts[0])) || text(parts[0]) == placeholderUUID
 	}
-	return slices.EqualFunc(parts, []byte(Placeholder), func(part Described, b byte) bool {
+	return slices.EqualFunc(parts, []byte(placeholder), func(part Described, b byte) bool {
 		return part.Single(true).Value().Canonical() == crdt.Int(int64(b))
 	})
 }

@@ -26,6 +26,12 @@ func (n *Node) converted() (operand, first *Node) {
 	return n, first
 }
 
+// IsColumn reports whether the node is a field, or only converts one.
+func (n *Node) IsColumn() bool {
+	operand, _ := n.converted()
+	return operand.Op == Field
+}
+
 // copying gives a special value where a marked part fails for it.
 func (c *compiler) copying(n *Node, eval evalFn) evalFn {
 	if !n.Copies {

@@ -45,6 +45,12 @@ type EvalError struct {
 	tooLarge      bool   // the value exists, but exceeds a limit on its size
 }
 
+// IsNoTime reports whether an evaluation has failed because a value can't be read as a time.
+func IsNoTime(err error) bool {
+	e, ok := errors.AsType[*EvalError](err)
+	return ok && e.notATime
+}
+
 // fault makes the error of an evaluation that fails at n.
 func (u *Use) fault(n *Node, code Code, format string, args ...any) *EvalError {
 	return &EvalError{Where: u.Where, At: n.At + 1, Reason: fmt.Sprintf(format, args...), Code: code, Place: u.Scope.place(n.At), node: n}

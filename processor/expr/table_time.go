@@ -24,10 +24,9 @@ var timeFunctions = []function{
 	{
 		name: "fit_time", since: format.RevisedSQL, usage: `fit_time(x, "us")`,
 		takes: []Type{moment, Text}, gives: Text, time: true, micros: true, evaluate: fnMicros, prepare: checkFineUnit,
-		doc: "like `timestamp_us`, for a number whose unit is uncertain. It assumes the given unit (`ms`, `us` or `ns`), with three " +
-			"exceptions. An integer below 3,000,000 is a number of days. A number of `us` or `ns` that would be within 58 days of the Unix" +
-			" epoch gets the next coarser unit. A number that would be after the year 9999 gets a finer unit",
-		inSQL: "used for a `TIMESTAMP` column of Debezium's JSON",
+		doc: "like `timestamp_us`, for a number of the given unit (`ms`, `us` or `ns`), or of a finer one if it would be after the year 9999. " +
+			"A number of `us` or `ns` fails if it is a time in the next coarser unit too. With `ms`, an integer below 3,000,000 is a number of days",
+		inSQL: "used for a `TIMESTAMP` column of Debezium's JSON that has no precision",
 	},
 	{
 		name: "fit_date", since: format.TableCopies, usage: "fit_date(x)", takes: []Type{moment}, gives: Text, time: true, micros: true, evaluate: fnMicros,

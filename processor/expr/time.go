@@ -102,6 +102,7 @@ func (c *compiler) micros(call, arg *Node, eval evalFn) evalFn {
 	texts, _ := times.NewClock("", "", time.UTC)
 	numbers, _ := times.NewClock(unit, "", time.UTC)
 	unitless := c.fault(call, BadValue, "%s of a number without a unit, as %s has,", call.Name, c.Scope.unitAdvice())
+	ambiguous := c.fault(call, BadValue, "%s of a number that is a time in %s and in a coarser unit", call.Name, unit)
 	timed := arg.timed
 	fine := arg.Time || functions[call.Name].micros
 	ofDate := call.Name == "fit_date"
@@ -125,6 +126,9 @@ func (c *compiler) micros(call, arg *Node, eval evalFn) evalFn {
 			return v, wrong.of(v)
 		}
 		if fits && v.Kind() == crdt.KindInt {
+			if unit != "ms" && times.FitsCoarser(v.Int(), unit) {
+				return v, ambiguous
+			}
 			if us, ok := times.Fit(v.Int(), unit); ok {
 				return crdt.Int(us), nil
 			}

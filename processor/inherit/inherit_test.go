@@ -312,7 +312,7 @@ func TestAnUnchangedValueKeepsARowOnItsSideOfAChangedFilter(t *testing.T) {
 	}{
 		{`n >= 0`, `!(city == "c1")`, "a: n", true, true},
 		{`n >= 0`, `!(city == "c1" || n < 0)`, "a: n", true, true},
-		{`n >= 0`, `!(city == "c1" || n > 1)`, "a: n", false, true},
+		{`n >= 0`, `!(city == "c1" || n > 1)`, "a: n", false, false},
 		{`n >= 0`, `!(len(city) < n)`, "a: n, b: city", true, true},
 		{`city != "c1"`, `city != "c1"`, "a: n, b: city", true, false},
 		{`city != "c0"`, `!(city in ["c0", "c1"] || n < 0)`, "a: n", false, true},
@@ -323,10 +323,10 @@ func TestAnUnchangedValueKeepsARowOnItsSideOfAChangedFilter(t *testing.T) {
 			var cell record.Cell
 			check(t, cell.Read(got.cells[0].Cell))
 			patcher := rows.NewPatcher(changed.ReaderOf(0))
-			guessed, err := patcher.Resolve(&cell)
+			certainty, err := patcher.Resolve(&cell)
 			check(t, err)
-			if rows.Deletes(&cell) == c.passes || guessed != c.guessed {
-				t.Errorf("%+v, copied at offset %d: deleted %v, guessed %v", c, copied, rows.Deletes(&cell), guessed)
+			if rows.Deletes(&cell) == c.passes || certainty == rows.Unknown || (certainty == rows.Assumed) != c.guessed {
+				t.Errorf("%+v, copied at offset %d: deleted %v, certainty %v", c, copied, rows.Deletes(&cell), certainty)
 			}
 		}
 	}

@@ -74,7 +74,12 @@ func (s *slotRecords) convertVersion(name, encoded []byte, cell record.Cell) err
 	}
 	cell.Patch, cell.Values = nil, nil
 	if !rows.Deletes(&cell) || (hasValues && s.patching != nil && s.patching.KeepsFiltered) {
-		cell.SetPatch(s.convertPatch(&old, passed))
+		patch := s.convertPatch(&old, passed)
+		if rows.Deletes(&cell) && s.patching.Withholds {
+			patch.Time, patch.Offset = cell.Time, cell.Offset
+			s.patching.Withhold(patch)
+		}
+		cell.SetPatch(patch)
 	}
 	if exists && rows.Deletes(&cell) && cell.Patch == nil && s.patching != nil && s.patching.MarksFiltered {
 		cell.Patch = crdt.EmptyPatchHeader()
@@ -110,10 +115,11 @@ func (s *slotRecords) resolve(cell *record.Cell, p *crdt.Patch) (passed bool, er
 		return !rows.Deletes(cell), nil
 	}
 	resolved := *cell
-	if _, err := s.patcher.Resolve(&resolved); err != nil {
+	certainty, err := s.patcher.Resolve(&resolved)
+	if err != nil {
 		return false, err
 	}
-	if s.patching != nil && (!s.patching.resolves || p.Open() != nil) {
+	if s.patching != nil && (!s.patching.resolves || p.Open() != nil || rows.Deletes(cell) || certainty == rows.Unknown) {
 		return !rows.Deletes(&resolved), nil
 	}
 	*cell = resolved

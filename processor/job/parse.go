@@ -64,7 +64,7 @@ func parseAs(filename string, src []byte, v versions, what, members string, read
 	p.job.longExpressions = p.expressions.LongExpressions
 	p.job.makeRoom()
 	for _, s := range p.job.Stages() {
-		s.noteGuessedUnits()
+		s.noteChangeValues()
 	}
 	p.share()
 	return p.job, nil

@@ -39,7 +39,9 @@ func (p *parser) table(n *yaml.Node, m map[string]strict.Pair, what string, in *
 	case in.Table && in.Envelope == DebeziumWithDeletes:
 		p.Fail(e.Value, envelopes+"; a table always reads deletes", "%s.envelope is %s", what, e.Value.Value)
 	}
-	if (in.Envelope >= plan.Upsert || p.isPlainTable(m)) && !m["time"].Given() {
+	in.CommitTimed = in.Table && in.Envelope == Debezium && !m["time"].Given()
+	in.ByCommit = in.CommitTimed
+	if (in.Envelope >= plan.Upsert || p.isPlainTable(m) || in.CommitTimed) && !m["time"].Given() {
 		m["time"] = strict.Pair{Key: n, Value: &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: "$timestamp", Line: n.Line, Column: n.Column}}
 	}
 	p.keyFormat(m, what, in)

@@ -2,7 +2,6 @@ package job
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -147,37 +146,4 @@ func (s *scope) knowTime(is bool) {
 // keyIsTime reports whether a member of the key is a time in every source.
 func (p *parser) keyIsTime(i int) bool {
 	return lists.All(p.job.Inputs, func(in Input) bool { return i < len(in.Key) && in.Key[i] != nil && expr.Tree(in.Key[i]).Time })
-}
-
-// noteGuessedUnits finds the fields whose unit of time the stage tells by their size, where that may mistake a fine unit for a coarser one.
-// It also finds those that lose their microseconds.
-func (j *Job) noteGuessedUnits() {
-	for i := range j.Inputs {
-		in := &j.Inputs[i]
-		if !j.sqlNulls || !plan.HasImages(in.Envelope) {
-			continue
-		}
-		var eventTime string // which has milliseconds in any case
-		if in.Time.Field < len(in.Fields) {
-			eventTime = in.Fields[in.Time.Field].Name
-		}
-		nameOf := func(field *expr.Node) string { return strings.TrimPrefix(field.Name, in.As+".") }
-		note := func(fields *[]int, field *expr.Node) {
-			if f := slices.IndexFunc(in.Fields, func(f Field) bool { return f.Name == nameOf(field) }); f >= 0 && !slices.Contains(*fields, f) {
-				*fields = append(*fields, f)
-			}
-		}
-		j.hasPart(func(n *expr.Node) bool {
-			switch {
-			case isCall(n, "timestamp") && len(n.Args) == 1 && n.Args[0].Op == expr.Field && nameOf(n.Args[0]) != eventTime:
-				note(&in.CutTimes, n.Args[0])
-			case !isCall(n, "fit_time"):
-			case n.Args[1].Value.Text() == "ms":
-				note(&in.CutTimes, n.Args[0])
-			default:
-				note(&in.GuessedUnits, n.Args[0])
-			}
-			return false
-		})
-	}
 }

@@ -16,16 +16,24 @@ type Gate struct {
 	// Admits reports whether the operator may go past such a record. If it is nil, none is admitted.
 	Admits func(offset int64) bool
 	Recall fieldstats.Recall // may be nil
+	// Replicates says that other regions get the cells.
+	Replicates bool
 }
 
 // Guard makes Settle fail with an outcome.Halt at the records that a gate does not admit. Only an operator that observes its records
 // notices a field that vanishes.
 func (o *Operator) Guard(g Gate) { o.gate = &g }
 
+const undecided = "the filter reads a value that the update leaves out, so a row that it rejects could reach other regions: give the table " +
+	"REPLICA IDENTITY FULL, or make the job regional. Once the record is skipped, it counts, and is replicated"
+
 // inspect returns the outcome.Halt for a record that the gate stops, or nil.
 func (o *Operator) inspect(offset int64, l *evaluator.Result) error {
 	if l.Objection != "" {
 		return o.halt(offset, l.Objection)
+	}
+	if l.Undecided && o.gate != nil && o.gate.Replicates {
+		return o.halt(offset, undecided)
 	}
 	if l.Writer == nil || o.gate == nil || o.fieldStats == nil {
 		return nil

@@ -63,7 +63,7 @@ func New(stage *plan.Stage, source crdt.Source, layout decode.Layout, at crdt.Po
 		return nil, err
 	}
 	cells := stage.Cells()
-	o := &Operator{evaluator: k, input: &stage.Inputs[source.Input], event: k.FoldEvent(), table: newVersioner(stage, source),
+	o := &Operator{evaluator: k, input: &stage.Inputs[source.Input], event: k.FoldEvent(), table: newVersioner(stage, source, layout),
 		peak: stage.PeakFilterOf(int(source.Input)), ttl: stage.TTL, placed: stage.Keys().Placed,
 		window: cells.Window.Placer(cells.Lateness), source: &source, point: at}
 	if k.Keeps() {
@@ -111,7 +111,7 @@ func (o *Operator) Evaluate(r *log.Record) *evaluator.Result {
 // Settle finishes judging a record that was evaluated. It does the part that depends on earlier records: it advances the
 // watermark, decides whether the record is late, and moves the point.
 func (o *Operator) Settle(offset int64, l *evaluator.Result) (outcome.Decision, error) {
-	if offset < o.point.Offset || l.Decision.Unasked || l.Objection != "" || l.Writer != nil {
+	if offset < o.point.Offset || l.Decision.Unasked || l.Objection != "" || l.Undecided || l.Writer != nil {
 		if err := o.accept(offset, l); err != nil {
 			return outcome.Decision{}, err
 		}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/batch"
+	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/internal/evaluator"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
@@ -18,10 +19,14 @@ type versioner struct {
 	ownTimes bool       // see plan.HasOwnTimes
 	class    uint16     // of the source's slots
 	source   []byte     // scratch, for a rows.Revision or a rows.Place
+
+	withholding    *plan.Patching // nil unless the values of rejected rows are withheld
+	patch          crdt.Patch     // scratch for that,
+	header, values []byte         // and its encoding
 }
 
 // newVersioner returns nil for an input that is no table.
-func newVersioner(stage *plan.Stage, source crdt.Source) *versioner {
+func newVersioner(stage *plan.Stage, source crdt.Source, layout decode.Layout) *versioner {
 	in := &stage.Inputs[source.Input]
 	if !in.Table {
 		return nil
@@ -29,6 +34,9 @@ func newVersioner(stage *plan.Stage, source crdt.Source) *versioner {
 	t := &versioner{join: stage.Join(), ownTimes: plan.HasOwnTimes(in)}
 	if t.ownTimes {
 		t.class = rows.VersionClass(&source)
+	}
+	if p := stage.Patching(int(source.Input)); p != nil && p.Withholds && !layout.Private {
+		t.withholding = p
 	}
 	return t
 }
@@ -58,7 +66,10 @@ func (o *Operator) placeVersion(offset int64, l *evaluator.Result, before int64)
 	// A delete's time that is later than all before it is not that of the row which it deletes.
 	fresh := before != crdt.MinTime && o.version.Major > greatest && o.input.Envelope == plan.Upsert
 	o.version.Major = max(o.version.Major, greatest)
-	if fresh || !o.table.ownTimes {
+	if o.table.looksUp() {
+		o.followSnapshot()
+	}
+	if fresh || o.version.Follows || !o.table.ownTimes {
 		o.version.Since = o.version.Major
 		o.version.Logged = false
 	}
@@ -75,14 +86,17 @@ func (o *Operator) placeTick(time int64) {
 	o.version.Major, o.version.Since = rank, rank
 }
 
-// maxTwice bounds the bytes of a version that is kept twice, since both copies must fit in one Advance.
-const maxTwice = 7 << 20
+// These bound the bytes of a version that is kept several times, since all copies must fit in one Advance.
+const maxTwice, maxThrice = 7 << 20, 4 << 20
 
-// postponeLarge makes a version that is too large for an override hold only from that one's time. It returns the doubt for that, or "".
+// postponeLarge makes a version that is too large for its copies hold only from the latest of their times. It returns the doubt for that, or "".
 func (o *Operator) postponeLarge() (doubt string) {
 	v := &o.version
+	if v.Snapshot && evaluator.SizeOf(o.args)+len(v.Patch) > maxThrice {
+		v.Snapshot, doubt = false, "a snapshot's row has more than 4 MiB, so temporal joins find it only from the time of the snapshot"
+	}
 	if !o.table.looksUp() || v.Since >= v.Major || (v.Deletes && !v.Filtered) || evaluator.SizeOf(o.args)+len(v.Patch) <= maxTwice {
-		return ""
+		return doubt
 	}
 	v.Since = v.Major
 	return "a row of more than 7 MiB is out of order, so temporal joins find it only from the latest time in its partition"
@@ -166,13 +180,27 @@ func (o *Operator) versionCell() []byte {
 	if !deletes || (o.version.Filtered && o.rank != evaluator.OldKeyRank) {
 		c.Values, c.Patch = crdt.AppendValues(c.Values, o.args...), o.version.Patch
 	}
+	k.values = c.Values
+	if o.version.Filtered && o.rank != evaluator.OldKeyRank && o.table.withholding != nil {
+		o.table.withhold(&c)
+	}
 	if o.version.Marked && o.rank != evaluator.OldKeyRank && len(c.Patch) == 0 {
 		c.Patch = filteredMark
 	}
-	k.values = c.Values
 	c.Since = o.version.Since
 	k.cell = c.AppendTo(k.cell[:0], k.schema)
 	return k.cell
+}
+
+// withhold takes the values out of the cell of a rejected row.
+func (t *versioner) withhold(c *record.Cell) {
+	if c.ReadPatch(&t.patch) != nil { // it is the operator's own encoding
+		c.Patch, c.Values = nil, nil
+		return
+	}
+	t.withholding.Withhold(&t.patch)
+	t.header, t.values = t.patch.AppendHeader(t.header[:0]), crdt.AppendValues(t.values[:0], t.patch.Values()...)
+	c.Patch, c.Values = t.header, t.values
 }
 
 // filteredMark is the header of a version that Where rejects, if it keeps no values.

@@ -10,6 +10,13 @@ import (
 
 // This file has what Debezium's events don't tell.
 
+// FieldUnit is the unit of time in which a job reads a field, where the record has no schema.
+type FieldUnit struct {
+	Field    int
+	Unit     string // ms, us or ns
+	Declared bool   // otherwise the job only supposes it, by times.Fit
+}
+
 // SmallDigits is the Precision of an Integer that is a SMALLINT in its database. Only the items of arrays have it.
 const SmallDigits = 5
 
@@ -26,12 +33,9 @@ func (f *Field) LacksPlaceholder() bool {
 	return item.Type == Float || item.Type == Decimal || item.Type == Boolean || (item.Type == Integer && item.Precision == SmallDigits)
 }
 
-// LargeArray is the least number of items for which an array's null is taken as unchanged. PostgreSQL stores a value outside its row only
-// while that passes 2 kB, and the longest first. So it takes a smaller array only if the row has many more values of that size.
-const LargeArray = 32
-
-// KeepsLargeArrays reports whether a row keeps a large array of that kind through an update that has null for it, and no old row.
-func KeepsLargeArrays(in *Input) bool {
+// MayKeepArrays reports whether a table looks at such an array of its row, when an update has null for it, and no old row. If the
+// array was null, it stays so. Otherwise the row's value is unknown, unless its column has no nulls.
+func MayKeepArrays(in *Input) bool {
 	return in.Patches && in.DatabaseTypes && in.Envelope == Debezium
 }
 

@@ -74,7 +74,7 @@ func (s *Stage) crossing(input int) string {
 		parts = append(parts, "which of the filter's conditions a row meets")
 	}
 	if patching != nil && patching.KeepsFiltered {
-		parts = append(parts, "all that also of the rows that are filtered out")
+		parts = append(parts, "of the rows that are filtered out, only the key")
 	}
 	return "replicated to other regions from topic " + cmp.Or(in.CopyOf, in.Topic) + ": " + strings.Join(parts, "; ")
 }

@@ -18,7 +18,7 @@ const FieldsPin = "fields"
 //   - a time that is infinite, or out of range in its schema's unit, is none in any other unit;
 //   - a decimal may have a negative scale in its schema, and more than MaxPrecision digits in its column;
 //   - columns may have the DatabaseForms, and items may be smallints or special values;
-//   - a table keeps a large array that an update has as null; see KeepsLargeArrays.
+//   - a table tells an array that an update has as null from one that was null; see MayKeepArrays.
 const DatabaseTypesPin = "database_types"
 
 // MaxPrecision bounds the digits of a column of decimals without that pin, and its places in any case.

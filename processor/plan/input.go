@@ -73,7 +73,8 @@ type Input struct {
 	// its partition.
 	Halts bool
 	// ByCommit says that a change counts at the time at which its database has committed it, if its envelope tells.
-	ByCommit bool
+	// CommitTimed says that this is so because the table names no time.
+	ByCommit, CommitTimed bool
 	// FiltersRepeats says that the job keeps the transactions of the input's database whole. Tallies says that the input is of the TallyStage.
 	FiltersRepeats, Tallies bool
 	// KeepsPositions says that versions and points have the positions of Debezium's changes in their database's log, as from format 20 on.
@@ -82,8 +83,10 @@ type Input struct {
 	Clock bool
 	// VersionsByTime says of a plain table that the version with the latest time wins, wherever it stands in the log.
 	VersionsByTime bool
-	// GuessedUnits are the Fields that times.Fit reads as microseconds or finer, unless they are too small for that.
-	GuessedUnits []int
+	// Units has the Fields of changes that expressions read as numbers of a unit of time.
+	Units []FieldUnit
+	// NamesPlaceholder says that an expression has Debezium's placeholder as a literal, and so deals with it.
+	NamesPlaceholder bool
 	// CutTimes are the Fields of changes that are read as times of milliseconds. Only a doubt depends on them.
 	CutTimes []int
 
@@ -318,7 +321,11 @@ func (in *Input) describeTopic(d *description, prefix string) {
 	in.CSV.describe(d, prefix)
 	in.describeRecord(d, prefix)
 	in.describeReading(d, prefix)
-	d.meaning(prefix+"time", "%q %q %q", in.timeName(), in.Time.Unit, in.Time.Layout)
+	time := in.timeName()
+	if in.CommitTimed {
+		time = EnvelopePrefix + "source.ts_ms or " + time
+	}
+	d.meaning(prefix+"time", "%q %q %q", time, in.Time.Unit, in.Time.Layout)
 	if in.Time.Zone != "" {
 		d.meaning(prefix+"time.zone", "%s", in.Time.Zone)
 	}

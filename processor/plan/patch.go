@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/processor/expr"
@@ -28,7 +29,7 @@ func MayPatch(in Input) bool {
 type Patching struct {
 	Kept       []*expr.Program
 	Operands   []int // the Fields that are needed for that, unless they are among Kept
-	Arrays     []int // the Fields that may have doubtful gaps; see KeepsLargeArrays
+	Arrays     []int // the Fields that may have doubtful gaps; see MayKeepArrays
 	Conditions []Condition
 	Where      *expr.Program // over the outcomes of Conditions; nil without any
 	// Reads has by item the Fields that it is made of, and WhereReads those of the input's Where.
@@ -40,6 +41,8 @@ type Patching struct {
 	// MarksFiltered says that a version which Where rejects can be told from a delete. KeepsFiltered says that it also keeps its items,
 	// since a later one may pass, and need them.
 	MarksFiltered, KeepsFiltered bool
+	// Withholds says that those items would leave their region, so that only what Withhold leaves of them is stored.
+	Withholds bool
 }
 
 // Patching returns nil for an input that has no Patches.
@@ -60,8 +63,8 @@ func (s *Stage) Patching(input int) *Patching {
 			needed = append(needed, reads...)
 		}
 	}
-	for f := range in.Fields { // a reader must see whether it was large
-		if KeepsLargeArrays(in) && in.Fields[f].LacksPlaceholder() && p.Omissible[f] {
+	for f := range in.Fields { // a reader must see whether it was null
+		if MayKeepArrays(in) && in.Fields[f].LacksPlaceholder() && p.Omissible[f] {
 			p.Arrays, needed = append(p.Arrays, f), append(needed, f)
 		}
 	}
@@ -74,11 +77,28 @@ func (s *Stage) Patching(input int) *Patching {
 	if in.Where != nil {
 		p.WhereReads = expr.Slots(in.Where)
 		p.MarksFiltered, p.KeepsFiltered = in.KeepsDeletes, in.KeepsDeletes && in.Envelope == Debezium
+		p.Withholds = p.KeepsFiltered && !s.Plan.Scope.Regional
 	}
 	if p.mayOmit(p.WhereReads) {
 		p.splitWhere(in)
 	}
 	return p
+}
+
+// Withhold takes the values out of a version that Where rejects, and leaves the outcomes of its conditions. Each value becomes a gap
+// that the version itself closes, so a later one that needs it knows that it is lost. A value that the version leaves unchanged stays
+// a gap, which a row that has passed before may fill.
+func (p *Patching) Withhold(patch *crdt.Patch) {
+	for item := range min(len(p.Kept)+len(p.Operands), len(patch.Items)) {
+		at, isGap := slices.BinarySearchFunc(patch.Gaps, item, func(g crdt.Gap, item int) int { return g.Item - item })
+		if isGap {
+			continue
+		}
+		patch.Items[item] = crdt.Null()
+		if p.mayOmit(p.Reads[item]) && !p.Mixed[item] {
+			patch.Gaps = slices.Insert(patch.Gaps, at, crdt.Gap{Item: item, Closed: true, Time: patch.Time, Offset: patch.Offset})
+		}
+	}
 }
 
 func (p *Patching) mayOmit(fields []int) bool {

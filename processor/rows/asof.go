@@ -28,7 +28,7 @@ type VersionReader struct {
 
 // NewVersionReader returns a reader of the store of a lookup's Scanner. Errors and caveats go to that.
 func NewVersionReader(in *Scanner) *VersionReader {
-	return &VersionReader{in: in, table: in.body.Join.Table, logTimed: plan.TimedByLog(&in.stage.Inputs[1])}
+	return &VersionReader{in: in, table: in.body.Join.Table, logTimed: plan.TimedByLog(&in.stage.Inputs[1]) && !in.stage.Inputs[1].ByCommit}
 }
 
 // AsOf sets Current to a key's row as of a time, and returns since when it is so: the time of its newest slot, or of the truncate that has

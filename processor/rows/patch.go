@@ -23,28 +23,39 @@ type Patcher struct {
 // NewPatcher returns the Patcher of one of a stage's inputs.
 func NewPatcher(stage *plan.Stage, input int) Patcher { return Patcher{stage: stage, input: input} }
 
-// Resolve makes a version's cell a plain one with its final values, or a delete if the input's Where rejects these. unknown says that
-// the version leaves a value unchanged which no earlier one has given it.
-func (p *Patcher) Resolve(c *record.Cell) (unknown bool, err error) {
+// Certainty says how far a version's final values are known.
+type Certainty uint8
+
+// The certainties.
+const (
+	Known Certainty = iota
+	// Assumed says that the filter reads a value from before a changed job stored it, and so keeps its last outcome.
+	Assumed
+	// Unknown says that the version leaves out a value which the row or its filter needs, and which no earlier one tells.
+	Unknown
+)
+
+// Resolve makes a version's cell a plain one with its final values, or a delete if the input's Where rejects these.
+func (p *Patcher) Resolve(c *record.Cell) (_ Certainty, err error) {
 	if c.Patch == nil || Deletes(c) {
 		c.Patch = nil
-		return false, nil
+		return Known, nil
 	}
 	err = c.ReadPatch(&p.patch)
 	c.Patch = nil
 	if err != nil || len(p.patch.Gaps) == 0 {
-		return false, err
+		return Known, err
 	}
 	if err := p.loadFields(); err != nil {
-		return false, err
+		return Known, err
 	}
-	p.clearSmallArrays()
-	unknown = slices.ContainsFunc(p.patch.Gaps, func(g crdt.Gap) bool { return !g.Filled && !g.Optional })
-	accepted, guessed := p.accepts()
-	unknown = unknown || guessed
+	accepted, certainty := p.accepts()
 	if !accepted {
 		MakeDelete(c)
-		return unknown, nil
+		return certainty, nil
+	}
+	if slices.ContainsFunc(p.patch.Gaps, p.isUnknown) {
+		certainty = Unknown
 	}
 	for i, kept := range p.plan.Kept {
 		if p.plan.Mixed[i] && p.hasGap(p.plan.Reads[i]) {
@@ -52,58 +63,43 @@ func (p *Patcher) Resolve(c *record.Cell) (unknown bool, err error) {
 		}
 	}
 	c.Values = crdt.AppendValues(nil, p.patch.Values()...)
-	return unknown, nil
+	return certainty, nil
 }
 
-// clearSmallArrays gives doubtful gaps the update's own values, where none of their arrays was large: those have been set to null.
-func (p *Patcher) clearSmallArrays() {
-	var large []int
-	for _, f := range p.plan.Arrays {
-		g := p.patch.Gap(p.plan.ItemOf[f])
-		switch {
-		case g == nil || !g.Doubtful:
-		case !g.Filled || isLarge(p.fields[f]): // one that no version has stored may have been too large for that
-			large = append(large, f)
-		default:
-			p.fields[f] = crdt.Null()
-		}
+// isUnknown reports whether a gap's item is. A doubtful one is known only if its arrays were null, so that both readings agree.
+func (p *Patcher) isUnknown(g crdt.Gap) bool {
+	if !g.Doubtful {
+		return !g.Filled && !g.Optional
 	}
-	for i := range p.patch.Gaps {
-		g := &p.patch.Gaps[i]
-		if g.Doubtful && !slices.ContainsFunc(p.plan.Reads[g.Item], func(f int) bool { return slices.Contains(large, f) }) {
-			p.patch.Items[g.Item], g.Filled = g.Fallback, false
-		}
-	}
+	return slices.ContainsFunc(p.plan.Reads[g.Item], func(f int) bool {
+		array := p.patch.Gap(p.plan.ItemOf[f])
+		return array != nil && array.Doubtful && (!array.Filled || !p.fields[f].IsNull())
+	})
 }
 
-func isLarge(array crdt.Value) bool {
-	items := 0
-	for range array.Items() {
-		if items++; items == plan.LargeArray {
-			return true
-		}
-	}
-	return false
-}
-
-// accepts evaluates the input's Where, unless the worker could. guessed says that the outcome of a condition is not known.
-func (p *Patcher) accepts() (accepted, guessed bool) {
+// accepts evaluates the input's Where, unless the worker could.
+func (p *Patcher) accepts() (accepted bool, certainty Certainty) {
 	if !slices.ContainsFunc(p.plan.Conditions, func(c plan.Condition) bool { return p.patch.Gap(c.Item) != nil }) {
-		return true, false
+		return true, Known
 	}
 	p.truths = p.truths[:0]
 	for _, c := range p.plan.Conditions {
 		truth, assumed := plan.Truth(p.patch.Items[c.Item])
-		if gap := p.patch.Gap(c.Item); gap != nil && gap.Filled && c.Joint {
-			assumed = slices.ContainsFunc(p.plan.Reads[c.Item], p.lacks)
-			if !assumed {
+		switch gap, reads := p.patch.Gap(c.Item), p.plan.Reads[c.Item]; {
+		case gap == nil:
+		case p.isUnknown(*gap), c.Joint && !gap.Optional && slices.ContainsFunc(reads, func(f int) bool { return p.plan.ItemOf[f] < 0 }):
+			certainty = Unknown
+		case gap.Filled && c.Joint:
+			if assumed = slices.ContainsFunc(reads, p.lacks); !assumed {
 				truth = plan.Outcome(c.Program.Eval(p.fields))
 			}
 		}
-		p.truths, guessed = append(p.truths, truth), guessed || assumed
+		if p.truths = append(p.truths, truth); assumed {
+			certainty = max(certainty, Assumed)
+		}
 	}
 	v, err := p.plan.Where.Eval(p.truths)
-	return err == nil && v == crdt.Bool(true), guessed
+	return err == nil && v == crdt.Bool(true), certainty
 }
 
 // lacks reports whether a field's value is unknown. An inherited null may be from before the job stored the field.
@@ -148,8 +144,8 @@ func (p *Patcher) resolveIn(span *Span, end int64, c *record.Cell) error {
 	if c.Patch == nil {
 		return nil
 	}
-	unknown, err := p.Resolve(c)
-	if unknown {
+	certainty, err := p.Resolve(c)
+	if certainty != Known {
 		span.Note(UnknownValue, end)
 	}
 	return err

@@ -29,6 +29,9 @@ var synonyms = map[string]string{
 
 // ownType returns a declared type under the name that expressions know it by.
 func (s *source) ownType(t sql.Type) sql.Type {
+	if t.Name == "datetime" && t.Args == nil && s.readsDebezium() { // MySQL's has whole seconds, which Debezium writes as milliseconds
+		t.Args = []int{3}
+	}
 	t.Name = cmp.Or(synonyms[t.Name], t.Name)
 	switch {
 	case t.Parts != nil:

@@ -29,6 +29,8 @@ func (s *source) setTime(w *sql.Watermark) error {
 			unit.value = "us"
 		}
 		clock.parts = slices.Replace(clock.parts, 0, 1, formula(w.Column, "of", scalar.Pack(c.Expr)), unit)
+	} else if len(clock.parts) == 1 && w == nil && s.create.Key != nil && s.readsDebezium() { // its default is the time of the commit
+		s.node.parts = s.node.parts[1:]
 	} else if len(clock.parts) == 1 {
 		s.node.parts[0] = text(clock.parts[0], "time", s.time)
 	}

@@ -278,8 +278,9 @@ func (s *source) timeColumn(def sql.ColumnDef, field string) *column {
 	return c
 }
 
-// debeziumUnit returns the unit in which Debezium's JSON most likely has a column of times, or "" for any other column and for the event
-// time. It is sure of a precision finer than milliseconds that time.unit does not contradict: a coarser column may be one of days.
+// debeziumUnit returns the unit in which Debezium's JSON has a column of times, or "" for any other column and for the event time. It is
+// sure of a declared precision that time.unit does not contradict, and else of time.unit. Without either, the database may be
+// PostgreSQL, whose default is microseconds, or MySQL.
 func (s *source) debeziumUnit(def sql.ColumnDef) (unit string, sure bool) {
 	option := func(of *node, name string) string { return cmp.Or(of.part(name), new(node)).value }
 	declared := option(s.clock, "unit")
@@ -288,16 +289,34 @@ func (s *source) debeziumUnit(def sql.ColumnDef) (unit string, sure bool) {
 		return "", false
 	case def.Name.Text == s.watermarked, declared == "s", option(s.clock, "layout") != "", option(s.clock, "zone") != "":
 		return "", false
+	case ofEnvelope(def):
+		return cmp.Or(declared, "ms"), true
+	case s.eventTimeOwnsUnit():
+		declared = ""
+	}
+	switch {
 	case len(def.Type.Args) == 0:
-		return cmp.Or(declared, "us"), false
+		return cmp.Or(declared, "us"), declared != ""
 	case def.Type.Args[0] <= 3:
-		return "ms", false
+		return "ms", true
 	case def.Type.Args[0] <= 6:
 		unit = "us"
 	default:
 		unit = "ns"
 	}
 	return unit, declared == "" || declared == unit
+}
+
+// eventTimeOwnsUnit reports whether time.unit may be meant for the event time alone, which is metadata, or has a precision of its own.
+func (s *source) eventTimeOwnsUnit() bool {
+	return slices.ContainsFunc(s.create.Columns, func(def sql.ColumnDef) bool {
+		return ofEnvelope(def) || (def.Name.Text == s.watermarked && (def.Metadata != nil || len(def.Type.Args) > 0))
+	})
+}
+
+// ofEnvelope reports whether a column is a time in milliseconds of Debezium's envelope.
+func ofEnvelope(def sql.ColumnDef) bool {
+	return strings.HasPrefix(def.Name.Written, "$envelope.") && strings.HasSuffix(def.Name.Written, "ts_ms")
 }
 
 // timeOfDayUnit returns the unit of the numbers in a column of type TIME, or "" if it would be a guess.

@@ -1,21 +1,17 @@
 package times
 
-// Bounds of the numbers that Fit takes for each unit.
-const (
-	fitDays   = 3e6  // all dates up to the year 9999; as milliseconds, 50 minutes
-	fitMillis = 5e12 // up to 2128; as microseconds, 58 days
-)
+// maxDays is above the number of every date up to the year 9999. As milliseconds, it is 50 minutes.
+const maxDays = 3e6
 
-// Fit returns the microseconds of a number of ms, us or ns since 1970. Where that unit gives a time at the very start of 1970 it takes a
-// coarser one, down to days, and where it gives none in the years 1 to 9999 a finer one. Debezium writes all of these in one row.
+// Fit returns the microseconds of a number of ms, us or ns since 1970. Where that unit gives no time in the years 1 to 9999, it takes the
+// next finer one that does. In place of ms, it takes days where those give one.
 func Fit(n int64, unit string) (us int64, ok bool) {
-	within := func(bound int64) bool { return -bound < n && n < bound }
 	switch {
-	case within(fitDays):
+	case unit == "ms" && FitsCoarser(n, unit):
 		us = n * 24 * 3600 * 1e6
-	case within(fitMillis), unit == "ms" && InRange(n):
+	case unit == "ms" && InRange(n):
 		us = n * 1000
-	case within(1000 * fitMillis), unit != "ns" && InRange(n/1000):
+	case unit != "ns" && InRange(n/1000):
 		us = n
 	default:
 		us = FloorDiv(n, 1000)
@@ -23,11 +19,17 @@ func Fit(n int64, unit string) (us int64, ok bool) {
 	return us, InRange(FloorDiv(us, 1000))
 }
 
-// FitsCoarser reports whether Fit takes a number of microseconds for one of a coarser unit.
-func FitsCoarser(n int64) bool { return n != 0 && -fitMillis < n && n < fitMillis }
-
-// FitsDays reports whether Fit takes a number for one of days, where that matters.
-func FitsDays(n int64) bool { return n != 0 && -fitDays < n && n < fitDays }
+// FitsCoarser reports whether a number of ms, us or ns is another time in the years 1 to 9999 if it counts the next coarser unit. That of
+// ms is days.
+func FitsCoarser(n int64, unit string) bool {
+	switch unit {
+	case "ms":
+		return n != 0 && -maxDays < n && n < maxDays
+	case "us":
+		return n != 0 && InRange(n)
+	}
+	return n != 0 && InRange(n/1000)
+}
 
 // IsFarDate reports whether a date's number counts days beyond the years 1 to 9999. Kafka Connect's dates have 32 bits, and Debezium
 // writes infinity as one of them. A midnight in milliseconds is taken for that.

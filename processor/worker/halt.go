@@ -26,6 +26,8 @@ func (t *task) gate(ctx context.Context, s *source) batcher.Gate {
 	return batcher.Gate{
 		Admits: func(offset int64) bool { return offset < s.furthest.Offset || t.f.admits(s.ID, offset) },
 		Recall: func(offset int64) []*evaluator.Result { return t.recall(ctx, s, offset) },
+
+		Replicates: t.f.w.config.Replicated && !t.f.job.Scope.Regional,
 	}
 }
 

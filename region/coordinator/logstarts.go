@@ -24,7 +24,7 @@ func (c *Coordinator) LogStarts(ctx context.Context, topics []string) (*peerv1.L
 	out := &peerv1.LogStartsResponse{}
 	var fetching errgroup.Group
 	fetching.SetLimit(fetchesAtOnce)
-	if topics = lists.Filter(topics, func(topic string) bool { return known[topic].Partitions > 0 }); topics == nil {
+	if topics = lists.Filter(topics, func(topic string) bool { return known[topic].Partitions > 0 && !known[topic].OnlyCompacted }); topics == nil {
 		return out, nil
 	}
 	spans, err := c.o.Logs.Spans(ctx, topics...)

@@ -363,7 +363,7 @@ func (c *Coordinator) checkInLog(parent context.Context, j *plan.Plan, before []
 	}
 	writers := c.writersFor(j, before...)
 	warnings = slices.Concat(warnings, writers.formWarnings(j), writers.duplicateWarnings(j))
-	warnings = slices.Concat(warnings, tooFewPartitions(j, known, c.o.Shards.Shards(), c.o.Region), c.tableWarnings(ctx, j, known))
+	warnings = slices.Concat(warnings, tooFewPartitions(j, known, c.o.Shards.Shards(), c.o.Region))
 	warnings = slices.Concat(c.topicWarnings(ctx, j, known), ofCopies, warnings)
 	unkept, err := c.checkDeadLetters(parent, j)
 	return append(warnings, unkept...), err

@@ -110,36 +110,3 @@ func withCopies(j *plan.Plan, known map[string]log.Topic) map[string]log.Topic {
 	}
 	return known
 }
-
-// tableWarnings tells a job's author of tables that will lack rows.
-func (c *Coordinator) tableWarnings(ctx context.Context, j *plan.Plan, known map[string]log.Topic) (warnings []string) {
-	for _, in := range j.UserSources() {
-		if c.hasTable(j.Name, in.Topic) {
-			continue
-		}
-		topic := in.Topic
-		if in.CopyOf != "" && known[topic].Partitions == 0 {
-			topic = in.CopyOf
-		}
-		if !in.Table || known[topic].Partitions == 0 {
-			continue
-		}
-		spans, _ := c.o.Logs.Spans(ctx, topic) // Describe has answered, and the coordinator tells of a log that does not
-		if slices.ContainsFunc(slices.Collect(maps.Values(spans)), func(s log.Span) bool { return s.Start > 0 }) {
-			warnings = append(warnings, LostRows(topic, c.o.Region))
-		}
-	}
-	return warnings
-}
-
-// LostRows is the warning of a table whose topic had lost records in a region before the job began.
-func LostRows(topic string, region crdt.RegionID) string {
-	return fmt.Sprintf("topic %s has lost its first records in %s: the table lacks the rows that were not written again since", topic, region)
-}
-
-// hasTable reports whether a running job reads a topic as a table. A change of that job keeps the rows, or says why it can't.
-func (c *Coordinator) hasTable(name, topic string) bool {
-	e, _ := c.registry().Serving(name)
-	g := c.o.Shards.State(0).Generation(e.Generation)
-	return g != nil && slices.ContainsFunc(g.Plan.Sources(), func(in plan.Input) bool { return in.Table && in.Topic == topic })
-}

@@ -56,7 +56,7 @@ func TestACompactedTopicIsReadThroughACopyThatTheRegionMakes(t *testing.T) {
 		t.Errorf("without a copy: %v", err)
 	}
 	j := tableJob(t, "topic: users, copy: all-users, envelope: upsert, key: [id]")
-	if warnings, err := f.c.Check(t.Context(), j); err != nil || len(warnings) != 1 || !strings.Contains(warnings[0], "users has lost its first records") {
+	if warnings, err := f.c.Check(t.Context(), j); err != nil || len(warnings) > 0 {
 		t.Errorf("with a copy: %q, %v", warnings, err)
 	}
 	id := f.enter(j)

@@ -36,7 +36,13 @@ func (s *Server) logStarts(ctx context.Context, j *plan.Plan, without []crdt.Reg
 	defer cancel()
 	st := s.o.Router.State(0)
 	regions := lists.Filter(st.Members(s.o.Router.Replica(0).Config()), j.Scope.RunsIn)
-	in := &peerv1.LogStartsRequest{Hello: workflow.HelloOf(s.o.Config, s.o.Region), Topics: lists.Map(j.UserSources(), func(in plan.Input) string { return in.Topic })}
+	in := &peerv1.LogStartsRequest{Hello: workflow.HelloOf(s.o.Config, s.o.Region)}
+	for _, source := range j.UserSources() {
+		in.Topics = append(in.Topics, source.Topic)
+		if source.CopyOf != "" && source.Halts {
+			in.Topics = append(in.Topics, source.CopyOf)
+		}
+	}
 	for i, answer := range workflow.Each(regions, workflow.All, func(region crdt.RegionID) (out *peerv1.LogStartsResponse, err error) {
 		if st.Missed(region) || slices.Contains(without, region) {
 			return nil, nil

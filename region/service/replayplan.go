@@ -115,7 +115,7 @@ func (a replayAsk) copies(start int64) bool {
 	if a.inherits && !a.job.Needs().Owner {
 		same = same || old.Plan.From(start).SameCells(a.job.From(start))
 	}
-	if a.in.FromMs != nil || len(changes) == 0 || !same || len(a.reg.VerdictsOf(old.ID)) > 0 {
+	if a.in.FromMs != nil || len(changes) == 0 || !same || a.reg.HasCases(old.ID) {
 		return false
 	}
 	if a.corrects() || !old.Plan.SamePeakFilters(a.job) || a.reg.Inheritance(old.ID).Inputs != nil {

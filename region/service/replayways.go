@@ -63,6 +63,7 @@ func (c replayCall) change(ctx context.Context, a replayAsk, l registry.Lineage,
 		State: c.o.Router.State(0), Serving: a.serving, Job: a.job, Start: g.ReadsFrom(),
 		KeepState: c.in.GetKeepState(), Reread: c.in.FromMs != nil || (len(changes) == 0 && !c.in.GetKeepState()), OldRules: a.corrects(),
 		Without: regions(c.in.GetThenSwitch().GetWithout()), Dropped: regions(c.in.GetThenSwitch().GetDropHistory()),
+		AcceptsMissingHistory: c.in.GetAcceptMissingHistory(),
 	}
 	switch {
 	case a.job.Needs().Owner:

@@ -17,7 +17,6 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/coordinator"
 	"github.com/watershed-db/watershed/region/internal/read"
 	"github.com/watershed-db/watershed/region/internal/redact"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -52,10 +51,7 @@ func (s jobService) begin(ctx context.Context, j *plan.Plan, found *findings) er
 	if s.pipes || s.replay {
 		return nil
 	}
-	if e, runs := reg.Serving(j.Name); runs {
-		if e.Meaning == j.Meaning() { // another caller may have started it, with a copy, since the coordinator looked
-			found.warnings = withoutLostRows(found.warnings, j.UserSources(), s.o.RegionID())
-		}
+	if _, runs := reg.Serving(j.Name); runs {
 		return nil
 	}
 	if slices.ContainsFunc(j.SourceMap().Upstreams(), func(name string) bool { return slices.Contains(s.replayed, name) }) {
@@ -67,7 +63,7 @@ func (s jobService) begin(ctx context.Context, j *plan.Plan, found *findings) er
 			upstreams = append(upstreams, reg.LineageOf(e))
 		}
 	}
-	if upstreams == nil && !slices.ContainsFunc(j.UserSources(), func(in plan.Input) bool { return in.Table }) {
+	if upstreams == nil && !slices.ContainsFunc(j.UserSources(), func(in plan.Input) bool { return in.Halts }) {
 		return nil
 	}
 	c := ways.Change{State: s.o.Router.State(0), Job: j, Start: j.FirstWindow(j.Start.Resolve(time.Now().UnixMilli()))}
@@ -75,42 +71,38 @@ func (s jobService) begin(ctx context.Context, j *plan.Plan, found *findings) er
 	b, err := s.bestBeginning(ctx, c, upstreams)
 	if err != nil && j.SourceMap().Linked() {
 		return err
-	} else if err != nil { // a single file has always been accepted
+	} else if err != nil { // a single file has the whole query, so it needs no copy
 		b = beginning{warnings: []string{"it reads its topics, since no copy of a running view could be planned: " + status.Convert(err).Message()}}
+	}
+	if b.copied == nil && b.missing == "" {
+		b.missing = c.MissingRows()
+	}
+	if upstreams == nil && c.Silent != nil {
+		b.warnings = append(b.warnings, unknownStarts(c.Silent))
 	}
 	if b.missing != "" {
 		b.warnings = append(b.warnings, b.missing)
 	}
-	if b.missing != "" && j.SourceMap().Linked() && !s.acceptsMissingHistory {
-		b.refusal = router.WithReason(codes.FailedPrecondition, reasonMissingHistory, "%s. Use only what that view stores, or write the records again "+
-			"as a Debezium snapshot does. To start without that history, add --accept-missing-history", b.missing)
+	if b.missing != "" && !s.acceptsMissingHistory {
+		b.refusal = b.refuse(upstreams != nil)
 	}
 	found.beginning = b
-	found.warnings = append(b.withLostRows(found.warnings, c, s.o.RegionID()), b.warnings...)
+	found.warnings = append(found.warnings, b.warnings...)
 	return nil
 }
 
-// withLostRows returns the coordinator's warnings, which know only this region's Kafka and no copy, with those of all regions' tables.
-func (b beginning) withLostRows(warnings []string, c ways.Change, self crdt.RegionID) []string {
-	for _, in := range lists.Filter(c.Job.UserSources(), func(in plan.Input) bool { return in.Table }) {
-		if slices.Contains(b.copied, in.Topic) || b.missing != "" {
-			warnings = withoutLostRows(warnings, []plan.Input{in}, self)
-			continue
-		}
-		for _, start := range c.Starts {
-			if start.Log.Topic == in.Topic {
-				warnings = union(warnings, []string{coordinator.LostRows(in.Topic, start.Log.Region)})
-			}
-		}
+// refuse returns the error for a beginning that lacks history.
+func (b beginning) refuse(readsView bool) error {
+	remedy := "Write"
+	if readsView {
+		remedy = "Use only what that view stores, or write"
 	}
-	return warnings
+	return router.WithReason(codes.FailedPrecondition, reasonMissingHistory, "%s. %s the records again, as a Debezium snapshot does. "+
+		"Then, or to start without that history, add --accept-missing-history", b.missing, remedy)
 }
 
-// withoutLostRows returns the coordinator's warnings, except those of what this region's Kafka has deleted of some inputs.
-func withoutLostRows(warnings []string, inputs []plan.Input, self crdt.RegionID) []string {
-	return lists.Filter(warnings, func(w string) bool {
-		return !slices.ContainsFunc(inputs, func(in plan.Input) bool { return w == coordinator.LostRows(in.Topic, self) })
-	})
+func unknownStarts(silent []crdt.RegionID) string {
+	return "it reads topics from their start, and it is not known what those retain in " + strings.Join(lists.Strings(silent), ", ")
 }
 
 // bestBeginning chooses the upstream that leaves the fewest inputs without their history, and then gives the most.
@@ -187,7 +179,7 @@ func (s *Server) beginningBy(c ways.Change, inputs []ways.Input) (b beginning) {
 		}
 	}
 	if len(b.copied) < len(inputs) && c.Silent != nil {
-		b.warnings = append(b.warnings, "it reads topics from their start, and it is not known what those retain in "+strings.Join(lists.Strings(c.Silent), ", "))
+		b.warnings = append(b.warnings, unknownStarts(c.Silent))
 	}
 	if b.copied == nil {
 		return b
@@ -244,7 +236,7 @@ func historyWarnings(st *shard.State, g *shard.Generation) (warnings []string) {
 				continue
 			}
 			if in.Table {
-				warnings = union(warnings, []string{coordinator.LostRows(in.Topic, origin)})
+				warnings = union(warnings, []string{fmt.Sprintf("topic %s has lost its first records in %s: the table lacks the rows that were not written again since", in.Topic, origin)})
 			} else if totalsOfView && l.Generations[0].Start == crdt.MinTime {
 				warnings = union(warnings, []string{fmt.Sprintf("topic %s had lost its first records in %s when the job began: its rows lack them", in.Topic, origin)})
 			}

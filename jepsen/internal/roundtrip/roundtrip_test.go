@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -72,6 +73,8 @@ func (s *source) copyToTablesAndTopic(t *testing.T, d *deployment) {
 		t.Fatalf("%v: %s", err, s.warnings)
 	}
 
+	s.skipReported(t, d, name)
+
 	pg, my := postgresDatabase{d.postgres}, mysqlDatabase{d.mysql}
 	s.compare(t, "its twin", s.table.columns, func() rows { return s.read(t, "twin") })
 	s.compare(t, "PostgreSQL", s.table.columns, func() rows { return pg.read(t, name) })
@@ -86,6 +89,22 @@ func (s *source) copyToTablesAndTopic(t *testing.T, d *deployment) {
 		return inTopic
 	})
 	d.checkNothingToRepair(t, name)
+}
+
+// skipReported lets a job go past the changes with values that Watershed can't hold, at the first of which it must stop.
+func (s *source) skipReported(t *testing.T, d *deployment, job string) {
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	last := strconv.Itoa(len(s.table.samples) - 1)
+	for {
+		out, err := d.command(t, "", "source", "skip", "local/"+s.topic+"/0", "--job", job, "--offset", last, "--endpoint", d.Endpoint)
+		if err == nil {
+			return
+		}
+		if !clock.Sleep(ctx, time.Second) {
+			t.Fatalf("job %s does not stop at a value that it can't hold: %s", job, out)
+		}
+	}
 }
 
 // checkNothingToRepair shows that each sink reads its values back as it writes them.

@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/recordformat"
+	"github.com/watershed-db/watershed/internal/special"
 	"github.com/watershed-db/watershed/internal/unicode15"
 	"github.com/watershed-db/watershed/processor/decimal"
 	"github.com/watershed-db/watershed/processor/decode"
@@ -252,7 +253,7 @@ func (c *conversion) spelled(v crdt.Value) crdt.Value {
 		return crdt.Unusable("base64 without a scale (declare it as a decimal under columns)")
 	case c.texts == plan.AsBase64:
 		return decode.Base64Decimal(s, c.column.Scale)
-	case s == decode.Placeholder:
+	case s == special.Placeholder:
 		return crdt.Unusable("Debezium's placeholder (the table needs REPLICA IDENTITY FULL)")
 	case c.ambiguous && isBase64(s):
 		return crdt.Unusable(unicode15.Sprintf("%.24q, maybe a decimal in base64 (say %s)", s,

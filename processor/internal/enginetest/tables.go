@@ -48,6 +48,7 @@ type Versions struct {
 	Job     *job.Job
 	Input   uint16 // that is read next
 	Life    uint32 // the incarnation of its topic
+	Private bool   // as in decode.Layout
 	Schemas Numbered
 	Deltas  []crdt.Delta
 	told    []string // the outcomes other than counted, with their reasons
@@ -88,7 +89,7 @@ func (v *Versions) Fold(region crdt.RegionID, records []log.Record, size int) (t
 	feed, source := batcher.New(stage.Plan, crdt.GenerationID{}, region, shards), crdt.Source{Input: v.Input, Region: region, Topic: in.Topic, Incarnation: v.Life}
 	layout := input.DeclaredLayout(in)
 	layout.Writers = v.Schemas
-	layout.Deployment = "shop"
+	layout.Deployment, layout.Private = "shop", v.Private
 	_, err := feed.Add(source, layout, slices.Repeat([]crdt.Point{crdt.FirstPoint(source, 0)}, shards))
 	v.Check(err)
 	reader, err := feed.Reader(source)

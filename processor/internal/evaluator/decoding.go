@@ -16,14 +16,10 @@ func (k *Evaluator) see(r *log.Record, l *Result) error {
 	if err := k.view.See(r, k.row, &l.Written); err != nil {
 		return err
 	}
-	if k.patcher != nil {
-		k.findPlaceholders(r.Value)
+	if err := k.checkChange(r.Value); err != nil {
+		return err
 	}
-	nullArrays := k.view.NullArrays(k.input, k.row, r.Value)
-	if k.patcher != nil {
-		k.omitArrays(nullArrays)
-	}
-	k.view.DoubtChange(k.input, k.row, r.Value, k.patcher != nil, nullArrays)
+	k.view.DoubtChange(k.input, k.row, r.Value)
 	return nil
 }
 

@@ -141,6 +141,7 @@ func (k *Evaluator) Evaluate(r *log.Record, l *Result) {
 // evaluate is Evaluate, and keeps the lists of earlier records.
 func (k *Evaluator) evaluate(r *log.Record, l *Result) {
 	l.Moves, l.Lead, l.States, l.Taken, l.Made, l.Writer, l.Objection = false, 0, nil, 0, nil, nil, ""
+	l.Undecided = false
 	l.Early = k.input.Startup.Mode == plan.FromTimestamp && r.Timestamp != log.NoTimestamp && r.Timestamp < k.input.Startup.Timestamp
 	if k.unhashed {
 		l.Decision = k.judgeAsMeant(r, l)

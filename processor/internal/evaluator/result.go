@@ -30,6 +30,8 @@ type Result struct {
 	Height   uint64   // of an input with a plan.PeakFilter
 	Position Position // of a counted record, if its input FiltersRepeats
 	FlatRow  FlatRow  // of an input with UniqueRows
+	// Undecided says of a version that only the row's earlier ones tell whether the input's Where rejects it.
+	Undecided bool
 	// Objection says why the partition stops at the record. It decides no outcome: once it is skipped, the record counts as Decision says.
 	Objection string
 }

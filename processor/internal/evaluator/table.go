@@ -28,6 +28,7 @@ type table struct {
 	keys view.TableKeys
 
 	ownTimes bool // see plan.HasOwnTimes
+	ofChange bool // see datesChanges
 	dated    int  // of Debezium, if the time is a column or that of the commit: the first of changeTimes; else 0
 
 	inKey    []twinField // see withKeyMembers
@@ -47,9 +48,13 @@ type Version struct {
 	Since        int64 // the time from which it holds
 	// Logged says that Since is when a delete was written, because its own time is missing or may be that of the row before it.
 	Logged bool
-	nulled bool // see Decision.Nulled
-	Marked bool // it deletes only because of where; see plan.Patching.MarksFiltered
-	// Patch is the header of its crdt.Patch. Filtered says that it deletes only because of where, and keeps its values.
+	// Follows says that it holds from the greatest time of its source so far, as the tombstone after a delete does.
+	Follows bool
+	// Snapshot says that it is a row of a lookup's snapshot, whose time tells only when the connector has read it.
+	Snapshot bool
+	nulled   bool // see Decision.Nulled
+	Marked   bool // it deletes only because of where; see plan.Patching.MarksFiltered
+	// Patch is the header of its crdt.Patch. Filtered says that it deletes only because of where, and has values, which a later version may need.
 	Patch    []byte
 	Filtered bool
 	Revision rows.Revision
@@ -63,6 +68,7 @@ const OldKeyRank = -1
 // openTable makes the evaluator read the versions of a table.
 func (k *Evaluator) openTable(body *plan.Select, source crdt.Source, layout decode.Layout) (err error) {
 	t := &table{lookedUp: body.Join != nil && body.Join.Kind == plan.Lookup, ownTimes: plan.HasOwnTimes(k.input)}
+	t.ofChange = datesChanges(k.input)
 	read := *k.input
 	read.Fields, read.Envelope = slices.Clone(read.Fields), plan.NoEnvelope
 	switch k.input.Envelope {
@@ -74,7 +80,7 @@ func (k *Evaluator) openTable(body *plan.Select, source crdt.Source, layout deco
 				t.oldKey, read.Fields = append(t.oldKey, twinField{i, len(read.Fields)}), append(read.Fields, f)
 			}
 		}
-		if (t.ownTimes && !datesChanges(k.input)) || k.input.ByCommit {
+		if (t.ownTimes && !t.ofChange) || k.input.ByCommit {
 			t.dated = len(read.Fields)
 			read.Fields = append(read.Fields, changeTimes[:]...)
 		}
@@ -172,18 +178,21 @@ const mongoReason = "after is a text, as Debezium writes it for MongoDB: flatten
 
 // rejects reports whether where is false of the evaluator's row. Such an update is a delete, which needs nothing but its key.
 func (k *Evaluator) rejects() bool {
-	if k.input.Where == nil || k.patcher.defersWhere() {
+	if k.input.Where == nil {
 		return false
+	}
+	if k.patcher.defersWhere() {
+		return !k.patcher.mayPass(k.row.Values)
 	}
 	v, err := k.input.Where.Eval(k.row.Values)
 	return err == nil && v.Kind() == crdt.KindBool && !v.Bool()
 }
 
 // nulls reports whether an expression that has failed counts as null, and then raises a doubt. So it is in a table's update, whose row
-// would otherwise keep its old values. A field that can't be read still makes its record invalid.
+// would otherwise keep its old values. A field that can't be read as its column's type still makes its record invalid.
 func (k *Evaluator) nulls(p *expr.Program, failure error, l *Result) bool {
 	unreadable := func(f *expr.Node) bool { return k.row.Values[f.Slot].IsUnusable() }
-	if _, bare := p.Bare(); k.input.TableRules < 2 || bare || slices.ContainsFunc(expr.Tree(p).Fields(), unreadable) {
+	if k.input.TableRules < 2 || expr.Tree(p).IsColumn() || expr.IsNoTime(failure) || slices.ContainsFunc(expr.Tree(p).Fields(), unreadable) {
 		return false
 	}
 	k.row.Doubt("an expression fails, and is null in the table's row: " + failure.Error())
@@ -263,6 +272,7 @@ func (k *Evaluator) evaluateVersion(l *Result, deletes, rejected bool) (reason s
 	if rejected {
 		k.keepFiltered(l)
 	} else if !deletes {
+		l.Undecided = k.patcher.defersWhere()
 		if reason = k.keep(l); reason == "" {
 			reason = k.addPatch(l)
 		}

@@ -2,7 +2,6 @@ package evaluator
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/decode"
@@ -16,8 +15,9 @@ type omission uint8
 
 const (
 	given       omission = iota
-	nullArray            // see plan.KeepsLargeArrays
-	notInSchema          // the writer's schema lacks the field, or gives it a type that is read as null. The row may be older than the field.
+	notInSchema          // the writer's schema lacks the field. The row may be older than the field.
+	mistyped             // that schema gives it a type which the job reads as null
+	nullArray            // see plan.MayKeepArrays
 	unchanged            // Debezium has written its placeholder
 )
 
@@ -26,8 +26,8 @@ type patcher struct {
 	*plan.Patching
 	omitted []omission // by field, of the evaluator's row
 	any     bool       // one of them is
-	nested  bool       // a column may be an array
 	patch   crdt.Patch
+	truths  []crdt.Value // scratch
 }
 
 // newPatcher returns nil for an input without Patches.
@@ -36,7 +36,7 @@ func newPatcher(stage *plan.Stage, input int) *patcher {
 	if p == nil {
 		return nil
 	}
-	return &patcher{Patching: p, omitted: make([]omission, len(fields)), nested: slices.ContainsFunc(fields, func(f plan.Field) bool { return f.Nested != nil })}
+	return &patcher{Patching: p, omitted: make([]omission, len(fields))}
 }
 
 // reset begins a record. p may be nil.
@@ -56,7 +56,21 @@ func (p *patcher) omits(fields ...int) (why omission) {
 }
 
 // defersWhere reports whether only a reader can tell if the row passes the input's Where. p may be nil.
-func (p *patcher) defersWhere() bool { return p != nil && p.omits(p.WhereReads...) != given }
+func (p *patcher) defersWhere() bool { return p != nil && p.omits(p.WhereReads...) > notInSchema }
+
+// mayPass reports whether any of the values that are left out would let a row pass the input's Where.
+func (p *patcher) mayPass(values []crdt.Value) bool {
+	p.truths = p.truths[:0]
+	for _, c := range p.Conditions {
+		truth := crdt.Bool(!c.Negated)
+		if p.omits(p.Reads[c.Item]...) <= notInSchema {
+			truth = plan.Outcome(c.Program.Eval(values))
+		}
+		p.truths = append(p.truths, truth)
+	}
+	v, err := p.Where.Eval(p.truths)
+	return err != nil || v == crdt.Bool(true)
+}
 
 // omit notes that the evaluator's row has no value for a field, in any of the forms in which the job reads it.
 func (k *Evaluator) omit(field int, why omission) {
@@ -71,45 +85,30 @@ func (k *Evaluator) omit(field int, why omission) {
 	}
 }
 
-// findPlaceholders omits the fields of the columns that Debezium has left unchanged. It looks at the record as it is written, since a
-// placeholder need not fit its column, and the job may read only a member of that.
-func (k *Evaluator) findPlaceholders(value []byte) {
-	if op := k.view.Op; op == "d" || op == "r" || (!k.patcher.nested && !decode.MayHavePlaceholder(value)) {
-		return
+// omitArray omits an array whose null may mean that it is unchanged, which it does in a column that has no nulls. It reports whether
+// the table can keep the array.
+func (k *Evaluator) omitArray(field int) bool {
+	switch {
+	case k.patcher == nil || !slices.Contains(k.patcher.Arrays, field):
+		return false
+	case slices.Contains(k.input.NotNull, field):
+		k.omit(field, unchanged)
+	default:
+		k.omit(field, nullArray)
 	}
-	columns := k.view.Placeholders(value)
-	for i, f := range k.input.Fields {
-		column, _, _ := strings.Cut(f.Name, ".")
-		if slices.Contains(columns, column) || decode.IsPlaceholderText(k.row.Values[i].Text()) {
-			k.omit(i, unchanged)
-		}
-	}
-	if k.patcher.any && k.view.Op == "c" {
-		k.row.Doubt(keyChanged)
-	}
+	return true
 }
-
-// omitArrays omits the arrays whose null may mean that they are unchanged. It does in a column that has no nulls.
-func (k *Evaluator) omitArrays(fields []int) {
-	for _, f := range fields {
-		switch {
-		case !slices.Contains(k.patcher.Arrays, f):
-		case slices.Contains(k.input.NotNull, f):
-			k.omit(f, unchanged)
-		default:
-			k.omit(f, nullArray)
-		}
-	}
-}
-
-const keyChanged = "a new row has Debezium's placeholder, as after a change of its primary key, so that value is null: the table needs REPLICA IDENTITY FULL"
 
 // findMissing omits the fields that the record's schema can't give, unless the job takes another one in their place.
 func (k *Evaluator) findMissing(w *view.Writer) {
 	for i := 0; w != nil && i < len(w.Fields); i++ {
 		f := &w.Fields[i]
 		nulled := k.row.States[f.Field] == decode.Misfit && k.row.Values[f.Field].IsNull()
-		if f.Member == nil && !f.Replaced && (nulled || w.Lacks(i, k.row.States)) {
+		switch {
+		case f.Member != nil || f.Replaced:
+		case nulled:
+			k.omit(f.Field, mistyped)
+		case w.Lacks(i, k.row.States):
 			k.omit(f.Field, notInSchema)
 		}
 	}
@@ -157,7 +156,7 @@ func (k *Evaluator) addPatch(l *Result) (reason string) {
 	return reason
 }
 
-// keepFiltered makes a version that Where rejects keep its values. The job has not asked for them, so nothing that fails is reported.
+// keepFiltered evaluates the items of a version that Where rejects; see plan.Patching.Withhold. The job has not asked for them, so nothing that fails is reported.
 func (k *Evaluator) keepFiltered(l *Result) {
 	if k.patcher == nil || !k.patcher.KeepsFiltered {
 		return

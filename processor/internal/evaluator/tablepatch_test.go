@@ -13,7 +13,6 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/internal/enginetest"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/rows/join"
 )
@@ -51,30 +50,37 @@ func TestAnUnchangedValueStaysInEveryType(t *testing.T) {
 	v.Read("a", enginetest.Upsert(`{"id":1}`, `{"n":{"color":"red"}}`), enginetest.Upsert(`{"id":1}`, `{"n":{`+toast+":"+toast+"}}")).Want(`1="red"`)
 }
 
-func TestALargeArrayWithoutAPlaceholderStaysThroughItsNull(t *testing.T) {
-	large := "[" + strings.Repeat("1,", plan.LargeArray-1) + "1]"
+// lacksValue reports whether a row of the table has a value that is not known.
+func lacksValue(v *enginetest.Versions) (lacks bool) {
+	span := job.Everything()
+	span.Caveat = func(c rows.Caveat, _ int64) { lacks = c == rows.UnknownValue }
+	v.Rewind()
+	v.Check(v.Job.Rows(span, v, func(*job.Row) error { return nil }))
+	return lacks
+}
+
+func TestANullThatMayBeAnUnchangedArrayIsNeverGuessed(t *testing.T) {
+	const unknown = "?"
 	for _, c := range []struct{ source, selected, first, before, want string }{
-		{"columns: {n: {array: float}}", "n", large, "null", large},
-		{"columns: {n: {array: smallint}}", "n", large, "null", large},
-		{"columns: {n: {array: float}}", "'n[0] ?? 7'", large, "null", "1"},
-		{"columns: {n: {array: float}}, where: '!isnull(n)'", "id", large, "null", "1"},
+		{"columns: {n: {array: float}}", "n", "[1]", "null", unknown},
+		{"columns: {n: {array: smallint}}", "n", "[1]", "null", unknown},
+		{"columns: {n: {array: float}}", "'n[0] ?? 7'", "[1]", "null", unknown},
+		{"columns: {n: {array: float}}, where: '!isnull(n)'", "id", "[1]", "null", unknown},
 		{"columns: {n: {array: float}}, not_null: [n]", "n", "[1]", "null", "[1]"},
-		// These have been set to null.
-		{"columns: {n: {array: float}}", "n", large, `{"id":1,"n":` + large + "}", "null"},
-		{"columns: {n: {array: int}}", "n", large, "null", "null"},
-		{"columns: {n: {array: float}}", "n", "[1]", "null", "null"},
-		{"columns: {n: {array: float}}", "'n[0] ?? 7'", "[1]", "null", "7"},
-		{"columns: {n: {array: float}}, where: 'isnull(n)'", "id", "[1]", "null", "1"},
+		{"columns: {n: {array: float}}", "n", "[1]", `{"id":1,"n":[1]}`, "null"},
+		{"columns: {n: {array: int}}", "n", "[1]", "null", "null"},
+		{"columns: {n: {array: float}}", "n", "null", "null", "null"},
+		{"columns: {n: {array: float}}", "'n[0] ?? 7'", "null", "null", "7"},
+		{"columns: {n: {array: float}}, where: 'isnull(n)'", "id", "null", "null", "1"},
 	} {
-		j := enginetest.ParseJob(t, "{name: t, sources: [{topic: t, table: true, format: json, envelope: debezium, time: $timestamp, key: [id], "+c.source+"}], select: {v: "+c.selected+"}}")
-		records := append(updates(`"n":`+c.first), change("u", 2000, c.before, `{"id":1,"n":null}`), change("u", 3000, c.before, `{"id":1,"n":null}`))
-		var told []string
-		if c.before == "null" && !strings.Contains(c.source, ": int") {
-			told = slices.Repeat([]string{"counted n is null in an update"}, 2)
+		j := enginetest.ParseJob(t, "{name: t, sources: [{topic: t, table: true, format: json, envelope: debezium, key: [id], "+c.source+"}], select: {v: "+c.selected+"}}")
+		v := &enginetest.Versions{T: t, Job: j}
+		v.Read("a", change("c", 1000, "null", `{"id":1,"n":`+c.first+"}"), change("u", 2000, c.before, `{"id":1,"n":null}`), change("u", 3000, c.before, `{"id":1,"n":null}`))
+		if lacksValue(v) != (c.want == unknown) {
+			t.Errorf("%+v: the value is known: %t", c, c.want == unknown)
+		} else if c.want != unknown {
+			v.Want("1=" + c.want)
 		}
-		t.Run(c.source, func(t *testing.T) {
-			(&enginetest.Versions{T: t, Job: j}).Read("a", records...).Want("1="+c.want, told...)
-		})
 	}
 }
 
@@ -109,20 +115,14 @@ func TestAValueStaysIfItIsUnchangedOrItsColumnIsGoneFromTheSchema(t *testing.T) 
 	}
 }
 
-func TestAnUnchangedValueThatTheJobNeverHadIsNullAndReported(t *testing.T) {
+func TestAnUnchangedValueThatTheJobNeverHadIsUnknown(t *testing.T) {
 	deleted := slices.Insert(updates(`"n":"a"`, `"n":`+toast), 1, change("d", 1500, `{"id":1}`, "null"))
-	for _, records := range [][]log.Record{updates(`"n":` + toast), deleted} {
+	for _, records := range [][]log.Record{updates(`"n":` + toast), deleted, {change("c", 1, "null", `{"id":2,"n":`+toast+`}`)}} {
 		v := &enginetest.Versions{T: t, Job: enginetest.TableOf(t, debeziumTable+"format: json")}
-		v.Read("a", records...).Want("1=null")
-		span, told := job.Everything(), false
-		span.Caveat = func(c rows.Caveat, _ int64) { told = c == rows.UnknownValue }
-		v.Rewind()
-		if v.Check(v.Job.Rows(span, v, func(*job.Row) error { return nil })); !told {
-			t.Error("the row has no caveat")
+		if !lacksValue(v.Read("a", records...)) {
+			t.Errorf("after %s the value passes for known", records[len(records)-1].Value)
 		}
 	}
-	v := &enginetest.Versions{T: t, Job: enginetest.TableOf(t, debeziumTable+"format: json")}
-	v.Read("a", change("c", 1, "null", `{"id":2,"n":`+toast+`}`)).Want("2=null", "counted a new row has Debezium's placeholder")
 }
 
 // twinLogs returns random changes of two rows in two regions: with all values, and with placeholders for the unchanged ones.
@@ -156,7 +156,7 @@ func rowsOver(t *testing.T, j *job.Job, logs [2][]log.Record, horizon int64) (go
 	stage := j.First().Stage()
 	var origins []*enginetest.Versions
 	for i, region := range []crdt.RegionID{"a", "b"} {
-		v := &enginetest.Versions{T: t, Job: j}
+		v := &enginetest.Versions{T: t, Job: j, Private: true}
 		if stage.Join() != nil {
 			var events []log.Record
 			for second := range 40 {
@@ -231,23 +231,47 @@ func TestAFieldThatOnlyTheFilterReadsIsNotStored(t *testing.T) {
 				}
 			}
 			crossing := v.Job.First().Stage().Plan.Crossing()[0]
-			if !strings.Contains(crossing, "; n as single values;") || !strings.Contains(crossing, "also of the rows that are filtered out") {
+			if !strings.Contains(crossing, "; n as single values;") || !strings.Contains(crossing, "of the rows that are filtered out, only the key") {
 				t.Errorf("where %s: %s", where, crossing)
 			}
 		}
 	}
 }
 
-func TestAConditionOverSeveralColumnsIsComputedAgainOrReported(t *testing.T) {
-	for values, stored := range map[string]bool{"n: n, x: x": true, "n: n": false} {
-		v := filteredTable(t, "len(x) > n", values)
-		v.Read("a", updates(`"n":1,"x":"abc"`, `"n":5,"x":`+toast)...).Rewind()
-		span, told, stays := job.Everything(), false, false
-		span.Caveat = func(c rows.Caveat, _ int64) { told = c == rows.UnknownValue }
-		v.Check(v.Job.Rows(span, v, func(*job.Row) error { stays = true; return nil }))
-		if stays == stored || told == stored {
-			t.Errorf("select %s: the row stays: %v; with a caveat: %v", values, stays, told)
+func TestTheValuesOfARejectedRowAreNotStored(t *testing.T) {
+	const unknown = "?"
+	for _, c := range []struct {
+		where   string
+		changes []string
+		want    string
+	}{
+		{"ok", []string{`"ok":false,"n":"secret"`}, "1=-"},
+		{"ok", []string{`"ok":false,"n":"secret"`, `"ok":true,"n":"a"`}, `1="a"`},
+		{"ok", []string{`"ok":true,"n":"a"`, `"ok":false,"n":` + toast, `"ok":true,"n":` + toast}, `1="a"`},
+		{"ok", []string{`"ok":true,"n":"a"`, `"ok":false,"n":"secret"`, `"ok":true,"n":` + toast}, unknown},
+		{"ok", []string{`"ok":false,"n":"secret"`, `"ok":true,"n":"a"`, `"ok":true,"n":` + toast}, `1="a"`},
+		{`ok && x != "b"`, []string{`"ok":false,"x":"a","n":"secret"`, `"ok":false,"x":` + toast + `,"n":"secret"`}, "1=-"},
+		{`ok && x != "b"`, []string{`"ok":false,"x":"a","n":"secret"`, `"ok":true,"x":` + toast + `,"n":"a"`}, `1="a"`},
+	} {
+		v := filteredTable(t, c.where, `n: n, both: "concat(n, ok)"`).Read("a", updates(c.changes...)...)
+		for i := range c.changes { // a batch would merge an earlier version away
+			if _, deltas := v.Fold("a", updates(c.changes[i]), 1); strings.Contains(string(deltas[0].Cell), "secret") {
+				t.Errorf("%+v stores %q", c, deltas[0].Cell)
+			}
 		}
+		if lacksValue(v) != (c.want == unknown) {
+			t.Errorf("%+v: the value is known: %t", c, c.want == unknown)
+		} else if c.want != unknown {
+			v.Want(c.want)
+		}
+	}
+}
+
+func TestAConditionOverSeveralColumnsIsComputedAgainOrUnknown(t *testing.T) {
+	changes := updates(`"n":1,"x":"abc"`, `"n":5,"x":`+toast)
+	filteredTable(t, "len(x) > n", "n: n, x: x").Read("a", changes...).Want("1=-")
+	if !lacksValue(filteredTable(t, "len(x) > n", "n: n").Read("a", changes...)) {
+		t.Error("the condition keeps its last outcome")
 	}
 }
 

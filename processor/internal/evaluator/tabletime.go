@@ -36,13 +36,16 @@ func datesChanges(in *plan.Input) bool {
 // dateVersion says from when a version holds. own is its own time, or crdt.MinTime. A delete is never backdated.
 func (k *Evaluator) dateVersion(r *log.Record, v *Version, own int64, deletes, rejected bool) {
 	v.Since = max(own, times.Min)
-	v.Logged = false
+	v.Logged, v.Follows = false, false
+	v.Snapshot = k.view.Op == "r" && k.table.lookedUp && k.table.ownTimes && k.table.ofChange
 	var doubt string
 	switch {
 	case !k.table.ownTimes:
+	case own == crdt.MinTime && k.input.ByCommit && deletes:
+		v.Follows = k.table.lookedUp
 	case own == crdt.MinTime && plan.TimedByLog(k.input):
 		doubt = undatedTable
-	case own == crdt.MinTime, (deletes || (rejected && k.flagsDelete())) && !datesChanges(k.input):
+	case own == crdt.MinTime, (deletes || (rejected && k.flagsDelete())) && !k.table.ofChange:
 		v.Since = max(own, k.writtenAt(r))
 		v.Logged = true
 		if own == crdt.MinTime && v.Since == times.Max {

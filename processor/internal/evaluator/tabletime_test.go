@@ -70,6 +70,32 @@ func TestAVersionHoldsFromItsOwnTimeAndADeleteIsNeverBackdated(t *testing.T) {
 	}
 }
 
+func TestOnlyTheFirstSnapshotHoldsFromTheBeginning(t *testing.T) {
+	const table = "format: json, envelope: debezium, key: [id]"
+	of := func(op string, time, id, n int) log.Record {
+		row := fmt.Sprintf(`{"id":%d,"n":%d,"at":%d}`, id, n, time)
+		r := change(op, time, row, row)
+		r.Timestamp = 9000
+		return r
+	}
+	for _, c := range []struct {
+		name, table string
+		records     []log.Record
+		want        string
+	}{
+		{"a snapshot, and an update", table, []log.Record{of("r", 3000, 0, 9), of("r", 3000, 1, 1), of("u", 5000, 1, 2)}, "111122"},
+		{"an update that was committed during the snapshot", table, []log.Record{of("r", 5000, 1, 1), of("u", 3000, 1, 2)}, "112222"},
+		{"a second snapshot", table, []log.Record{of("r", 2000, 1, 1), of("u", 3000, 1, 2), of("r", 5000, 1, 3)}, "112233"},
+		{"a row from after the first", table, []log.Record{of("r", 2000, 0, 9), of("c", 3000, 1, 2), of("r", 5000, 1, 3)}, "--2233"},
+		{"a delete and its tombstone", table, []log.Record{of("r", 2000, 1, 1), of("d", 4000, 1, 1), enginetest.LoggedAt(9000, 1, ""), of("c", 6000, 1, 2)}, "111--2"},
+		{"a time of the row", table + ", time: {field: at, unit: ms}", []log.Record{of("r", 3000, 1, 1)}, "--1111"},
+	} {
+		if got := lookedUp(t, format.Defaults, c.table, c.records...); got != c.want {
+			t.Errorf("%s: %s, want %s", c.name, got, c.want)
+		}
+	}
+}
+
 func TestBetweenSourcesOnlyTheTimesOfTheRowItselfCount(t *testing.T) {
 	v := &enginetest.Versions{T: t, Job: enginetest.TableOf(t, timedUpserts)}
 	v.Read("a", rowAt(0, 8000, 0), rowAt(1, 1000, 1), rowAt(2, 2000, 2))
@@ -107,7 +133,7 @@ func TestWhatDebeziumWritesInPlaceOfValuesIsNamed(t *testing.T) {
 	v := &enginetest.Versions{T: t, Job: j}
 	v.Check(err)
 	v.Read("a", change("u", 1, "null", `{"id":1,"n":`+placeholder+`}`), change("c", 1, "null", `"{\"id\":2}"`))
-	v.Want("1="+placeholder, "counted n is Debezium's placeholder", "invalid after is a text, as Debezium writes it for MongoDB")
+	v.Want("", "invalid n has Debezium's placeholder", "invalid after is a text, as Debezium writes it for MongoDB")
 }
 
 func TestOfUpsertsWithRevisionsTheLastInThePartitionCountsAfterItsClockSteppedBack(t *testing.T) {

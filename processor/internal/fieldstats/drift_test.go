@@ -111,7 +111,7 @@ func TestOneRecordWithASchemaProvesAChange(t *testing.T) {
 	newWatched(t, table).get(1, 0, with).get(1, 0, connectChange("u", "n", `"int64"`, "1")).says("").get(1, 0, text).says("the field n of t has changed its type")
 	newWatched(t, table+`, columns: {n: int}, mistyped: "null"`).get(1, 0, with).get(1, 0, text).says("the field n of t no longer has a type that fits")
 	v := &enginetest.Versions{T: t, Job: enginetest.TableOf(t, `format: json, envelope: debezium, time: $timestamp, key: [id], columns: {n: int}, mistyped: "null", where: n == 1`)}
-	v.Read("a", enginetest.LoggedAt(1, 1, with), enginetest.LoggedAt(1, 1, text), enginetest.LoggedAt(1, 1, without)).Want("1=1")
+	v.Read("a", enginetest.LoggedAt(1, 1, with), enginetest.LoggedAt(1, 1, text)).Want("1=1")
 
 	member := func(name string) string {
 		return connectChange("u", "n", `"struct","fields":[{"type":"int32","field":"`+name+`"}]`, `{"`+name+`":1}`)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/base64"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -13,7 +12,6 @@ import (
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/input"
 	"github.com/watershed-db/watershed/processor/plan"
-	"github.com/watershed-db/watershed/processor/times"
 )
 
 // Why a job that takes back old values does not follow its table.
@@ -72,20 +70,19 @@ func allBare(programs []*expr.Program) bool {
 
 // seenChange is a change that a view has just read into a row.
 type seenChange struct {
-	view    *View
-	input   *plan.Input
-	row     *decode.Row
-	patches bool
+	view  *View
+	input *plan.Input
+	row   *decode.Row
 }
 
 // DoubtChange says in a row what the job may get wrong about the change that was just read into it, if the record has an envelope.
-// in is the job's input, behind whose fields a table's view reads more. patches says that its updates may leave fields out.
-func (v *View) DoubtChange(in *plan.Input, row *decode.Row, value []byte, patches bool, nullArrays []int) {
+// in is the job's input, behind whose fields a table's view reads more.
+func (v *View) DoubtChange(in *plan.Input, row *decode.Row, value []byte) {
 	if v.input.Envelope == plan.NoEnvelope {
 		return
 	}
-	c := seenChange{view: v, input: in, row: row, patches: patches}
-	why := cmp.Or(c.doubtTexts(), c.doubtUnits(), c.doubtArrays(nullArrays))
+	c := seenChange{view: v, input: in, row: row}
+	why := cmp.Or(c.doubtDecimals(), c.doubtCutTimes())
 	switch op := c.view.Op; {
 	case why != "", c.input.Table:
 	case op == "d":
@@ -98,20 +95,11 @@ func (v *View) DoubtChange(in *plan.Input, row *decode.Row, value []byte, patche
 	}
 }
 
-// doubtUnits finds a time whose number can be read in two ways. Nothing in the record tells which is right.
-func (c *seenChange) doubtUnits() string {
-	for _, f := range c.input.GuessedUnits {
-		if v := c.row.Values[f]; v.Kind() == crdt.KindInt && c.row.States[f] == decode.Present && times.FitsCoarser(v.Int()) {
-			return c.input.Fields[f].Name + " is read as days or milliseconds, and could be microseconds near 1970: " +
-				"declare it as DATE or TIMESTAMP(3), or for microseconds as TIMESTAMP(6) without a coarser time.unit"
-		}
-	}
+// doubtCutTimes finds a time whose schema gives it microseconds that the job does not keep.
+func (c *seenChange) doubtCutTimes() string {
 	for _, f := range c.input.CutTimes {
-		switch v, state := c.row.Values[f], c.row.States[f]; {
-		case state.IsTime() && c.row.Micros(f, "") != 0:
+		if c.row.States[f].IsTime() && c.row.Micros(f, "") != 0 {
 			return c.input.Fields[f].Name + " has microseconds, which its column cuts off: declare it as TIMESTAMP(6)"
-		case c.input.DatabaseTypes && state == decode.Present && v.Kind() == crdt.KindInt && times.FitsDays(v.Int()): // without that pin, dates are such fields too
-			return c.input.Fields[f].Name + " is read as days, and could be milliseconds near 1970: declare it as DATE, or have the connector write schemas"
 		}
 	}
 	return ""
@@ -143,26 +131,10 @@ func (v *View) NullArrays(in *plan.Input, row *decode.Row, value []byte) (fields
 	return fields
 }
 
-// doubtArrays takes some NullArrays.
-func (c *seenChange) doubtArrays(fields []int) string {
-	if fields == nil {
-		return ""
-	}
-	why := c.input.Fields[fields[0]].Name + " is null in an update, which is also how Debezium writes a large array of this type that has not changed"
-	if plan.KeepsLargeArrays(c.input) {
-		why += ", so the row keeps an array of " + strconv.Itoa(plan.LargeArray) + " items or more"
-	}
-	return why + ": the table needs REPLICA IDENTITY FULL"
-}
-
-// doubtTexts finds texts that stand for something else.
-func (c *seenChange) doubtTexts() string {
+// doubtDecimals finds a text that may stand for a decimal.
+func (c *seenChange) doubtDecimals() string {
 	for i := range c.input.Fields {
-		switch f, s := &c.input.Fields[i], c.row.Values[i].Text(); {
-		case s == "":
-		case decode.IsPlaceholderText(s) && !(c.patches && c.view.Op == "d"):
-			return f.Name + " is Debezium's placeholder for a large value that has not changed: the table needs REPLICA IDENTITY FULL"
-		case f.Number && f.Type == plan.Untyped && c.input.Format == recordformat.JSON && likeDecimalBytes(s):
+		if f := &c.input.Fields[i]; f.Number && f.Type == plan.Untyped && c.input.Format == recordformat.JSON && likeDecimalBytes(c.row.Values[i].Text()) {
 			return f.Name + " is compared as a text, and looks like a decimal in base64: declare it as " +
 				c.input.SourceMap.Either("decimal(s) under columns, with decimals: base64", "DECIMAL(p,s), with decimals = 'base64'")
 		}

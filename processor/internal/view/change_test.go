@@ -68,7 +68,6 @@ func TestTextsThatAreComparedWronglyAreDoubted(t *testing.T) {
 		{enginetest.AnyTime, `{"n":"9.90"}`, "max(n) compares texts that spell numbers"},
 		{enginetest.AnyTime, `{"n":"2024-03-05"}`, ""},
 		{enginetest.Changes, `{"op":"c","after":{"n":"A94="}}`, "n is compared as a text, and looks like a decimal in base64"},
-		{enginetest.Changes, `{"op":"u","after":{"n":"__debezium_unavailable_value"}}`, "n is Debezium's placeholder"},
 		{enginetest.Changes, `{"op":"u","after":{"n":"Bern"}}`, ""},
 	} {
 		v := enginetest.NewTrial(t, 7, c[0]+"format: json, key: [$partition], aggregates: {hi: max(n)}").Take(0, c[1])
@@ -78,10 +77,21 @@ func TestTextsThatAreComparedWronglyAreDoubted(t *testing.T) {
 	}
 }
 
-func TestANullThatMayBeAnUnchangedArrayIsDoubted(t *testing.T) {
+func TestAnEventNeverHasDebeziumsPlaceholder(t *testing.T) {
+	const source, unchanged = enginetest.Changes + "format: json, key: [$partition], ", `{"n":"__debezium_unavailable_value"}`
+	r := enginetest.NewTrial(t, 18, source+"aggregates: {last: last(n)}")
+	r.Gives(0, `{"op":"u","after":`+unchanged+`}`, "!n has Debezium's placeholder")
+	r.Gives(0, `{"op":"d","before":`+unchanged+`}`, "null")
+	r = enginetest.NewTrial(t, 18, source+"columns: {n: {array: text}}, aggregates: {last: last(n)}")
+	r.Gives(0, `{"op":"u","after":{"n":["__debezium_unavailable_value"]}}`, "!n has Debezium's placeholder")
+	r = enginetest.NewTrial(t, 18, source+`aggregates: {last: 'last(n == "__debezium_unavailable_value" ? "same" : n)'}`)
+	r.Gives(0, `{"op":"u","after":`+unchanged+`}`, `"same"`)
+}
+
+func TestAnEventWithANullThatMayBeAnUnchangedArrayIsInvalid(t *testing.T) {
 	for _, c := range []struct {
 		item, change string
-		doubted      bool
+		invalid      bool
 	}{
 		{"float", `{"op":"u","before":null,"after":{"n":null}}`, true},
 		{"float", `{"schema":{},"payload":{"op":"u","before":null,"after":{"n":null}}}`, true},
@@ -92,7 +102,7 @@ func TestANullThatMayBeAnUnchangedArrayIsDoubted(t *testing.T) {
 	} {
 		source := enginetest.Changes + "format: json, columns: {n: {array: " + c.item + "}}, key: [$partition], aggregates: {last: last(n)}"
 		v := enginetest.NewTrial(t, 18, source).Take(0, c.change)
-		if v.Outcome != crdt.Counted || strings.Contains(v.Reason, "REPLICA IDENTITY FULL") != c.doubted {
+		if (v.Outcome == crdt.Invalid) != c.invalid || strings.Contains(v.Reason, "REPLICA IDENTITY FULL") != c.invalid {
 			t.Errorf("%+v: %+v", c, v)
 		}
 	}

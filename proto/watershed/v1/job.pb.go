@@ -350,7 +350,7 @@ type ApplyJobRequest struct {
 	FileName             string                 `protobuf:"bytes,1,opt,name=file_name,json=fileName,proto3" json:"file_name,omitempty"` // as in ValidateJobRequest
 	File                 []byte                 `protobuf:"bytes,2,opt,name=file,proto3" json:"file,omitempty"`
 	Together             []*JobFile             `protobuf:"bytes,3,rep,name=together,proto3" json:"together,omitempty"`                                                        // in place of file: at most 100, which are treated like the jobs and pipes of one file in SQL
-	AcceptMissingHistory bool                   `protobuf:"varint,4,opt,name=accept_missing_history,json=acceptMissingHistory,proto3" json:"accept_missing_history,omitempty"` // start a view that reads a running one even if neither a copy nor Kafka has all of its history
+	AcceptMissingHistory bool                   `protobuf:"varint,4,opt,name=accept_missing_history,json=acceptMissingHistory,proto3" json:"accept_missing_history,omitempty"` // start a table, or a view of a running one, although neither Kafka nor a copy has all of its history
 	// If set, nothing is applied unless these jobs are as expected, and have no replay. It needs format 19, and older builds ignore it.
 	Expected      []*ExpectedJob `protobuf:"bytes,5,rep,name=expected,proto3" json:"expected,omitempty"`
 	unknownFields protoimpl.UnknownFields

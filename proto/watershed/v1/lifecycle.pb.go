@@ -425,9 +425,10 @@ type ReplayRequest struct {
 	// An input whose state can be neither copied nor replayed keeps it, and what is new counts only for later records.
 	KeepState bool `protobuf:"varint,11,opt,name=keep_state,json=keepState,proto3" json:"keep_state,omitempty"`
 	// The switch that the caller will ask for, without its names. If set, nothing begins where that is certain to be refused.
-	ThenSwitch    *SwitchRequest `protobuf:"bytes,12,opt,name=then_switch,json=thenSwitch,proto3" json:"then_switch,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ThenSwitch           *SwitchRequest `protobuf:"bytes,12,opt,name=then_switch,json=thenSwitch,proto3" json:"then_switch,omitempty"`
+	AcceptMissingHistory bool           `protobuf:"varint,13,opt,name=accept_missing_history,json=acceptMissingHistory,proto3" json:"accept_missing_history,omitempty"` // a table that the job gains may start from a topic that has lost records
+	unknownFields        protoimpl.UnknownFields
+	sizeCache            protoimpl.SizeCache
 }
 
 func (x *ReplayRequest) Reset() {
@@ -542,6 +543,13 @@ func (x *ReplayRequest) GetThenSwitch() *SwitchRequest {
 		return x.ThenSwitch
 	}
 	return nil
+}
+
+func (x *ReplayRequest) GetAcceptMissingHistory() bool {
+	if x != nil {
+		return x.AcceptMissingHistory
+	}
+	return false
 }
 
 type ReplayResponse struct {
@@ -1227,7 +1235,7 @@ const file_watershed_v1_lifecycle_proto_rawDesc = "" +
 	"\x06source\x18\x02 \x01(\tR\x06source\x12\x16\n" +
 	"\x06offset\x18\x03 \x01(\x03R\x06offset\"(\n" +
 	"\fSkipResponse\x12\x18\n" +
-	"\amissing\x18\x01 \x03(\tR\amissing\"\x82\x03\n" +
+	"\amissing\x18\x01 \x03(\tR\amissing\"\xb8\x03\n" +
 	"\rReplayRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1b\n" +
 	"\tfile_name\x18\x02 \x01(\tR\bfileName\x12\x12\n" +
@@ -1244,7 +1252,8 @@ const file_watershed_v1_lifecycle_proto_rawDesc = "" +
 	"\n" +
 	"keep_state\x18\v \x01(\bR\tkeepState\x12<\n" +
 	"\vthen_switch\x18\f \x01(\v2\x1b.watershed.v1.SwitchRequestR\n" +
-	"thenSwitchB\n" +
+	"thenSwitch\x124\n" +
+	"\x16accept_missing_history\x18\r \x01(\bR\x14acceptMissingHistoryB\n" +
 	"\n" +
 	"\b_from_msB\a\n" +
 	"\x05_rate\"\x85\x03\n" +

@@ -187,6 +187,7 @@ func (s Session) replaceAll(ctx context.Context, all []*change, then *watershedv
 func (s Session) beginReplay(ctx context.Context, x *change, then *watershedv1.SwitchRequest) (err error) {
 	x.answer, err = s.Client.ReplayJob(ctx, &watershedv1.ReplayRequest{
 		FileName: x.files[0].Name, File: x.files[0].Text, IfChanged: true, KeepState: s.KeepsState, ThenSwitch: then,
+		AcceptMissingHistory: s.AcceptsMissingHistory,
 	})
 	x.replay = replays.Of(x.answer)
 	if err == nil && x.replay != nil {

@@ -17,12 +17,8 @@ func (c Change) ChooseForView() ([]Input, error) {
 	c.Mirrored = func(crdt.RegionID) bool { return false }
 	inputs, err := c.choose()
 	for i, in := range inputs {
-		// No points tell whether the deleted records have counted.
-		unknown := in.From == plan.NoInput || c.Serving.Dormant()
-		start, trimmed := lists.Find(c.Starts, func(start LogStart) bool { return start.Log.Topic == in.Source.Topic })
-		if in.Way == Replay && in.Source.Table && unknown && trimmed {
-			inputs[i].Way, inputs[i].loss.sufficiency = Reject, TooLittle
-			inputs[i].loss.what = fmt.Sprintf("Kafka has deleted the records of %s before offset %d", start.Log, start.Offset)
+		if in.From == plan.NoInput || c.Serving.Dormant() { // no points tell whether the deleted records have counted
+			c.rejectTrimmedTable(&inputs[i])
 		}
 	}
 	return inputs, err

@@ -41,6 +41,8 @@ type Change struct {
 	Reread    bool   // the user wants the topics read again
 	NoCopy    string // why no state can be taken, or ""
 	OldRules  bool   // the serving generation has pinned versions that the new one corrects
+	// AcceptsMissingHistory lets a table that the job gains start from a topic that has lost records.
+	AcceptsMissingHistory bool
 
 	Starts  []LogStart
 	Silent  []crdt.RegionID // regions whose Starts are not known
@@ -109,6 +111,9 @@ func (c Change) choose() (inputs []Input, err error) {
 			}
 		}
 		inputs[i].Way = c.way(in, fit, caveat != "" || c.Reread, replay)
+		if in.From == plan.NoInput && !c.KeepState && !c.AcceptsMissingHistory {
+			c.rejectTrimmedTable(&inputs[i])
+		}
 	}
 	return inputs, nil
 }
@@ -149,7 +154,7 @@ func (c Change) matches() []*inherit.Match {
 		case m.Fit == inherit.None:
 		case c.Reread && !in.Table:
 			m.Fit, m.Why = inherit.None, "a replay of the topic was requested"
-		case in.Process != nil && len(reg.VerdictsOf(c.Serving.ID)) > 0:
+		case in.Process != nil && reg.HasCases(c.Serving.ID):
 			m.Fit, m.Why = inherit.None, "the job has skipped records that crash its UDF"
 		case stopped:
 			m.Caveat = "a partition of the topic is stopped, and stays so"

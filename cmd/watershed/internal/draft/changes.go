@@ -98,12 +98,6 @@ func (w *writer) table(c changes, key []*field) {
 	w.line("    envelope: debezium")
 	w.line("    # The table's primary key.")
 	w.line("    key: [%s]", strings.Join(lists.Map(key, func(f *field) string { return scalar(f.name()) }), ", "))
-	if c.envelope.field("source.ts_ms") != nil {
-		w.line("    # When the database made a change.")
-		w.line("    time: {field: $envelope.source.ts_ms, unit: ms}")
-	} else {
-		w.line("    time: $timestamp")
-	}
 	w.line("")
 	w.line("# What a row holds. `watershed query %s` reads the rows, and a later stage can sum or join them.", w.Name)
 	w.line("select:")

@@ -65,7 +65,7 @@ var drafts = map[string]struct {
 	},
 	"a table's changes": {
 		sample: lines(`{"payload":{"op":"@","before":{"id":1},"after":{"id":1,"key":"a","balance":0.5},"source":{"ts_ms":1772355600000}}}`, "c", "u", "d"),
-		want:   []string{"envelope: debezium", "key: [id]", "$envelope.source.ts_ms", `balance: "decimal(balance, 2)"`, "the_key: key"},
+		want:   []string{"envelope: debezium", "key: [id]", `balance: "decimal(balance, 2)"`, "the_key: key"},
 	},
 	"a table of keys":        {sample: `{"op":"r","after":{"a":1,"b":2}}`, options: Options{Key: []string{"a", "after.b"}}, want: []string{"key: [a, b]"}},
 	"money and degrees":      {sample: "at,price,heat\n2026-03-01,1.799,21.50\n", want: []string{"price: decimal(3)", "heat: float"}},

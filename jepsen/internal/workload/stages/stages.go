@@ -143,7 +143,7 @@ func (w *workload) produce(ctx context.Context) {
 			}
 		}
 		changed = max(changed+1, now.UnixMilli()) // no two changes have one time
-		c := change{Op: "r", TS: changed, After: &account{r.IntN(accounts), r.IntN(branches), r.IntN(1000) - 200}}
+		c := change{Op: "u", TS: changed, After: &account{r.IntN(accounts), r.IntN(branches), r.IntN(1000) - 200}}
 		if r.IntN(5) == 0 {
 			c = deletion(c.After.ID, changed)
 		}

@@ -64,7 +64,7 @@ func (s *star) Load(ctx context.Context) {
 	s.workload.Load(ctx)
 }
 
-// change writes a snapshot of a dimension, and then updates and deletes its rows, in any region. It leaves out the last row, so that
+// change inserts the rows of a dimension, and then updates and deletes them, in any region. It leaves out the last row, so that
 // some foreign keys never have a partner.
 func (s *star) change(ctx context.Context, topic *stream.Topic, rows int) {
 	r, regions, changed := s.stage.Random(topic.Name), s.stage.Cluster.LogRegions(), int64(0)
@@ -77,7 +77,7 @@ func (s *star) change(ctx context.Context, topic *stream.Topic, rows int) {
 		topic.Produce(regions[r.IntN(len(regions))].Name, r.IntN(s.partitions), marshal(c), time.Time{})
 	}
 	for id := range rows - 1 {
-		write("r", id)
+		write("c", id)
 	}
 	for range clock.Ticks(ctx, dimensionTick) {
 		write([]string{"u", "u", "u", "u", "d"}[r.IntN(5)], r.IntN(rows-1))

@@ -204,7 +204,7 @@ class ApplyJobRequest(_message.Message):
     """as in ValidateJobRequest"""
     file: _builtins.bytes
     accept_missing_history: _builtins.bool
-    """start a view that reads a running one even if neither a copy nor Kafka has all of its history"""
+    """start a table, or a view of a running one, although neither Kafka nor a copy has all of its history"""
     @_builtins.property
     def together(self) -> _containers.RepeatedCompositeFieldContainer[Global___JobFile]:
         """in place of file: at most 100, which are treated like the jobs and pipes of one file in SQL"""

@@ -226,6 +226,7 @@ class ReplayRequest(_message.Message):
     REPEAT_CALLS_FIELD_NUMBER: _builtins.int
     KEEP_STATE_FIELD_NUMBER: _builtins.int
     THEN_SWITCH_FIELD_NUMBER: _builtins.int
+    ACCEPT_MISSING_HISTORY_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     """of the job; "" for the one that the file names"""
     file_name: _builtins.str
@@ -245,6 +246,8 @@ class ReplayRequest(_message.Message):
     """a fold's function may be called again for every event"""
     keep_state: _builtins.bool
     """An input whose state can be neither copied nor replayed keeps it, and what is new counts only for later records."""
+    accept_missing_history: _builtins.bool
+    """a table that the job gains may start from a topic that has lost records"""
     @_builtins.property
     def then_switch(self) -> Global___SwitchRequest:
         """The switch that the caller will ask for, without its names. If set, nothing begins where that is certain to be refused."""
@@ -263,10 +266,11 @@ class ReplayRequest(_message.Message):
         repeat_calls: _builtins.bool = ...,
         keep_state: _builtins.bool = ...,
         then_switch: Global___SwitchRequest | None = ...,
+        accept_missing_history: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_from_ms", b"_from_ms", "_rate", b"_rate", "from_ms", b"from_ms", "rate", b"rate", "then_switch", b"then_switch"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_from_ms", b"_from_ms", "_rate", b"_rate", "abandon", b"abandon", "as", b"as", "dry_run", b"dry_run", "file", b"file", "file_name", b"file_name", "from_ms", b"from_ms", "if_changed", b"if_changed", "keep_state", b"keep_state", "name", b"name", "rate", b"rate", "repeat_calls", b"repeat_calls", "then_switch", b"then_switch"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_from_ms", b"_from_ms", "_rate", b"_rate", "abandon", b"abandon", "accept_missing_history", b"accept_missing_history", "as", b"as", "dry_run", b"dry_run", "file", b"file", "file_name", b"file_name", "from_ms", b"from_ms", "if_changed", b"if_changed", "keep_state", b"keep_state", "name", b"name", "rate", b"rate", "repeat_calls", b"repeat_calls", "then_switch", b"then_switch"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__from_ms: _TypeAlias = _typing.Literal["from_ms"]  # noqa: Y015
     _WhichOneofArgType__from_ms: _TypeAlias = _typing.Literal["_from_ms", b"_from_ms"]  # noqa: Y015

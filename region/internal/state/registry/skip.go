@@ -17,6 +17,11 @@ func NewSkip(id crdt.GenerationID, s crdt.Source, offset, now int64) Verdict {
 	return Verdict{Generation: id, Source: LogOf(s), Offset: offset, Finding: Skipped, Time: now}
 }
 
+// HasCases reports whether a generation has any verdict besides skips.
+func (r *Registry) HasCases(id crdt.GenerationID) bool {
+	return slices.ContainsFunc(r.verdicts[id], func(v Verdict) bool { return v.Finding != Skipped })
+}
+
 // SkipsBelow returns the offset below which no record halts a source.
 func (r *Registry) SkipsBelow(id crdt.GenerationID, s crdt.Source) int64 {
 	return skipsBelow(r.verdicts[id], LogOf(s))

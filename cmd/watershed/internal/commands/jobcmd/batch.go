@@ -113,7 +113,7 @@ func (k registered) applyEach(cmd *cobra.Command, f output.Format, batches []bat
 }
 
 func (k registered) applyBatch(ctx context.Context, c *client.Client, b batch) (results []applyResult, _ error) {
-	if only := b[0]; len(b) == 1 && (!only.AcceptsMissingHistory || only.Reads == nil) {
+	if only := b[0]; len(b) == 1 && !only.AcceptsMissingHistory {
 		answer, err := k.of(only).apply(c, ctx, only.Name, only.Text)
 		if err != nil {
 			return nil, fmt.Errorf("apply %s: %w", only.Label(), err)

@@ -48,7 +48,7 @@ func (o *replaceOptions) flags(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&o.replace, "replace", false, "if a change affects a running job's results: copy or replay its state for the new file, print the diff, and switch")
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "show what would change and what that requires, without changing anything")
 	cmd.Flags().BoolVar(&o.acceptsMissingHistory, "accept-missing-history", false,
-		"start a view that reads a deployed one even if neither a copy of that nor Kafka has all of its history")
+		"start a table, or a view that reads a deployed one, although Kafka has deleted some of its history")
 	cmd.PreRunE = func(cmd *cobra.Command, files []string) (err error) {
 		others.Flags().VisitAll(func(f *pflag.Flag) {
 			if f.Changed && !o.replace && !o.dryRun {
@@ -65,6 +65,7 @@ func (o *replaceOptions) flags(cmd *cobra.Command) {
 		}
 		o.replay, err = replaying.request(cmd)
 		if err == nil {
+			o.replay.AcceptMissingHistory = o.acceptsMissingHistory
 			o.switchTo, err = switching.request("", "")
 		}
 		return err

@@ -38,6 +38,7 @@ type runOptions struct {
 	jobs, files              []string // of --job, and the arguments
 	job                      string   // all of those, for messages
 	stage, recordTime, stats string
+	now                      string
 	inputs, processors       []string
 	anyOrder, once           bool
 	allowSkipped             bool
@@ -82,7 +83,8 @@ func New() *cobra.Command {
 	f.StringVar(&o.stage, "stage", "", rowquery.StageUsage)
 	f.StringArrayVar(&o.inputs, "input", nil, "a partition: [REGION/]NAME=FILE, with the name of a topic, a source or a view")
 	f.StringVar(&o.recordTime, "record-time", "",
-		"the Kafka timestamp of all records (RFC 3339), and the value of now(); without it no event is implausible or ahead of its timestamp")
+		"the Kafka timestamp of all records (RFC 3339); without it no event is implausible or ahead of its timestamp")
+	f.StringVar(&o.now, "now", "", "the value of now() (RFC 3339; default --record-time)")
 	f.StringArrayVar(&o.processors, "processor", nil, "the UDFs that the job calls: FILE.py, FILE.js, FILE.jar, \"COMMAND ARGUMENT...\", or unix:PATH of a process\n"+
 		"that runs in a debugger; every function is called twice under different conditions, and must return the same result")
 	f.BoolVar(&o.once, "once", false, "call functions once: faster, but does not detect a function that depends on more than its record")
@@ -280,6 +282,12 @@ func (o *runOptions) config() (bounded.Config, error) {
 		}
 		cfg.RecordTime = t.UnixMilli()
 	}
+	if o.now != "" {
+		var err error
+		if cfg.Now, err = time.Parse(time.RFC3339, o.now); err != nil {
+			return cfg, cli.Usagef("--now %q: want a time such as 2015-09-13T00:00:00Z", o.now)
+		}
+	}
 	return cfg, nil
 }
 
@@ -305,7 +313,7 @@ func (o *runOptions) setJob(cfg *bounded.Config, file *sqljob.File) (flat []sqlj
 		flat = nil
 		cfg.Job, err = stageOf(cfg.Job, o.stage)
 	}
-	if err == nil && o.recordTime == "" && !cfg.Job.Plan().ReadsClock() && (file.OnlyOrder || cfg.Job.Plan().IgnoresTimestamps()) {
+	if err == nil && o.recordTime == "" && (o.now != "" || !cfg.Job.Plan().ReadsClock()) && (file.OnlyOrder || cfg.Job.Plan().IgnoresTimestamps()) {
 		assumeTimestamp(cfg)
 	}
 	return flat, err
