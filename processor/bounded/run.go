@@ -275,7 +275,7 @@ func (r *Run) Warnings() []string {
 	}) {
 		out = append(out, "a source's startup means nothing for files: all its records were taken")
 	}
-	for _, c := range [...]rows.Caveat{rows.BeforeTable, rows.UnknownValue} {
+	for _, c := range [...]rows.Caveat{rows.BeforeTable} {
 		if r.caveats[c].Load() {
 			out = append(out, c.String())
 		}

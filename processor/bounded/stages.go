@@ -18,7 +18,7 @@ import (
 const Failed = "failed"
 
 // ErrWithheld is the error of a run in which a row would be truncated or wrongly null.
-var ErrWithheld = errors.New("a row exceeds a limit")
+var ErrWithheld = errors.New("a row can't be computed")
 
 // rowsOf calls emit for each row that a stage makes of its slots.
 func (r *Run) rowsOf(ctx context.Context, stage *job.Job, from job.Stream, emit func(*job.Row) error) error {

@@ -12,7 +12,9 @@ import (
 // noteChangeValues tells a stage's inputs what its expressions make of the values that Debezium writes, so that each record can be
 // checked when it is read.
 func (j *Job) noteChangeValues() {
-	named := j.hasPart(func(n *expr.Node) bool { return n.Op == expr.Literal && strings.Contains(n.Value.Text(), special.Placeholder) })
+	named := j.hasPart(func(n *expr.Node) bool {
+		return n.Op == expr.Literal && strings.Contains(n.Value.Text(), special.Placeholder)
+	})
 	for i := range j.Inputs {
 		in := &j.Inputs[i]
 		in.NamesPlaceholder = named

@@ -62,7 +62,7 @@ func (v *VersionReader) AsOf(key []byte, time int64) (since int64) {
 	}
 	if v.Current != nil && !Deletes(v.Current) {
 		v.fillFromOlder(&slots)
-		v.in.Fail(v.in.patchers[v.table].resolveIn(&v.in.Span, v.in.End, v.Current))
+		v.in.Fail(v.in.patchers[v.table].resolveIn(&v.in.Span, key, v.in.End, v.Current))
 	}
 	s.walkedPast(v.sought)
 	v.in.Fail(slots.Err())

@@ -1,7 +1,7 @@
 package rows
 
-// Caveat is a way in which a stage's rows lack something although every record has counted, or come late. The first ones are limits,
-// for which rows are Withheld.
+// Caveat is a way in which a stage's rows lack something although every record has counted, or come late. For some of them,
+// rows are Withheld.
 type Caveat uint8
 
 // The caveats. Their numbers are stored.
@@ -13,6 +13,7 @@ const (
 	BeforeTable
 	SlowJoin
 	UnknownValue
+	AssumedFilter
 
 	// CaveatKinds is how many there are.
 	CaveatKinds = iota
@@ -30,15 +31,17 @@ var caveatTexts = [CaveatKinds]string{
 		"unless it names a time of its own (WATERMARK in SQL); a join without a lookup reads its current rows",
 	SlowJoin: "a join compares more than a million pairs of records for one key, so its rows are right but may be slow to come: " +
 		"join on more equal columns, or within a window or an interval of event time; if it compares its sides by < or >, set join.sorted = true in SQL",
-	UnknownValue: "an update has Debezium's placeholder for an unchanged value, and the job has no earlier value of that row, so it is null, " +
-		"or the table's filter keeps its last outcome: take a new snapshot of the table, or give it REPLICA IDENTITY FULL",
+	UnknownValue: "an update leaves out a large value that has not changed, or has null for an array that may be one, and the job does not know that " +
+		"value: give the table REPLICA IDENTITY FULL, and write the row again or take a new snapshot",
+	AssumedFilter: "a table's filter reads an unchanged value that the job has not stored before it was changed, so the row stays on its side " +
+		"of the filter: take a new snapshot of the table",
 }
 
 // String says what is missing, and what to do.
 func (c Caveat) String() string { return caveatTexts[c] }
 
-// Cuts reports whether a limit is the cause.
-func (c Caveat) Cuts() bool { return c < BeforeTable }
+// Cuts reports whether rows are withheld for it.
+func (c Caveat) Cuts() bool { return c < BeforeTable || c == UnknownValue }
 
 // Note tells the span's Caveat, if it has one.
 func (s *Span) Note(c Caveat, end int64) {

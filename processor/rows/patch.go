@@ -94,7 +94,8 @@ func (p *Patcher) accepts() (accepted bool, certainty Certainty) {
 				truth = plan.Outcome(c.Program.Eval(p.fields))
 			}
 		}
-		if p.truths = append(p.truths, truth); assumed {
+		p.truths = append(p.truths, truth)
+		if assumed {
 			certainty = max(certainty, Assumed)
 		}
 	}
@@ -139,14 +140,18 @@ func (p *Patcher) eval(program *expr.Program) crdt.Value {
 	return expr.Item(v)
 }
 
-// resolveIn is Resolve for a row of one of a span's windows.
-func (p *Patcher) resolveIn(span *Span, end int64, c *record.Cell) error {
+// resolveIn is Resolve for a row of one of a span's windows, which has a key. A version that is Unknown is withheld, and becomes a delete.
+func (p *Patcher) resolveIn(span *Span, key []byte, end int64, c *record.Cell) error {
 	if c.Patch == nil {
 		return nil
 	}
 	certainty, err := p.Resolve(c)
-	if certainty != Known {
-		span.Note(UnknownValue, end)
+	switch certainty {
+	case Assumed:
+		span.Note(AssumedFilter, end)
+	case Unknown:
+		MakeDelete(c)
+		span.Withhold(Withheld{Key: key, End: end, Limit: UnknownValue})
 	}
 	return err
 }

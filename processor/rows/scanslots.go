@@ -73,7 +73,7 @@ func (in *Scanner) walk(s *seeker, from crdt.Slot, shared int) bool {
 func (in *Scanner) takeNext(p *Page, input int) bool {
 	found := in.records.Next()
 	if found && in.records.Cell.Patch != nil {
-		in.Fail(in.patchers[input].resolveIn(&in.Span, in.End, &in.records.Cell))
+		in.Fail(in.patchers[input].resolveIn(&in.Span, in.Key, in.End, &in.records.Cell))
 	}
 	if found && !Deletes(&in.records.Cell) {
 		in.Fail(in.take(p, len(in.body.Kept[input])))

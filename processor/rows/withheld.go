@@ -7,7 +7,7 @@ import (
 	"github.com/watershed-db/watershed/processor/expr"
 )
 
-// Withheld tells of a row that exceeds a limit, or of several such rows of a key. It would be truncated or wrongly null, so it is given
+// Withheld tells of a row that exceeds a limit or has an UnknownValue, or of several such rows of a key. It would be truncated or wrongly null, so it is given
 // to nobody: it is Hidden, or is not made at all.
 type Withheld struct {
 	Key   []byte // borrowed; it may lack the name of a row

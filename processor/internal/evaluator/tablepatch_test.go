@@ -50,13 +50,13 @@ func TestAnUnchangedValueStaysInEveryType(t *testing.T) {
 	v.Read("a", enginetest.Upsert(`{"id":1}`, `{"n":{"color":"red"}}`), enginetest.Upsert(`{"id":1}`, `{"n":{`+toast+":"+toast+"}}")).Want(`1="red"`)
 }
 
-// lacksValue reports whether a row of the table has a value that is not known.
-func lacksValue(v *enginetest.Versions) (lacks bool) {
-	span := job.Everything()
-	span.Caveat = func(c rows.Caveat, _ int64) { lacks = c == rows.UnknownValue }
+// lacksValue reports whether the only row of a table is withheld, because it has a value that is not known.
+func lacksValue(v *enginetest.Versions) bool {
+	span, lacks, shown := job.Everything(), false, false
+	span.Withheld = func(w rows.Withheld) { lacks = w.Limit == rows.UnknownValue }
 	v.Rewind()
-	v.Check(v.Job.Rows(span, v, func(*job.Row) error { return nil }))
-	return lacks
+	v.Check(v.Job.Rows(span, v, func(*job.Row) error { shown = true; return nil }))
+	return lacks && !shown
 }
 
 func TestANullThatMayBeAnUnchangedArrayIsNeverGuessed(t *testing.T) {

@@ -63,7 +63,7 @@ func (w *Watch) Look(ctx context.Context) (list []stall.Observation, err error) 
 			list = append(list, stall.Observation{
 				Part: stall.Part{Work: stall.Work{Generation: g.ID, Kind: stall.Withheld, Subject: g.Spec.Original().Label()}, Number: uint64(id.Number)},
 				Due:  1, Stuck: true, Cause: row.Explain(g.Spec.Key),
-				What: "sinks and queries get no row that exceeds a limit, and " + row.Limit.String(),
+				What: "sinks and queries lack a row, because " + row.Limit.String(),
 			})
 		}
 	}

@@ -283,10 +283,11 @@ func (o *runOptions) config() (bounded.Config, error) {
 		cfg.RecordTime = t.UnixMilli()
 	}
 	if o.now != "" {
-		var err error
-		if cfg.Now, err = time.Parse(time.RFC3339, o.now); err != nil {
+		t, err := time.Parse(time.RFC3339, o.now)
+		if err != nil {
 			return cfg, cli.Usagef("--now %q: want a time such as 2015-09-13T00:00:00Z", o.now)
 		}
+		cfg.Now = t
 	}
 	return cfg, nil
 }
