@@ -68,9 +68,9 @@ type engine interface {
 // watershedEngine is a build of Watershed. Each turn has a new deployment.
 type watershedEngine struct {
 	binary, broker string
-	nodes, shards  int    // 0 for the default of each job
-	parallelism    int    // of each job; 0 for the default
-	edition        string // "" for none
+	nodes, shards  int  // 0 for the default of each job
+	parallelism    int  // of each job; 0 for the default
+	automatic      bool // without a parallelism, jobs get the default instead of all shards
 	consistent     bool
 	flags          []string // more for `watershed dev`
 
@@ -88,9 +88,6 @@ func (w *watershedEngine) begin(ctx context.Context, replicated bool) (err error
 		nodeCount, shards = nodes, usualShards
 	}
 	more := append([]string{"--kafka", region + "=" + w.broker}, w.flags...)
-	if w.edition != "" {
-		more = append(more, "--edition", w.edition)
-	}
 	w.deployment, err = deployOn(ctx, w.binary, cmp.Or(w.nodes, nodeCount), cmp.Or(w.shards, shards), more...)
 	if err != nil {
 		return err
@@ -106,6 +103,8 @@ func (w *watershedEngine) submit(ctx context.Context, file string) error {
 	var settings []byte
 	if w.parallelism > 0 {
 		settings = fmt.Appendf(settings, "SET 'watershed.parallelism' = '%d';\n", w.parallelism)
+	} else if !w.automatic {
+		settings = append(settings, "SET 'watershed.parallelism' = 'all';\n"...)
 	}
 	if w.consistent {
 		settings = append(settings, "SET 'watershed.consistent' = 'true';\n"...)

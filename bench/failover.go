@@ -52,7 +52,6 @@ func measureFailover(ctx context.Context, args []string) error {
 	})
 	f.IntVar(&x.flood.rate, "flood", 0, "before the faults, write so many further events a second in one region, and count the partial rows")
 	f.DurationVar(&x.flood.length, "flood-for", 10*time.Minute, "for how long")
-	f.StringVar(&x.edition, "edition", "", "the deployment's edition, such as 2027")
 	f.DurationVar(&x.delay, "delay", 80*time.Millisecond, "the round trip between the regions")
 	f.IntVar(&x.nodes, "nodes", nodes, "nodes of each region")
 	f.IntVar(&x.shards, "shards", 2, "how many shards there are")

@@ -26,7 +26,6 @@ type twoRegions struct {
 	nodes, shards        int
 	delay                time.Duration
 	embedded, killsKafka bool
-	edition              string // "" for none
 
 	dev     *deployment
 	brokers []*kafka.Broker
@@ -47,9 +46,6 @@ type side struct {
 func (t *twoRegions) start(ctx context.Context, watershed string) (err error) {
 	names := []string{region, far}
 	more := []string{"--regions", far, "--witness", witness, "--delay", t.delay.String()}
-	if t.edition != "" {
-		more = append(more, "--edition", t.edition)
-	}
 	for _, db := range t.databases {
 		more = append(more, "--target", db.target())
 	}

@@ -31,7 +31,6 @@ type latencyRun struct {
 	guarantees    []string // one for each Flink
 	nodes, shards int      // of Watershed; 0 for the default of each job
 	parallelism   int      // of the jobs in this build; 0 for its default
-	edition       string   // of this build's deployment, or ""
 	consistent    bool     // a further turn has this build's jobs with that option
 	copies        int      // of each job
 	profiles      string   // a folder, or ""
@@ -54,15 +53,15 @@ func measureLatency(ctx context.Context, args []string) error {
 func (r *latencyRun) compareEngines(ctx context.Context) error {
 	var engines []engine
 	for i, binary := range r.binaries {
-		e := &watershedEngine{binary: binary, broker: r.broker, nodes: r.nodes, shards: r.shards}
-		if i == 0 { // a baseline may know neither
-			e.parallelism, e.edition = r.parallelism, r.edition
+		e := &watershedEngine{binary: binary, broker: r.broker, nodes: r.nodes, shards: r.shards, automatic: true}
+		if i == 0 { // a baseline may not know it
+			e.parallelism = r.parallelism
 		}
 		engines = append(engines, e)
 	}
 	if r.consistent {
 		engines = append(engines, &watershedEngine{binary: r.watershed, broker: r.broker, nodes: r.nodes, shards: r.shards,
-			parallelism: r.parallelism, edition: r.edition, consistent: true})
+			parallelism: r.parallelism, automatic: true, consistent: true})
 	}
 	for _, guarantee := range r.guarantees {
 		options := append([]string{"execution.checkpointing.interval=1s"}, r.flinkOptions...)
@@ -92,7 +91,6 @@ func parseLatencyFlags(args []string) (r *latencyRun, err error) {
 	f.IntVar(&r.nodes, "nodes", 0, "Watershed's nodes (default 1; 3 for the star join)")
 	f.IntVar(&r.shards, "shards", 0, "Watershed's shards (default 2; 8 for the star join)")
 	f.IntVar(&r.parallelism, "parallelism", 0, "the parallelism of each job, except in the baselines (default: the deployment's)")
-	f.StringVar(&r.edition, "edition", "", "the deployment's edition, such as 2027, except in the baselines")
 	f.BoolVar(&r.consistent, "consistent", false, "also run the jobs as consistent views, which aggregate, tables, top-n and star can be")
 	f.IntVar(&r.copies, "copies", 1, "how many copies of each job run side by side, each at the full rate on topics of its own")
 	f.StringVar(&r.profiles, "profiles", "", "a folder for CPU profiles of the nodes")

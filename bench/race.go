@@ -175,6 +175,8 @@ func (r *race) startWatershed(ctx context.Context, b build) error {
 	r.systems = append(r.systems, s)
 	sql := sourceOptions.ReplaceAllString(r.query.SQL, "${0}topic = '"+s.prefix+"${1}', ")
 	sql = strings.Replace(sql, "kafka.topic = '"+r.query.Name, "kafka.topic = '"+s.prefix+sink, 1)
+	sql = strings.Replace(sql, "VIEW "+r.query.Name+" AS", "VIEW "+r.query.Name+" WITH (parallelism = 'all') AS", 1)
+	sql = strings.Replace(sql, "VIEW "+r.query.Name+" WITH (retention", "VIEW "+r.query.Name+" WITH (parallelism = 'all', retention", 1)
 	file := filepath.Join(d.dir, "query.sql")
 	if err := os.WriteFile(file, []byte(sql), 0o644); err != nil {
 		return err

@@ -15,8 +15,8 @@ cd "$(dirname "$0")/.."
 source .ci/flags.sh
 
 bench() { "$out/bench" "$1" --watershed "$out/watershed" "${@:2}"; }
-failover() { bench failover --edition 2027 --shards 32 --rows 500 "$@"; }
-latency() { bench latency --nodes 3 --shards 32 --edition 2027 --duration 5s "$@"; }
+failover() { bench failover --shards 32 --rows 500 "$@"; }
+latency() { bench latency --nodes 3 --shards 32 --duration 5s "$@"; }
 nexmark() { bench peers --least-rounds 4 --most-rounds 4 "$@"; }
 
 measure() {

@@ -11,11 +11,11 @@ import (
 	"github.com/watershed-db/watershed/bench/internal/sustain"
 )
 
-// The small jobs of `bench sustain` are copies of a job of `bench latency`, on the shards and the edition of the reference deployment.
+// The small jobs of `bench sustain` are copies of a job of `bench latency`, on the shards of the reference deployment.
 const (
-	smallName, smallJob       = "small", "tables"
-	smallCopies, smallRate    = 20, 10
-	smallShards, smallEdition = 32, "2027"
+	smallName, smallJob    = "small", "tables"
+	smallCopies, smallRate = 20, 10
+	smallShards            = 32
 	// They are timed for so many steps, and a row that takes longer than smallBound is reported as missing.
 	smallSteps, smallBound = 4, 5 * time.Second
 )
@@ -30,10 +30,10 @@ func (r *sustainRun) smallJobs(ctx context.Context) (failed error) {
 	defer kill()
 	run := latencyRun{testbed: r.testbed, copies: smallCopies, report: latency.Report{Bound: smallBound}}
 	title, table := fmt.Sprintf("%d joins of tables", smallCopies), sustain.Table(sustain.SmallColumns)
-	fmt.Printf("\n**Small jobs** of %d events a second each; shards: %d; edition %s; real Kafka: %t; load %s\n\n%s",
-		smallRate, smallShards, smallEdition, !r.embedded, load(), table.Head())
+	fmt.Printf("\n**Small jobs** of %d events a second each; shards: %d; real Kafka: %t; load %s\n\n%s",
+		smallRate, smallShards, !r.embedded, load(), table.Head())
 	var ours latency.Result
-	for i, e := range append(r.builds(watershedEngine{shards: smallShards, edition: smallEdition}), flinks...) {
+	for i, e := range append(r.builds(watershedEngine{shards: smallShards, automatic: true}), flinks...) {
 		name := smallName + "-" + strings.ReplaceAll(e.name, " ", "-")
 		load := latency.Load{Rate: smallRate, WarmUp: r.warmUpOf(e.engine), Duration: smallSteps * r.step, Bound: smallBound}
 		results, err := run.turnOfCopies(ctx, e.engine, jobs, load, subfolder(r.profiles, name))

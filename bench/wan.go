@@ -48,7 +48,7 @@ func measureWAN(ctx context.Context, args []string) error {
 	}))
 	f.Func("rates", "events a second in each region (default 100,2000)", listFlag(&b.rates, atLeast(1)))
 	f.Func("catch-up", "the numbers of regions to measure a catch-up with, or none if empty (default 3,5)", listFlag(&b.catchUps, atLeast(3)))
-	f.Func("dev", "another flag for watershed dev, such as --compression=none or --edition=none; repeatable", func(flag string) error {
+	f.Func("dev", "another flag for watershed dev, such as --compression=none; repeatable", func(flag string) error {
 		b.devFlags = append(b.devFlags, flag)
 		return nil
 	})

@@ -32,7 +32,7 @@ type meteredRegions struct {
 // withRegions calls measure while a deployment runs. Two regions get a witness.
 func (b wanBench) withRegions(ctx context.Context, regions int, measure func(*meteredRegions) error) (err error) {
 	m := &meteredRegions{wanBench: b, names: []string{region}}
-	more := append([]string{"--tls", "--edition", "2027", "--delay", b.roundTrip.String()}, b.devFlags...)
+	more := append([]string{"--tls", "--delay", b.roundTrip.String()}, b.devFlags...)
 	for i := range regions {
 		if i > 0 {
 			m.names = append(m.names, fmt.Sprint(peerRegion, i))

@@ -10,9 +10,6 @@
 
 deployment: rides
 
-# Chooses the defaults of new jobs: 2027 or none (docs/reference/jobs.md#editions). Default: --edition, $WATERSHED_EDITION, or none
-edition: 2027
-
 # Only a restore can change it: docs/operations/sizing.md. Default: 32, or the number that an earlier run has written
 shards: 32
 
@@ -44,7 +41,7 @@ logins:
 
 # Settings of deploy/mirror.yaml, or false for a region that copies nothing. With archive.url the mirror also writes the archive.
 # `renewed` has a list for each origin, by its name. Default: it copies the topics of all jobs from all other regions
-# From edition 2027 on it translates the offsets of consumer groups, unless `offsets` is false.
+# It translates the offsets of the consumer groups under `offsets.groups`, and reports other groups, unless `offsets` is false.
 mirror: {replication: 3}
 
 # Variables of nodes and mirrors. They are printed, so keep secrets in files. Default: none

@@ -79,11 +79,11 @@ topics: [ride-requests, driver-pings]
 endpoints: ["10.1.1.1:7401", "10.1.1.2:7401"]
 
 # Translates the offsets of the origins' consumer groups on the jobs' sink topics, so that a group can move to this region:
-# docs/guides/consumer-failover.md. It needs `endpoints`, which must be nodes of this region. `offsets: {}` is enough. Default: off
+# docs/guides/consumer-failover.md. It needs `endpoints`, which must be nodes of this region. Default: off
 offsets:
   interval: 1s                # how often. Default: 1s
-  groups: ["*"]               # the groups that may move: names, or prefixes followed by *. Default: all
-  except: ["cache-*"]         # list the names that separate applications use in different regions. Default: none
+  groups: ["shop-*"]          # the groups that may move: names, or prefixes followed by *. Default: none
+  except: ["cache-*"]         # the groups that stay; `region ready` fails for a group in no list. Default: none
   overwrite: [billing]        # groups whose conflicts end at once, in favour of the latest commit. Default: none
   only: false                 # true: don't copy the topics that jobs read. Default: false
 

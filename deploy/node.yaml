@@ -156,9 +156,6 @@ kafka:
 # part of it. Default: no limit; a busy node then takes about 100MiB for each shard.
 #memory: 2GiB
 
-# Chooses the defaults of new jobs: 2027 or none (docs/reference/jobs.md#editions). All nodes need the same. Default: $WATERSHED_EDITION, or none
-edition: 2027
-
 # Topics that must stay in this region: only jobs with scope: region read them (docs/reference/residency.md). A name may end with *.
 # All nodes of a region need the same lists.
 #residency:

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/keyspace"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/config"
@@ -30,17 +29,16 @@ func (c *cluster) awaitJob(name, what string, holds func(*watershedv1.Job) bool)
 
 func TestAJobStartsOnOneShardIfItsParallelismIsAuto(t *testing.T) {
 	t.Parallel()
-	c := newClustersWith(t, 1, 6, func(o *Options) { o.Config.Edition = edition.Of2027 }, "a")[0]
+	c := newCluster(t, 1, 6)
 	for name, want := range map[string]struct {
 		options string
 		shards  uint32
 		auto    bool
 	}{
-		"plain":    {"", 1, true},
-		"released": {"edition: none", 6, false},
-		"asks":     {"edition: none\nparallelism: auto", 1, true},
-		"fixed":    {"parallelism: 2", 2, false},
-		"wide":     {"parallelism: all", 6, false},
+		"plain": {"# parallelism has its default", 1, true},
+		"asks":  {"parallelism: auto", 1, true},
+		"fixed": {"parallelism: 2", 2, false},
+		"wide":  {"parallelism: all", 6, false},
 	} {
 		applied := c.apply(0, strings.Replace(toyJob, "toy", name, 1)+"\n"+want.options)
 		if warnings := fmt.Sprint(applied.GetWarnings()); strings.Contains(warnings, "parallelism") {
@@ -81,7 +79,7 @@ func TestASmallDeploymentTakesAChangeThatNeedsAllShards(t *testing.T) {
 	t.Parallel()
 	const (
 		auto    = toyJob + "parallelism: auto\n"
-		byShard = auto + "emit: {sinks: [{kafka: {topic: out, partition_by: shard}}]}"
+		byShard = auto + "emit: {from: owner, sinks: [{kafka: {topic: out, partition_by: shard}}]}"
 	)
 	replay := func(c *cluster, file string) []string {
 		out, err := c.beginReplay(&watershedv1.ReplayRequest{File: []byte(strings.Replace(file, toyJob, changedToy, 1))})

@@ -246,10 +246,27 @@ func (c *cluster) apply(i int, file string) *watershedv1.ApplyJobResponse {
 	c.t.Helper()
 	var out *watershedv1.ApplyJobResponse
 	until(c.t, "apply", func(ctx context.Context) (err error) {
-		out, err = watershedv1.NewJobServiceClient(c.conn(i)).Apply(ctx, &watershedv1.ApplyJobRequest{File: []byte(file)})
+		jobs := watershedv1.NewJobServiceClient(c.conn(i))
+		out, err = jobs.Apply(ctx, &watershedv1.ApplyJobRequest{File: []byte(onAllShards(file))})
+		if strings.Contains(fmt.Sprint(err), "needs storage format") { // in such a format every job runs on all shards
+			out, err = jobs.Apply(ctx, &watershedv1.ApplyJobRequest{File: []byte(file)})
+		}
 		return err
 	})
 	return out
+}
+
+// onAllShards returns a job's file with the parallelism that feeders expect, unless it mentions one.
+func onAllShards(file string) string {
+	switch {
+	case strings.Contains(file, "parallelism"):
+		return file
+	case strings.HasPrefix(file, "{name:"):
+		return "{parallelism: all, " + file[1:]
+	case strings.HasPrefix(file, "name:"):
+		return file + "\nparallelism: all\n"
+	}
+	return file
 }
 
 // feed is what a worker would do: it takes made-up records of one source and sends what they add to each shard.

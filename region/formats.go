@@ -5,7 +5,6 @@ import (
 	"maps"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/checkpoint"
@@ -44,7 +43,7 @@ func Formats() map[string]int {
 // checkPins refuses to run with a live job that uses what this build does not have.
 func (n *Node) checkPins() error {
 	have := map[string]uint16{}
-	for _, p := range job.WithEdition(append(job.Announced(), job.UniqueRows()), edition.Newest) {
+	for _, p := range job.WithEdition(append(job.Announced(), job.UniqueRows()), true) {
 		have[p.Name] = p.Version
 	}
 	for _, e := range n.local.Get(0).State().Registry().Jobs() {

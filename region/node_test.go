@@ -288,7 +288,7 @@ func TestJobsAreAppliedChangedOrRefusedAndRecreatedAsNewGenerations(t *testing.T
 	if status.Code(err) != codes.InvalidArgument || !strings.Contains(err.Error(), "x.yaml:1:1") {
 		t.Fatalf("a bad file: %v", err)
 	}
-	global := strings.NewReplacer("name: toy", "name: all", "window: {tumbling: 1s}", "window: {global: true}\nemit: {sinks: [{kafka: {topic: out}}]}").Replace(toyJob)
+	global := strings.NewReplacer("name: toy", "name: all", "window: {tumbling: 1s}", "window: {global: true}\nemit: {from: owner, sinks: [{kafka: {topic: out}}]}").Replace(toyJob)
 	if x := c.apply(0, global); !slices.ContainsFunc(x.Warnings, func(w string) bool { return strings.Contains(w, "emit.sinks") }) {
 		t.Errorf("a global window with a sink, of which no row is sent: %v", x.Warnings)
 	}

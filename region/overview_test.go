@@ -101,7 +101,7 @@ func TestTheOverviewSaysWhichSourceHoldsAJobAndWhatItsRowsWaitFor(t *testing.T) 
 	t.Parallel()
 	sink := failingSink{mended: new(atomic.Bool)}
 	c := newClustersWith(t, 1, 2, func(o *Options) { o.Parts.Sinks = sink }, "a")[0]
-	id := c.apply(0, toyJob+"emit: {sinks: [{kafka: {topic: out}}]}\n").Job.Generation
+	id := c.apply(0, toyJob+"emit: {from: owner, sinks: [{kafka: {topic: out}}]}\n").Job.Generation
 	fast := c.feed(id, 0)
 	fast.send(0, 2500, "x", "y")
 	c.feed(id, 1).send(0, 1500, "x", "y")

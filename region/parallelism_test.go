@@ -73,7 +73,7 @@ func TestAFileThatAsksForOtherShardsThanItGetsIsTold(t *testing.T) {
 			t.Errorf("the warnings are %s, want %q", got, want)
 		}
 	}
-	byShard := toyJob + "\nemit: {sinks: [{kafka: {topic: out, partition_by: shard}}]}"
+	byShard := toyJob + "\nemit: {from: owner, sinks: [{kafka: {topic: out, partition_by: shard}}]}"
 	_, err := watershedv1.NewJobServiceClient(c.conn(0)).Apply(t.Context(), &watershedv1.ApplyJobRequest{File: []byte(byShard)})
 	wantRefusal(t, err, codes.InvalidArgument, "runs on 1 of the 3 shards, and this file needs all")
 }

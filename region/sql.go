@@ -63,7 +63,7 @@ func (n *Node) apiForSQL(ctx context.Context, conn net.Conn) (*ddl.API, error) {
 		return nil, err
 	}
 	context.AfterFunc(ctx, func() { c.Close() })
-	return &ddl.API{Client: c, Conn: direct, Edition: n.o.Config.EditionChoice().Value()}, nil
+	return &ddl.API{Client: c, Conn: direct}, nil
 }
 
 // serveSQL serves the SQL port until ctx ends.

@@ -85,7 +85,7 @@ func TestRowsThatHangWithoutAnErrorShowOnEveryNodeUntilTheyAreSent(t *testing.T)
 	t.Parallel()
 	sink := frozenSink{make(chan struct{})}
 	c := newClustersWith(t, 3, 2, func(o *Options) { o.Parts.Sinks, o.StallAfter = sink, 250*time.Millisecond }, "a")[0]
-	id := c.apply(0, toyJob+"emit: {sinks: [{kafka: {topic: out}}]}\n").Job.Generation
+	id := c.apply(0, toyJob+"emit: {from: owner, sinks: [{kafka: {topic: out}}]}\n").Job.Generation
 	for partition := range int32(2) {
 		c.feed(id, partition).send(0, 1500, "x", "y")
 	}

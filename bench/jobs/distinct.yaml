@@ -1,4 +1,5 @@
 name: bench-fill
+parallelism: all
 sources:
   - topic: bench-rides
     format: json

@@ -1,4 +1,5 @@
 name: bench-live
+parallelism: all
 sources:
   - topic: bench-live
     format: json

@@ -6,4 +6,4 @@ SELECT window_end, cell, count(*) AS rides, CAST(sum(fare) * 100 AS BIGINT) AS c
 FROM TUMBLE(rides, ts, INTERVAL '30' SECOND)
 GROUP BY window_end, cell;
 
-CREATE SINK FROM fares WITH (kafka.topic = 'rides');
+CREATE SINK FROM fares WITH (kafka.topic = 'rides', kafka.from = 'owner');

@@ -1,4 +1,5 @@
 name: bench-soak
+parallelism: all
 sources:
   - topic: bench-live
     format: json

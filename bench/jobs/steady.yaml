@@ -1,4 +1,5 @@
 name: bench-steady
+parallelism: all
 sources:
   - topic: bench-rides
     format: json

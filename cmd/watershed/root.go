@@ -43,6 +43,7 @@ func newRoot() *cobra.Command {
 		Example: "  watershed run --job job.yaml --input edits=edits.jsonl.gz\n" +
 			"  watershed job apply job.yaml --endpoint 127.0.0.1:7401\n" +
 			"  watershed query edits --endpoint 127.0.0.1:7401 --closed",
+		PersistentPreRunE: func(*cobra.Command, []string) error { return cli.CheckEditionVariables() },
 		SilenceErrors:     true,
 		SilenceUsage:      true,
 		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true},

@@ -3,7 +3,7 @@
 name: consumer-failover
 deployment: {regions: [us-east, eu-west], nodes: 1, shards: 4, witness: arbiter}
 steps:
-  - load: {events: true, emit: {from: every-region, unreachable: {partial: 400ms}}}
+  - load: {events: true, emit: {unreachable: {partial: 400ms}}}
   - consume: $owner
   - wait: 10s
   - wait: {until: translated}

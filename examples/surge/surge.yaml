@@ -24,5 +24,5 @@ emit:
   from: every-region
   unreachable: {partial: 400ms}
   sinks:
-    - kafka: {topic: surge}
+    - kafka: {topic: surge, form: rows}
 side_outputs: {late: {topic: surge-late}, invalid: {topic: surge-invalid}}

@@ -318,8 +318,8 @@ func (p *parser) consume(s *Step, n *yaml.Node) {
 	switch {
 	case p.load == nil || !p.load.Events:
 		p.Fail(n, "a load with events: true before it", "there are no rows to consume")
-	case p.out.Emit["from"] != "every-region":
-		p.Fail(n, "emit: {from: every-region} in the load", "a consumer group needs all rows in each region's topic")
+	case p.out.Emit["from"] == "owner":
+		p.Fail(n, "no from in the emit of the load", "a consumer group needs all rows in each region's topic")
 	}
 	p.consumes = true
 }

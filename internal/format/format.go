@@ -58,7 +58,7 @@ const (
 	Cutovers    = 18 // a generation takes over from another at an offset of each partition
 	Inheritance = 18 // a changed job takes the state of each input from the generation before it
 	Restating   = 18 // an upsert topic restates keys for consumers that come from another region
-	Editions    = 18 // a job records its edition and its translation
+	Editions    = 18 // a job may have today's defaults for its sinks and its parallelism
 	Evolution   = 18 // jobs pin the versions that follow changes of their sources
 	LargeRows   = 18 // a row may have more than 1 MiB
 	InlineFiles = 18 // a checkpoint's manifest contains its small files

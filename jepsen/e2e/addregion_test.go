@@ -71,7 +71,7 @@ func TestAnAddedRegionCatchesUpAndAnAddedWitnessVotes(t *testing.T) {
 
 const frozenJoin = `CREATE SOURCE goals (team TEXT, game BIGINT) WITH (format = 'json');
 CREATE SOURCE cards (game BIGINT, n BIGINT) WITH (format = 'json');
-CREATE MATERIALIZED VIEW joined (PRIMARY KEY (team)) WITH (edition = '2027', join.ttl = '1m') AS SELECT g.team, c.n FROM goals g JOIN cards c ON g.game = c.game;
+CREATE MATERIALIZED VIEW joined (PRIMARY KEY (team)) WITH (join.ttl = '1m') AS SELECT g.team, c.n FROM goals g JOIN cards c ON g.game = c.game;
 CREATE SINK FROM joined WITH (kafka.topic = 'joined');
 CREATE SINK FROM joined WITH (kafka.topic = 'versions', kafka.form = 'rows', kafka.from = 'every-region');`
 

@@ -25,7 +25,7 @@ sources:
       notes: topk(note, 1)
 window: {session: 10s}
 allowed_lateness: 1h
-emit: {sinks: [{kafka: {topic: all-rows}}]}
+emit: {from: owner, sinks: [{kafka: {topic: all-rows}}]}
 `
 
 // A session without a key is closed and sent, and a late record of the other region then joins it with the next one. Each region has

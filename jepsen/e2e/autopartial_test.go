@@ -20,7 +20,7 @@ sources:
   - {topic: pulses, format: json, time: {field: ts, unit: ms}, out_of_orderness: 0s, idle_after: 1h, key: [k], aggregates: {n: count()}}
 window: {tumbling: 500ms}
 retention: 1m
-emit: {from: every-region, %s sinks: [{kafka: {topic: %[1]s}}]}
+emit: {from: every-region, %s sinks: [{kafka: {topic: %[1]s, form: rows}}]}
 `
 
 // partialTwins are two regions and a witness, with a job that has `partial: auto` by default, and the same job with `partial: 3s`.

@@ -30,7 +30,6 @@ const billed = ` FROM (SELECT date_trunc('month', ts) AS month, customer, sum(un
 
 // billingDeployment has the defaults of init, such as 32 shards, TLS and mirrors, but only one node in each region.
 const billingDeployment = `deployment: billing
-edition: 2027
 ownership: {lease: 5s} # it outlasts a busy machine's pauses
 topics: {read: [usage, "shop.*"], write: [overages]}
 targets: {postgres: [{name: ledger, dsn: "file:secrets/ledger"}]}

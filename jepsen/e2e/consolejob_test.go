@@ -23,7 +23,7 @@ SELECT window_start, city, count(*) AS rides, sum(fare) AS takings, max(fare) AS
 FROM TUMBLE(rides, ts, INTERVAL '10' SECOND)
 GROUP BY window_start, city;
 
-CREATE SINK fares_out FROM fares WITH (kafka.topic = 'fares');
+CREATE SINK fares_out FROM fares WITH (kafka.topic = 'fares', kafka.from = 'owner');
 `
 
 // produceRides writes the rides of four cities in the last seven minutes to two partitions, and a record that is invalid.

@@ -19,11 +19,11 @@ import (
 const costlyJobs = `CREATE SOURCE events (ts TIMESTAMP, k TEXT, v BIGINT, WATERMARK FOR ts AS ts - INTERVAL '1' SECOND) WITH (format = 'json');
 CREATE MATERIALIZED VIEW pairs AS SELECT a.k, count(*) AS n, sum(a.v * b.v) AS products
   FROM events a JOIN events b ON a.k = b.k AND b.ts BETWEEN a.ts - INTERVAL '1' MINUTE AND a.ts GROUP BY a.k;
-CREATE SINK pairs_out FROM pairs WITH (kafka.topic = 'pairs');
+CREATE SINK pairs_out FROM pairs WITH (kafka.topic = 'pairs', kafka.from = 'owner');
 CREATE MATERIALIZED VIEW counts AS SELECT k, count(*) AS n FROM events GROUP BY k;
 CREATE MATERIALIZED VIEW sums AS SELECT k, sum(v) AS total FROM events GROUP BY k;
 CREATE MATERIALIZED VIEW stuck AS SELECT window_start, count(*) AS n FROM TUMBLE(events, ts, INTERVAL '1' SECOND) GROUP BY window_start;
-CREATE SINK stuck_out FROM stuck WITH (kafka.topic = 'missing');
+CREATE SINK stuck_out FROM stuck WITH (kafka.topic = 'missing', kafka.from = 'owner');
 CREATE MATERIALIZED VIEW broken AS SELECT sum(1 / (n - n)) AS never FROM (SELECT k, count(*) AS n FROM events GROUP BY k) AS counted;
 `
 

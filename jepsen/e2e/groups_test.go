@@ -261,10 +261,10 @@ func installGroups(t *testing.T, more string, start func() groupKafka) *groupDep
 	d.hosts = map[string]string{east: d.m.host(1), west: d.m.host(2)}
 	d.x.run(fmt.Sprintf(`mkdir secrets; printf secret > secrets/kafka; cat > shop.yaml <<END
 deployment: shop
-edition: 2027
 shards: %d
 ownership: {lease: 5s}
 topics: {read: [orders, payments], write: ["out-*"]}
+mirror: {offsets: {groups: ["*"]}}
 %s
 regions:
   - {name: us-east, hosts: [%s], kafka: {brokers: [%q]}}

@@ -59,7 +59,7 @@ func flipsAroundRescales(s *checkedSink, before int) func(from, to uint64) bool 
 func TestEveryKindOfSinkGetsEachVersionOnceThroughRescalesAndATakeover(t *testing.T) {
 	t.Parallel()
 	binary(t)
-	sinks, flags, items := startSinks(t), []string{"--nodes", "1", "--shards", "4", "--witness", "witness"}, "{kafka: {topic: rows, from: every-region}}"
+	sinks, flags, items := startSinks(t), []string{"--nodes", "1", "--shards", "4", "--witness", "witness"}, "{kafka: {topic: rows, form: rows, from: every-region}}"
 	for _, s := range sinks {
 		flags, items = append(flags, "--target", s.target), items+", "+s.item
 	}
@@ -109,8 +109,8 @@ func TestEveryKindOfSinkGetsEachVersionOnceThroughRescalesAndATakeover(t *testin
 const (
 	tickKeys  = 8
 	tickViews = `CREATE SOURCE ticks (n BIGINT, k BIGINT) WITH (format = 'json', idle_after = '1s');
-CREATE MATERIALIZED VIEW seen WITH (parallelism = 1, edition = '2027', side_outputs.invalid.topic = 'broken') AS SELECT n, k FROM ticks;
-CREATE MATERIALIZED VIEW counts WITH (parallelism = 1, edition = '2027') AS
+CREATE MATERIALIZED VIEW seen WITH (parallelism = 1, side_outputs.invalid.topic = 'broken') AS SELECT n, k FROM ticks;
+CREATE MATERIALIZED VIEW counts WITH (parallelism = 1) AS
   SELECT k, sum(n) AS n FROM (SELECT k, n % 3 AS third, count(*) AS n FROM ticks GROUP BY k, n % 3) AS parts GROUP BY k;
 CREATE SINK FROM seen WITH (kafka.topic = 'seen');
 CREATE SINK FROM counts WITH (kafka.topic = 'counts');
@@ -279,7 +279,7 @@ func TestSinksAreRightAfterARestoreFromBeforeARescale(t *testing.T) {
 func TestAJobOnOtherShardsReadsTheUpsertsOfOneThatIsRescaled(t *testing.T) {
 	t.Parallel()
 	binary(t)
-	d := ordersDev{t: t, dev: startDev(t, t.TempDir(), "--nodes", "1", "--shards", "4", "--partitions", "1", "--edition", "2027"), began: time.Now().Add(-time.Hour)}
+	d := ordersDev{t: t, dev: startDev(t, t.TempDir(), "--nodes", "1", "--shards", "4", "--partitions", "1"), began: time.Now().Add(-time.Hour)}
 	d.traffic = newTraffic(t, d.deployment, nil, "orders", "counts", "sums")
 	d.job("apply", ordersSource+"CREATE MATERIALIZED VIEW counts WITH (parallelism = 1) AS "+countByKey+"; CREATE SINK FROM counts WITH (kafka.topic = 'counts');")
 	d.job("apply", `CREATE TABLE counts (k BIGINT PRIMARY KEY, n BIGINT) WITH (format = 'json', envelope = 'upsert');

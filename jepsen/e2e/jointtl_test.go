@@ -66,8 +66,7 @@ func TestAJoinsExpiredRowsStayInItsSinkThroughALostRegionAndARepair(t *testing.T
 	shows(sink, "third", "retracted", east, west)
 }
 
-const expiringUpserts = `SET 'watershed.edition' = '2027';
-SET 'table.exec.state.ttl' = '1 min';
+const expiringUpserts = `SET 'table.exec.state.ttl' = '1 min';
 CREATE TABLE goals (team STRING, game INT) WITH ('connector' = 'kafka', 'topic' = 'goals', 'format' = 'json');
 CREATE TABLE cards (game INT, n INT) WITH ('connector' = 'kafka', 'topic' = 'cards', 'format' = 'json');
 CREATE TABLE joined (team STRING, n INT, PRIMARY KEY (team) NOT ENFORCED)

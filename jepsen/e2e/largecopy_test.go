@@ -110,7 +110,7 @@ func TestALargeCopyStaysWithinMemoryWhileTheJobServes(t *testing.T) {
 func TestALargeJobWidensWithinMemoryWhileItServes(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "totals.sql")
-	view := strings.Replace(fmt.Sprintf(accountTotals, ""), " AS ", " WITH (parallelism = 1, edition = '2027') AS ", 1)
+	view := strings.Replace(fmt.Sprintf(accountTotals, ""), " AS ", " WITH (parallelism = 1) AS ", 1)
 	noError(t, os.WriteFile(file, []byte(view+"CREATE SINK FROM totals WITH (kafka.topic = 'totals');"), 0o600))
 	live := startDev(t, t.TempDir(), "--regions", east, "--nodes", "1", "--shards", fmt.Sprint(*copyShards), "--memory", fmt.Sprint(*copyMemory, "MiB"),
 		"--partitions", "1", "--job", file)

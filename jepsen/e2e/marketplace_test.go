@@ -46,7 +46,7 @@ type market struct {
 
 func openMarket(t *testing.T, flags ...string) *market {
 	m := &market{db: postgres.Serve(t), writers: map[string]*kgo.Client{}, random: rand.New(rand.NewPCG(3, 4)), views: map[string]string{}}
-	m.dev = startDev(t, filepath.Join(t.TempDir(), "data"), append(flags, "--edition", "2027", "--nodes", "1", "--shards", "2", "--partitions", "1", "--job", marketProject)...)
+	m.dev = startDev(t, filepath.Join(t.TempDir(), "data"), append(flags, "--nodes", "1", "--shards", "2", "--partitions", "1", "--job", marketProject)...)
 	for _, region := range m.regions() {
 		writer, err := kgo.NewClient(kgo.SeedBrokers(m.Regions[region].Kafka...), kgo.MetadataMinAge(minAge))
 		noError(t, err)

@@ -84,7 +84,7 @@ sources:
     key: {who: who}
     aggregates: {n: count()}
 window: {tumbling: 1s}
-emit: {sinks: [{kafka: {topic: rows}}]}
+emit: {from: owner, sinks: [{kafka: {topic: rows}}]}
 `
 
 const watchedClock = `CREATE SOURCE events (who TEXT, ts TIMESTAMPTZ, WATERMARK FOR ts AS ts) WITH (format = 'json', time.unit = 'ms');

@@ -12,7 +12,7 @@ const waitingJob = `name: rides
 sources:
   - {topic: rides, format: json, time: {field: ts, unit: s}, idle_after: 1h, key: [ts], aggregates: {n: count()}}
 window: {tumbling: 1s}
-emit: {sinks: [{kafka: {topic: rides-rows}}]}
+emit: {from: owner, sinks: [{kafka: {topic: rides-rows}}]}
 `
 
 func TestSinksGoOnWithoutAHangingKafkaAndThenWithoutItsRegion(t *testing.T) {

@@ -67,7 +67,7 @@ func TestSinksStayRightThroughFlipsAndAForcedTakeover(t *testing.T) {
 func TestPlannedFlipsSendNothingTwice(t *testing.T) {
 	t.Parallel()
 	binary(t)
-	l := newCaseLoad(t, "rides-surge", "", "emit: {sinks: [{kafka: {topic: e2e-rows}}]}\n", east, west)
+	l := newCaseLoad(t, "rides-surge", "", "emit: {from: owner, sinks: [{kafka: {topic: e2e-rows}}]}\n", east, west)
 	l.file = bytes.Replace(l.file, []byte("lateness: 5s"), []byte("lateness: 10m"), 1) // any window may change after it was sent
 	_, k := deal(t, []*caseLoad{l}, layout{nodes: 1, shards: 1})
 	const steps = 8 // each closes a window

@@ -117,7 +117,7 @@ func (d *dev) psql(region string, args ...string) string {
 }
 
 func startDDL(t *testing.T, flags ...string) *dev {
-	return startDev(t, filepath.Join(t.TempDir(), "data"), append(flags, "--sql-ddl", "--edition", "2027", "--nodes", "1", "--shards", "2", "--partitions", "2")...)
+	return startDev(t, filepath.Join(t.TempDir(), "data"), append(flags, "--sql-ddl", "--nodes", "1", "--shards", "2", "--partitions", "2")...)
 }
 
 // produceLines waits until dev has made a topic, and writes lines to it.
@@ -200,7 +200,7 @@ func TestPsqlBuildsAProjectThatLastsAndCanBeExported(t *testing.T) {
 		t.Errorf("the export changes jobs:\n%s", out)
 	}
 	watershed(t, nil, append([]string{"job", "export", exported}, d.endpoint(east)...)...).refused(t, 1, "is not empty")
-	other := startDev(t, filepath.Join(t.TempDir(), "other"), "--edition", "2027", "--nodes", "1", "--shards", "2", "--regions", east, "--job", exported)
+	other := startDev(t, filepath.Join(t.TempDir(), "other"), "--nodes", "1", "--shards", "2", "--regions", east, "--job", exported)
 	for _, name := range []string{"enriched_orders", "daily_revenue", "best_sellers", "wallets", "total"} {
 		contains(t, s.run("EXPLAIN MATERIALIZED VIEW "+name), strings.TrimSpace(jobFileOf(t, other, name)))
 	}

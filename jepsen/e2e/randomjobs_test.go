@@ -135,7 +135,7 @@ func (j *randomJob) file() (text string) {
 	}
 	options := "retention = 'forever'"
 	if len(j.query)%2 == 0 { // half of the jobs, so that both plans of a range join are compared
-		options += ", edition = 2027, parallelism = 'all'"
+		options += ", parallelism = 'all'"
 	}
 	return text + "CREATE MATERIALIZED VIEW " + j.name + " " + cmp.Or(j.declared, "WITH ("+options+")") + " AS\n" + j.in("$1")
 }

@@ -74,6 +74,11 @@ func deal(t testing.TB, loads []*caseLoad, l layout) (*liveCluster, *loadedDeplo
 	t.Helper()
 	l.regions = loads[0].regions()
 	c := startCluster(t, l)
+	for _, load := range loads {
+		if !strings.Contains(string(load.file), "parallelism:") {
+			load.file = append(slices.Clip(load.file), "\nparallelism: all\n"...)
+		}
+	}
 	return c, dealTo(c.deployment, loads)
 }
 

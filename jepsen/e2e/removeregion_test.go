@@ -78,7 +78,7 @@ sources:
     key: [who]
     aggregates: {n: count()}
 window: {tumbling: 2ms}
-emit: {unreachable: {partial: 1s}, sinks: [{kafka: {topic: rows}}]}
+emit: {from: owner, unreachable: {partial: 1s}, sinks: [{kafka: {topic: rows}}]}
 `
 
 // removedByForce has a region lost that owns everything, with a write to a table that nobody else has, and removed by force. Started

@@ -68,7 +68,7 @@ func TestApplyWithReplaceCorrectsARunningJobInEveryRegion(t *testing.T) {
 	}
 }
 
-// The deployment's edition makes the topic one of upserts, and the file does not say so.
+// The topic is one of upserts by default: the file does not say so.
 func TestAReplayTakesTheFileThatReplaceTakes(t *testing.T) {
 	t.Parallel()
 	binary(t)
@@ -79,7 +79,7 @@ CREATE MATERIALIZED VIEW sales AS SELECT window_start, shop, count(*) AS n%s FRO
 CREATE SINK FROM sales WITH (kafka.topic = 'sales');`, more), 0o600))
 		return file
 	}
-	d := startDev(t, t.TempDir(), "--regions", east, "--nodes", "1", "--shards", "1", "--partitions", "1", "--edition", "2027", "--job", view(""))
+	d := startDev(t, t.TempDir(), "--regions", east, "--nodes", "1", "--shards", "1", "--partitions", "1", "--job", view(""))
 	changed := view(", sum(tip) AS tips")
 	must(t, append([]string{"job", "replay", "sales", "--job", changed}, d.endpoint(east)...)...)
 	if got := string(must(t, append([]string{"job", "apply", changed, "--dry-run", "--output", "jsonl"}, d.endpoint(east)...)...)); !strings.Contains(got, `"replay_runs":true`) {

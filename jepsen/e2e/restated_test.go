@@ -108,12 +108,12 @@ func TestAConsumerThatFailsOverKeepsNoDeletedRowOnceItsRegionReturns(t *testing.
 // A ticket is closed in one region and reopened in the other, whose topic therefore never changes.
 func TestAMovedGroupGetsBackARowThatOnlyItsOldRegionDeleted(t *testing.T) {
 	t.Parallel()
-	newTicketDesk(t, openTickets, "2", "--mirror", "--edition", "2027").moveGroup()
+	newTicketDesk(t, openTickets, "2", "--mirror", "--groups", "desk").moveGroup()
 }
 
 func TestANarrowJobWritesFromItsOwnShardsAndItsGroupMoves(t *testing.T) {
 	t.Parallel()
-	d := newTicketDesk(t, strings.Replace(openTickets, " AS ", " WITH (parallelism = 2) AS ", 1), "5", "--mirror", "--edition", "2027")
+	d := newTicketDesk(t, strings.Replace(openTickets, " AS ", " WITH (parallelism = 2) AS ", 1), "5", "--mirror", "--groups", "desk")
 	d.moveGroup()
 	shown := string(must(t, append([]string{"job", "show", "waiting", "--output", "table"}, d.endpoint(west)...)...))
 	if !strings.Contains(shown, "parallelism 2, on shards 1 to 2") || metric(t, d.Regions[west].HTTP[0], `watershed_job_parallelism{job_name="waiting"}`) != 2 {

@@ -30,6 +30,7 @@ window: {tumbling: 1m}
 retention: 1h
 side_outputs: {invalid: {topic: broken}}
 emit:
+  from: owner
   sinks: [{kafka: {topic: totals}}, {postgres: {target: db, table: totals}}, {files: {target: lake, format: jsonl, every: 100ms}}, {webhook: {target: hook}}%s]
 `
 

@@ -61,7 +61,7 @@ sources:
 window: {tumbling: 500ms}
 allowed_lateness: 2s
 having: "` + killsHaving + `"
-emit: {sinks: [SINKS]}
+emit: {from: owner, sinks: [SINKS]}
 `
 	killsPartitions = 2
 )

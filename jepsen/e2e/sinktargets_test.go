@@ -158,7 +158,7 @@ func TestSharedSinksStayRightThroughAFlipAndAForce(t *testing.T) {
 	d := startDev(t, t.TempDir(), flags...)
 	flow := newFlow(t, d.Regions[east].Kafka[0], 1)
 	createTopic(t, newTraffic(t, d.deployment, nil).clients[west], "events", 1)
-	file := strings.NewReplacer("SINKS", strings.Join(items, ", "), "max_future:", "idle_after: 1s\n    max_future:").Replace(killsJob)
+	file := strings.NewReplacer("emit:", "parallelism: all\nemit:", "SINKS", strings.Join(items, ", "), "max_future:", "idle_after: 1s\n    max_future:").Replace(killsJob)
 	d.apply(east, writeJob(t, file))
 	goesOn := func() {
 		for name, s := range sinks {

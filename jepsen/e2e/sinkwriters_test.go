@@ -82,7 +82,7 @@ func startOrdersWithDatabase(t *testing.T, topics ...string) (ordersDev, *salesD
 	binary(t)
 	db, secret := postgres.Serve(t), filepath.Join(t.TempDir(), "dsn")
 	noError(t, os.WriteFile(secret, []byte(db.DSN()), 0o600))
-	return startOrdersDev(t, topics, "--edition", "2027", "--target", "postgres:db=file:"+secret), &salesDeployment{t: t, db: db}
+	return startOrdersDev(t, topics, "--target", "postgres:db=file:"+secret), &salesDeployment{t: t, db: db}
 }
 
 // topicAndTable has a view's name, its options and query, the form of its topic, and further options of its table.
@@ -90,11 +90,11 @@ const topicAndTable = ordersSource + `CREATE MATERIALIZED VIEW %s WITH (retentio
 CREATE SINK FROM %[1]s WITH (kafka.topic = '%[1]s', kafka.form = '%[4]s');
 CREATE SINK FROM %[1]s WITH (postgres.target = 'db', postgres.table = '%[1]s', postgres.form = 'upsert' %[5]s);`
 
-func TestASharedTableBesideATopicFailsOverInEveryEdition(t *testing.T) {
+func TestASharedTableBesideATopicFailsOver(t *testing.T) {
 	t.Parallel()
-	jobs := []string{"released", "staged", "single", "reserved"}
+	jobs := []string{"fallback", "staged", "single", "reserved"}
 	d, db := startOrdersWithDatabase(t, jobs...)
-	d.job("apply", fmt.Sprintf(topicAndTable, "released", ", edition = 'none'", stagedCount, "upsert", ""))
+	d.job("apply", fmt.Sprintf(topicAndTable, "fallback", ", emit.from = 'every-region'", stagedCount, "upsert", ""))
 	d.job("apply", fmt.Sprintf(topicAndTable, "staged", "", stagedCount, "upsert", ""))
 	d.job("apply", fmt.Sprintf(topicAndTable, "single", "", countByKey, "upsert", ""))
 	d.job("apply", fmt.Sprintf(topicAndTable, "reserved", "", stagedCount, "upsert", ", postgres.from = 'every-region'"))
@@ -118,7 +118,7 @@ func TestASharedTableBesideATopicFailsOverInEveryEdition(t *testing.T) {
 	sell(west)
 	for _, region := range d.regions() {
 		await(t, settleWithin, region+" to know that it shares a table", func() (bool, string) {
-			said := string(watershed(t, nil, append([]string{"job", "show", "released"}, d.endpoint(region)...)...).stdout)
+			said := string(watershed(t, nil, append([]string{"job", "show", "fallback"}, d.endpoint(region)...)...).stdout)
 			return strings.Contains(said, "only the owner writes it"), said
 		})
 	}
@@ -180,7 +180,7 @@ CREATE SINK FROM after_%[1]s WITH (kafka.topic = 'after_%[1]s', kafka.form = 'up
 		global, advice = "scope = 'global'", "scope = 'region'"
 	)
 	topics := []string{"single", "staged", "after_single", "after_staged"}
-	d := startOrdersDev(t, topics, "--edition", "2027")
+	d := startOrdersDev(t, topics)
 	d.job("apply", fmt.Sprintf(writer, "single", countByKey))
 	d.job("apply", fmt.Sprintf(writer, "staged", stagedCount))
 	if said := d.job("apply", fmt.Sprintf(reader, "single", global)); strings.Contains(said, advice) {

@@ -19,7 +19,7 @@ CREATE TABLE prices (sku TEXT PRIMARY KEY, price BIGINT, ts TIMESTAMP, WATERMARK
   WITH (format = 'json', envelope = 'debezium', copy = 'prices.copy', idle_after = '1s');
 CREATE VIEW priced AS SELECT o.ts, p.price FROM orders o JOIN prices FOR SYSTEM_TIME AS OF o.ts AS p ON p.sku = o.sku;
 CREATE MATERIALIZED VIEW sales AS SELECT window_start, sum(price) AS total FROM TUMBLE(priced, ts, INTERVAL '1' MINUTE) GROUP BY window_start;
-CREATE SINK FROM sales WITH (kafka.topic = 'sales');`
+CREATE SINK FROM sales WITH (kafka.topic = 'sales', kafka.from = 'owner');`
 	pingsByArrival = `
 CREATE TABLE pings (n BIGINT, seen AS PROCTIME()) WITH ('connector' = 'kafka', 'topic' = 'pings', 'format' = 'json', 'scan.startup.mode' = 'earliest-offset');
 CREATE TABLE pinged (total BIGINT) WITH ('connector' = 'kafka', 'topic' = 'pinged', 'format' = 'json');

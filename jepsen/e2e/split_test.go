@@ -22,7 +22,7 @@ const numbersSource = `topic: numbers, format: json, time: {field: ts, unit: ms}
 // splitJobs keep cells, records, a later stage and a graph. One runs on a single shard.
 var splitJobs = map[string]string{
 	"sums": `{name: sums, sources: [{` + numbersSource + `, key: [k], aggregates: {total: sum(n)}}], window: {tumbling: 5s}, retention: 24h,
-  emit: {sinks: [{kafka: {topic: rows}}]}}`,
+  emit: {from: owner, sinks: [{kafka: {topic: rows}}]}}`,
 	"large": `{name: large, sources: [{` + strings.Replace(numbersSource, "n > 0", "n > 980", 1) + `}], select: {k: int(k), n: int(n)}, retention: 24h}`,
 	"most": `{name: most, stages: {totals: {sources: [{` + numbersSource + `, key: [k], aggregates: {total: sum(int(n))}}], window: {tumbling: 5s}}},
   sources: [{stage: totals, key: [], aggregates: {most: max(total), keys: count()}}], retention: 24h}`,

@@ -27,7 +27,7 @@ sources: [{stage: ranked, explode: best, where: "best[1] > 0"}]
 select: {rank: $rank, m: "best[0]", total: "best[1]"}
 allowed_lateness: 10m
 retention: 10m
-emit: {sinks: [{kafka: {topic: best}}, {postgres: {target: db, table: best}}]}
+emit: {from: owner, sinks: [{kafka: {topic: best}}, {postgres: {target: db, table: best}}]}
 `
 
 // largeJob is a select without stages, whose rows come once.

@@ -70,7 +70,7 @@ func TestARegionWhoseDisksAreOlderThanItsMembershipAsksForAForce(t *testing.T) {
 }
 
 const narrowCount = `CREATE SOURCE ticks (k BIGINT) WITH (format = 'json', idle_after = '1s');
-CREATE MATERIALIZED VIEW counts WITH (parallelism = 1, edition = '2027') AS SELECT k, count(*) AS n FROM ticks GROUP BY k;
+CREATE MATERIALIZED VIEW counts WITH (parallelism = 1) AS SELECT k, count(*) AS n FROM ticks GROUP BY k;
 CREATE SINK FROM counts WITH (kafka.topic = 'counts');`
 
 // Without a witness, an owner may change the catalog during a cut. Its change of a job yields to the rescale that it has forgotten.

@@ -92,7 +92,7 @@ func TestAJobStartsAndPausesAlikeInARegionThatHearsOfItLate(t *testing.T) {
 	x.produce(began, 40*time.Second)
 	d.order("cut", east, west)
 	start := began.Add(20500 * time.Millisecond).Format(time.RFC3339Nano)
-	x.ask(east, "job", "apply", writeJob(t, startingJob("later", "start: "+start+"\nemit: {sinks: [{kafka: {topic: rows}}]}")),
+	x.ask(east, "job", "apply", writeJob(t, startingJob("later", "start: "+start+"\nemit: {from: owner, sinks: [{kafka: {topic: rows}}]}")),
 		writeJob(t, startingJob("fresh", "start: latest")))
 	now := time.Now()
 	x.produce(now, 10*time.Second)

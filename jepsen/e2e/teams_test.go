@@ -40,7 +40,7 @@ stages:
         aggregates: {amount: "sum(decimal(amount, 2))", tries: sum(tries)}
     window: {tumbling: 1m}
 sources: [{stage: cards, where: "div(6, 2 - tries) != 0", key: [country], aggregates: {total: sum(amount)}}]
-emit: {sinks: [{kafka: {topic: pay.totals}}MORE]}
+emit: {from: owner, sinks: [{kafka: {topic: pay.totals}}MORE]}
 `
 
 const payPipe = `name: pay-amounts

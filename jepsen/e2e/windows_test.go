@@ -16,7 +16,7 @@ import (
 )
 
 // windowsPart has a job write its rows to a topic that it shares with others.
-const windowsPart = "emit: {unreachable: {partial: 1s}, sinks: [{kafka: {topic: e2e-windows}}]}\n"
+const windowsPart = "emit: {from: owner, unreachable: {partial: 1s}, sinks: [{kafka: {topic: e2e-windows}}]}\n"
 
 // Sessions, local days, cumulative and global windows go to Kafka from two regions, through a planned flip, a killed owner, a cut and a
 // takeover. Queries give the oracle's rows, and a reader of both topics ends with those of the closed windows. Meanwhile `job show`

@@ -5,7 +5,7 @@ latency: 10ms
 flush: 100ms
 servers: [mirror, archive]
 workloads: [random]
-edition: 2027
+forms: default
 size: {shards: 2, partitions: 2, jobs: 2, sinks: 2, rate: 4, value: 100, speed: 1}
 length: 10s
 steps:

@@ -5,7 +5,7 @@ latency: 0s
 flush: 300ms
 servers: [mirror]
 workloads: [random]
-edition: 2027
+forms: default
 size: {shards: 4, partitions: 2, jobs: 2, sinks: 2, rate: 4, value: 100, speed: 1, parallelism: 1}
 length: 22s
 steps:

@@ -5,7 +5,7 @@ latency: 0s
 flush: 300ms
 servers: [s3, mirror, archive]
 workloads: [random]
-edition: 2027
+forms: default
 size: {shards: 1, partitions: 2, jobs: 2, sinks: 1, rate: 4, value: 100, speed: 1}
 length: 10s
 steps:

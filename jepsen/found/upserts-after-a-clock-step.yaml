@@ -5,7 +5,7 @@ latency: 0s
 flush: 0s
 servers: [s3, mirror]
 workloads: [random]
-edition: 2027
+forms: default
 timeouts: init
 size: {shards: 32, partitions: 2, jobs: 2, sinks: 1, rate: 4, value: 100, speed: 1, parallelism: 32}
 length: 10s

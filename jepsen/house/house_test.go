@@ -33,7 +33,6 @@ var may = map[string][]string{
 	"internal/durable":  {},
 	"processor/flush":   {"crdt"},
 	"internal/format":   {},
-	"internal/edition":  {},
 	"internal/lists":    {},
 	"internal/phrases":  {},
 	"internal/locked":   {},
@@ -248,15 +247,15 @@ var may = map[string][]string{
 	"cmd/watershed/internal/regionlog":   {"cmd/watershed/internal/parts", "log", "region/config"},
 	"cmd/watershed/internal/schemaflags": {"cmd/watershed/internal/cli", "cmd/watershed/internal/consume", "cmd/watershed/internal/parts", "internal/schema", "processor/dump", "processor/job", "region/config"},
 
-	"cmd/watershed/internal/demo": {"region/config", "failover/drill", "failover/workload", "log", "proto", "proto/client", "cmd/watershed/internal/dev",
+	"cmd/watershed/internal/demo": {"failover/drill", "failover/workload", "log", "proto", "proto/client", "cmd/watershed/internal/dev",
 		"processor/output", "cmd/watershed/internal/player", "jepsen/oracle", "jepsen/versions"},
-	"processor/replays":               {"processor/sqljob/project", "processor/plan", "processor/jobview", "processor/sqljob", "proto", "proto/client"},
+	"processor/replays":               {"processor/sqljob/project", "processor/jobview", "processor/sqljob", "proto", "proto/client"},
 	"cmd/watershed/internal/dev":      {"processor/sql", "cmd/watershed/internal/jobfile", "processor/replays", "proto/client", "processor/sqljob", "processor/dump", "crdt", "log", "processor/job", "proto", "region/config", "region/access", "internal/secure", "processor/sqljob/project"},
 	"cmd/watershed/internal/setup":    {"crdt", "internal/sinks", "internal/objects", "internal/secure", "internal/strict", "region/access", "region/config"},
 	"cmd/watershed/internal/consume":  {"crdt", "processor/output", "internal/schema", "log", "processor/catalog", "processor/decode"},
 	"cmd/watershed/internal/draft":    {"crdt", "internal/strict", "processor/times", "log", "processor/decode", "processor/job", "processor/sql", "processor/money"},
 	"cmd/watershed/internal/rowdiff":  {"processor/output", "crdt", "processor/apivalue", "keyspace", "processor/job", "proto", "proto/client"},
-	"processor/sqljob":                {"internal/sinks", "processor/expr", "crdt", "processor/sql/bind", "processor/sql/dialect", "processor/sql/meaning", "internal/recordformat", "internal/zone", "processor/sourcemap", "processor/sql", "processor/sql/scalar", "internal/strict", "processor/job", "processor/plan"},
+	"processor/sqljob":                {"internal/sinks", "crdt", "processor/sql/bind", "processor/sql/dialect", "processor/sql/meaning", "internal/recordformat", "internal/zone", "processor/sourcemap", "processor/sql", "processor/sql/scalar", "internal/strict", "processor/job", "processor/plan"},
 	"processor/sqljob/project":        {"processor/sql/bind", "internal/strict", "processor/sourcemap", "processor/sql", "processor/sql/dialect", "processor/sql/scalar", "processor/sqljob"},
 	"processor/sql/dialect":           {"processor/sql/bind", "internal/sinks", "internal/recordformat", "internal/strict", "internal/zone", "processor/sql", "processor/sql/meaning", "processor/sql/scalar"},
 	"cmd/watershed/internal/sqlshell": {"crdt", "processor/sql", "processor/sql/query", "processor/sql/scalar", "internal/strict", "processor/output"},
@@ -367,7 +366,7 @@ var may = map[string][]string{
 }
 
 // everywhere may be imported by every room: they import nothing themselves.
-var everywhere = []string{"internal/phrases", "internal/special", "internal/edition", "internal/locked", "internal/borrowed", "internal/budget", "internal/cache", "internal/income", "internal/beat", "internal/pace", "internal/format", "internal/aggregate", "internal/long", "internal/leftout", "internal/lease", "internal/hang", "internal/clock", "internal/cputime", "internal/durable", "internal/lists", "internal/mutant", "internal/offsets", "internal/prefetch", "internal/stack", "internal/timing", "internal/transaction", "internal/unicode15"}
+var everywhere = []string{"internal/phrases", "internal/special", "internal/locked", "internal/borrowed", "internal/budget", "internal/cache", "internal/income", "internal/beat", "internal/pace", "internal/format", "internal/aggregate", "internal/long", "internal/leftout", "internal/lease", "internal/hang", "internal/clock", "internal/cputime", "internal/durable", "internal/lists", "internal/mutant", "internal/offsets", "internal/prefetch", "internal/stack", "internal/timing", "internal/transaction", "internal/unicode15"}
 
 // longer lists the files that may pass the bound on lines, each with its reason.
 var longer = map[string]string{}

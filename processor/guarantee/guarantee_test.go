@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -23,7 +22,7 @@ const (
 	table   = "postgres.target = 'db', postgres.table = 't'"
 )
 
-// view returns the plan of a query in the newest edition. Its sinks stand between semicolons.
+// view returns the plan of a query. Its sinks stand between semicolons.
 func view(t *testing.T, query, options, sinks string) *plan.Plan {
 	t.Helper()
 	text := "CREATE SOURCE s (k BIGINT, ts TIMESTAMPTZ, WATERMARK FOR ts AS ts) WITH (format = 'json');\n" +
@@ -31,7 +30,7 @@ func view(t *testing.T, query, options, sinks string) *plan.Plan {
 	for sink := range strings.SplitSeq(sinks, ";") {
 		text += "CREATE SINK FROM v WITH (" + sink + ");\n"
 	}
-	files, err := sqljob.OpenAllIn(edition.Newest, "v.sql", []byte(text), nil)
+	files, err := sqljob.OpenAll("v.sql", []byte(text), nil)
 	if err != nil {
 		t.Fatal(text, err)
 	}
@@ -40,7 +39,7 @@ func view(t *testing.T, query, options, sinks string) *plan.Plan {
 
 func load(t *testing.T, file string) *plan.Plan {
 	t.Helper()
-	p, err := job.LoadIn(edition.Newest, "job", []byte(file))
+	p, err := job.LoadEither("job", []byte(file))
 	if err != nil {
 		t.Fatal(file, err)
 	}
@@ -65,16 +64,15 @@ func wantVerdicts(t *testing.T, all []Coverage, want, advice string) {
 }
 
 func TestEachSinkIsCoveredOrToldWhyNot(t *testing.T) {
-	const old, partial = "edition = 'none'", "emit.unreachable.partial = '1s'"
+	const owner, partial = "emit.from = 'owner'", "emit.unreachable.partial = '1s'"
 	for name, c := range map[string]struct{ query, options, sinks, want, advice string }{
 		"a filter":                   {filter, "", topic, "covered", ""},
 		"totals":                     {totals, "", topic + ";" + table, "covered;covered", ""},
 		"windows":                    {windows, "", topic + ";" + table, "covered;covered", ""},
 		"appends beside a table":     {windows, "", appends + ";" + table, "covered;covered", ""},
 		"appends beside upserts":     {windows, "", appends + ";" + topic, "covered;wait", "from another view"},
-		"old defaults":               {totals, old, topic + ";" + table, "from form;covered", "kafka.from = 'every-region'"},
-		"old appends":                {windows, old, appends + ";" + table, "corrections;wait", "kafka.unreachable = 'wait'"},
-		"old appends as advised":     {windows, old, appends + ", kafka.corrections = 'reject', kafka.unreachable = 'wait';" + table, "covered;covered", ""},
+		"a topic of the owner":       {totals, owner, topic + ";" + table, "from form;covered", "kafka.from = 'every-region'"},
+		"appended corrections":       {windows, "", appends + ", kafka.corrections = 'append';" + table, "corrections;covered", "reject"},
 		"partial appends":            {windows, partial, appends, "corrections partial", "kafka.unreachable = 'wait'"},
 		"partial appends as advised": {windows, partial, appends + ", kafka.unreachable = 'wait'", "covered", ""},
 		"appended totals":            {totals, "", appends, "form", "kafka.form = 'upsert'"},

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/internal/strict"
@@ -79,9 +78,10 @@ type Job struct {
 	clamps       []plan.Clamp     // the same
 	sourcesAt    map[int]position // in the file, by input
 	hasSinkRules bool             // see sinkRulesPin
-	namedEdition edition.Edition  // "" unless the file has one
-	parallelism  int              // as in plan.Plan
+	namesEdition bool
+	parallelism  int // as in plan.Plan
 	consistency
+	keepsShards    bool  // the stored file is from before parallelism had the default auto
 	saysAuto       bool  // the file has parallelism: auto
 	saysIdleAfter  []int // the inputs for which the file does
 	saysDelay      []int // the same, for out_of_orderness

@@ -1,9 +1,6 @@
 package job
 
-import (
-	"github.com/watershed-db/watershed/internal/edition"
-	"github.com/watershed-db/watershed/processor/plan"
-)
+import "github.com/watershed-db/watershed/processor/plan"
 
 // Load is ParsePinned for Watershed's own packages. A node makes its plans here, and never holds a Job.
 func Load(filename string, src []byte, pins []Pinned) (*plan.Plan, error) {
@@ -58,8 +55,3 @@ func BuiltinsOf(p *plan.Plan) []Pinned { return sortedPins(p.Review.Uses) }
 
 // VersionsOf returns all versions that a plan was loaded with, for Watershed's own packages.
 func VersionsOf(p *plan.Plan) []Pinned { return sortedPins(p.Versions) }
-
-// LoadIn is LoadEither for a new job of a deployment with an edition, for Watershed's own packages.
-func LoadIn(e edition.Edition, filename string, src []byte) (*plan.Plan, error) {
-	return Load(filename, src, WithEdition(Announced(), e))
-}

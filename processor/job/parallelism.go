@@ -7,6 +7,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/migrate"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -60,6 +61,8 @@ func (p *parser) parallelism(f strict.Pair) {
 		return
 	}
 	switch {
+	case migrate.Implied(f.Value): // unlike a file that says all, it asks for no rescale
+		p.job.keepsShards = true
 	case f.Value.Value == "auto":
 		p.job.saysAuto = true
 	case f.Value.Value == "all":
@@ -80,8 +83,7 @@ func (j *Job) needsAllShards() string {
 	return outline.NeedsAllShards()
 }
 
-// autoscales reports whether the job's parallelism is auto, by its file or its edition, and the job can be rescaled.
+// autoscales reports whether the job's parallelism is auto, as it is by default, and the job can be rescaled.
 func (j *Job) autoscales() bool {
-	byDefault := j.parallelism == 0 && j.edition().Autoscales()
-	return (j.saysAuto || byDefault) && j.needsAllShards() == ""
+	return j.parallelism == 0 && !j.keepsShards && j.needsAllShards() == ""
 }

@@ -52,23 +52,22 @@ func TestAJobWhoseSinkGetsSweepsNeedsAllShards(t *testing.T) {
 	}
 }
 
-func TestAJobAutoscalesByItsFileOrItsEditionUnlessItHasAnotherParallelism(t *testing.T) {
+func TestAJobAutoscalesUnlessItHasAnotherParallelism(t *testing.T) {
 	const byShard = "\nemit: {sinks: [{kafka: {topic: out, partition_by: shard}}]}"
 	for more, want := range map[string]bool{
-		"":                                false,
-		"parallelism: auto":               true,
-		"edition: 2027":                   true,
-		"edition: 2027\nparallelism: 2":   false,
-		"edition: 2027\nparallelism: all": false,
-		"edition: 2027" + byShard:         false,
-		"parallelism: auto" + byShard:     false,
-		"parallelism: all" + byShard:      false,
+		"":                            true,
+		"parallelism: auto":           true,
+		"parallelism: 2":              false,
+		"parallelism: all":            false,
+		byShard:                       false,
+		"parallelism: auto" + byShard: false,
+		"parallelism: all" + byShard:  false,
 	} {
 		j, err := LoadJob("a.yaml", []byte(minuteJob+more))
 		if err != nil {
 			t.Fatalf("%q: %v", more, err)
 		}
-		if j.Autoscales != want || (more != "" && j.Review.SyntaxFormat != format.Parallelism) {
+		if j.Autoscales != want || (strings.Contains(more, "parallelism") && j.Review.SyntaxFormat != format.Parallelism) {
 			t.Errorf("%q: autoscales is %t, and it needs format %d", more, j.Autoscales, j.Review.SyntaxFormat)
 		}
 	}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
-	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/internal/timing"
 	"github.com/watershed-db/watershed/processor/expr"
@@ -51,7 +50,7 @@ func parseAs(filename string, src []byte, v versions, what, members string, read
 		}
 		named := p.readEdition(root)
 		read(p, root)
-		p.job.namedEdition = named
+		p.job.namesEdition = named
 	}
 	if len(p.Errs) > 0 {
 		p.withoutCuts()
@@ -89,7 +88,6 @@ type parser struct {
 	written []string  // topics
 	chosen  plan.Emit // has the early of each outlet so far, also where it is the default
 	schemas schemaFiles
-	edition edition.Edition
 
 	consistency
 }

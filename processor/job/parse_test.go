@@ -46,7 +46,7 @@ emit:
   from: every-region
   unreachable: {partial: 5s}
   sinks:
-    - kafka: {topic: surge}
+    - kafka: {topic: surge, form: rows}
 side_outputs: {late: {topic: surge-late}, implausible: {topic: surge-implausible}, invalid: {topic: surge-invalid}}
 `
 

@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/migrate"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -30,8 +31,10 @@ type sinkItem struct {
 func (i sinkItem) path(option string) string { return i.what + "." + i.kind.Name + "." + option }
 
 // option returns the text of one of the fields, or "".
-func (i sinkItem) option(name string) string {
-	return cmp.Or(memberOf(i.fields.Value, name), new(yaml.Node)).Value
+func (i sinkItem) option(name string) string { return sinkOption(i.fields.Value, name) }
+
+func sinkOption(fields *yaml.Node, name string) string {
+	return cmp.Or(memberOf(fields, name), new(yaml.Node)).Value
 }
 
 // with returns the sink with one more field.
@@ -94,7 +97,8 @@ func (p *parser) sinkItems(n *yaml.Node, what string) (items []sinkItem) {
 
 // sink adds a sink to the job.
 func (p *parser) sink(item sinkItem) {
-	if item.from.Given() || item.unreachable.Given() || item.option("form") == sinks.RowsForm {
+	stated := func(value *yaml.Node) bool { return value != nil && !migrate.Implied(value) }
+	if stated(item.from.Value) || stated(item.unreachable.Value) || (item.option("form") == sinks.RowsForm && stated(memberOf(item.fields.Value, "form"))) {
 		p.job.hasSinkRules = true
 	}
 	s := p.parseSink(p.withDefaults(item))

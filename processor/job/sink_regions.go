@@ -1,9 +1,6 @@
 package job
 
 import (
-	"slices"
-
-	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -23,12 +20,11 @@ const (
 // topicWriters chooses who writes the job's Kafka sinks. They share a transaction, so what one of them says or needs holds for all.
 func (p *parser) topicWriters(topics []sinkItem, jobSaysFrom bool) {
 	j := p.job
-	needsEveryRegion := func(i sinkItem) bool { return i.option("form") == "upsert" || i.option("corrections") == "reject" }
 	switch first, said := lists.Find(topics, func(i sinkItem) bool { return i.from.Given() }); {
 	case said:
 		plan.ChooseFrom(&j.Emit, KafkaKind, p.fromEveryRegion(first))
 	case len(topics) == 0 || jobSaysFrom || j.where.Regional || j.Fold != nil:
-	case slices.ContainsFunc(topics, needsEveryRegion), slices.Contains(p.edition.Values(edition.KafkaFrom), fromEveryRegion):
+	default:
 		plan.ChooseFrom(&j.Emit, KafkaKind, true)
 		j.hasSinkRules = true
 	}
@@ -64,11 +60,11 @@ func (p *parser) sinkWriters(item sinkItem, s Sink) {
 	}
 }
 
-// sinkWaits reads a sink's unreachable. The edition's default yields to emit.unreachable.
+// sinkWaits reads a sink's unreachable. The default yields to emit.unreachable.
 func (p *parser) sinkWaits(item sinkItem, s Sink) {
 	const wait = "wait"
 	e, what := &p.job.Emit, item.path("unreachable")
-	byDefault := sinks.Appends(s) && !e.Partial && !e.Waits && (appendsToTable(s) || slices.Contains(p.edition.Values(edition.KafkaUnreachable), wait))
+	byDefault := sinks.Appends(s) && !e.Partial && !e.Waits
 	switch said := p.choice(item.unreachable, what, wait) == wait; {
 	case said && p.job.Fold != nil:
 		p.Fail(item.unreachable.Key, "emit.unreachable", "%s is set, but all sinks of a fold get the same rows", what)

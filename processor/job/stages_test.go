@@ -105,7 +105,7 @@ func TestWindowsAndTypesCarryFromStageToStage(t *testing.T) {
 }
 
 func TestEveryStageHasWhatBelongsToTheWholeJob(t *testing.T) {
-	j := mustParse(t, bestCountries+"allowed_lateness: 1m\nemit: {sinks: [{kafka: {topic: out}}]}\n")
+	j := mustParse(t, bestCountries+"allowed_lateness: 1m\nemit: {from: owner, sinks: [{kafka: {topic: out}}]}\n")
 	for i, s := range j.Stages() {
 		if s.Name != j.Name || s.Retention != keyspace.Day || s.Stage().Cells().Lateness != 60_000 || len(s.Emit.Sinks) != 1 || s.Meaning() != j.Meaning() ||
 			!reflect.DeepEqual(s.Builtins(), j.Builtins()) || s.Last() != j || s.First() != j.First() || s.Stage().Number != i {

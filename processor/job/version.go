@@ -65,7 +65,7 @@ func (j *Job) Builtins() []Pinned { return sortedPins(j.uses()) }
 
 func (j *Job) uses() map[string]uint16 {
 	used := j.bare().Pins()
-	for _, p := range WithEdition(j.SyntaxPins(), j.edition()) {
+	for _, p := range WithEdition(j.SyntaxPins(), j.pinsEdition()) {
 		used[p.Name] = p.Version
 	}
 	if j.hasSinkRules {
@@ -102,7 +102,7 @@ func (j *Job) SyntaxPins() (pins []Pinned) {
 	if j.aliases {
 		pins = append(pins, Pinned{aliasesPin, 1})
 	}
-	if j.namedEdition != "" {
+	if j.namesEdition {
 		pins = append(pins, Pinned{namedEditionPin, 1})
 	}
 	if j.saysForever {

@@ -68,7 +68,7 @@ func TestWindowsOfMonthsArePinnedAndFitEveryMonth(t *testing.T) {
 }
 
 func TestEmittingSessionsAndGlobalWindowsPinsAVersionOrWarns(t *testing.T) {
-	const sinks = "emit: {sinks: [{kafka: {topic: out}}]}"
+	const sinks = "emit: {from: owner, sinks: [{kafka: {topic: out}}]}"
 	for _, c := range []struct{ window, rest, pin, warning string }{
 		{"{session: 1m}", "", "", ""},
 		{"{session: 1m}", sinks, "sink.session", ""},

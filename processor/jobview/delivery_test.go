@@ -24,7 +24,7 @@ func TestEachSinkIsDescribedByItsModeAndByWhatItsRowsWaitFor(t *testing.T) {
 		{`sources: [{topic: a, ` + events + `}], select: {v: v}`, once, timed + "nothing"},
 		{pairs + `}], join: {between: [-1d, 1d]}`, once, timed + "nothing"},
 		{pairs + `}], join: {type: left, between: [-1d, 1d]}`, once, ownTime + "rejected"},
-		{pairs + `, table: true, envelope: upsert}], join: {lookup: b}`, "form: append", ownTime + "sent"},
+		{pairs + `, table: true, envelope: upsert}], join: {lookup: b}`, "form: append, corrections: append", ownTime + "sent"},
 		{first, once, ownTime + "rejected"},
 		{first, "form: upsert", "updating, with event time; its rows wait for nothing"},
 		{counts + "{tumbling: 1m}", once, timed + "the watermark to pass the end of their window; corrections are rejected"},

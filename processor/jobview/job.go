@@ -19,7 +19,6 @@ type Job struct {
 	Name        string     `json:"job"`
 	Generation  string     `json:"generation"`
 	State       string     `json:"state"`
-	Edition     string     `json:"edition,omitempty"`
 	Parallelism uint32     `json:"parallelism,omitempty"`
 	FirstShard  uint32     `json:"first_shard,omitempty"` // 0 if the job runs on all shards
 	Autoscale   *Autoscale `json:"autoscale,omitempty"`
@@ -56,7 +55,6 @@ func NewJob(j *watershedv1.Job) Job {
 		Name: j.GetName(), Generation: ID(j.GetGeneration()), State: j.GetState(), Sources: []Source{},
 		Warnings: append([]string{}, j.GetWarnings()...), LeftOut: lists.Map(j.GetLeftOut(), newLeftOut), Stalls: NewStalls(j),
 		Repairs: NewRepairs(j.GetRepairs()), Regional: newRegional(j.GetRegional()),
-		Edition:     j.GetEdition(),
 		Parallelism: j.GetShards().GetCount(), FirstShard: j.GetShards().GetFirst(), Autoscale: newAutoscale(j.GetAutoscale()),
 		Lineage: newLineage(j.GetLineage()), Additions: lists.Map(j.GetAdditions(), newAddition),
 		Reads: lists.Map(j.GetReads(), newDependency), ReadBy: lists.Map(j.GetReadBy(), newDependency),

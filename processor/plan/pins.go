@@ -19,7 +19,7 @@ const OldNumbersPin = "old_numbers"
 // FilePin marks a stored file that is read as it is. One without it is of an earlier format, and passes through processor/migrate.
 const FilePin = "file"
 
-// EditionPin records a job's edition. Its version is an index of edition.Years.
+// EditionPin marks a stored file without FilePin whose sinks and parallelism have today's defaults.
 const EditionPin = "edition"
 
 // Pins returns the version of each built-in, decoder and sink that the plan uses, by name.

@@ -8,9 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sqljob"
 	"github.com/watershed-db/watershed/processor/sqljob/project"
 	"github.com/watershed-db/watershed/proto/client"
@@ -34,10 +32,6 @@ func Deployment(ctx context.Context, c *client.Client) sqljob.Deployment {
 				files = append(files, file)
 			}
 			return files
-		},
-		Edition: func(j *plan.Plan) (edition.Edition, error) {
-			answer, err := c.ValidateJob(ctx, j.Name, j.File)
-			return edition.Edition(answer.GetFindings().GetEdition()), err
 		},
 	}
 }

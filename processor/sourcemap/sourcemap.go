@@ -12,8 +12,6 @@ import (
 	"hash/crc32"
 	"slices"
 	"sort"
-
-	"github.com/watershed-db/watershed/internal/edition"
 )
 
 // Map is the source map of a job file. A nil Map is that of a file which was written in YAML: its methods leave messages as they are.
@@ -39,8 +37,6 @@ type Map struct {
 	Parts Parts `json:"parts,omitempty"`
 
 	Version string `json:"version,omitempty"` // Version, or a lower one or "" from an earlier release
-	// Edition is the one whose defaults the translation has spelled out, if any.
-	Edition edition.Edition `json:"edition,omitempty"`
 }
 
 // Version is that of new maps.

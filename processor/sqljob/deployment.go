@@ -3,8 +3,8 @@ package sqljob
 import (
 	"context"
 	"errors"
+	"slices"
 
-	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 )
@@ -17,14 +17,6 @@ type Deployment struct {
 	WithSQL func(text string) [][]byte
 	// Replay says that the file is for a replay, which keeps no earlier translation.
 	Replay bool
-	// Edition returns the one that j has there unless its file names one. It is asked only if j's translation depends on it, and may be nil.
-	Edition func(j *plan.Plan) (edition.Edition, error)
-}
-
-// WithEdition returns the deployment with an edition that need not be asked for.
-func (d Deployment) WithEdition(e edition.Edition) Deployment {
-	d.Edition = func(*plan.Plan) (edition.Edition, error) { return e, nil }
-	return d
 }
 
 // OpenAt is OpenAll for a file that goes to a deployment. A running job keeps its stored file while its SQL means the same. OpenAt
@@ -68,10 +60,6 @@ func checkTargets(files []*File) error {
 
 // open returns the file of one result.
 func (d Deployment) open(r result) (*File, error) {
-	r, err := d.inEdition(r)
-	if err != nil {
-		return nil, err
-	}
 	f, err := r.open()
 	if err != nil || d.Running == nil {
 		return f, err
@@ -81,10 +69,25 @@ func (d Deployment) open(r result) (*File, error) {
 		return f, err
 	}
 	r = d.like(r, f, stored)
-	if f, err = r.open(); err != nil || d.Replay {
-		return f, err
+	f, err = r.open()
+	switch {
+	case err != nil:
+		return nil, asRunning(err)
+	case d.Replay:
+		return f, nil
 	}
 	return d.orStored(r, f, stored)
+}
+
+// asRunning adds to the mistakes of SQL that would be right for a new job what the running one has to do with them.
+func asRunning(err error) error {
+	mistakes, ok := errors.AsType[job.ErrorList](err)
+	if !ok {
+		return err
+	}
+	mistakes = slices.Clone(mistakes)
+	mistakes[0].What += ", since the running job's topics keep their forms unless their sinks name others"
+	return mistakes
 }
 
 // translateLike returns the translation of a result for the job that runs with a stored file.
@@ -98,6 +101,7 @@ func (d Deployment) translateLike(r result, stored []byte) (*File, error) {
 
 // like is result.like for a stored file. f is the translation that a new job would get.
 func (d Deployment) like(r result, f *File, stored []byte) result {
+	r.stored = headOf(stored).Emit
 	p, invalid := f.Plan()
 	running, unreadable := job.LoadEither(r.name, stored)
 	if invalid != nil || unreadable != nil {

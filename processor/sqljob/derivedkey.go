@@ -9,7 +9,7 @@ import (
 )
 
 // deriveKey gives a view without a key that of its rows, if a sink asks for upserts: a table's primary key or a GROUP BY, which may have
-// passed filters and joins. An edition's default does not ask, since it has given such a topic another form from the start.
+// passed filters and joins. The default form does not ask, since it has given such a topic another form from the start.
 func (s *script) deriveKey(rows *stage) {
 	asks := func(c *sql.CreateSink) bool { return c.Upserts() && !slices.Contains(s.formless, c) }
 	hasOwn := rows.grouped && !slices.ContainsFunc(rows.items, rows.needsReader) // the job's parser finds that

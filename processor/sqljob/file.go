@@ -16,7 +16,6 @@ import (
 
 	"golang.org/x/text/encoding/unicode"
 
-	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/job"
@@ -45,10 +44,9 @@ type File struct {
 	Kept                  bool     // Text is the running job's, and a new translation would differ
 	OnlyOrder             bool     // as of a dialect.Translation
 
-	types       map[string]scalar.Type // of the members of its rows, as far as they are known
-	keyJobs     []sinkKey
-	hasDefaults bool           // an edition has set some of its options
-	report      []dialect.Note // of the whole text, and of its own plan
+	types   map[string]scalar.Type // of the members of its rows, as far as they are known
+	keyJobs []sinkKey
+	report  []dialect.Note // of the whole text, and of its own plan
 
 	unfuse func() (*File, *script, error) // translates it without fuseDistinct; nil if that has done nothing
 }
@@ -68,15 +66,7 @@ func Open(name string, written []byte, beside func(name string) ([]byte, error))
 // OpenAll returns the job files of what a user wrote, with the schemas that they name. beside reads those, as for job.Bundle. The error
 // is a job.ErrorList; only SQL can have one here, or several files.
 func OpenAll(name string, written []byte, beside func(name string) ([]byte, error)) ([]*File, error) {
-	return OpenAllIn(edition.None, name, written, beside)
-}
-
-// OpenAllIn is OpenAll for a caller that has been told an edition.
-func OpenAllIn(e edition.Edition, name string, written []byte, beside func(name string) ([]byte, error)) ([]*File, error) {
-	return openEach(context.Background(), name, written, beside, func(r result) (*File, error) {
-		r.edition = e
-		return r.open()
-	})
+	return openEach(context.Background(), name, written, beside, result.open)
 }
 
 // result is one job or pipe of a file in SQL.
@@ -88,9 +78,9 @@ type result struct {
 	dialect          string  // its dialectNote
 	key              sinkKey // nil, unless it is a key job of the view with that name
 
-	edition     edition.Edition // unless the view names one
-	defaults    editionDefaults // those that open is trying
-	unfused     bool            // see like
+	stored      storedSinks // those of the running job
+	defaults    defaults    // those that open is trying
+	unfused     bool        // see like
 	sorting     sorting
 	running     *runningOrder // nil for a new job
 	runningPlan *plan.Plan    // likewise
@@ -192,7 +182,7 @@ func (r result) openTimed(chosen timing) (_ *File, s *script, _ error) {
 		s.several = s.several || s.imported.parts != nil
 		s.timing, s.unfused = chosen, r.unfused
 		s.sorting, s.running = r.sorting, r.running
-		s.setDefaults(r.defaults)
+		s.setDefaults(r.defaults, r.stored)
 		return s, t.CheckNames(r.ctx, s.job())
 	})
 	if err != nil {
@@ -210,12 +200,8 @@ func (r result) openTimed(chosen timing) (_ *File, s *script, _ error) {
 	}
 	f.Reads = s.reads
 	f.Several = s.several || s.keyJobs != nil || r.key != nil
-	f.hasDefaults = r.defaults != editionDefaults{}
 	if s.stages != nil {
 		f.types = s.stages[len(s.stages)-1].types
-	}
-	if f.hasDefaults {
-		source.Edition = r.edition
 	}
 	f.Text = source.Attach(job.Bundle(text, r.beside), job.MaxFileBytes)
 	if s.fused != nil {

@@ -19,7 +19,7 @@ import (
 // Only SQL has these options.
 const (
 	joinTTLOption = "join.ttl"
-	// stateTTLOption is what an edition may take for joinTTLOption. It is for a view whose author can't tell whether that suits it.
+	// stateTTLOption is the default of joinTTLOption. It is for a view whose author can't tell whether that suits it.
 	stateTTLOption = "state_ttl"
 )
 
@@ -119,7 +119,7 @@ func (s *script) checkJoinTTL(set *sql.Literal) error {
 		"%s is not supported with these rows, which depend on the records of all time", joinTTLOption)
 }
 
-// mayTakeStateTTL reports whether the view leaves joinTTLOption to its edition.
+// mayTakeStateTTL reports whether the view leaves joinTTLOption to its default.
 func (s *script) mayTakeStateTTL() bool {
 	return s.viewOption(stateTTLOption) != "" && s.viewOption(joinTTLOption) == ""
 }
@@ -132,17 +132,17 @@ func (s *script) suitsStateTTL() bool {
 	})
 }
 
-// stateTTLNote returns the line of the report for a view whose edition has set joinTTLOption.
+// stateTTLNote returns the line of the report for a view whose state TTL has become joinTTLOption.
 func (s *script) stateTTLNote() dialect.Note {
 	set := optionAt(s.view.Options, stateTTLOption)
 	return dialect.Note{Pos: set.Pos, Text: fmt.Sprintf("replaced: the state TTL in %s by %s. Records match if their times are at most %s apart, and expired rows stay in sinks",
 		s.result, joinTTLOption, set.Text)}
 }
 
-// withKeptJoins adds a line to a file's report for each join that ignores the state TTL, in an edition that lets others follow it.
+// withKeptJoins adds a line to a file's report for each join that ignores the state TTL.
 func (r result) withKeptJoins(f *File, s *script) *File {
 	kept := lists.Filter(s.stages, func(s *stage) bool { return s.join != nil && s.join.global() && s.windows == nil })
-	if len(kept) == 0 || !r.editionOf(s).ExpiresJoins() || !s.mayTakeStateTTL() {
+	if len(kept) == 0 || !s.mayTakeStateTTL() {
 		return f
 	}
 	if p, err := f.Plan(); err != nil || p.TTL > 0 || p.ExpiresByClock() {
@@ -155,7 +155,7 @@ func (r result) withKeptJoins(f *File, s *script) *File {
 	return f
 }
 
-// whyKept says why the edition has not set joinTTLOption, and names the nearest form that works.
+// whyKept says why the state TTL has not become joinTTLOption, and names the nearest form that works.
 func (r result) whyKept() string {
 	r.defaults.joinTTL = true
 	f, _, err := r.openWithDefaults()

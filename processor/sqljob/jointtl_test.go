@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -22,26 +21,24 @@ const (
 	innerPairs = "a.k, b.x FROM a JOIN b ON a.k = b.k"
 )
 
-func TestAnEditionTakesTheStateTTLForTheJoinsThatItSuits(t *testing.T) {
+func TestTheStateTTLAppliesToTheJoinsThatItSuits(t *testing.T) {
 	for _, c := range []struct {
-		edition edition.Edition
 		script  string
 		expires bool
 	}{
-		{edition.Of2027, intoAppends + "SELECT " + innerPairs, true},
-		{edition.Of2027, "SELECT " + innerPairs, true},
-		{edition.None, "SET 'watershed.edition' = '2027';" + intoAppends + "SELECT " + innerPairs, true},
-		{edition.Of2027, intoUpserts + "SELECT " + innerPairs, true},
-		{edition.Of2027, intoUpserts + "SELECT a.k, b.x FROM a LEFT JOIN b ON a.k = b.k", true},
-		{edition.Of2027, intoUpserts + "SELECT a.k, b.x FROM a FULL JOIN b ON a.k = b.k", false},
-		{edition.Of2027, intoUpserts + "SELECT COALESCE(b.k, a.k), b.x FROM a FULL JOIN b ON a.k = b.k", true},
-		{edition.None, intoAppends + "SELECT " + innerPairs, false},
-		{edition.Of2027, "SET 'watershed.join.ttl' = 'forever';" + intoAppends + "SELECT " + innerPairs, false},
-		{edition.Of2027, intoAppends + "SELECT /*+ STATE_TTL('a' = '9d') */ " + innerPairs, false},
-		{edition.Of2027, "SELECT a.k, b.x FROM a LEFT JOIN b ON a.k = b.k", false},
-		{edition.Of2027, "SELECT " + innerPairs + " GROUP BY a.k, b.x", false},
+		{intoAppends + "SELECT " + innerPairs, true},
+		{"SELECT " + innerPairs, true},
+		{"SET 'watershed.edition' = '2027';" + intoAppends + "SELECT " + innerPairs, true},
+		{intoUpserts + "SELECT " + innerPairs, true},
+		{intoUpserts + "SELECT a.k, b.x FROM a LEFT JOIN b ON a.k = b.k", true},
+		{intoUpserts + "SELECT a.k, b.x FROM a FULL JOIN b ON a.k = b.k", false},
+		{intoUpserts + "SELECT COALESCE(b.k, a.k), b.x FROM a FULL JOIN b ON a.k = b.k", true},
+		{"SET 'watershed.join.ttl' = 'forever';" + intoAppends + "SELECT " + innerPairs, false},
+		{intoAppends + "SELECT /*+ STATE_TTL('a' = '9d') */ " + innerPairs, false},
+		{"SELECT a.k, b.x FROM a LEFT JOIN b ON a.k = b.k", false},
+		{"SELECT " + innerPairs + " GROUP BY a.k, b.x", false},
 	} {
-		f, err := only(OpenAllIn(c.edition, "x.sql", []byte(ttlTables+c.script), nil))
+		f, err := only(OpenAll("x.sql", []byte(ttlTables+c.script), nil))
 		if err != nil {
 			t.Fatal(c.script, err)
 		}
@@ -78,7 +75,7 @@ func TestAJoinThatIgnoresTheStateTTLIsReportedAtItsLine(t *testing.T) {
 		{"SET 'watershed.join.ttl' = 'forever';" + totals, ""},
 	} {
 		text := ttlTables + c.script
-		f, err := only(OpenAllIn(edition.Of2027, "x.sql", []byte(text), nil))
+		f, err := only(OpenAll("x.sql", []byte(text), nil))
 		if err != nil {
 			t.Fatal(c.script, err)
 		}

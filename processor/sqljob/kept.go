@@ -95,7 +95,6 @@ func retranslate(ctx context.Context, running *plan.Plan, d Deployment) (*File, 
 		return nil, nil
 	}
 	files, err := openEach(ctx, source.File, []byte(source.SQL), schemasOf(running.File), func(r result) (*File, error) {
-		r.edition = source.Edition
 		switch {
 		case r.jobName() == running.Name:
 			return d.translateLike(r, running.File)
@@ -140,6 +139,9 @@ func differences(stored []byte, anew *File) []string {
 	}
 	what := "its SQL"
 	if kept, err := job.LoadEither(anew.Name, stored); err == nil && kept.Meaning() == corrected.Meaning() {
+		if applied, err := job.KeepTopics(anew.Name, corrected, kept); err == nil {
+			corrected = applied
+		}
 		_, settings := corrected.Diff(kept)
 		if settings == nil {
 			return nil
@@ -157,6 +159,7 @@ func differences(stored []byte, anew *File) []string {
 type fileHead struct {
 	Name    string
 	Schemas map[string]string
+	Emit    storedSinks
 }
 
 func headOf(file []byte) (head fileHead) {

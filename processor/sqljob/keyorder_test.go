@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
 )
@@ -228,10 +227,10 @@ func upsertKeyIn(f *File, err error) string {
 	return fmt.Sprint(lists.Map(flat.Key, func(c sinks.FlatColumn) string { return c.Name }))
 }
 
-func TestTheTopicOfACopyKeepsTheFormThatItsEditionGaveIt(t *testing.T) {
+func TestTheTopicOfACopyGetsNoKeyByDefault(t *testing.T) {
 	for options, want := range map[string]string{"": "no flat rows of its own", ", kafka.form = 'upsert'": "[id]"} {
 		text := shopsTable + "CREATE MATERIALIZED VIEW v AS SELECT * FROM shops; CREATE SINK FROM v WITH (kafka.topic = 'out'" + options + ")"
-		if got := upsertKeyIn(only(OpenAllIn(edition.Of2027, "x.sql", []byte(text), nil))); got != want {
+		if got := upsertKeyIn(only(OpenAll("x.sql", []byte(text), nil))); got != want {
 			t.Errorf("with %q: %s, want %s", options, got, want)
 		}
 	}

@@ -37,7 +37,7 @@ func Documents(ctx context.Context, running *plan.Plan) (members []sinks.FlatCol
 	if source.Text() == "" {
 		return nil
 	}
-	r := result{ctx: ctx, file: source.File, text: source.SQL, edition: source.Edition, name: running.Name, beside: schemasOf(running.File)}
+	r := result{ctx: ctx, file: source.File, text: source.SQL, name: running.Name, beside: schemasOf(running.File)}
 	types := map[string]scalar.Type{}
 	for _, name := range source.Documents {
 		types[name] = scalar.JSON

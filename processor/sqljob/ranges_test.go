@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -46,37 +45,22 @@ func in2027(query string) string {
 	return fileOf("CREATE MATERIALIZED VIEW v WITH (edition = 2027) AS " + query)
 }
 
-func TestReleasedSQLSortsOnlyIfThatCannotShowOrInAnEdition(t *testing.T) {
+func TestAJoinWithARangeSortsItsSides(t *testing.T) {
 	const pairs = " FROM a JOIN b ON a.k = b.k AND a.x < b.x"
-	for query, shows := range map[string]bool{
-		rangeQuery: true,
-		strings.Replace(rangeQuery, "JOIN", "LEFT JOIN", 1):                                                             true,
-		"SELECT id FROM a WHERE NOT EXISTS (SELECT 1 FROM b WHERE a.k = b.k AND b.id > a.id)":                           true,
-		"SELECT id FROM a WHERE x > (SELECT avg(x) FROM b)":                                                             true,
-		"SELECT a.k, max_by(a.id, b.x)" + pairs + " GROUP BY a.k":                                                       true,
-		"SELECT sum(id) FROM (SELECT b.id" + pairs + " QUALIFY row_number() OVER (PARTITION BY a.id ORDER BY b.x) = 1)": true,
-		"SELECT a.k, count(*), sum(b.x) FROM a JOIN b ON a.k = b.k AND b.id BETWEEN a.x AND a.id GROUP BY a.k":          false,
-		"SELECT k, count(*), max(ts) FROM a WHERE ts > (SELECT max(ts) FROM a) - INTERVAL '10 seconds' GROUP BY k":      false,
-		"SELECT a.k, min(b.t::timestamptz(6))" + pairs + " GROUP BY a.k":                                                false,
-		"SELECT a.k, min_by(b.t, b.t::timestamptz(6))" + pairs + " GROUP BY a.k":                                        true,
+	for _, query := range []string{
+		rangeQuery,
+		strings.Replace(rangeQuery, "JOIN", "LEFT JOIN", 1),
+		"SELECT id FROM a WHERE NOT EXISTS (SELECT 1 FROM b WHERE a.k = b.k AND b.id > a.id)",
+		"SELECT id FROM a WHERE x > (SELECT avg(x) FROM b)",
+		"SELECT a.k, max_by(a.id, b.x)" + pairs + " GROUP BY a.k",
+		"SELECT sum(id) FROM (SELECT b.id" + pairs + " QUALIFY row_number() OVER (PARTITION BY a.id ORDER BY b.x) = 1)",
+		"SELECT a.k, count(*), sum(b.x) FROM a JOIN b ON a.k = b.k AND b.id BETWEEN a.x AND a.id GROUP BY a.k",
+		"SELECT k, count(*), max(ts) FROM a WHERE ts > (SELECT max(ts) FROM a) - INTERVAL '10 seconds' GROUP BY k",
+		"SELECT a.k, min(b.t::timestamptz(6))" + pairs + " GROUP BY a.k",
+		"SELECT a.k, min_by(b.t, b.t::timestamptz(6))" + pairs + " GROUP BY a.k",
 	} {
-		for _, e := range []edition.Edition{edition.None, edition.Of2027} {
-			d := Deployment{}.WithEdition(e)
-			f, err := only(OpenAt(t.Context(), d, "x.sql", []byte(fileOf(query)), beside))
-			if err != nil {
-				t.Fatal(err)
-			}
-			j, err := f.ParseEither()
-			if err != nil {
-				t.Fatal(err)
-			}
-			keeps := shows && e == edition.None
-			if keeps != (rangesOf(j) == "") || (keeps && !sourcemap.Same(f.Text, translated(t, result{sorting: sorting{never: true}}, fileOf(query)))) {
-				t.Errorf("%s\nis in the edition %q:\n%s", query, e, f.Translation())
-			}
-			if again, err := Retranslate(t.Context(), j.Plan()); err != nil || !sourcemap.Same(again.Text, f.Text) {
-				t.Errorf("%s\nforgets the edition %q", query, e)
-			}
+		if f, j := mustParse(t, "x.sql", fileOf(query)); rangesOf(j) == "" {
+			t.Errorf("%s\ngives\n%s", query, f.Translation())
 		}
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
@@ -37,9 +36,9 @@ func (d Directives) AddTo(name string, written []byte) []byte {
 }
 
 // Import returns a script in Watershed's SQL, and the report of what that ignores or replaces. The error is a job.ErrorList.
-func Import(e edition.Edition, name string, written []byte) (text string, report []string, _ error) {
+func Import(name string, written []byte) (text string, report []string, _ error) {
 	// Only the jobs' plans tell what rows wait for. A job that is refused, or lacks its schema, adds nothing to the report.
-	files, _ := OpenAllIn(e, name, written, func(string) ([]byte, error) { return nil, fs.ErrNotExist })
+	files, _ := OpenAll(name, written, func(string) ([]byte, error) { return nil, fs.ErrNotExist })
 	text = Decode(written)
 	t, err := dialect.Translate(text)
 	if err != nil {

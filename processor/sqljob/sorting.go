@@ -3,10 +3,7 @@ package sqljob
 import (
 	"slices"
 
-	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
-	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
 )
@@ -75,52 +72,12 @@ func joinedInPlace(running *plan.Plan) (topics []string) {
 	return slices.DeleteFunc(topics, func(topic string) bool { return topic == "" || slices.Contains(sorted, topic) })
 }
 
-// openSorted is openTimed that does without sorting if that is rejected, as it may be for its further stages, or if it would change the
-// rows of released SQL unasked.
+// openSorted is openTimed that does without sorting if that is rejected, as it may be for its further stages.
 func (r result) openSorted(chosen timing) (*File, *script, error) {
 	f, s, err := r.openTimed(chosen)
-	switch {
-	case s == nil || !s.sorting.used:
+	if s == nil || !s.sorting.used || (err == nil && isValid(f)) {
 		return f, s, err
-	case err != nil || !isValid(f):
-		r.sorting.never = true
-	case s.sorting.always || !showsSorting(f):
-		return f, s, nil
-	case r.editionOf(s).SortsJoins():
-		r.defaults.sorted = true
-	default:
-		r.sorting.never = true
 	}
+	r.sorting.never = true
 	return r.openTimed(chosen)
-}
-
-// showsSorting reports whether the rows of a valid file may depend on whether its joins sort. Sorting gives a join's rows other ids,
-// which are part of later keys, and break ties.
-func showsSorting(f *File) bool {
-	p, _ := f.Plan()
-	if p.ReadsClock() { // its joins with the clock have always sorted
-		return false
-	}
-	otherIDs := make([]bool, len(p.Stages))
-	for i, s := range p.Stages {
-		join, reads := s.Join(), slices.ContainsFunc(s.Edges, func(e plan.Edge) bool { return otherIDs[e.From] })
-		if reads && (s.Over() != nil || !lists.All(s.Aggregation().Aggregates, ignoresOrder)) {
-			return true
-		}
-		groups := s.Needs().Queries && s.Selection() == nil
-		otherIDs[i] = (reads && !groups) || (join != nil && join.Range != nil)
-	}
-	return otherIDs[p.Last().Number]
-}
-
-func ignoresOrder(a plan.Aggregate) bool {
-	switch a.Op {
-	case crdt.OpRecords, crdt.OpCount, crdt.OpSum, crdt.OpMin, crdt.OpMax, crdt.OpAvg, crdt.OpStddev,
-		crdt.OpDistinct, crdt.OpApproxDistinct, crdt.OpQuantile, crdt.OpTopK:
-		return true
-	case crdt.OpArgMin, crdt.OpArgMax: // min and max of times with microseconds, whose ties are equal values
-		by, x := expr.Tree(a.By), expr.Tree(a.Arg)
-		return by.Op == expr.Call && by.Name == "micros" && by.Args[0].Canon() == x.Canon()
-	}
-	return false
 }

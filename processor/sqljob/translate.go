@@ -38,7 +38,7 @@ type script struct {
 	orderNotes []dialect.Note
 
 	appendsOnce []*sql.CreateSink // the sinks that reject corrections, once they are written
-	formless    []*sql.CreateSink // those that leave their form to the edition
+	formless    []*sql.CreateSink // those that leave their form to its default
 
 	listsColumns bool // see ColumnsOf
 	columns      []sql.ColumnDef

@@ -102,7 +102,7 @@ func (t *task) confirmEnds(asked time.Time) int64 {
 
 func TestTheClockClosesAWindowPromptlyUnlessThatCouldCostARecord(t *testing.T) {
 	sink := func(corrections string) string {
-		return arrivalJob + "edition: 2027\nemit: {sinks: [{kafka: {topic: out, form: append, corrections: " + corrections + ", columns: {k: text, n: int}}}]}"
+		return arrivalJob + "emit: {sinks: [{kafka: {topic: out, form: append, corrections: " + corrections + ", columns: {k: text, n: int}}}]}"
 	}
 	for name, c := range map[string]struct {
 		file       string

@@ -65,7 +65,7 @@ func TestWhatSomebodyWaitsForIsFlushedAtOnce(t *testing.T) {
 }
 
 func TestWhatClosesAWindowIsFlushedAtOnce(t *testing.T) {
-	b := startWithoutFlushes(t, "emit: {sinks: [{kafka: {topic: rows}}]}\n")
+	b := startWithoutFlushes(t, "emit: {from: owner, sinks: [{kafka: {topic: rows}}]}\n")
 	b.produce(2, event)
 	b.await("both shards have both records", func() bool { return b.everywhereAt(1) })
 }

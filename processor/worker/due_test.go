@@ -130,7 +130,7 @@ func TestTheBatchOfAShardThatIsLeftBehindIsFreedAtOnce(t *testing.T) {
 
 func TestAReplicatedJobIsFollowedWhileItIsReadAndAlwaysIfItHasOutputs(t *testing.T) {
 	plain := strings.Replace(jobFile, "side_outputs: {invalid: {topic: broken}}\n", "", 1)
-	for file, want := range map[string]bool{plain: false, jobFile: true, plain + "emit: {sinks: [{kafka: {topic: out}}]}\n": true} {
+	for file, want := range map[string]bool{plain: false, jobFile: true, plain + "emit: {from: owner, sinks: [{kafka: {topic: out}}]}\n": true} {
 		f := bareFeeder(t)
 		j, err := job.LoadJob("job", []byte(file))
 		if err != nil {

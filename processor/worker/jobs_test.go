@@ -81,7 +81,7 @@ func TestTheWindowsOfAllJobsCloseAtOnce(t *testing.T) {
 	const jobs, shards = 20, 32
 	b := newBench(t, shards)
 	b.flush, b.empty = 10_000*time.Hour, 10_000*time.Hour
-	r := b.startJobs(slices.Repeat([]string{jobFile + "emit: {sinks: [{kafka: {topic: rows}}]}\n"}, jobs)...)
+	r := b.startJobs(slices.Repeat([]string{jobFile + "emit: {from: owner, sinks: [{kafka: {topic: rows}}]}\n"}, jobs)...)
 	b.produce(2, event)
 	b.awaitJobs(r.jobs, 2)
 	b.await("all shards have heard", func() bool { return r.ranges.Load() == 2*jobs*shards })

@@ -16,7 +16,7 @@ name: counts
 sources:
   - {topic: events, format: json, time: {field: ts, unit: ms}, max_future: none, key: [k], takes: {ts: int}}
 fold: {call: tests.fold, version: 1, every: 10ms, gives: {n: int}}
-emit: {sinks: [{kafka: {topic: broken}}]}
+emit: {from: owner, sinks: [{kafka: {topic: broken}}]}
 `
 
 // A recount reports whatever differs from the worker's points and cells as a mistake.

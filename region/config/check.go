@@ -68,7 +68,7 @@ func (c Config) problems() []problem {
 	}
 	k.security(c.TLS, c.Access)
 	k.exposure(c.TLS, c.Listen.ports()...)
-	k.edition(c.EditionChoice())
+	k.edition(c)
 	k.residency(c.Residency)
 	k.processors(c)
 	k.schemaRegistries(c)

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/internal/timing"
@@ -47,9 +46,9 @@ type Config struct {
 	// Processors are the programs whose functions jobs may call.
 	Processors []Processor `yaml:"processors,omitempty"`
 	Targets    Targets     `yaml:"targets,omitempty"`
-	// At most one of Edition and Compatibility is set. They should be the same on all nodes of the deployment.
-	Edition       edition.Edition `yaml:"edition,omitempty"`
-	Compatibility edition.Edition `yaml:"compatibility,omitempty"`
+	// These two have no effect; see CheckEdition and CheckCompatibility.
+	Edition       string `yaml:"edition,omitempty"`
+	Compatibility string `yaml:"compatibility,omitempty"`
 
 	// TLS secures the ports and the connections to other nodes, and Access says who may call.
 	TLS    *Security `yaml:"tls,omitempty"`

@@ -61,6 +61,9 @@ func TestTheExampleIsValid(t *testing.T) {
 // instead are fields that exclude others, or mean nothing to a mirror: the node's example has them in a comment.
 var instead = []string{"token", "extensions", "client", "role", "rack", "racks", "pulsar"}
 
+// withoutEffect are fields that no example has.
+var withoutEffect = []string{"edition", "compatibility"}
+
 // The examples describe every field: with what is commented out none is left at its zero value.
 func TestExamplesHaveEveryField(t *testing.T) {
 	for file, read := range map[string]func(string, []byte) (any, error){
@@ -120,7 +123,7 @@ func wantFields(t *testing.T, v reflect.Value, doc any, path string) {
 		}
 		for i := range v.NumField() {
 			name, _, _ := strings.Cut(v.Type().Field(i).Tag.Get("yaml"), ",")
-			if slices.Contains(instead, name) || (name == "oidc" && strings.Contains(path, "mirror")) {
+			if slices.Contains(slices.Concat(instead, withoutEffect), name) || (name == "oidc" && strings.Contains(path, "mirror")) {
 				continue
 			}
 			wantFields(t, v.Field(i), m[name], path+"."+name)

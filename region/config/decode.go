@@ -42,8 +42,6 @@ func FromTree(filename string, root *yaml.Node, flags Flags) (Config, error) {
 	err := fill(filename, root, &c, func() []problem {
 		c.Node, c.Zone = cmp.Or(flags.Node, c.Node), cmp.Or(flags.Zone, c.Zone)
 		c.Listen.SQL = cmp.Or(c.Listen.SQL, flags.SQL)
-		chosen := cmp.Or(EditionChoice{Edition: flags.Edition}, c.EditionChoice(), flags.Environment)
-		c.Compatibility, c.Edition = chosen.Compatibility, chosen.Edition
 		c = c.Defaults()
 		return c.problems()
 	})

@@ -1,30 +1,35 @@
 package config
 
-import (
-	"cmp"
-	"slices"
+import "fmt"
 
-	"github.com/watershed-db/watershed/internal/edition"
-)
+// There is one set of defaults. The settings edition and compatibility are read only to accept its name, and to reject any other.
 
-// The variables of the environment that have the defaults of compatibility and edition.
 const (
-	CompatibilityVariable = "WATERSHED_COMPATIBILITY"
-	EditionVariable       = "WATERSHED_EDITION"
+	edition = "2027"
+
+	insteadOfEdition = "no such setting: running jobs keep their sinks and shards without it. A new job that needs other defaults names them, " +
+		"as in kafka.form = 'rows', emit.from = 'owner' and parallelism = 'all'"
+	insteadOfCompatibility = "no such setting: running jobs keep their columns without it. A new job gets other types by CAST, " +
+		"and a client of the SQL port by only_timestamptz"
 )
 
-// EditionChoice is what one place, such as a file or the environment, says of the edition. Both settings name the same value, so a place
-// that has either one overrides both.
-type EditionChoice struct{ Compatibility, Edition edition.Edition }
+// CheckEdition fails for a value of the setting edition that asks for other defaults.
+func CheckEdition(value string) error {
+	if value == "" || value == edition {
+		return nil
+	}
+	return fmt.Errorf("edition %.40q is not supported; expected %s", value, insteadOfEdition)
+}
 
-// Value returns the edition that is chosen.
-func (c EditionChoice) Value() edition.Edition { return cmp.Or(c.Edition, c.Compatibility) }
+// CheckCompatibility fails for any value of the setting compatibility.
+func CheckCompatibility(value string) error {
+	if value == "" {
+		return nil
+	}
+	return fmt.Errorf("compatibility is not supported; expected %s", insteadOfCompatibility)
+}
 
-// EditionChoice returns the node's two settings.
-func (c Config) EditionChoice() EditionChoice { return EditionChoice{c.Compatibility, c.Edition} }
-
-func (k *checker) edition(c EditionChoice) {
-	k.refuse(c.Compatibility != "", "compatibility", "no such setting: running jobs keep their columns without it, and a new one gets other types by CAST",
-		"(or %s) is not supported", CompatibilityVariable)
-	k.refuse(c.Edition != "" && !slices.Contains(edition.Years, c.Edition), "edition", "2027 or none", "(or %s) is %.40q", EditionVariable, c.Edition)
+func (k *checker) edition(c Config) {
+	k.refuse(CheckEdition(c.Edition) != nil, "edition", insteadOfEdition, "%.40q is not supported", c.Edition)
+	k.refuse(c.Compatibility != "", "compatibility", insteadOfCompatibility, "is not supported")
 }

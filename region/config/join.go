@@ -7,8 +7,6 @@ import (
 	"net"
 	"slices"
 	"strings"
-
-	"github.com/watershed-db/watershed/internal/edition"
 )
 
 // Join says how a node without data enters its region.
@@ -63,9 +61,6 @@ func (a *Advertise) of(id string) Node {
 type Flags struct {
 	Node, Zone string
 	SQL        string // from SQLVariable; it counts only if the file has no listen.sql
-	Edition    edition.Edition
-	// Environment is from CompatibilityVariable and EditionVariable, and also yields to the file.
-	Environment EditionChoice
 }
 
 // SQLVariable is the variable of the environment that has the default of listen.sql.

@@ -47,7 +47,7 @@ type Mirror struct {
 // Offsets says for which of the origins' consumer groups a mirror translates offsets. Its lists have names, or prefixes followed by *.
 type Offsets struct {
 	Interval Duration `yaml:"interval,omitempty"`
-	Groups   []string `yaml:"groups,omitempty"` // all if it is empty
+	Groups   []string `yaml:"groups,omitempty"` // those that may move; a group in no list is reported
 	Except   []string `yaml:"except,omitempty"`
 	// Overwrite lists groups that are one application, so their own commits may be replaced even after they were active in two regions.
 	Overwrite []string `yaml:"overwrite,omitempty"`

@@ -40,7 +40,7 @@ func TestAReaderIsToldHowToCountAnotherJobsRowsOnce(t *testing.T) {
 		pipe("two", "behind-two", ""),
 		pipe("other", "events", ", scope: region, regions: [a, b]"),
 	}
-	writer := load("in", ", emit: {from: every-region, sinks: [{kafka: {topic: log, form: append}}, {kafka: {topic: last, form: upsert}}, {kafka: {topic: ranked}}]}")
+	writer := load("in", ", emit: {from: every-region, sinks: [{kafka: {topic: log, form: append}}, {kafka: {topic: last, form: upsert}}, {kafka: {topic: ranked, form: rows}}]}")
 	table := func(topic, rest string, pins ...job.Pinned) *plan.Plan {
 		return parse("{name: table, sources: [{topic: "+topic+", format: json, table: true, envelope: upsert, key: [k]}], select: {n: n}"+rest+"}", pins...)
 	}

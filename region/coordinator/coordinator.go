@@ -11,7 +11,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
@@ -386,14 +385,12 @@ func addGeneration(e registry.Entry) shard.Command {
 // outdated reports whether a shard's generation needs updateGeneration.
 func outdated(g *shard.Generation, e registry.Entry) bool {
 	return !slices.Equal(g.Plan.File, e.File) || registry.HasFixedEpoch(g.Pinned) != registry.HasFixedEpoch(e.Pinned) ||
-		job.EditionOf(g.Pinned) != job.EditionOf(e.Pinned)
+		job.HasEdition(g.Pinned) != job.HasEdition(e.Pinned)
 }
 
 func updateGeneration(e registry.Entry) shard.Command {
 	c := &shard.UpdateGeneration{ID: e.Generation, File: e.File, Meaning: e.Meaning, FixedEpoch: registry.HasFixedEpoch(e.Pinned)}
-	if own := job.EditionOf(e.Pinned); own != edition.None {
-		c.Edition = own
-	}
+	c.Edition = job.HasEdition(e.Pinned)
 	return c
 }
 

@@ -85,7 +85,7 @@ func TestARegionGoesWithoutATopicOnlyOnProof(t *testing.T) {
 		"the job is regional":       {here: topicsByName{"events": exists}, there: both, members: "scope: region,", sources: -1, shown: "users does not exist"},
 		"the log is silent":         {there: both, sources: -1, shown: "timeout", before: func(f *fixture) { f.c.o.Logs = silentLogs{f.logs} }},
 		"a job writes to it": {here: topicsByName{"events": exists}, there: both, sources: -1, shown: "users does not exist", before: func(f *fixture) {
-			f.apply("emit: {sinks: [{kafka: {topic: users}}]}")
+			f.apply("emit: {from: owner, sinks: [{kafka: {topic: users}}]}")
 		}},
 		"it was deleted": {here: topicsByName{"events": exists, "users": exists}, there: both, sources: -1, shown: "events does not exist", before: func(f *fixture) {
 			f.apply("")

@@ -12,7 +12,7 @@ import (
 
 // What a job writes to is looked at like what it reads.
 func TestOutputTopicsThatCannotBeWrittenAreWarnedOf(t *testing.T) {
-	j, err := job.LoadJob("job", jobFile("emit: {sinks: [{kafka: {topic: rows}}]}\nside_outputs: {late: {topic: late}, invalid: {topic: events-bad}}\n"))
+	j, err := job.LoadJob("job", jobFile("emit: {from: owner, sinks: [{kafka: {topic: rows}}]}\nside_outputs: {late: {topic: late}, invalid: {topic: events-bad}}\n"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,7 +48,7 @@ func TestOutputTopicsThatCannotBeWrittenAreWarnedOf(t *testing.T) {
 
 // A job that would count its own rows again and again is refused. One that runs already continues.
 func TestANewJobThatReadsItsOwnRowsIsRefused(t *testing.T) {
-	file := strings.Replace(string(jobFile("emit: {sinks: [{kafka: {topic: events}}]}\n")), "time: {field: ts, unit: ms}", "time: window_end", 1)
+	file := strings.Replace(string(jobFile("emit: {from: owner, sinks: [{kafka: {topic: events}}]}\n")), "time: {field: ts, unit: ms}", "time: window_end", 1)
 	j, err := job.LoadJob("job", []byte(strings.Replace(file, "key: {k: k}", "key: {k: n}", 1)))
 	if err != nil {
 		t.Fatal(err)
@@ -64,7 +64,7 @@ func TestANewJobThatReadsItsOwnRowsIsRefused(t *testing.T) {
 }
 
 func TestATopicByShardNeedsAPartitionForEach(t *testing.T) {
-	j, err := job.LoadJob("job", jobFile("emit: {sinks: [{kafka: {topic: rows, partition_by: shard}}, {kafka: {topic: keyed}}]}\n"))
+	j, err := job.LoadJob("job", jobFile("emit: {from: owner, sinks: [{kafka: {topic: rows, partition_by: shard}}, {kafka: {topic: keyed}}]}\n"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -88,7 +88,7 @@ func TestACompactedTopicIsReadThroughACopyThatTheRegionMakes(t *testing.T) {
 func TestAJobIsWarnedIfItTakesAnotherJobsRowsForEvents(t *testing.T) {
 	f := newFixture(t)
 	f.logs.set("rows", log.Topic{Partitions: 1})
-	writer, err := job.LoadJob("job.yaml", jobFile("emit: {sinks: [{kafka: {topic: rows}}]}"))
+	writer, err := job.LoadJob("job.yaml", jobFile("emit: {from: owner, sinks: [{kafka: {topic: rows}}]}"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -29,7 +29,7 @@ const (
 )
 
 func computedFile(body string) string {
-	return "{name: counts, retention: forever, " + body + ", emit: {sinks: [{kafka: {topic: out}}], unreachable: {partial: 1ms}}}"
+	return "{name: counts, retention: forever, " + body + ", emit: {from: owner, sinks: [{kafka: {topic: out}}], unreachable: {partial: 1ms}}}"
 }
 
 // sourcesOf returns a job's sources in a region, at their first points.

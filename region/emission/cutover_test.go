@@ -164,7 +164,7 @@ func (b *cutoverBench) want(values ...int64) {
 
 // forAppendTopics runs a test for each way in which a projection's rows get appended.
 func forAppendTopics(t *testing.T, changed string, test func(*cutoverBench)) {
-	t.Run("with corrections", func(t *testing.T) { test(newCutoverBench(t, "form: append", changed)) })
+	t.Run("with corrections", func(t *testing.T) { test(newCutoverBench(t, "form: append, corrections: append", changed)) })
 	t.Run("once", func(t *testing.T) { test(newCutoverBench(t, onceSink, changed)) })
 	t.Run("begun in format 16", func(t *testing.T) {
 		test(newCutoverBench(t, "form: append", changed, plan.DeliveryPin, plan.SourceOrderPin, plan.StatelessPin))
@@ -316,7 +316,7 @@ func TestASwitchAfterOldDisksAppendsNoRowOfTheFormerGenerationAgain(t *testing.T
 }
 
 func TestOldDisksFromBeforeACorrectionThatWasUndoneRepairTheTopic(t *testing.T) {
-	lost, old := newCutoverBench(t, "partition_by: key", "v + 100"), newCutoverBench(t, "partition_by: key", "v + 100")
+	lost, old := newCutoverBench(t, "form: rows", "v + 100"), newCutoverBench(t, "form: rows", "v + 100")
 	lost.flow(5000, 9000)
 	old.flow(5000, 9000)
 	lost.switchTo(lost.v2, crdt.MinTime)

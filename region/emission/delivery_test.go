@@ -61,7 +61,7 @@ type deliveryBench struct {
 }
 
 func newDeliveryBench(t *testing.T, body, sink string, lacks ...string) *deliveryBench {
-	return newBenchOfSink(t, body, "kafka: {topic: out, "+sink+"}", lacks...)
+	return newBenchOfSink(t, body, "kafka: {topic: out"+inRows(", "+sink)+"}", lacks...)
 }
 
 func newBenchOfSink(t *testing.T, body, sink string, lacks ...string) *deliveryBench {

@@ -34,7 +34,7 @@ sources:
     aggregates: {n: count()}
 window: {tumbling: 10ms}
 having: "n != 3"
-emit: {sinks: [{kafka: {topic: out}}], unreachable: {partial: 1ms}}
+emit: {from: owner, sinks: [{kafka: {topic: out}}], unreachable: {partial: 1ms}}
 `
 
 // beforeRepairs is the last format in which rows are sent again in place of a repair.

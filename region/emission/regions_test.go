@@ -73,7 +73,7 @@ func TestAllRowsOutrankThoseOfARemovedRegionWhoseClockWasAhead(t *testing.T) {
 
 func TestARemovalRestatesRowsInEveryTopicButThatOfAppends(t *testing.T) {
 	job := simJobs["stages every region"]
-	job.sink = "}}, {kafka: {topic: log, form: append"
+	job.sink = "}}, {kafka: {topic: log, form: append, corrections: append"
 	w := newSimWorld(t, job, takeovers, topics, 1)
 	s := simScript{w, w.regions[0], w.regions[1], w.versions[0], w.versions[1]}
 	s.read(s.v1)

@@ -172,6 +172,9 @@ func newSimWorld(t *testing.T, j simJob, day simDay, sink simSink, seed uint64) 
 			file = stagedFile(j.windows[i%len(j.windows)], "n > 0 and "+j.having)
 		}
 		file = strings.NewReplacer(` and "`, `"`, ", unreachable: {partial: 1ms}", j.emit).Replace(file)
+		if strings.Contains(j.emit, "from:") {
+			file = strings.Replace(file, "from: owner, ", "", 1)
+		}
 		if j.consistent {
 			file = strings.Replace(file, "allowed_lateness: 100ms", "consistent: true", 1)
 		}
@@ -189,7 +192,7 @@ func newSimWorld(t *testing.T, j simJob, day simDay, sink simSink, seed uint64) 
 		if sink == oldTopics || (j.sink == "" && w.rng.IntN(4) == 0) {
 			lacks = append(lacks, withoutDelivery...)
 		}
-		file = strings.Replace(file, "topic: out", "topic: out"+j.sink, 1)
+		file = strings.Replace(file, "topic: out", "topic: out"+inRows(j.sink), 1)
 		w.versions = append(w.versions, newSimVersion(t, i+1, file, lacks...))
 	}
 	w.entries = uint64(len(w.versions))
@@ -213,6 +216,14 @@ func newSimWorld(t *testing.T, j simJob, day simDay, sink simSink, seed uint64) 
 	}
 	w.owner, w.regions[0].other, w.regions[1].other = w.regions[0], w.regions[1], w.regions[0]
 	return w
+}
+
+// inRows returns the further options of a topic, with the form rows unless they begin with another.
+func inRows(options string) string {
+	if strings.HasPrefix(options, ", form:") {
+		return options
+	}
+	return ", form: rows" + options
 }
 
 func newSimVersion(t *testing.T, number int, file string, lacks ...string) *simVersion {

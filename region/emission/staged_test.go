@@ -39,7 +39,7 @@ window: %s
 having: "%s"
 allowed_lateness: 100ms
 retention: %s
-emit: {sinks: [{kafka: {topic: out}}], unreachable: {partial: 1ms}}
+emit: {from: owner, sinks: [{kafka: {topic: out}}], unreachable: {partial: 1ms}}
 `, window, having, retention)
 }
 

@@ -14,7 +14,7 @@ const firstOfEach = `stages: {s: {sources: [{` + disordered + `, where: "side < 
 	sources: [{stage: s}], select: {n: n, parity: "k % 2"}, keep_order: [parity]`
 
 func TestATopicGetsRowsInTheOrderOfTheirRecords(t *testing.T) {
-	for _, sink := range []string{onceSink, "form: append"} {
+	for _, sink := range []string{onceSink, "form: append, corrections: append"} {
 		for _, count := range []int{10, 2*batchRows + 10} {
 			for _, restarts := range []bool{false, true} {
 				b := newDeliveryBench(t, firstOfEach, sink)

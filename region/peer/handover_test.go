@@ -22,7 +22,7 @@ func TestAFormerOwnerTellsItsSuccessorWhatItHasSent(t *testing.T) {
 	t.Parallel()
 	memory := new(budgettest.Memory)
 	w := peertest.New(t, peertest.Options{Memory: memory}, "a", "b")
-	j := begin(t, w, "emit: {sinks: [{kafka: {topic: out}}]}")
+	j := begin(t, w, "emit: {from: owner, sinks: [{kafka: {topic: out}}]}")
 	owner, next := w.Region("a"), w.Region("b")
 	epoch := uint64(election.EpochOf(2, 2))
 	ask := func(of uint64, at crdt.Frontier) (*shard.Handover, error) {

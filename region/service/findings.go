@@ -22,7 +22,6 @@ const (
 
 // findings is what the check of a file has found.
 type findings struct {
-	job                string // its name, if the file can be parsed
 	problems, warnings []string
 	uncallable         []string  // which functions a node can't call; check adds them to either
 	crossing           []string  // what other regions get of a valid file's records

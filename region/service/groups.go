@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/edition"
 	reportv1 "github.com/watershed-db/watershed/proto/watershed/report/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/standby"
@@ -58,7 +57,7 @@ func (s *Server) groupChecks(origin crdt.RegionID, lost, coordinates bool) []sta
 			return mirror.whyNoReport(s.o.Deployment, origin)
 		case !coordinates:
 			return nil
-		case err == nil && !translated && translatable && !s.o.Edition.Before(edition.Of2027):
+		case err == nil && !translated && translatable:
 			return standby.Absent(fmt.Sprintf("has no offsets for the consumer groups of %s: run a mirror with `offsets`", origin))
 		}
 		return err

@@ -13,7 +13,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
@@ -56,9 +55,7 @@ func (s jobService) check(ctx context.Context, name string, file []byte) (*plan.
 	if err != nil {
 		return nil, findingsOf(err)
 	}
-	j, found := s.checkParsed(ctx, name, parsed)
-	found.job = parsed.Name
-	return j, found
+	return s.checkParsed(ctx, name, parsed)
 }
 
 func (s jobService) checkParsed(ctx context.Context, name string, j *plan.Plan) (*plan.Plan, findings) {
@@ -110,12 +107,6 @@ func (s jobService) pin(ctx context.Context, name string, j *plan.Plan, format u
 	if err := s.checkScope(j, format, regions); err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	if needs := j.Review.SinkFormat; needs > max(format, 1) {
-		return nil, tooNew{fmt.Errorf("%s: the job's use of `emit.sinks`, `side_outputs`, or a window's `every` or `count` needs storage format %d, which is not in force in every region: run `watershed upgrade --to %[2]d`", name, needs)}
-	}
-	if needs := j.Review.SyntaxFormat; needs > max(format, 1) {
-		return nil, tooNew{fmt.Errorf("%s: the job file needs storage format %d, which is not in force in every region: run `watershed upgrade --to %[2]d`. The file uses at least one of these features: YAML aliases, an expression beyond %[3]d bytes, `edition`, `parallelism`, `partial: auto`, `scope`, `retention: forever` or `delivery`", name, needs, job.MaxExpressionBytes)}
-	}
 	pins, why := job.BuiltinsAt(format), "not every region has the newest format in force (watershed upgrade), and"
 	live, runs := s.o.Router.State(0).Registry().Serving(j.Name)
 	if runs && !s.replay {
@@ -129,11 +120,19 @@ func (s jobService) pin(ctx context.Context, name string, j *plan.Plan, format u
 	if s.pipes && !job.PinsAPipe(pins) {
 		return nil, tooNew{fmt.Errorf("%s: pipes (topic-to-topic jobs) need the newest format, which is not in force in every region: run watershed upgrade to raise the storage format", name)}
 	}
-	pins, warnings := s.withEdition(pins, j.Name, format)
+	if (!runs || s.replay) && hasEditions(format) {
+		pins = job.WithEdition(pins, true)
+	}
 	pinned, err := job.Load(name, j.File, pins)
 	if err == nil {
-		pinned.Review.Warnings = append(warnings, pinned.Review.Warnings...)
-		return pinned, s.checkFile(ctx, pinned)
+		if pinned, err = s.keepTopics(name, pinned); err != nil {
+			return nil, fmt.Errorf("%s: %w", name, err)
+		}
+		pinned.Review.Warnings = append(job.KeptTopics(pinned, j), pinned.Review.Warnings...)
+		return pinned, cmp.Or(checkFormat(name, pinned, format), s.checkFile(ctx, pinned))
+	}
+	if err := checkFormat(name, j, format); err != nil && (!runs || s.replay) {
+		return nil, err
 	}
 	err = fmt.Errorf("%s: %s with those versions the job file is invalid:\n%w", name, why, err)
 	if runs && !s.replay {
@@ -171,7 +170,7 @@ func (s jobService) validate(ctx context.Context, name string, file []byte) (*wa
 	}
 	out := &watershedv1.ValidateJobResponse{Problems: found.problems, Warnings: found.warnings}
 	out.Findings = &watershedv1.Findings{Uncallable: found.uncallable, Starting: found.reason == reasonStarting,
-		TooNew: &found.tooNew, Edition: string(s.editionOf(ctx, found.job))}
+		TooNew: &found.tooNew, Edition: job.Edition}
 	if j != nil {
 		out.Name = j.Name
 		out.Crossing = found.crossing
@@ -419,9 +418,6 @@ func (s *Server) describe(ref jobRef, states []*shard.State, stands map[keyspace
 		Lineage: toLineage(ref.lineage), FromSql: sourcemap.Has(e.File), Sources: s.sourcesOf(e, states, stands), Regional: regionalOf(states[0], e),
 	}
 	out.Shards = shardRangeOf(e, len(states))
-	if own := job.EditionOf(e.Pinned); own != edition.None {
-		out.Edition = string(own)
-	}
 	warn(out, s.o.Coordinator.Warnings(e.Generation)...)
 	if summary, reason := s.o.Coordinator.PassedOver(e.Generation); summary != "" {
 		warnQuoting(out, summary+" ", "("+reason+")")

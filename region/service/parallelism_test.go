@@ -9,7 +9,7 @@ import (
 )
 
 func TestAJobWhoseRowsCouldOvertakeEachOtherSaysWhatItsOrderCosts(t *testing.T) {
-	const file = `{name: v, edition: 2027, sources: [{stage: s}], select: {shop: shop}, keep_order: [shop], %s
+	const file = `{name: v, sources: [{stage: s}], select: {shop: shop}, keep_order: [shop], %s
 		stages: {s: {sources: [{topic: t, format: json, time: ts, key: [id], aggregates: {shop: first(shop)}}], window: {global: true}}},
 		emit: {sinks: [{kafka: {topic: out, form: append, %s}}%s]}}`
 	const early, final, hook = "corrections: append", "corrections: reject", ", {webhook: {target: hook}}"

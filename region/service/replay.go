@@ -200,6 +200,9 @@ func (c replayCall) needless(l registry.Lineage) bool {
 	// With the newest versions even the same file may mean something else, which is no change of the user's.
 	old, errOld := job.Load(e.Name, e.File, e.Pinned)
 	j, err := job.Load(c.fileName(), c.file(e), e.Pinned)
+	if errOld == nil && err == nil {
+		j, err = job.KeepTopics(c.fileName(), j, old)
+	}
 	if errOld != nil || err != nil || j.Name != l.Job || j.Meaning() != e.Meaning {
 		return false
 	}

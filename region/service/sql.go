@@ -10,7 +10,6 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -40,7 +39,6 @@ func (s jobService) translate(ctx context.Context, name string, text []byte) ([]
 		}
 		return files
 	}
-	d.Edition = func(j *plan.Plan) (edition.Edition, error) { return s.editionOf(ctx, j.Name), nil }
 	var wanted string
 	p := project.Project{Files: []project.File{{Name: name, Text: text}}, Deployed: func(job string) (string, error) { return s.deployedSQL(ctx, job) }}
 	p.Catalog = func() (*project.Catalog, error) { return s.catalogFor(ctx), nil }

@@ -48,7 +48,7 @@ func shardAt5500(t *testing.T, j *plan.Plan, inForce uint32) (*shard.Machine, cr
 
 // A hold stops no Feed, so a boundary below those windows would not stand.
 func TestAnExtentCountsAsClosedWhatTheFirstStageHasYetToFeed(t *testing.T) {
-	j, err := job.LoadJob("a.yaml", []byte(`{name: a, emit: {sinks: [{kafka: {topic: out}}]}, sources: [{stage: b, key: [n], aggregates: {m: count()}}],
+	j, err := job.LoadJob("a.yaml", []byte(`{name: a, emit: {from: owner, sinks: [{kafka: {topic: out}}]}, sources: [{stage: b, key: [n], aggregates: {m: count()}}],
 		stages: {b: {window: {tumbling: 1s}, sources: [{topic: t, format: json, time: ts, key: [k], aggregates: {n: count()}}]}}}`))
 	if err != nil {
 		t.Fatal(err)
@@ -72,7 +72,7 @@ func TestAnExtentCountsAsClosedWhatTheFirstStageHasYetToFeed(t *testing.T) {
 }
 
 func TestARescaleDoesNotStopItsJobWhileASinkFails(t *testing.T) {
-	j, err := job.LoadJob("a.yaml", []byte(`{name: a, emit: {sinks: [{kafka: {topic: out}}]}, window: {tumbling: 1s},
+	j, err := job.LoadJob("a.yaml", []byte(`{name: a, emit: {from: owner, sinks: [{kafka: {topic: out}}]}, window: {tumbling: 1s},
 		sources: [{topic: t, format: json, time: ts, key: [k], aggregates: {n: count()}}]}`))
 	if err != nil {
 		t.Fatal(err)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/internal/edition"
+	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -69,11 +69,11 @@ func (c *AddGeneration) ReadBody(r *registry.Reader) {
 
 func (c *UpdateGeneration) AppendBody(b []byte) []byte {
 	b = append(wire.AppendBytes(append(b, c.ID[:]...), c.File), c.Meaning[:]...)
-	if c.FixedEpoch || c.Edition != "" {
+	if c.FixedEpoch || c.Edition {
 		b = wire.AppendBool(b, c.FixedEpoch)
 	}
-	if c.Edition != "" {
-		b = wire.AppendBytes(b, c.Edition)
+	if c.Edition {
+		b = wire.AppendBytes(b, job.Edition)
 	}
 	return b
 }
@@ -85,9 +85,9 @@ func (c *UpdateGeneration) ReadBody(r *registry.Reader) {
 	}
 	c.FixedEpoch = r.Bool()
 	if len(r.B) > 0 {
-		c.Edition = edition.Edition(r.Text(registry.MaxName))
-		if !edition.None.Before(c.Edition) {
-			r.Fail("unknown edition %q", c.Edition)
+		c.Edition = true
+		if name := r.Text(registry.MaxName); name != job.Edition {
+			r.Fail("unknown edition %q", name)
 		}
 	} else if !c.FixedEpoch {
 		r.Fail("a generation without a fixed epoch has the field for one")

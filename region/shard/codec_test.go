@@ -43,7 +43,7 @@ func examples(tb testing.TB) []Command {
 	tableEntry := registry.Entry{Epoch: 1, Position: 3, Op: registry.TableAdded, Generation: id, Name: "drivers", File: []byte("f"), Table: drivers.Def}
 	return append([]Command{
 		&AddGeneration{id, "count", []byte("file"), [32]byte{1, 2}, job.BuiltinsOf(j)},
-		&UpdateGeneration{id, []byte("file"), [32]byte{3}, false, ""},
+		&UpdateGeneration{id, []byte("file"), [32]byte{3}, false, false},
 		&DropGeneration{id},
 		&AddSources{id, "a", points},
 		&Advance{advance},

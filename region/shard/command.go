@@ -2,7 +2,6 @@ package shard
 
 import (
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -106,8 +105,8 @@ type UpdateGeneration struct {
 	Meaning [32]byte
 	// FixedEpoch says whether the generation has plan.FixedEpochPin from now on. None has it before format.FixedEpoch.
 	FixedEpoch bool
-	// Edition is the generation's from now on, or "" for none. The file need not name it, if an earlier one has.
-	Edition edition.Edition
+	// Edition says the same of plan.EditionPin.
+	Edition bool
 }
 
 // DropGeneration removes a generation with all its state.

@@ -339,7 +339,7 @@ func TestARestoredRegionDropsWhatItWasFed(t *testing.T) {
 func TestAnUpdateKeepsTheStagesAndADropRemovesThem(t *testing.T) {
 	x := newFedShard(t, twoStages)
 	x.take(x.feed(0, 10, fedDelta(x.job.Last(), 0, 10, 1, 1)))
-	x.do(Applied, &UpdateGeneration{x.id, chainFile("retention: 1h, "+withSink, "{tumbling: 5ms}", "{tumbling: 10ms}"), x.job.Meaning(), false, ""})
+	x.do(Applied, &UpdateGeneration{x.id, chainFile("retention: 1h, "+withSink, "{tumbling: 5ms}", "{tumbling: 10ms}"), x.job.Meaning(), false, false})
 	if x.want("10/1=1"); x.result().Plan.Retention != 3_600_000 {
 		t.Errorf("the last stage has a retention of %d", x.result().Plan.Retention)
 	}

@@ -139,7 +139,7 @@ func delivers(c Command) bool {
 func followsSinkRules(c Command) bool {
 	switch c := c.(type) {
 	case *UpdateGeneration:
-		return c.Edition != ""
+		return c.Edition
 	case *Absent:
 		return c.Absence.Excused
 	}

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
@@ -69,7 +68,7 @@ func (a *applier) updateGeneration(c *UpdateGeneration) {
 	case g.Meaning != c.Meaning:
 		a.end(Refused, "another meaning is another generation")
 		return
-	case bytes.Equal(g.Plan.File, c.File) && registry.HasFixedEpoch(g.Pinned) == c.FixedEpoch && job.EditionOf(g.Pinned) == cmp.Or(c.Edition, edition.None):
+	case bytes.Equal(g.Plan.File, c.File) && registry.HasFixedEpoch(g.Pinned) == c.FixedEpoch && job.HasEdition(g.Pinned) == c.Edition:
 		a.end(Duplicate, "")
 		return
 	}

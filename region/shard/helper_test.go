@@ -33,7 +33,7 @@ func jobFile(window string, options ...string) []byte {
 		"window: " + window + "\n" + strings.Join(options, "\n") + "\n")
 }
 
-const withSink = "emit: {sinks: [{kafka: {topic: out}}]}"
+const withSink = "emit: {from: owner, sinks: [{kafka: {topic: out}}]}"
 
 // cellOf returns the encoded cell of records of the given event times.
 func cellOf(tb testing.TB, j *plan.Stage, times ...int64) []byte {

@@ -27,7 +27,7 @@ func keylessMachine(t *testing.T, fs vfs.FS) *Machine {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { closeMachine(t, m) })
-	p, err := job.LoadJob("a", []byte(`{name: a, emit: {sinks: [{kafka: {topic: out}}]}, sources: [{stage: s, aggregates: {n: sum(n)}}], window: {tumbling: 1h}, retention: 2h,
+	p, err := job.LoadJob("a", []byte(`{name: a, emit: {from: owner, sinks: [{kafka: {topic: out}}]}, sources: [{stage: s, aggregates: {n: sum(n)}}], window: {tumbling: 1h}, retention: 2h,
   stages: {s: {sources: [{topic: in, format: json, time: ts, key: [k], aggregates: {n: count()}}], window: {tumbling: 1m}}}}`))
 	if err != nil {
 		t.Fatal(err)

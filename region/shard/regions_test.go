@@ -127,7 +127,7 @@ func TestALeavingRegionTakesNothing(t *testing.T) {
 // earlier epoch says changes nothing; a later one takes the word back.
 func TestARemovedRegionOwnsNothing(t *testing.T) {
 	fs, cfg := vfs.NewMem(), twoRegions()
-	w := newRegionWorld(t, cfg, fs, "emit: {from: every-region, sinks: [{kafka: {topic: out}}]}")
+	w := newRegionWorld(t, cfg, fs, "emit: {from: every-region, sinks: [{kafka: {topic: out, form: rows}}]}")
 	put := func(n int) []byte { return (&args{t: t}).ownedEntry(fmt.Sprintf("put/k%d/v/%d", n, n)) }
 	e := election.EpochOf(1, 1)
 	w.do(Applied, &ownedlog.Change{Command: election.Command{Kind: election.Append, Write: election.Write{Epoch: e,

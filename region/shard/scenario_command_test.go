@@ -81,7 +81,7 @@ func (sc *scenario) generation(verb string, a *args) Command {
 		sc.jobs[n] = j
 		return &AddGeneration{ID: registry.GenerationOf(1, uint64(n)), Name: "count", File: file, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}
 	}
-	return &UpdateGeneration{registry.GenerationOf(1, uint64(n)), file, j.Meaning(), false, ""}
+	return &UpdateGeneration{registry.GenerationOf(1, uint64(n)), file, j.Meaning(), false, false}
 }
 
 func (a *args) points(origin string, words []string) (list []crdt.SourcePoint) {

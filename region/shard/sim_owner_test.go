@@ -92,7 +92,7 @@ func newOwnerWorld(t *testing.T, seed uint64, takeovers bool) *ownerWorld {
 	}
 	sinks, outlet := withSink, job.KafkaKind
 	if seed%4 >= 2 {
-		sinks = "emit: {sinks: [{kafka: {topic: out}}, {postgres: {dsn: 'env:D', table: t}}, {postgres: {dsn: 'env:D', table: u}}]}"
+		sinks = "emit: {from: owner, sinks: [{kafka: {topic: out}}, {postgres: {dsn: 'env:D', table: t}}, {postgres: {dsn: 'env:D', table: u}}]}"
 	}
 	if seed%4 == 2 {
 		outlet = "postgres env:D/u"

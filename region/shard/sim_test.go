@@ -176,7 +176,7 @@ func (w *world) drawJob() simJob {
 	if kind == 2 {
 		options = append(options, "max_session: 1h")
 	} else {
-		options = append(options, "emit: {from: every-region, sinks: [{kafka: {topic: out}}]}")
+		options = append(options, "emit: {from: every-region, sinks: [{kafka: {topic: out, form: rows}}]}")
 	}
 	file := jobFile(window, options...)
 	file = []byte(strings.Replace(string(file), "n: count()", "n: count()\n      s: sum(v)", 1))

@@ -7,14 +7,13 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
 
-const topicAndTable = "emit: {from: every-region, sinks: [{kafka: {topic: out}}, {postgres: {target: db, table: t, from: owner}}]}"
+const topicAndTable = "emit: {from: every-region, sinks: [{kafka: {topic: out, form: rows}}, {postgres: {target: db, table: t, from: owner}}]}"
 
 func TestATableThatAnotherRegionWritesHoldsNothingBack(t *testing.T) {
 	w := newRegionWorld(t, twoRegions(), vfs.NewMem(), topicAndTable)
@@ -39,7 +38,7 @@ func TestAShardFollowsAnEditionThatTheFileNoLongerNames(t *testing.T) {
 	w := newRegionWorld(t, cfg, fs, "emit: {sinks: [{kafka: {topic: out}}]}")
 	w.do(Applied, &Raise{Format: format.SinkWriters})
 	g := w.m.State().Generation(w.id)
-	update := &UpdateGeneration{ID: g.ID, File: g.Plan.File, Meaning: g.Meaning, Edition: edition.Of2027}
+	update := &UpdateGeneration{ID: g.ID, File: g.Plan.File, Meaning: g.Meaning, Edition: true}
 	w.do(Applied, update)
 	closeMachine(t, w.m)
 	w.m = openMachine(t, cfg, fs)
@@ -52,7 +51,7 @@ func TestAShardFollowsAnEditionThatTheFileNoLongerNames(t *testing.T) {
 
 func TestTheRulesOfSinksAreEncodedInTheirFormat(t *testing.T) {
 	for _, c := range []Command{
-		&UpdateGeneration{File: []byte("file"), Edition: edition.Of2027},
+		&UpdateGeneration{File: []byte("file"), Edition: true},
 		&Absent{Absence: Absence{Excused: true}},
 		outbox.To("postgres db/t", &outbox.Repair{Step: outbox.RepairShared}),
 	} {

@@ -175,7 +175,7 @@ func TestANewLeaderKeepsItsPredecessorsViewOfWhoIsReachable(t *testing.T) {
 }
 
 func TestPartialFiringLeavesOutASilentRegionUntilItIsBack(t *testing.T) {
-	b := newBench(t, "emit: {sinks: [{kafka: {topic: out}}], unreachable: {partial: 5s}}")
+	b := newBench(t, "emit: {from: owner, sinks: [{kafka: {topic: out}}], unreachable: {partial: 5s}}")
 	b.pass(2*time.Second, 0)
 	b.settle()
 	if g := b.generation(); len(g.Excluded) > 0 {
@@ -277,7 +277,7 @@ func TestHorizonIsWhatEveryRegionBears(t *testing.T) {
 
 // Between two owners nobody says what is yet to be sent: no horizon moves meanwhile.
 func TestHorizonWaitsForTheNextOwner(t *testing.T) {
-	b := newBench(t, "emit: {sinks: [{kafka: {topic: out}}]}")
+	b := newBench(t, "emit: {from: owner, sinks: [{kafka: {topic: out}}]}")
 	epoch := election.EpochOf(2, 2)
 	for i := range b.peers {
 		b.peers[i].Told[b.job.ID].Floor, b.peers[i].Told[b.job.ID].Sent = 2000, crdt.MinTime

@@ -48,7 +48,7 @@ func TestLastWindowsCloseWhoeverFellSilentFirst(t *testing.T) {
 func TestALostRegionHoldsTheWatermarkUnlessTheJobLeavesItOut(t *testing.T) {
 	for options, want := range map[string][2]int64{
 		"": {1000, 1000},
-		"emit: {sinks: [{kafka: {topic: out}}], unreachable: {partial: 2s}}": {1000, 3000},
+		"emit: {from: owner, sinks: [{kafka: {topic: out}}], unreachable: {partial: 2s}}": {1000, 3000},
 	} {
 		b := newBench(t, options)
 		for i, n := range []int64{30, 10} {

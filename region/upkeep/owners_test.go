@@ -13,7 +13,7 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-const stagedFile = `{name: staged, retention: 0s, emit: {sinks: [{kafka: {topic: out}}]}, sources: [{stage: a, key: [n], aggregates: {m: count()}}],
+const stagedFile = `{name: staged, retention: 0s, emit: {from: owner, sinks: [{kafka: {topic: out}}]}, sources: [{stage: a, key: [n], aggregates: {m: count()}}],
 stages: {a: {window: {tumbling: 1s}, sources: [{topic: events, format: json, time: ts, key: [k], aggregates: {n: count()}}]}}}`
 
 func TestALastStageThatAnotherRegionSendsKeepsWhatItsPresentOwnerHasNotSent(t *testing.T) {

@@ -8,7 +8,6 @@ imagePullSecrets: []
 replicas: 3
 
 # The nodes' file (deploy/node.yaml), or instead the name of a ConfigMap of yours that has it as node.yaml.
-# Give a new deployment `edition: 2027` there.
 config: {}
 existingConfigMap: ""
 

@@ -91,9 +91,6 @@ func (p *Play) configure() (err error) {
 		s.Cluster.More, err = s.Cluster.More+fmt.Sprintf("%s: %s\n", field, text), errors.Join(err, e)
 	}
 	set("memory", fmt.Sprintf("%dMiB", nodeMemory>>20))
-	if s.Schedule.Edition != "" {
-		set("edition", s.Schedule.Edition)
-	}
 	if s.Schedule.Flush > 0 {
 		set("worker", map[string]any{"flush_interval": s.Schedule.Flush.String()})
 	}

@@ -57,7 +57,7 @@ func (p *Play) mirrorSettings(r *cluster.Region) settings {
 		})
 	}
 	if s.TranslatesOffsets() && len(s.Jobs()) > 0 { // only those jobs have consumer groups
-		file["offsets"], file["endpoints"] = settings{"only": true}, r.Nodes.Endpoints()
+		file["offsets"], file["endpoints"] = settings{"only": true, "groups": []string{"*"}}, r.Nodes.Endpoints()
 	}
 	if s.Schedule.Has(schedule.Archive) {
 		file["archives"] = []settings{{"url": p.archive(), "interval": "2s"}}

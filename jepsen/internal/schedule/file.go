@@ -74,7 +74,7 @@ func (s Schedule) check() error {
 		within("shards", s.Size.Shards, 1, 64), within("partitions", s.Size.Partitions, 1, MaxPartitions), within("jobs", s.Size.Jobs, 1, MaxJobs),
 		within("rate", s.Size.Rate, 1, 100_000), within("value", s.Size.Value, 1, 250_000), within("speed", s.Size.Speed, 1, 100_000),
 		within("sinks", s.Size.Sinks, 1, 2), within("parallelism", s.Size.Parallelism, 0, 64),
-		emptyOr("edition", s.Edition, Edition), emptyOr("timeouts", s.Timeouts, InitTimeouts)}
+		emptyOr("forms", s.Forms, DefaultForms), emptyOr("timeouts", s.Timeouts, InitTimeouts)}
 	if len(s.Workloads) == 0 {
 		errs = append(errs, errors.New("it names no workloads: --help lists them"))
 	}
@@ -114,8 +114,8 @@ func (s Schedule) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "seed: %d\ntopology: %s\nlatency: %s\nflush: %s\nservers: [%s]\nworkloads: [%s]\n", s.Seed, s.Topology, s.Latency, s.Flush,
 		strings.Join(s.Servers, ", "), strings.Join(s.Workloads, ", "))
-	if s.Edition != "" {
-		fmt.Fprintf(&b, "edition: %s\n", s.Edition)
+	if s.Forms != "" {
+		fmt.Fprintf(&b, "forms: %s\n", s.Forms)
 	}
 	if s.Timeouts != "" {
 		fmt.Fprintf(&b, "timeouts: %s\n", s.Timeouts)

@@ -22,15 +22,15 @@ type Schedule struct {
 	Length    time.Duration `yaml:"length" json:"length"`                       // of the load; it lasts until the last step is mended at least
 	Steps     []Step        `yaml:"steps" json:"steps"`                         // in the order of their times
 
-	// Edition is that of the nodes, if they name one.
-	Edition string `yaml:"edition,omitempty" json:"edition,omitempty"`
+	// Forms is DefaultForms if random jobs leave the forms of their sinks to the defaults.
+	Forms string `yaml:"forms,omitempty" json:"forms,omitempty"`
 	// Timeouts is InitTimeouts, or empty for ones so short that faults of seconds reach them.
 	Timeouts string `yaml:"timeouts,omitempty" json:"timeouts,omitempty"`
 }
 
 const (
-	// Edition is the one that a schedule can name.
-	Edition = "2027"
+	// DefaultForms is the one value of Schedule.Forms.
+	DefaultForms = "default"
 	// InitTimeouts are those of a deployment from `watershed init`, and InitShards is its number of shards.
 	InitTimeouts, InitShards = "init", 32
 )

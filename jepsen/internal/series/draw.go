@@ -126,12 +126,12 @@ func (c Choices) Draw(seed uint64) schedule.Schedule {
 	return s
 }
 
-// drawDefaults chooses the edition, sinks and timeouts of random jobs. The edition comes with mirrors, as it does from `watershed init`.
+// drawDefaults chooses the sinks and timeouts of random jobs. Default forms come with mirrors, as they do from `watershed init`.
 func (c Choices) drawDefaults(r *rand.Rand, s *schedule.Schedule) {
 	s.Size.Sinks = 1 + r.IntN(2)
 	if s.Seed%initEvery == 0 {
 		s.Timeouts, s.Size.Shards, s.Size.Speed, s.Flush = schedule.InitTimeouts, schedule.InitShards, 1, 0
-		if s.Seed%(2*initEvery) == 0 { // the edition would leave no seed with a wide job
+		if s.Seed%(2*initEvery) == 0 { // automatic parallelism would leave no seed with a wide job
 			s.Size.Parallelism = s.Size.Shards
 		}
 		if withWitness := schedule.Topology("2x1w"); slices.Contains(c.Topologies, withWitness) {
@@ -140,7 +140,7 @@ func (c Choices) drawDefaults(r *rand.Rand, s *schedule.Schedule) {
 	} else if r.IntN(2) == 0 {
 		return
 	}
-	s.Edition = schedule.Edition
+	s.Forms = schedule.DefaultForms
 	s.Servers = lists.Filter(c.Servers, func(name string) bool { return s.Has(name) || name == schedule.Mirror })
 }
 

@@ -204,7 +204,7 @@ func Apply[A, S any](ctx context.Context, s *Stage, name, file string, apply fun
 			return err
 		}
 		if i == 0 {
-			_, err = apply(c, ctx, name+".yaml", []byte(file))
+			_, err = apply(c, ctx, name+".yaml", []byte(s.spelledOut(file)))
 		}
 		if err == nil {
 			err = Retry(ctx, func() error { _, err := show(c, ctx, name); return err })

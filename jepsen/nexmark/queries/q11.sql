@@ -7,4 +7,4 @@ SELECT window_start, window_end, bidder, count(*) AS bid_count
 FROM SESSION(bid, date_time, INTERVAL '10' SECOND)
 GROUP BY window_start, window_end, bidder;
 
-CREATE SINK FROM q11 WITH (kafka.topic = 'q11');
+CREATE SINK FROM q11 WITH (kafka.topic = 'q11', kafka.from = 'owner');

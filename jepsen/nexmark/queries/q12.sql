@@ -6,4 +6,4 @@ SELECT window_start, bidder, count(*) AS bid_count
 FROM TUMBLE(bid, "$timestamp", INTERVAL '10' SECOND)
 GROUP BY window_start, bidder;
 
-CREATE SINK FROM q12 WITH (kafka.topic = 'q12');
+CREATE SINK FROM q12 WITH (kafka.topic = 'q12', kafka.from = 'owner');

@@ -8,4 +8,4 @@ CREATE MATERIALIZED VIEW q13 WITH (retention = '1h') AS
 SELECT b.auction, b.bidder, b.price, b.date_time, l.label
 FROM bid b JOIN label FOR SYSTEM_TIME AS OF b.date_time AS l ON mod(b.auction, 10000) = l.id;
 
-CREATE SINK FROM q13 WITH (kafka.topic = 'q13');
+CREATE SINK FROM q13 WITH (kafka.topic = 'q13', kafka.from = 'owner');

@@ -19,4 +19,4 @@ SELECT to_char(date_time, 'YYYY-MM-DD') AS dt,
 FROM bid
 GROUP BY to_char(date_time, 'YYYY-MM-DD');
 
-CREATE SINK FROM q15 WITH (kafka.topic = 'q15');
+CREATE SINK FROM q15 WITH (kafka.topic = 'q15', kafka.from = 'owner');

@@ -19,4 +19,4 @@ SELECT channel, to_char(date_time, 'YYYY-MM-DD') AS dt, max(to_char(date_time, '
 FROM bid
 GROUP BY channel, to_char(date_time, 'YYYY-MM-DD');
 
-CREATE SINK FROM q16 WITH (kafka.topic = 'q16');
+CREATE SINK FROM q16 WITH (kafka.topic = 'q16', kafka.from = 'owner');

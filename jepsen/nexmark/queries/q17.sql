@@ -12,4 +12,4 @@ SELECT auction, to_char(date_time, 'YYYY-MM-DD') AS dt,
 FROM bid
 GROUP BY auction, to_char(date_time, 'YYYY-MM-DD');
 
-CREATE SINK FROM q17 WITH (kafka.topic = 'q17');
+CREATE SINK FROM q17 WITH (kafka.topic = 'q17', kafka.from = 'owner');

@@ -7,4 +7,4 @@ SELECT auction, bidder, price, channel, url, date_time, extra
 FROM (SELECT *, ROW_NUMBER() OVER (PARTITION BY bidder, auction ORDER BY date_time DESC) AS place FROM bid) AS ranked
 WHERE place = 1;
 
-CREATE SINK FROM q18 WITH (kafka.topic = 'q18');
+CREATE SINK FROM q18 WITH (kafka.topic = 'q18', kafka.from = 'owner');

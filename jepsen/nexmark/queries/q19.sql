@@ -7,4 +7,4 @@ SELECT auction, bidder, price, channel, url, date_time, extra, place
 FROM (SELECT *, ROW_NUMBER() OVER (PARTITION BY auction ORDER BY price DESC) AS place FROM bid) AS ranked
 WHERE place <= 10;
 
-CREATE SINK FROM q19 WITH (kafka.topic = 'q19');
+CREATE SINK FROM q19 WITH (kafka.topic = 'q19', kafka.from = 'owner');

@@ -12,4 +12,4 @@ SELECT b.auction, b.bidder, b.price, b.channel, b.url, b.date_time, b.extra,
 FROM bid b JOIN auction a ON b.auction = a.id
 WHERE a.category = 10;
 
-CREATE SINK FROM q20 WITH (kafka.topic = 'q20');
+CREATE SINK FROM q20 WITH (kafka.topic = 'q20', kafka.from = 'owner');

@@ -9,4 +9,4 @@ SELECT p.name, p.city, p.state, a.id
 FROM auction a JOIN person p ON a.seller = p.id
 WHERE a.category = 10 AND p.state IN ('OR', 'ID', 'CA');
 
-CREATE SINK FROM q3 WITH (kafka.topic = 'q3');
+CREATE SINK FROM q3 WITH (kafka.topic = 'q3', kafka.from = 'owner');

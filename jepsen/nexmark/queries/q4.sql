@@ -13,4 +13,4 @@ FROM (
 ) AS won
 GROUP BY category;
 
-CREATE SINK FROM q4 WITH (kafka.topic = 'q4');
+CREATE SINK FROM q4 WITH (kafka.topic = 'q4', kafka.from = 'owner');

@@ -12,4 +12,4 @@ SELECT c.window_start, c.window_end, c.auction, c.num
 FROM counted c JOIN (SELECT window_start, window_end, max(num) AS num FROM counted GROUP BY window_start, window_end) m
   ON c.window_start = m.window_start AND c.window_end = m.window_end AND c.num >= m.num;
 
-CREATE SINK FROM q5 WITH (kafka.topic = 'q5');
+CREATE SINK FROM q5 WITH (kafka.topic = 'q5', kafka.from = 'owner');

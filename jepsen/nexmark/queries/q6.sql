@@ -18,4 +18,4 @@ FROM (SELECT *, ROW_NUMBER() OVER (PARTITION BY seller ORDER BY date_time DESC, 
 WHERE age <= 10
 GROUP BY seller;
 
-CREATE SINK FROM q6 WITH (kafka.topic = 'q6');
+CREATE SINK FROM q6 WITH (kafka.topic = 'q6', kafka.from = 'owner');

@@ -11,4 +11,4 @@ FROM bid b JOIN (
 ) AS highest ON b.price = highest.price
 WHERE b.date_time BETWEEN highest.window_end - INTERVAL '10' SECOND AND highest.window_end;
 
-CREATE SINK FROM q7 WITH (kafka.topic = 'q7');
+CREATE SINK FROM q7 WITH (kafka.topic = 'q7', kafka.from = 'owner');

@@ -14,4 +14,4 @@ FROM (
   GROUP BY seller, window_start, window_end
 ) a ON p.id = a.seller AND p.window_start = a.window_start AND p.window_end = a.window_end;
 
-CREATE SINK FROM q8 WITH (kafka.topic = 'q8');
+CREATE SINK FROM q8 WITH (kafka.topic = 'q8', kafka.from = 'owner');

@@ -16,4 +16,4 @@ SELECT id, item_name, description, initial_bid, reserve, date_time, expires, sel
 FROM (SELECT *, ROW_NUMBER() OVER (PARTITION BY id ORDER BY price DESC, bid_date_time) AS place FROM bids) AS ranked
 WHERE place = 1;
 
-CREATE SINK FROM q9 WITH (kafka.topic = 'q9');
+CREATE SINK FROM q9 WITH (kafka.topic = 'q9', kafka.from = 'owner');

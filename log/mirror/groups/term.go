@@ -27,8 +27,14 @@ func matches(patterns []string, name string) bool {
 	})
 }
 
+// watches reports whether a group must be able to move, unless somebody says otherwise.
+func (c *Config) watches(group string) bool {
+	return !matches(c.Except, group) && !matches(ownGroups, group)
+}
+
+// translates reports whether a group is known to be one application in all regions. A second application with its name would skip rows.
 func (c *Config) translates(group string) bool {
-	return (len(c.Groups) == 0 || matches(c.Groups, group) || matches(drillGroups, group)) && !matches(c.Except, group) && !matches(ownGroups, group)
+	return c.watches(group) && (matches(c.Groups, group) || matches(c.Overwrite, group) || matches(drillGroups, group))
 }
 
 // term is the time for which one mirror translates. It finds sinks and groups, and runs a goroutine for each topic.
@@ -150,7 +156,7 @@ func (m *term) findGroups(ctx context.Context, all bool) error {
 	}
 	topics := map[string][]string{}
 	var ask []string
-	for _, name := range lists.Filter(names, m.c.translates) {
+	for _, name := range lists.Filter(names, m.c.watches) {
 		if known := m.topics[name]; len(known) > 0 && !all {
 			topics[name] = known
 		} else {
@@ -174,7 +180,7 @@ func (m *term) findGroups(ctx context.Context, all bool) error {
 func (m *term) runTopic(ctx context.Context, sink Sink) {
 	t := m.open(sink)
 	for range clock.Rounds(ctx, m.c.Interval) {
-		t.round(ctx, m.readersOf(sink.Topic), time.Now())
+		t.round(ctx, lists.Filter(m.readersOf(sink.Topic), m.c.translates), time.Now())
 		m.publish(t)
 	}
 	for _, g := range t.groups {

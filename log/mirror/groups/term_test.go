@@ -24,7 +24,10 @@ func running(t *testing.T, test func(w *world, settle func(groups ...string) ([]
 		newConsumer().finish(w.us, 0)
 		test(w, func(groups ...string) ([]Status, error) {
 			m := w.eu.translator()
-			m.c.Groups, m.c.Except = groups, []string{"cache-*"}
+			m.c.Except = []string{"cache-*"}
+			if groups != nil {
+				m.c.Groups = groups
+			}
 			defer clock.Beside(t.Context(), m.Run)()
 			clock.Sleep(t.Context(), 2*StaleAfter)
 			synctest.Wait()
@@ -55,6 +58,15 @@ func TestMarksAreInBase64OnceNoMirrorWouldMistakeThem(t *testing.T) {
 	})
 }
 
+func TestAGroupThatNoListNamesIsReportedAndLeftAlone(t *testing.T) {
+	running(t, func(w *world, settle func(...string) ([]Status, error)) {
+		list, err := settle("other")
+		if err != nil || len(list) != 1 || list[0].State != Untranslated || list[0].Detail != isUndecided || len(w.eu.committed("app")) > 0 {
+			w.Errorf("got %+v, %v, and the commits %v", list, err, w.eu.committed("app"))
+		}
+	})
+}
+
 func TestGroupsThatCantBeTranslatedAreReported(t *testing.T) {
 	running(t, func(w *world, settle func(...string) ([]Status, error)) {
 		w.eu.outputs.Others = []string{"nested"}
@@ -73,11 +85,8 @@ func TestGroupsThatCantBeTranslatedAreReported(t *testing.T) {
 	})
 }
 
-func TestOnlyListedGroupsAreTranslatedAndAHiddenOneIsReported(t *testing.T) {
+func TestAListedGroupThatIsHiddenIsReported(t *testing.T) {
 	running(t, func(w *world, settle func(...string) ([]Status, error)) {
-		if list, err := settle("billing", "b*"); err != nil || len(list) > 0 || len(w.eu.commits) > 0 {
-			w.Errorf("a group that is not listed: %v, %v, %v", list, err, w.eu.commits)
-		}
 		w.us.hidden = "app"
 		if _, err := settle("app"); !strings.Contains(fmt.Sprint(err), "not authorized for group app") {
 			w.Errorf("a group that the mirror may not describe: %v", err)

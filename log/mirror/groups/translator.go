@@ -65,7 +65,7 @@ type Config struct {
 	Region, Origin crdt.RegionID
 	Local, Remote  Connection
 	Nodes          Nodes
-	// These have names of groups, or prefixes followed by *. Empty Groups stand for all. Each in Overwrite is known to be one application.
+	// These have names of groups, or prefixes followed by *. Only those in Groups and Overwrite are translated. Each in Overwrite is known to be one application.
 	Groups, Except, Overwrite []string
 	Interval                  time.Duration
 	Replicas                  int16 // of the StateTopic; 0 is the cluster's default

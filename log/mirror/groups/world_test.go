@@ -204,7 +204,8 @@ func (s *site) truncate() {
 }
 
 func (s *site) translator() *Translator {
-	return New(Config{Deployment: "d", Region: s.name, Origin: s.other.name, Local: s.connect, Remote: s.other.connect, Nodes: s, Interval: time.Second})
+	return New(Config{Deployment: "d", Region: s.name, Origin: s.other.name, Local: s.connect, Remote: s.other.connect, Nodes: s, Interval: time.Second,
+		Groups: []string{"*"}})
 }
 
 // restart replaces the mirror by one that has only what was stored.

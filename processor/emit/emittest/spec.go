@@ -16,7 +16,7 @@ import (
 func Spec(t testing.TB, members, sink string) emit.Spec {
 	t.Helper()
 	j, err := job.Parse("test.yaml", fmt.Appendf(nil,
-		"{name: test, sources: [{topic: events, format: json, time: ts, %s}], window: {tumbling: 1m}, emit: {sinks: [%s]}}", members, sink))
+		"{name: test, sources: [{topic: events, format: json, time: ts, %s}], window: {tumbling: 1m}, emit: {from: owner, sinks: [%s]}}", members, sink))
 	if err != nil {
 		t.Fatal(err)
 	}

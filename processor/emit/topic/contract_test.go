@@ -17,7 +17,7 @@ func TestATopicKeepsTheSinkContract(t *testing.T) {
 	emittest.Run(t, "kafka", emittest.Sink{New: func(t *testing.T) emittest.Target {
 		k, addrs := newKafka(t)
 		return emittest.Target{
-			Sink:   "{kafka: {topic: out}}",
+			Sink:   "{kafka: {topic: out, from: owner}}",
 			Opener: func() emit.Opener { return NewOpener(k.cluster, hclog.NewNullLogger()) },
 			Read:   func() []emittest.Row { return committed(t, k) },
 			Misshape: func() {

@@ -80,7 +80,7 @@ func TestARowThatItsSchemaCanNotHoldIsPutAside(t *testing.T) {
 		succeeds(t, err)
 		defer k.Registry.Close()
 		j, err := job.Parse("times.yaml", []byte(`{name: test, sources: [{topic: in, format: json, time: ts, key: {k: string(k)}, aggregates: {at: last(timestamp(at))}}],
-  window: {tumbling: 1m}, emit: {sinks: [{kafka: {topic: out, format: `+format+`}}]}}`))
+  window: {tumbling: 1m}, emit: {from: owner, sinks: [{kafka: {topic: out, format: `+format+`}}]}}`))
 		succeeds(t, err)
 		s := emit.Spec{Deployment: "test", Stage: j.Stage(), Epoch: 3, Sinks: j.Emit.Sinks}
 		row := func(at string) job.Row { return emittest.Typed(0, 1, crdt.Text(at), crdt.Text(at)) }

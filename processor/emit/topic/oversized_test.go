@@ -23,8 +23,8 @@ func TestARowThatIsTooLargeForItsTopicIsPutAside(t *testing.T) {
 		narrow      []string
 		want, aside string // the sizes of the values, in limits
 	}{
-		{"", 600_000, []string{"narrow"}, "2 0 ", "2 "},
-		{", form: append", 20_000, []string{"narrow"}, "2 0 ", "2 "},
+		{", form: rows", 600_000, []string{"narrow"}, "2 0 ", "2 "},
+		{", form: append, corrections: append", 20_000, []string{"narrow"}, "2 0 ", "2 "},
 		{", form: upsert", 20_000, []string{"narrow", rejectedTopic}, "null 2 0 ", "truncated "},
 	} {
 		k, _ := newKafka(t)

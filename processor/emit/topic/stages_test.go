@@ -20,7 +20,7 @@ func TestASweepReachesEveryPartitionThatMayHaveItsShardsRows(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	spec := emittest.Staged(t, "", "sinks: [{kafka: {topic: by-key}}, {kafka: {topic: by-shard, partition_by: shard}}]")
+	spec := emittest.Staged(t, "", "from: owner, sinks: [{kafka: {topic: by-key}}, {kafka: {topic: by-shard, partition_by: shard}}]")
 	if err := emittest.Send(t, k, spec, "1", emit.NewSweep(spec.Stage, 0, 60_000, 519)); err != nil {
 		t.Fatal(err)
 	}
@@ -53,7 +53,7 @@ func TestARecordsKeyHasRowOnlyIfItHasNothingElse(t *testing.T) {
 	k, _ := newKafka(t)
 	for key, want := range map[string]string{", key: [k]": `{"k":"x"}`, "": `{"row":"r"}`} {
 		j, err := job.Parse("job", fmt.Appendf(nil, `{name: a, sources: [{topic: in, format: json, time: ts%s}], select: {v: v},
-			emit: {sinks: [{kafka: {topic: out}}]}}`, key))
+			emit: {from: owner, sinks: [{kafka: {topic: out}}]}}`, key))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -37,7 +37,7 @@ func TestRowsWithASchemaAreReadBack(t *testing.T) {
 			emittest.RunReadBack(t, "kafka", emittest.Sink{New: func(t *testing.T) emittest.Target {
 				k, _ := newKafka(t)
 				withRegistry(t, k)
-				return emittest.Target{Sink: "{kafka: {topic: out, format: " + format + "}}", Opener: func() emit.Opener { return k }}
+				return emittest.Target{Sink: "{kafka: {topic: out, from: owner, format: " + format + "}}", Opener: func() emit.Opener { return k }}
 			}})
 		})
 	}

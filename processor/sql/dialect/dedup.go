@@ -95,7 +95,7 @@ func (r *result) setStateTTL(v *sql.CreateView) {
 	r.note(r.expires, "replaced: %s in %s by a ttl. A key passes again once it has had no record for that long, by the times of the records", stateTTL, r.name.Text)
 }
 
-// offerStateTTL leaves it to the job's edition whether joins expire. A hint may give a side a longer TTL, so with one they don't.
+// offerStateTTL leaves it to the planner whether joins expire. A hint may give a side a longer TTL, so with one they don't.
 func (r *result) offerStateTTL(v *sql.CreateView) {
 	ttl := r.setting(stateTTL)
 	if r.relates && !r.batch && !r.hintsTTL && millisOf(ttl) > 0 {

@@ -15,7 +15,6 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
-	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/job"
@@ -57,7 +56,7 @@ func open(text string) (files []*sqljob.File, jobs []*job.Job, _ error) {
 // checkTwins checks that a script, what job import prints, and what is kept of it are the same jobs.
 func checkTwins(t *testing.T, text string, files []*sqljob.File) {
 	t.Helper()
-	printed, _, _ := sqljob.Import(edition.None, "x.sql", []byte(text))
+	printed, _, _ := sqljob.Import("x.sql", []byte(text))
 	for _, twin := range []string{printed, sourcemap.Of(files[0].Text).Text()} {
 		again, _, err := open(twin)
 		if !slices.EqualFunc(files, again, func(a, b *sqljob.File) bool { return sourcemap.Same(a.Text, b.Text) }) {

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
 	"github.com/watershed-db/watershed/processor/sqljob"
@@ -35,7 +34,7 @@ func TestNoPasswordIsKeptOrPrinted(t *testing.T) {
 		t.Fatal(err)
 	}
 	kept := sourcemap.Of(files[0].Text).Text()
-	printed, report, _ := sqljob.Import(edition.None, "x.sql", []byte(withSecrets))
+	printed, report, _ := sqljob.Import("x.sql", []byte(withSecrets))
 	if all := fmt.Sprint(kept, string(files[0].Translation()), printed, report); strings.Contains(all, "7xq") {
 		t.Errorf("a secret is in\n%s", all)
 	}
@@ -72,7 +71,7 @@ func TestNoTypoBringsAPasswordIntoAMessage(t *testing.T) {
 			continue
 		}
 		text := withSecrets[:i] + " " + withSecrets[i+1:]
-		_, report, err := sqljob.Import(edition.None, "x.sql", []byte(text))
+		_, report, err := sqljob.Import("x.sql", []byte(text))
 		if said := fmt.Sprint(err, report); strings.Contains(said, "7xq") {
 			t.Errorf("without the %c before %.20q: %s", sign, text[i:], said)
 		}

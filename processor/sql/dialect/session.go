@@ -41,7 +41,7 @@ func (s *script) setInSession(st *sql.Set) (done bool) {
 	case miniBatch, miniBatchLatency, miniBatchSize:
 		return true
 	case stateTTL:
-		s.note(st, "replaced: %s in aggregates and joins %s. Edition 2027 makes an exception for most joins of events, and reports each", stateTTL, keptState)
+		s.note(st, "replaced: %s in aggregates and joins %s. Most joins of events are an exception, and each is reported", stateTTL, keptState)
 		return true
 	}
 	if !st.Reset {

@@ -23,9 +23,9 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-const partial400 = "emit: {unreachable: {partial: 400ms}, sinks: [{kafka: {topic: out}}]}"
-const partialAuto = "emit: {unreachable: {partial: auto}, sinks: [{kafka: {topic: out}}]}"
-const unchosen = "emit: {sinks: [{kafka: {topic: out}}]}"
+const partial400 = "emit: {from: owner, unreachable: {partial: 400ms}, sinks: [{kafka: {topic: out}}]}"
+const partialAuto = "emit: {from: owner, unreachable: {partial: auto}, sinks: [{kafka: {topic: out}}]}"
+const unchosen = "emit: {from: owner, sinks: [{kafka: {topic: out}}]}"
 
 // The sources of a rig. Record n of each has the time 100 n.
 var a0, b0, b1, c0 = peertest.Source("a", 0), peertest.Source("b", 0), peertest.Source("b", 1), peertest.Source("c", 0)
@@ -274,7 +274,7 @@ func TestAFoldGoesOnOnlyByItsOwnFile(t *testing.T) {
 
 func TestTheDefaultHoldsOnlyWhereTheFileMakesNoChoice(t *testing.T) {
 	for choice, sent := range map[string]int64{"": 20, "unreachable: wait,": 10, "unreachable: {partial: 1h},": 10} {
-		r := newRig(t, "emit: {"+choice+" sinks: [{kafka: {topic: out}}]}")
+		r := newRig(t, "emit: {from: owner, "+choice+" sinks: [{kafka: {topic: out}}]}")
 		r.defaults = registry.Defaults{Partial: true, PartialAfter: 400}
 		r.read(20, a0, c0)
 		r.pass(time.Second, r.b)
@@ -308,7 +308,7 @@ func TestAnOwnerWhoseLogIsDeadHasHealthyRegionsAsSuccessors(t *testing.T) {
 		"one is cut off":     {unchosen, func(r *rig) { r.c.Connected = false }, []crdt.RegionID{"b"}},
 		"just died":          {unchosen, func(r *rig) { r.a.logs.Down = r.now }, nil},
 		"records still come": {unchosen, func(r *rig) { r.read(11, a0) }, nil},
-		"every region sends": {"emit: {from: every-region, sinks: [{kafka: {topic: out}}]}", func(*rig) {}, nil},
+		"every region sends": {"emit: {from: every-region, sinks: [{kafka: {topic: out, form: rows}}]}", func(*rig) {}, nil},
 		"no sink":            {"", func(*rig) {}, nil},
 	} {
 		r := newRig(t, c.emit)
@@ -337,7 +337,7 @@ func TestOnlyAutoGoesOnAsSoonAsARegionIsFoundDown(t *testing.T) {
 		"in doubt for 3 s": {emit: partialAuto, verdict: doubted, silence: 3 * time.Second, want: "b is waited for, up to 3s: why"},
 		"a fixed timeout":  {emit: partial400, defaults: auto, verdict: down, silence: 399 * time.Millisecond},
 		"a fixed default":  {emit: unchosen, defaults: registry.Defaults{Partial: true, PartialAfter: 3000}, verdict: down, silence: time.Second},
-		"a job that waits": {emit: "emit: {unreachable: wait, sinks: [{kafka: {topic: out}}]}", defaults: auto, verdict: down, silence: time.Second},
+		"a job that waits": {emit: "emit: {from: owner, unreachable: wait, sinks: [{kafka: {topic: out}}]}", defaults: auto, verdict: down, silence: time.Second},
 	} {
 		r := newRig(t, c.emit)
 		r.defaults, r.verdicts = c.defaults, map[crdt.RegionID]liveness.Verdict{"b": c.verdict}

@@ -12,7 +12,7 @@ import (
 	"github.com/watershed-db/watershed/region/peer"
 )
 
-const partial3s = "emit: {unreachable: {partial: 3s}, sinks: [{kafka: {topic: out}}]}"
+const partial3s = "emit: {from: owner, unreachable: {partial: 3s}, sinks: [{kafka: {topic: out}}]}"
 
 // traffic says how many records each source's log gets in a second, and how many of them the shard takes at most. Ten records are a
 // second of event time.
@@ -184,7 +184,7 @@ func TestMaxLagBoundsHowLongARegionThatTrailsHoldsPartialWindows(t *testing.T) {
 	p.play(time.Minute, trailing)
 	p.expectOut("without the setting")
 
-	p = newPlayer(t, "emit: {unreachable: {partial: 400ms, max_lag: 8s}, sinks: [{kafka: {topic: out}}]}")
+	p = newPlayer(t, "emit: {from: owner, unreachable: {partial: 400ms, max_lag: 8s}, sinks: [{kafka: {topic: out}}]}")
 	p.play(10*time.Second, trailing)
 	p.expectOut("8 s behind")
 	p.play(time.Second, trailing)

@@ -11,7 +11,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sqljob"
@@ -171,11 +170,6 @@ func (v *visit) deployment() sqljob.Deployment {
 				return nil, nil
 			}
 			return slices.Concat(answer.GetJob().GetFile(), answer.GetJob().GetSourceMap()), err
-		},
-		Edition: func(j *plan.Plan) (edition.Edition, error) {
-			service, _ := v.serviceOf(j)
-			answer, err := service.Validate(v.ctx, &watershedv1.ValidateJobRequest{File: j.File})
-			return edition.Edition(answer.GetFindings().GetEdition()), err
 		},
 	}
 }

@@ -217,11 +217,15 @@ func (s Session) awaitReplay(ctx context.Context, x *change) error {
 func (s Session) switchOver(ctx context.Context, x *change, then *watershedv1.SwitchRequest) error {
 	ctx, cancel := context.WithTimeout(ctx, giveUpAfter)
 	defer cancel()
+	stored, err := s.Client.ShowJobBriefly(ctx, x.replay.GetName()) // the node may have written options into its file
+	if err != nil {
+		return err
+	}
 	in := proto.CloneOf(then)
 	in.Name, in.To = x.job, x.replay.GetName()
 	out, err := replays.Switch(ctx, s.Client, in, s.Notice)
 	s.report(out.GetWarnings(), out.GetMissing())
-	x.digest = new(sha256.Sum256(x.files[0].Text))[:]
+	x.digest = new(sha256.Sum256(slices.Concat(stored.GetJob().GetFile(), stored.GetJob().GetSourceMap())))[:]
 	return inSettings(err)
 }
 

@@ -13,7 +13,6 @@ import (
 
 	"google.golang.org/grpc"
 
-	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/replays"
@@ -41,9 +40,8 @@ const maxTries = 20
 
 // API is a node's public API, as one client of its SQL port may call it.
 type API struct {
-	Client  *client.Client
-	Conn    grpc.ClientConnInterface
-	Edition edition.Edition // of the node
+	Client *client.Client
+	Conn   grpc.ClientConnInterface
 }
 
 // Session is what a statement knows of its client.

@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	"github.com/watershed-db/watershed/processor/sql/remote"
+	"github.com/watershed-db/watershed/processor/sqljob"
 	"github.com/watershed-db/watershed/processor/sqljob/project"
 	"github.com/watershed-db/watershed/region/internal/answer"
 )
@@ -62,7 +63,7 @@ func (api API) relationOf(ctx context.Context, c *project.Catalog, o *project.Ob
 		return unread(err)
 	}
 	source := o.Statement().(*sql.CreateSource)
-	files, err := draft{catalog: c, job: project.ReaderJob, text: o.SQL() + "\n" + project.ReaderOf(source)}.translate(ctx, api, api.alone())
+	files, err := draft{catalog: c, job: project.ReaderJob, text: o.SQL() + "\n" + project.ReaderOf(source)}.translate(ctx, api, sqljob.Deployment{})
 	if err != nil {
 		return unread(err)
 	}

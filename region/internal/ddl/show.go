@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	"github.com/watershed-db/watershed/processor/sql/remote"
+	"github.com/watershed-db/watershed/processor/sqljob"
 	"github.com/watershed-db/watershed/processor/sqljob/project"
 )
 
@@ -122,7 +123,7 @@ func (s Session) explain(ctx context.Context, c *project.Catalog, e *sql.Explain
 	var old *project.Object
 	at := replays.Deployment(ctx, s.Client)
 	if e.IsQuery { // it has no name on which a grant could be
-		at = s.alone()
+		at = sqljob.Deployment{}
 	} else if e.Of.OrReplace {
 		old = rival(c, e.Of)
 	}

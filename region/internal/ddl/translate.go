@@ -70,9 +70,6 @@ func (d draft) translate(ctx context.Context, api API, at sqljob.Deployment) ([]
 	return files, d.located(err)
 }
 
-// alone returns a deployment that runs nothing, for a job that is never applied.
-func (api API) alone() sqljob.Deployment { return sqljob.Deployment{}.WithEdition(api.Edition) }
-
 // located returns the mistakes of a translation as an error that points into the client's statement.
 func (d draft) located(err error) error {
 	mistakes, ok := errors.AsType[strict.ErrorList](err)
@@ -99,11 +96,11 @@ func (s Session) checkDeclaration(ctx context.Context, c *project.Catalog, d *sq
 		if what.Options == nil {
 			return sql.Errorf(what.Name, sql.Unsupported, "WITH (topic = '...', format = 'json')", "%s has no topic: SQL can't insert rows, so every source and table reads one", what.Name.Written)
 		}
-		_, err := draftOf(c, project.ReaderJob, d, project.ReaderOf(what)).translate(ctx, s.API, s.alone())
+		_, err := draftOf(c, project.ReaderJob, d, project.ReaderOf(what)).translate(ctx, s.API, sqljob.Deployment{})
 		return err
 	case *sql.CreateView:
 		// A plain view need not be a job by itself, as a ranking without its filter is not.
-		_, err := draftOf(c, project.ReaderJob, d, project.ReaderOf(what)).translate(ctx, s.API, s.alone())
+		_, err := draftOf(c, project.ReaderJob, d, project.ReaderOf(what)).translate(ctx, s.API, sqljob.Deployment{})
 		certain := []sql.Code{sql.UnknownTable, sql.UnknownColumn, sql.UnknownFunction, sql.WrongType, sql.WrongGrouping}
 		if e, ok := errors.AsType[*sql.Error](err); ok && !slices.Contains(certain, e.Code) {
 			return nil

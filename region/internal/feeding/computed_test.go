@@ -130,7 +130,7 @@ func TestAJoinThatIsNotStoredHasTheFloorOfOneThatIsAndWaitsForItsSink(t *testing
 	if got, want := floor(""), floor("", "computed_select"); got != want || got <= 0 {
 		t.Errorf("the floor is %d, want %d", got, want)
 	}
-	if got := floor("emit: {sinks: [{kafka: {topic: out}}]}, "); got != crdt.MinTime {
+	if got := floor("emit: {from: owner, sinks: [{kafka: {topic: out}}]}, "); got != crdt.MinTime {
 		t.Errorf("before anything is sent the floor is %d", got)
 	}
 }

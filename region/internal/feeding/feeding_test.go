@@ -229,7 +229,7 @@ func TestASlotThatIsTooLargeForACommandGoesInPieces(t *testing.T) {
 }
 
 func TestASessionLongerThanMaxSessionIsLeftOutAndNamed(t *testing.T) {
-	r := newRegion(t, 1, fileOf("{"+summed+"{session: 1s}}", byKey+", max_session: 1s, emit: {sinks: [{kafka: {topic: out}}]}"), usualLimits)
+	r := newRegion(t, 1, fileOf("{"+summed+"{session: 1s}}", byKey+", max_session: 1s, emit: {from: owner, sinks: [{kafka: {topic: out}}]}"), usualLimits)
 	for _, at := range []int64{1000, 1900, 2800, 9000} {
 		r.put(0, at, 0, 0, 0)
 	}

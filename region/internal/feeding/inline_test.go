@@ -22,7 +22,7 @@ func rekeyed(how, last string) string {
 }
 
 func withSink(file string) string {
-	return strings.Replace(file, "{name: a,", "{name: a, emit: {sinks: [{kafka: {topic: out}}]},", 1)
+	return strings.Replace(file, "{name: a,", "{name: a, emit: {from: owner, sinks: [{kafka: {topic: out}}]},", 1)
 }
 
 // globalJobs have only global stages. Each has a digest of which commands leave their changes to its feeders in playChanges.

@@ -11,14 +11,14 @@ import (
 )
 
 func TestStagesGoOnWithoutASourceWhileTheirSinksWait(t *testing.T) {
-	const sink = ", emit: {sinks: [{kafka: {topic: out}}]}"
+	const sink = ", emit: {from: owner, sinks: [{kafka: {topic: out}}]}"
 	tumbling, global := "{"+summed+"{tumbling: 2s}}", ", window: {global: true}"
 	for name, file := range map[string]string{
 		"windows": fileOf(tumbling, sums+sink),
 		"global":  fileOf(tumbling, sums+global+sink),
 		"global, beside rows that wait for their own time": fileOf(tumbling+`, mid: {sources: [{topic: a, `+events+`, aggregates: {v: first(v)}}], window: {global: true}}`,
 			`sources: [{as: a, stage: in, key: [k]}, {as: b, stage: mid, key: [k]}], join: {type: inner}, select: {v: a.v + b.v}`+global+
-				", emit: {sinks: [{kafka: {topic: out, early: false}}]}"),
+				", emit: {from: owner, sinks: [{kafka: {topic: out, early: false}}]}"),
 		"global twice": fileOf(tumbling+", mid: {"+sums+global+"}", "sources: [{stage: mid, aggregates: {n: count()}}]"+sink),
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	finalSink = "\nemit: {sinks: [{kafka: {topic: out}}]}"
-	earlySink = "\nemit: {sinks: [{kafka: {topic: out, early: true}}]}"
+	finalSink = "\nemit: {from: owner, sinks: [{kafka: {topic: out}}]}"
+	earlySink = "\nemit: {from: owner, sinks: [{kafka: {topic: out, early: true}}]}"
 )
 
 // afterWindows are jobs whose last stage reads windows, of which some stay open.

@@ -22,7 +22,7 @@ const (
 
 // statelessRegion returns two shards whose sink has all rows, and whose horizons have yet to rise.
 func statelessRegion(t *testing.T) *region {
-	r := newRegion(t, 2, `{name: a, retention: 20s, emit: {sinks: [{kafka: {topic: out}}]},
+	r := newRegion(t, 2, `{name: a, retention: 20s, emit: {from: owner, sinks: [{kafka: {topic: out}}]},
 		stages: {in: {sources: [{topic: a, format: json, time: {field: ts, unit: ms}, key: [k]}], select: {g: g, v: v}}},
 		sources: [{stage: in, key: [g]}], select: {v: v}}`, usualLimits)
 	r.put(0, 200_000, 0, 0, 0)

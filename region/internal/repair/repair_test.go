@@ -172,7 +172,7 @@ func (h *hundredKeys) Scan(_ context.Context, _ int64, see func(*emit.Held) erro
 
 func TestOneScanServesAllShardsThoughOneFails(t *testing.T) {
 	j, err := job.Parse("job", []byte(`{name: j, sources: [{topic: t, format: json, time: {field: ts, unit: ms}, key: [k], aggregates: {n: count()}}],
-  window: {tumbling: 10ms}, emit: {sinks: [{kafka: {topic: out}}]}}`))
+  window: {tumbling: 10ms}, emit: {from: owner, sinks: [{kafka: {topic: out}}]}}`))
 	must(t, err)
 	synctest.Test(t, func(t *testing.T) {
 		target := &hundredKeys{}

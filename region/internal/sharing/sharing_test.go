@@ -16,7 +16,7 @@ import (
 const (
 	table = "{postgres: {target: db, table: t}}"
 	other = "{postgres: {target: db, table: other}}"
-	a, b  = "{kafka: {topic: a}}", "{kafka: {topic: b}}"
+	a, b  = "{kafka: {topic: a, form: rows}}", "{kafka: {topic: b, form: rows}}"
 )
 
 // life is a job whose generations come and go. A generation's id has its number.

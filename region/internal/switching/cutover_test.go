@@ -40,7 +40,7 @@ func (v View) byOffset(t *testing.T, to crdt.GenerationID, after int64) Decision
 }
 
 func TestAnUndoCorrectsTheRowsSinceTheCutoverUnlessTheyWereAppended(t *testing.T) {
-	for sink, want := range map[string]registry.Offsets{"": nil, ", form: append": readUpTo(8)} {
+	for sink, want := range map[string]registry.Offsets{", form: rows": nil, ", form: append": readUpTo(8)} {
 		v := projections(t, sink)
 		d := v.byOffset(t, v2, registry.NextWindow)
 		if d.Correction || d.Lineage.Serving().ID != v2 || !slices.Equal(d.Lineage.Assignment().Limit(v1), readUpTo(7)) {
@@ -58,14 +58,14 @@ func TestAnUndoCorrectsTheRowsSinceTheCutoverUnlessTheyWereAppended(t *testing.T
 }
 
 func TestACorrectionAlsoTakesTheLaterRecordsOfEarlierWindows(t *testing.T) {
-	a := projections(t, "").byOffset(t, v2, Earliest).Lineage.Assignment()
+	a := projections(t, ", form: rows").byOffset(t, v2, Earliest).Lineage.Assignment()
 	if len(a.Cutovers) != 1 || a.Timeline.Serves(v1) || a.Cutovers[0].Before.Last() != (registry.Segment{After: 25 * second, Generation: v2}) {
 		t.Errorf("%+v", a)
 	}
 }
 
 func TestAReplacedGenerationReadsOnToItsCutover(t *testing.T) {
-	v := projections(t, "")
+	v := projections(t, ", form: rows")
 	v = v.under(v.byOffset(t, v2, registry.NextWindow).Lineage).at(30 * second)
 	v.Generations[0].Final = crdt.MinTime // a partition is quiet
 	for short, want := range map[bool]string{true: "", false: "paused"} {

@@ -34,7 +34,7 @@ func parse(t *testing.T, key, body string) *plan.Plan {
 		takes = "takes: {n: int}"
 	}
 	j, err := job.LoadJob("j.yaml", fmt.Appendf(nil, "name: j\nsources:\n  - {topic: in, format: json, time: {field: ts, unit: ms}, key: [%s], %s}\n%s\n%s"+
-		"emit: {sinks: [{kafka: {topic: out}}]}\n", key, takes, body, map[bool]string{false: "retention: 100s\n"}[body == global]))
+		"emit: {from: owner, sinks: [{kafka: {topic: out}}]}\n", key, takes, body, map[bool]string{false: "retention: 100s\n"}[body == global]))
 	if err != nil {
 		t.Fatal(err)
 	}

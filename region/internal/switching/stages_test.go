@@ -12,7 +12,7 @@ import (
 
 func parseFile(t *testing.T, body string) *plan.Plan {
 	t.Helper()
-	j, err := job.LoadJob("j.yaml", fmt.Appendf(nil, "{name: j, retention: 100s, emit: {sinks: [{kafka: {topic: out}}]}, %s}", body))
+	j, err := job.LoadJob("j.yaml", fmt.Appendf(nil, "{name: j, retention: 100s, emit: {from: owner, sinks: [{kafka: {topic: out}}]}, %s}", body))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -41,7 +41,6 @@ func (f *NodeFile) Read() (config.Config, error) {
 
 func (f *NodeFile) parse(src []byte) (config.Config, error) {
 	f.SQL = os.Getenv(config.SQLVariable)
-	f.Environment = cli.DefaultEdition()
 	return config.ParseWith(f.Name, src, f.Flags)
 }
 

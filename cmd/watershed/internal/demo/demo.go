@@ -19,9 +19,7 @@ import (
 	"github.com/watershed-db/watershed/failover/drill"
 	"github.com/watershed-db/watershed/failover/workload"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/proto/client"
-	"github.com/watershed-db/watershed/region/config"
 )
 
 //go:embed surge.yaml
@@ -179,7 +177,7 @@ func (r *run) start(ctx context.Context, o Options, dir string) (err error) {
 	r.deployment, err = dev.Start(ctx, dev.Options{
 		Data: filepath.Join(dir, "data"), Regions: []string{"us-east", "eu-west"}, Witness: witness, Shards: shards, Partitions: partitions,
 		Jobs: []string{file}, Command: o.Command, StopWithin: 2 * time.Second, Temporary: true, Logger: o.Logger,
-		EditionChoice: config.EditionChoice{Edition: edition.Newest}, Offsets: o.drills(),
+		Offsets: o.drills(),
 	})
 	if err != nil {
 		return err

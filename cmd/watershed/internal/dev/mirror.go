@@ -5,7 +5,6 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/region/config"
@@ -50,8 +49,8 @@ func (d *Deployment) runMirror(pair [2]*regionLayout) error {
 	} else {
 		c.Origins = []config.Origin{{Region: from.Name}}
 		c.Origins[0].Kafka, c.Origins[0].Pulsar = d.logOf(from)
-		if (d.options.Offsets || !d.options.Edition.Before(edition.Of2027)) && c.Pulsar == nil && c.Origins[0].Pulsar == nil {
-			c.Offsets = &config.Offsets{Only: !d.options.Mirror}
+		if c.Pulsar == nil && c.Origins[0].Pulsar == nil {
+			c.Offsets = &config.Offsets{Groups: d.options.Groups, Only: !d.options.Mirror}
 		}
 	}
 	c.Endpoints = lists.Map(to.Nodes, func(n nodeLayout) string { return local(n.GRPC) })

@@ -35,7 +35,7 @@ func (d *Deployment) nodeConfig(r *regionLayout, n nodeLayout) config.Config {
 		Store:       config.Store{Cache: storeCache, Table: storeTable},
 		Peers:       config.Peers{Fixed: true}, // otherwise nodes could bypass the links, and a cut would have no effect
 		Checkpoints: config.Checkpoints{URL: d.options.Checkpoints}, Processors: d.options.Processors, Targets: d.options.Targets,
-		Traces: d.options.Traces, HTTP: config.HTTP{API: true}, Compatibility: d.options.Compatibility, Edition: d.options.Edition,
+		Traces: d.options.Traces, HTTP: config.HTTP{API: true},
 	}
 	c.Kafka, c.Pulsar = d.logOf(r)
 	c.Peers.Compression = d.options.Compression

@@ -52,8 +52,10 @@ type Options struct {
 	TLS bool
 	// Mirror copies the topics that jobs read between all regions, in both directions.
 	Mirror bool
-	// Offsets translates the offsets of consumer groups between all regions. From edition 2027 on, Mirror implies it.
+	// Offsets translates the offsets of consumer groups between all regions. Mirror implies it.
 	Offsets bool
+	// Groups are those whose offsets are translated, besides those of drills.
+	Groups []string
 	// Archive is where each region archives the topics that jobs read: a folder, which is created, or as Checkpoints. Default: nowhere
 	Archive string
 	// Checkpoints is where the regions keep checkpoints, as in config.Checkpoints.URL. Empty means that they make none.
@@ -69,8 +71,6 @@ type Options struct {
 	Targets config.Targets
 	// SQL says what clients may do on the SQL port of every node.
 	SQL config.SQL
-	// EditionChoice is that of all nodes.
-	config.EditionChoice
 	// Traces says where all nodes export traces. Default: nowhere.
 	Traces config.Traces
 	// LogBytes is how much of a shard's Raft log is kept for nodes that lag behind. Default: DefaultLogBytes

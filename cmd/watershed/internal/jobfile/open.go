@@ -6,7 +6,6 @@ import (
 	"io"
 	"os"
 
-	"github.com/watershed-db/watershed/cmd/watershed/internal/cli"
 	"github.com/watershed-db/watershed/processor/dump"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sqljob"
@@ -38,7 +37,7 @@ func Open(in Flags, paths ...string) ([]*sqljob.File, error) {
 
 // OpenUnit returns the jobs of a unit as nodes get them: translated if it is SQL, and with the schemas that they name.
 func OpenUnit(u project.Unit) ([]*sqljob.File, error) {
-	return sqljob.OpenAllIn(cli.DefaultEdition().Value(), u.Name, u.Text, u.Beside(dump.SchemaFilesBeside))
+	return sqljob.OpenAll(u.Name, u.Text, u.Beside(dump.SchemaFilesBeside))
 }
 
 // OpenerAt returns OpenUnit for units that go to a deployment.

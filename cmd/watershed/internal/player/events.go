@@ -16,7 +16,6 @@ import (
 
 	"github.com/watershed-db/watershed/failover/drill"
 	"github.com/watershed-db/watershed/failover/workload"
-	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -35,7 +34,7 @@ sources:
 window: {tumbling: %[2]dms}
 allowed_lateness: 1d
 emit: %[3]s
-%[4]s`
+`
 
 // stream is the canary job, with a topic of events and one of rows in every region.
 type stream struct {
@@ -43,7 +42,6 @@ type stream struct {
 	rows    string
 	upserts string // the topic for the consumer group, or ""
 	emit    []byte
-	edition string // the file's last line, or ""
 	logs    workload.Logs
 	copies  *copies
 	applied bool
@@ -55,7 +53,7 @@ type stream struct {
 
 // file returns the job's current file. Its windows get another length each time, so a wrong boundary loses or doubles events.
 func (s *stream) file() []byte {
-	return fmt.Appendf(nil, canaryJob, s.name, []int{200, 500, 100}[s.replays%3], s.emit, s.edition)
+	return fmt.Appendf(nil, canaryJob, s.name, []int{200, 500, 100}[s.replays%3], s.emit)
 }
 
 // openStream creates the topics and the job, and begins to consume its rows.
@@ -81,19 +79,11 @@ func (l *load) openStream(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	checked, err := c.ValidateJob(ctx, "the canary job", s.file())
-	if err != nil {
-		return fmt.Errorf("make a job: %w; %s", err, nodesNeed)
-	}
-	// A drill means the same in every deployment. Nodes without editions would reject the line.
-	if edition.None.Before(edition.Edition(checked.GetFindings().GetEdition())) {
-		s.edition = "edition: none\n"
-	}
 	if _, err := c.ApplyJob(ctx, "the canary job", s.file()); err != nil {
 		return fmt.Errorf("make a job: %w; %s", err, nodesNeed)
 	}
 	s.applied = true
-	p.record(func(h *drill.History) { h.Follow(regions, p.drill.Emit["from"] == "every-region") })
+	p.record(func(h *drill.History) { h.Follow(regions, p.drill.Emit["from"] != "owner") })
 	for _, region := range regions {
 		s.consuming.Go(func() { s.consume(consuming, p, region) })
 	}
@@ -107,7 +97,7 @@ func (s *stream) emitOf(chosen map[string]any) ([]byte, error) {
 	emit := map[string]any{}
 	maps.Copy(emit, chosen)
 	others, _ := emit["sinks"].([]any)
-	sinks := []any{map[string]any{"kafka": map[string]any{"topic": s.rows}}}
+	sinks := []any{map[string]any{"kafka": map[string]any{"topic": s.rows, "form": "rows"}}}
 	if s.upserts != "" {
 		sinks = append(sinks, map[string]any{"kafka": map[string]any{"topic": s.upserts, "form": "upsert"}})
 	}

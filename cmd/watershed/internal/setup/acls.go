@@ -148,11 +148,10 @@ func (b *builder) acls(r *region, who principals) []acl {
 	}
 	if b.mirrored(r) {
 		wanted := slices.Concat(r.Topics.Read, r.Topics.Copies, []string{drillTopics})
-		if groups := slices.Concat(lists.Map(b.others(r), b.translatedGroups)...); len(groups) > 0 {
-			slices.Sort(groups)
+		if slices.ContainsFunc(b.others(r), func(other *region) bool { return b.offsets(other) != nil }) {
 			wanted = slices.Concat(wanted, comparableSinks(r), offsetTopics)
 			list = append(list,
-				acl{"allow", who.Mirror, "group", slices.Compact(groups), "Describe"},
+				acl{"allow", who.Mirror, "group", []string{"*"}, "Describe"},  // to find those that no list names
 				acl{"allow", who.Mirror, "topic", r.Topics.Write, "Describe"}) // also those that it may not read
 		}
 		if len(copies) > 1 { // a third region completes its copies from this one's

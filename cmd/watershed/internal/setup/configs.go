@@ -8,7 +8,6 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/region/config"
@@ -91,25 +90,8 @@ func (b *builder) nodeFile(r *region, n *node) *yaml.Node {
 	if r.Kubernetes != nil {
 		file = b.withPodMemory(r, n, file)
 	}
-	if !r.Witness {
-		file = b.withEdition(file)
-	}
 	if api := member(member(file, "http"), "api"); r.Witness && (api == nil || !strings.EqualFold(api.Value, "true")) {
 		return withoutSignIn(file)
-	}
-	return file
-}
-
-// withEdition adds what the command line or the environment says of the edition, unless a node's file has its own.
-func (b *builder) withEdition(file *yaml.Node) *yaml.Node {
-	if member(file, "compatibility") != nil || member(file, "edition") != nil {
-		return file
-	}
-	if b.edition.Compatibility != "" {
-		file = merge(file, mapping("compatibility", b.edition.Compatibility))
-	}
-	if b.edition.Edition != "" {
-		file = merge(file, mapping("edition", b.edition.Edition))
 	}
 	return file
 }
@@ -172,13 +154,13 @@ func (b *builder) mirrored(r *region) bool {
 	return slices.ContainsFunc(b.regions, func(other *region) bool { return slices.Contains(b.origins(other), r) })
 }
 
-// offsets returns that section of a region's mirror, or nil if it translates none. Edition 2027 turns it on, and false turns it off.
+// offsets returns that section of a region's mirror, or nil if it translates none. false turns it off.
 func (b *builder) offsets(r *region) *yaml.Node {
 	hasKafka := func(r *region) bool { return r.config().Pulsar == nil }
 	switch own := member(member(r.tree, "mirror"), "offsets"); {
 	case !hasKafka(r) || !slices.ContainsFunc(b.origins(r), hasKafka):
 		return nil
-	case own == nil && r.config().Edition.Before(edition.Of2027), own != nil && own.Value == "false":
+	case own != nil && own.Value == "false":
 		return nil
 	case own == nil || own.Value == "true":
 		return mapping("interval", "1s")
@@ -193,10 +175,14 @@ func (b *builder) translatedGroups(r *region) []string {
 	if offsets == nil {
 		return nil
 	}
-	if named := member(offsets, "groups"); named != nil && len(named.Content) > 0 {
-		return append(lists.Map(named.Content, func(n *yaml.Node) string { return n.Value }), drillGroups)
+	patterns := []string{drillGroups}
+	for _, list := range []string{"groups", "overwrite"} {
+		if named := member(offsets, list); named != nil {
+			patterns = append(patterns, lists.Map(named.Content, func(n *yaml.Node) string { return n.Value })...)
+		}
 	}
-	return []string{"*"}
+	slices.Sort(patterns)
+	return slices.Compact(patterns)
 }
 
 // mirrorFile returns the file of a mirror beside a node, or nil if it would have nothing to do.

@@ -14,7 +14,6 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 
-	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/region/config"
 )
 
@@ -27,8 +26,6 @@ type Options struct {
 	Now     time.Time
 	// Checked says that the caller compares the Plan's Configs with the running deployment.
 	Checked bool
-	// EditionChoice goes into the files of nodes for which File names none.
-	config.EditionChoice
 }
 
 // Plan is what a run changes. Nothing is written before Write.
@@ -51,8 +48,6 @@ type builder struct {
 	now    time.Time
 	roster roster
 	issuer issuer
-
-	edition config.EditionChoice
 }
 
 // Prepare reads the file and the folder.
@@ -68,7 +63,7 @@ func Prepare(o Options) (*Plan, error) {
 	if o.Out == "" {
 		o.Out = filepath.Join(filepath.Dir(o.File), d.Deployment)
 	}
-	b := &builder{description: d, now: o.Now, edition: o.EditionChoice}
+	b := &builder{description: d, now: o.Now}
 	b.folder = &folder{Dir: o.Out, files: map[string]file{}}
 	if err := b.identify(o.Removed); err != nil {
 		return nil, err
@@ -106,11 +101,6 @@ func (b *builder) advise() {
 		if founders := r.entry.Pods + lists.Count(r.entry.Nodes, func(n *nodeEntry) bool { return n.Founder }); founders < 3 {
 			b.note("%s is founded by fewer than three nodes, so it has one replica of each shard, and does not survive the loss of a node: "+
 				"give it three nodes and replication: 3, as in docs/operations/grow.md", r.Name)
-		}
-		if chosen := c.EditionChoice().Value(); chosen == "" {
-			b.note("the file names no edition, so new jobs get the defaults of earlier releases: add edition: %s at its top, or edition: none to keep them", edition.Newest)
-		} else if first := b.withData()[0]; chosen != first.config().EditionChoice().Value() {
-			b.note("%s and %s differ in edition or compatibility, so a job's defaults depend on where it is applied: set it at the top of the file", first.Name, r.Name)
 		}
 		if c.Checkpoints.URL == "" {
 			b.note("%s has no backup: set checkpoints.url", r.Name)

@@ -208,35 +208,20 @@ func TestNamesAndNumbersAreGivenOnce(t *testing.T) {
 	}
 }
 
-func TestAFileWithoutAnEditionIsToldSo(t *testing.T) {
+func TestMirrorsSeeAllGroupsAndMoveOnlyListedOnes(t *testing.T) {
 	d := newDesk(t)
-	isTold := func(p *Plan) bool { return strings.Contains(strings.Join(p.Notes, "\n"), "add edition: 2027") }
-	if isTold(d.run()) || !isTold(d.run("edition: 2027\n", "")) {
-		t.Error("the note does not follow the file")
-	}
-	d.Edition = "2027"
-	if isTold(d.run()) {
-		t.Error("the flag does not reach the nodes' files")
-	}
-}
-
-func TestTheEditionTurnsOnTheTranslationOfOffsets(t *testing.T) {
-	d := newDesk(t)
-	expect := func(translates, allGroups bool, edits ...string) {
+	expect := func(translates, movesBilling bool, edits ...string) {
 		t.Helper()
 		d.run(edits...)
 		file, acls := contents(t, d.Out+"/nodes/us-east-1/mirror.yaml"), contents(t, d.Out+"/acls.sh")
 		if strings.Contains(file, "offsets:") != translates || strings.Contains(acls, "watershed-offsets") != translates ||
-			strings.Contains(acls, "--group '*'") != allGroups {
+			strings.Contains(acls, "--group '*'") != translates || strings.Contains(acls, "billing") != movesBilling {
 			t.Errorf("after %q:\n%s\n%s", edits, file, acls)
 		}
 	}
-	expect(true, true)
-	expect(false, false, "edition: 2027\n", "")
-	d.Edition = "2027"
-	expect(true, true)
+	expect(true, false)
 	expect(false, false, "{replication: 3}", "{offsets: false}")
-	expect(true, false, "{offsets: false}", "{offsets: {groups: [billing]}}")
+	expect(true, true, "{offsets: false}", "{offsets: {groups: [billing]}}")
 	d.refuses("a prefix followed by *", "[billing]", `["*-prod"]`)
 }
 

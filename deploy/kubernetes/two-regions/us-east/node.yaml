@@ -1,6 +1,5 @@
 # The configuration of all nodes of us-east. deploy/node.yaml describes every field.
 deployment: rides
-edition: 2027
 region: us-east
 # Choose 32 for a new deployment that may grow (docs/operations/sizing.md), and keep the number of an existing one.
 shards: 8

@@ -59,7 +59,7 @@ type spec struct {
 
 // defaults are the deployment's choices for all its jobs.
 type defaults struct {
-	edition          bool // it names one, so sinks are flat
+	defaultForms     bool // sinks name no form where the default suits them, and so are flat
 	ofInit           bool // it has the timeouts of `watershed init`
 	partialByDefault bool // jobs that make no choice go on without a lost region
 	sharedTarget     bool
@@ -243,7 +243,7 @@ func (d drawer) chain(writer *spec) {
 	d.columns, d.key = []column{keyColumn, countColumn, totalColumn}, []string{"k"}
 	switch {
 	case writer.form != upserts:
-	case d.edition:
+	case d.defaultForms:
 		d.query = fmt.Sprintf("SELECT k, SUM(n) AS n, SUM(total) AS total FROM %s WHERE k <> 'k%s' GROUP BY k", chained, excluded)
 		// Only revisions that count records rank the regions' upserts. For other writers, `job apply` advises a regional reader.
 		d.regional = !writer.oneStage
@@ -259,7 +259,7 @@ func (d drawer) chain(writer *spec) {
 
 func (d drawer) chooseSink() {
 	switch {
-	case !d.script && !d.edition && d.freeze == 0 && d.oneIn(3):
+	case !d.script && !d.defaultForms && d.freeze == 0 && d.oneIn(3):
 		d.form, d.fromOwner = versioned, d.oneIn(2)
 	case d.updating, d.windowed && d.oneIn(2):
 		d.form = upserts

@@ -22,7 +22,7 @@ func TestSeedsDrawEveryKindOfJob(t *testing.T) {
 		"windows after two steps":  func(s *spec) bool { return s.windowed && len(s.views) > 2 },
 	}
 	for seed := range uint64(600) {
-		for _, s := range drawJobs(rand.New(rand.NewPCG(seed, 0)), pace{"random", time.Second}, defaults{edition: seed%2 == 0, sharedTarget: true}, 2) {
+		for _, s := range drawJobs(rand.New(rand.NewPCG(seed, 0)), pace{"random", time.Second}, defaults{defaultForms: seed%2 == 0, sharedTarget: true}, 2) {
 			if version, err := versionOf(s.file(7)); err != nil || version != 7 {
 				t.Fatalf("version 7 reads as %d: %v", version, err)
 			}

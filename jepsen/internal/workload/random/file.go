@@ -58,7 +58,7 @@ func (s *spec) file(version int) string {
 // oracleFile returns a file with the rows of a version that reads only the inputs. It has a writer's query in place of its topic.
 func (s *spec) oracleFile(version, writersVersion int) string {
 	w, whole := s.writer, *s
-	whole.edition, whole.shared = false, false
+	whole.defaultForms, whole.shared = false, false
 	if s.freeze > 0 {
 		whole.freeze, version = 0, version+beyondValues
 	}
@@ -191,8 +191,8 @@ func (s *spec) nativeResult() []string {
 	switch {
 	case s.regional:
 		options = append(options, "scope = 'region'")
-	case s.form == versioned && !s.fromOwner:
-		options = append(options, "emit.from = 'every-region'")
+	case s.form == versioned && s.fromOwner:
+		options = append(options, "emit.from = 'owner'")
 	}
 	declared := ""
 	if s.form == upserts {
@@ -205,15 +205,17 @@ func (s *spec) nativeResult() []string {
 	return statements
 }
 
-// sinkOptions returns those of each sink. They leave to the edition what it can choose.
+// sinkOptions returns those of each sink. With defaultForms they leave out what the defaults choose.
 func (s *spec) sinkOptions() []string {
 	topic := fmt.Sprintf("kafka.topic = '%s'", s.sinkTopic())
-	flat := s.edition && !s.regional // by default
+	flat := s.defaultForms && !s.regional // by default
 	switch {
 	case s.form == appends && (!flat || s.partial):
 		topic += ", kafka.form = 'append', kafka.corrections = 'reject'"
 	case s.form == appends && (!s.stateless || s.keyed):
 		topic += ", kafka.form = 'append'"
+	case s.form == versioned:
+		topic += ", kafka.form = 'rows'"
 	case s.form == upserts && !flat:
 		topic += ", kafka.form = 'upsert'"
 	}
@@ -224,7 +226,7 @@ func (s *spec) sinkOptions() []string {
 		return []string{topic}
 	}
 	folder := fmt.Sprintf("files.target = 'lake', files.path = '%s-jsonl', files.format = 'jsonl', files.every = '1s'", s.name) // as outlet.Folder has it
-	if !s.edition {
+	if !s.defaultForms {
 		folder += ", files.from = 'owner'"
 	}
 	return []string{topic, folder}

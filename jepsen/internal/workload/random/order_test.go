@@ -132,7 +132,7 @@ func TestSeedsDrawKeysAndFiltersAfterEveryStep(t *testing.T) {
 	seen := map[step]bool{}
 	for seed := range uint64(1000) {
 		r := rand.New(rand.NewPCG(seed, 0))
-		s := drawJobs(r, pace{"random", time.Second}, defaults{edition: seed%2 == 0}, 1)[0]
+		s := drawJobs(r, pace{"random", time.Second}, defaults{defaultForms: seed%2 == 0}, 1)[0]
 		s.drawOrder(r)
 		if file := s.file(0); s.keyed && strings.Contains(file, "WHERE v > 0") && (strings.Contains(file, "kafka.key") || strings.Contains(file, "key.fields")) {
 			seen[s.step] = true

@@ -51,9 +51,6 @@ func (w *workload) addProbe(p probe, terms journal.Terms) {
 
 // probeFile returns a job that leaves no partition out for being idle, so only the handling of lost and sick regions keeps it going.
 func (w *workload) probeFile(name, key, body string) string {
-	if w.edition {
-		body += "\nedition: none" // its rows are not flat
-	}
 	return fmt.Sprintf(`name: %s
 sources:
   - {topic: %s, format: json, time: {field: ts, unit: ms}, out_of_orderness: 0s, idle_after: 720h, key: %s, aggregates: {n: count()}}

@@ -53,12 +53,15 @@ func paced(prefix string, unit time.Duration) func(*stage.Stage) (stage.Workload
 			return nil, fmt.Errorf("its guarantees need format %d: %w", deliveryFormat, errors.ErrUnsupported)
 		}
 		w := &workload{stage: s, pace: pace{prefix, unit}}
-		w.defaults = defaults{edition: s.Schedule.Edition != "", ofInit: s.Schedule.Timeouts == schedule.InitTimeouts, sharedTarget: s.Schedule.Size.Sinks > 1}
+		w.defaults = defaults{defaultForms: s.Schedule.Forms == schedule.DefaultForms, ofInit: s.Schedule.Timeouts == schedule.InitTimeouts, sharedTarget: s.Schedule.Size.Sinks > 1}
 		w.parallelism = s.Schedule.Size.Parallelism
+		if w.parallelism == 0 && !w.defaultForms { // so that half of the seeds have wide jobs
+			w.parallelism = s.Schedule.Size.Shards
+		}
 		if len(s.Cluster.With(cluster.Spare)) > 0 {
 			w.growsFor = s.Schedule.Length.Round(time.Second)
 		}
-		w.partialByDefault = len(s.Schedule.Workloads) == 1 && (w.edition || s.Random(prefix+" defaults").IntN(2) == 0)
+		w.partialByDefault = len(s.Schedule.Workloads) == 1 && (w.defaultForms || s.Random(prefix+" defaults").IntN(2) == 0)
 		for _, drawn := range drawJobs(s.Random(prefix+" jobs"), w.pace, w.defaults, s.Schedule.Size.Jobs) {
 			drawn.drawOrder(s.Random(drawn.name + " order"))
 			j, err := w.newJob(drawn)

@@ -150,7 +150,7 @@ func (c *JobApply) entry(r *Registry, d Deployment, tag Tag) (Entry, error) {
 	if !HasFixedEpoch(c.Pinned) {
 		e.Pinned = SetFixedEpoch(e.Pinned, false)
 	}
-	e.Pinned = job.WithEdition(e.Pinned, job.EditionOf(c.Pinned))
+	e.Pinned = job.WithEdition(e.Pinned, job.HasEdition(c.Pinned))
 	e.Tag = live.Tag
 	return e, nil
 }

@@ -1,7 +1,6 @@
 package deploycmd
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -38,7 +37,6 @@ func NewInit() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.File = args[0]
 			o.Now = time.Now()
-			o.EditionChoice = cmp.Or(o.EditionChoice, cli.DefaultEdition())
 			plan, err := setup.Prepare(o)
 			if err == nil && o.Checked {
 				err = checkRollout(cmd.Context(), plan, endpoints)
@@ -66,7 +64,7 @@ func NewInit() *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.StringVar(&o.Out, "out", "", "the `directory` to write to (default the deployment's name, next to the file)")
-	f.StringVar((*string)(&o.Edition), "edition", "", "the edition of new jobs, if the file names none: 2027 or none (default $WATERSHED_EDITION)")
+	cli.AcceptEdition(cmd)
 	f.BoolVar(&dry, "dry-run", false, "only print what would change")
 	f.BoolVar(&o.Checked, "check", false, "fail if residency would stop a job of the running deployment")
 	f.StringSliceVar(&endpoints, "endpoint", nil, "for --check: nodes' gRPC addresses as `HOST:PORT` (default those in the directory's env)")

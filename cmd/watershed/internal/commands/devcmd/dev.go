@@ -74,7 +74,6 @@ func New() *cobra.Command {
 				return err
 			}
 			o.Partitions = int32(min(partitions, dev.MaxPartitions+1))
-			o.EditionChoice = cmp.Or(o.EditionChoice, cli.DefaultEdition())
 			o.Events = cmd.ErrOrStderr()
 			return runDev(cmd.Context(), o, cmd.OutOrStdout())
 		},
@@ -97,13 +96,14 @@ func New() *cobra.Command {
 	f.BoolVar(&o.TLS, "tls", false, "require TLS and roles as in production; creates a CA and an operator's token in the directory")
 	f.BoolVar(&o.SQL.DDL, "sql-ddl", false, "let psql create and drop sources, views and sinks, and select from sources")
 	f.BoolVar(&o.Mirror, "mirror", false, "copy the topics that jobs read between all regions, in both directions")
+	f.StringSliceVar(&o.Groups, "groups", nil, "with --mirror: the consumer groups whose offsets are translated, so that they can move between regions")
 	f.StringVar(&o.Archive, "archive", "", "where the topics that jobs read are archived as Parquet: FOLDER or s3://BUCKET/PREFIX (default nowhere)")
 	f.StringVar(&o.Checkpoints, "checkpoints", "",
 		"where checkpoints are kept: s3://BUCKET/PREFIX?endpoint=http://HOST:PORT (default nowhere)")
 	f.DurationVar(&o.FlushInterval, "flush-interval", 0, "how long records are batched before they are sent to the shards (default 40ms, or 200ms while nothing reads them)")
 	f.DurationVar(&o.Delay, "delay", 0, "simulated round-trip time between regions (default none)")
 	f.StringVar(&o.Compression, "compression", "", "compression of the replication between regions: zstd or none (default zstd)")
-	editionFlags(cmd, &o.EditionChoice)
+	cli.AcceptEdition(cmd)
 	registry.AddFlags(cmd, true)
 	f.StringVar(&o.Traces.Endpoint, "traces", "", "an OTLP/HTTP collector for traces of records, such as http://127.0.0.1:4318 (default none)")
 	f.IntVar(&o.Traces.OneIn, "traces-one-in", 0, "with --traces: trace one record in this many (default 10000)")
@@ -286,10 +286,4 @@ func addToDev(o *dev.Options, processors, targets []string) error {
 		}
 	}
 	return nil
-}
-
-func editionFlags(cmd *cobra.Command, c *config.EditionChoice) {
-	cmd.Flags().StringVar((*string)(&c.Edition), "edition", "", "the edition, which chooses the defaults of new jobs: 2027 or none (default $"+config.EditionVariable+", or none)")
-	cmd.Flags().StringVar((*string)(&c.Compatibility), "compatibility", "", "not supported")
-	cmd.Flags().Lookup("compatibility").Hidden = true
 }

@@ -10,7 +10,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/processor/guarantee"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/jobview"
@@ -38,7 +37,7 @@ func deploymentAt(ctx context.Context, c *client.Client) (d guarantee.Deployment
 		return d, fmt.Errorf("list the jobs: %w", err)
 	}
 	for _, j := range running {
-		if p, err := job.LoadIn(edition.Edition(j.GetEdition()), j.GetName(), j.GetFile()); err == nil {
+		if p, err := job.LoadEither(j.GetName(), j.GetFile()); err == nil {
 			d.Jobs = append(d.Jobs, p)
 		}
 	}

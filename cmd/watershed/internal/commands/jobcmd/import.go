@@ -33,7 +33,7 @@ func newJobImport() *cobra.Command {
 			if err := errors.Join(err, errInvalid(found)); err != nil {
 				return err
 			}
-			text, report, err := sqljob.Import(cli.DefaultEdition().Value(), args[0], written)
+			text, report, err := sqljob.Import(args[0], written)
 			if err != nil {
 				return err
 			}

@@ -14,7 +14,6 @@ import (
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/cli"
 	"github.com/watershed-db/watershed/cmd/watershed/internal/jobfile"
-	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/jobview"
@@ -105,9 +104,9 @@ type validation struct {
 	refusal string     // why it can't be applied, although it is valid
 }
 
-// describe adds what a valid job does in an edition.
-func (v *validation) describe(j *job.Job, e edition.Edition) {
-	p, err := job.LoadIn(e, v.File, j.File)
+// describe adds what a valid job does.
+func (v *validation) describe(j *job.Job) {
+	p, err := job.LoadEither(v.File, j.File)
 	if err != nil {
 		p = j.Plan()
 	}
@@ -129,7 +128,7 @@ func newJobValidate() *cobra.Command {
 			"emitted. It also prints which fields of the records are replicated to other regions.\n\n" +
 			"SQL files can use each other's sources and views. A directory stands for the SQL files in and below it.\n\n" +
 			"For each sink it says whether the delivery guarantee covers it, or which feature prevents that. Without an endpoint it\n" +
-			"assumes the edition $WATERSHED_EDITION, and that jobs go on without an unreachable region, as after watershed init.",
+			"assumes that jobs go on without an unreachable region, as after watershed init.",
 		Example: "  watershed job validate surge.yaml",
 	})
 }
@@ -192,7 +191,7 @@ func (k registered) checkHere(f *sqljob.File) validation {
 		return invalid(f.Name, err)
 	}
 	v := validation{File: f.Name, file: f, Valid: true, Problems: []string{}, Warnings: orEmpty(slices.Concat(j.Warnings(), j.ConsistencyWarnings(), f.Warnings))}
-	v.describe(j, cli.DefaultEdition().Value())
+	v.describe(j)
 	if err := errors.Join(j.RequireTopics(f.Name), j.RequireNames(f.Name)); err != nil {
 		v = invalid(f.Name, err)
 	}
@@ -243,7 +242,7 @@ func (k registered) checkThere(ctx context.Context, c *client.Client, f *sqljob.
 		Problems: orEmpty(answer.GetProblems()), Warnings: append(orEmpty(answer.GetWarnings()), f.Warnings...), CopyOf: answer.GetCopyOf(),
 	}
 	if j, err := k.parse(f.Name, f.Text); err == nil && v.Valid { // the node's build may know more
-		v.describe(j, edition.Edition(answer.GetFindings().GetEdition()))
+		v.describe(j)
 	}
 	if crossing := answer.GetCrossing(); crossing != nil && v.Valid { // the node knows where the targets are
 		v.Crossing = crossing

@@ -62,7 +62,6 @@ type pipeJSON struct {
 	Pipe       string            `json:"pipe"`
 	Generation string            `json:"generation"`
 	State      string            `json:"state"` // running or paused
-	Edition    string            `json:"edition,omitempty"`
 	From       string            `json:"from"`
 	To         string            `json:"to"`
 	Function   string            `json:"function"`
@@ -90,7 +89,7 @@ type pipeSourceJSON struct {
 
 func newPipeJSON(j *watershedv1.Job) pipeJSON {
 	as := jobview.NewJob(j)
-	out := pipeJSON{Pipe: as.Name, Generation: as.Generation, State: as.State, Edition: as.Edition,
+	out := pipeJSON{Pipe: as.Name, Generation: as.Generation, State: as.State,
 		Sources: []pipeSourceJSON{}, Warnings: as.Warnings, LeftOut: as.LeftOut, Stalls: as.Stalls}
 	if p, err := job.ParsePipe(as.Name, j.GetFile()); err == nil { // a newer build may have applied it, or the caller may not read it
 		in := p.Inputs[0]

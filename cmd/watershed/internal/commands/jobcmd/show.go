@@ -160,9 +160,6 @@ func printSQL(cmd *cobra.Command, text string) error {
 func addShown(p *output.Page, j jobview.Shown, open jobview.OpenWindows, states []*watershedv1.ShardState) {
 	p.Text(fmt.Sprintf("job %s is %s, generation %s, watermark %s", output.Printable(j.Name), output.Printable(j.State),
 		j.Generation, *cmp.Or(j.Watermark, new("none"))))
-	if j.Edition != "" {
-		p.Text("edition " + output.Printable(j.Edition))
-	}
 	if placement := j.Placement(); placement != "" {
 		p.Text(placement)
 	}

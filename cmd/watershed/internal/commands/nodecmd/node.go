@@ -52,7 +52,7 @@ func New(version string) *cobra.Command {
 	}
 	file.AddFlags(cmd)
 	cmd.Flags().StringVar(&file.Zone, "zone", "", "this node's zone, instead of the one in the configuration file; the node reports it to its region")
-	cmd.Flags().StringVar((*string)(&file.Edition), "edition", "", "the edition of new jobs, instead of the one in the configuration file: 2027 or none")
+	cli.AcceptEdition(cmd)
 	cmd.Flags().BoolVar(&rejoin, "rejoin", false, "with join: auto and an empty data directory, rejoin even if the region has removed this node")
 	cmd.Flags().BoolVar(&check, "check", false, "only check the configuration file and everything that it refers to")
 	cmd.AddCommand(newNodeAdd(), newNodeDrain(), newNodeRemove())

@@ -1,0 +1,125 @@
+package job
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/sourcemap"
+)
+
+// The defaults of a topic depend on the job's rows, and its consumers depend on what it has got so far. So a changed file that leaves
+// the form, the corrections or the writer of a running job's topic to their defaults keeps those that the topic has.
+
+// KeepTopics returns the plan of a changed file, with the options written out that keep the topics of the running job as they are.
+// It is for Watershed's own packages.
+func KeepTopics(filename string, changed, running *plan.Plan) (*plan.Plan, error) {
+	shared := sharedTopics(changed, running)
+	if len(shared) == 0 {
+		return changed, nil
+	}
+	root := new(strict.Reader).Root(sourcemap.Strip(changed.File), MaxFileBytes, "job", jobMembers)
+	emit := memberOf(root, "emit")
+	items := memberOf(emit, "sinks").Content
+	var written []string
+	keep := func(mapping *yaml.Node, name, was, is string) {
+		if was != is && memberOf(mapping, name) == nil {
+			mapping.Content = append(slices.Clip(mapping.Content), &yaml.Node{Kind: yaml.ScalarNode, Value: name}, &yaml.Node{Kind: yaml.ScalarNode, Value: was})
+			written = append(written, name+" "+was)
+		}
+	}
+	for _, i := range lists.SortedKeys(shared) {
+		topic, was, is := memberOf(items[i], KafkaKind), shared[i], changed.Emit.Sinks[i]
+		keep(topic, "form", formOf(was), formOf(is))
+		if formOf(was) == "append" && (formOf(is) == "append" || sinkOption(topic, "form") == "append") {
+			keep(topic, "corrections", correctionsOf(was), correctionsOf(is))
+		}
+	}
+	choosesWriter := func(item *yaml.Node) bool {
+		topic := memberOf(item, KafkaKind)
+		return memberOf(topic, "from") != nil || sinkOption(topic, "form") == "upsert" || sinkOption(topic, "corrections") == "reject"
+	}
+	if !running.Emit.FromEveryRegion(KafkaKind) && !slices.ContainsFunc(items, choosesWriter) {
+		keep(emit, "from", fromOwner, writerOf(changed))
+	}
+	if written == nil {
+		return changed, nil
+	}
+
+	file, err := sourcemap.Of(changed.File).Rewritten(root, MaxFileBytes)
+	if err != nil {
+		return nil, err
+	}
+	kept, err := Load(filename, file, VersionsOf(changed))
+	if err != nil {
+		return nil, fmt.Errorf("the job's topics keep their %s, which does not suit this file: name another form, or another topic\n%w",
+			strings.Join(written, " and "), err)
+	}
+	return kept, nil
+}
+
+// KeptTopics returns a warning for each topic that a job writes otherwise than a new job with the same file would.
+func KeptTopics(kept, anew *plan.Plan) (warnings []string) {
+	shared := sharedTopics(kept, anew)
+	for _, i := range lists.SortedKeys(shared) {
+		s := kept.Emit.Sinks[i]
+		if formOf(s) != formOf(shared[i]) || correctionsOf(s) != correctionsOf(shared[i]) || writerOf(kept) != writerOf(anew) {
+			warnings = append(warnings, fmt.Sprintf("topic %s has %s, where a new job would choose %s: name the ones that you want",
+				sinks.TraitsOf(s).Topic, optionsOf(kept, s), optionsOf(anew, shared[i])))
+		}
+	}
+	return warnings
+}
+
+// sharedTopics returns the Kafka sinks of the other plan that write the same topics as some of p's, by the positions of those.
+func sharedTopics(p, other *plan.Plan) map[int]Sink {
+	shared := map[int]Sink{}
+	for i, s := range p.Emit.Sinks {
+		same := func(o Sink) bool { return o.Kind() == KafkaKind && o.Target() == s.Target() }
+		if twin, ok := lists.Find(other.Emit.Sinks, same); ok && s.Kind() == KafkaKind {
+			shared[i] = twin
+		}
+	}
+	return shared
+}
+
+func formOf(s Sink) string {
+	switch flat := sinks.TraitsOf(s).Flat; {
+	case flat == nil:
+		return sinks.RowsForm
+	case flat.Upsert:
+		return "upsert"
+	}
+	return "append"
+}
+
+// correctionsOf is "" for a sink that does not append.
+func correctionsOf(s Sink) string {
+	switch {
+	case !sinks.Appends(s):
+		return ""
+	case sinks.TraitsOf(s).Flat.RejectsCorrections:
+		return "reject"
+	}
+	return "append"
+}
+
+func writerOf(p *plan.Plan) string {
+	if p.Emit.FromEveryRegion(KafkaKind) {
+		return fromEveryRegion
+	}
+	return fromOwner
+}
+
+func optionsOf(p *plan.Plan, s Sink) string {
+	if corrections := correctionsOf(s); corrections != "" {
+		return fmt.Sprintf("form append, corrections %s and from %s", corrections, writerOf(p))
+	}
+	return fmt.Sprintf("form %s and from %s", formOf(s), writerOf(p))
+}

@@ -1,0 +1,143 @@
+package sqljob
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/processor/sql"
+)
+
+// This file gives a view and its sinks their defaults, as if their author had written them. The job's parser can't do that for SQL: a flat
+// sink needs the view's columns, and may need other stages.
+
+// defaults are values for the options that a view and its sinks leave out. An empty one is not set.
+type defaults struct {
+	form, corrections string // of Kafka sinks
+	from              string // of the others
+	joinTTL           bool   // it is the view's state TTL
+}
+
+// open returns the translation, with the first defaults that suit it.
+func (r result) open() (*File, error) {
+	plain, s, err := r.openWithDefaults()
+	if s == nil || s.view == nil {
+		return plain, err
+	}
+	for _, r.defaults = range s.possibleDefaults(r.stored) {
+		if f, tried, err := r.openWithDefaults(); err == nil && tried.suits(r.defaults, f) {
+			return r.withKeptJoins(f, tried), nil
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	r.defaults = defaults{}
+	return r.withKeptJoins(plain, s), nil
+}
+
+// viewOption returns the text of one of the view's options, or "".
+func (s *script) viewOption(path string) string {
+	return cmp.Or(optionAt(s.view.Options, path), new(sql.Literal)).Text
+}
+
+// possibleDefaults returns the combinations of values that are worth a translation, in the order of preference.
+func (s *script) possibleDefaults(running storedSinks) (list []defaults) {
+	values := func(needed bool, preferred ...string) []string {
+		if !needed {
+			return []string{""}
+		}
+		return preferred
+	}
+	global := s.viewOption("scope") != "region"
+	mixed := slices.ContainsFunc(s.sinks, isTopic) && !lists.All(s.sinks, isTopic)
+	from := values(global && mixed && s.viewOption("emit.from") == "", "owner")[0]
+	forms := []string{"upsert", "append", sinks.RowsForm}
+	if running.fromOwner() && slices.ContainsFunc(s.sinks, running.hasTopic) && !slices.ContainsFunc(s.sinks, choosesWriter) && s.viewOption("emit.from") == "" {
+		forms = []string{sinks.RowsForm} // a job's topics have one writer
+	}
+	for _, form := range values(global && slices.ContainsFunc(s.sinks, lacksForm), forms...) {
+		for _, corrections := range values(form == "append" || slices.ContainsFunc(s.sinks, lacksCorrections), "reject", "append") {
+			d := defaults{form: form, corrections: corrections, from: from}
+			switch {
+			case d == defaults{}:
+			case form == "upsert" && s.emitsOnClose() && s.view.Key == nil: // it asks for each row once
+			case form == "append" && corrections != "reject": // consumers could not tell versions from rows
+			default:
+				list = append(list, d)
+			}
+		}
+	}
+	if !s.mayTakeStateTTL() {
+		return list
+	}
+	expiring := make([]defaults, max(len(list), 1))
+	copy(expiring, list)
+	for i := range expiring {
+		expiring[i].joinTTL = true
+	}
+	return append(expiring, list...)
+}
+
+func isTopic(c *sql.CreateSink) bool { return optionAt(c.Options, "kafka.topic") != nil }
+
+// lacksForm leaves out a sink with a key, which means something else in each form, and Protobuf, which has only one.
+func lacksForm(c *sql.CreateSink) bool {
+	return isTopic(c) && c.Option("form").Text == "" && c.Key() == nil && c.Option("format").Text != "protobuf"
+}
+
+func lacksCorrections(c *sql.CreateSink) bool {
+	return isTopic(c) && c.Option("form").Text == "append" && c.Option("corrections").Text == ""
+}
+
+// choosesWriter reports whether a sink says which regions write the view's topics, or needs all of them to.
+func choosesWriter(c *sql.CreateSink) bool {
+	return isTopic(c) && (c.Option("from").Text != "" || c.Upserts() || c.Option("corrections").Text == "reject")
+}
+
+// setDefaults adds the options that the script's view and sinks leave out. The sinks of a running job keep those that they have.
+func (s *script) setDefaults(d defaults, running storedSinks) {
+	if d.joinTTL {
+		ttl := optionAt(s.view.Options, stateTTLOption)
+		s.view.Options = append(slices.Clip(s.view.Options), sql.Option{Pos: ttl.Pos, Path: strings.Split(joinTTLOption, "."), Value: ttl})
+	}
+	for _, c := range s.sinks {
+		set := func(name, value string) {
+			if value != "" && len(c.Options) > 0 && c.Option(name).Text == "" {
+				literal := &sql.Literal{Pos: c.Pos, Kind: sql.String, Text: value}
+				c.Options = append(slices.Clip(c.Options), sql.Option{Pos: c.Pos, Path: []string{c.Options[0].Path[0], name}, Value: literal})
+			}
+		}
+		own := d
+		if kept, ok := running.find(c); ok {
+			own.form, own.corrections = kept.Form, kept.Corrections
+			if kept.From == "" && running.From == "every-region" {
+				own.from = ""
+			}
+		}
+		if lacksForm(c) {
+			set("form", own.form)
+			s.formless = append(s.formless, c)
+		}
+		if lacksCorrections(c) {
+			set("corrections", own.corrections)
+		}
+		if !isTopic(c) {
+			set("from", own.from)
+		}
+	}
+}
+
+// suits reports whether the script's translation is valid, and its defaults keep no rows from a sink, as another sink's key would.
+func (s *script) suits(d defaults, f *File) bool {
+	if d.joinTTL && !s.suitsStateTTL() {
+		return false
+	}
+	p, err := f.Plan()
+	if err != nil || (d.form != "" && !lists.All(s.formless, func(c *sql.CreateSink) bool { return slices.Contains(s.sinks, c) })) {
+		return false
+	}
+	return d.corrections != "reject" || s.emitsOnClose() || p.Last().SentOnce(p.Emit.Partial && !p.DeliveryOf(sinks.KafkaKind).Waits)
+}
