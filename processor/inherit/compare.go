@@ -128,6 +128,9 @@ func (m *Match) compareReading() string {
 	if m.old.ProcessingTime != m.new.ProcessingTime {
 		m.Caveat = "only one of the two versions orders records by their arrival"
 	}
+	if m.old.ByCommit != m.new.ByCommit && m.old.isLookedUp() {
+		m.Caveat = "only one of the two versions dates a table's changes by their commits"
+	}
 	m.differs = m.differs || m.old.stage.FirstEvent() != m.new.stage.FirstEvent()
 	return ""
 }

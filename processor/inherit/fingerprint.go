@@ -20,11 +20,21 @@ func fingerprint(n *expr.Node, field func(*expr.Node) string) string {
 	case expr.Field:
 		return field(n)
 	}
-	args := lists.Map(n.Args, func(arg *expr.Node) string { return fingerprint(arg, field) })
+	args := lists.Map(withDeclaredUnit(n), func(arg *expr.Node) string { return fingerprint(arg, field) })
 	if n.Op == expr.Binary && (n.Name == "*" || n.Name == "==" || n.Name == "!=") {
 		slices.Sort(args)
 	}
 	return fmt.Sprintf("(%d %s %s)", n.Op, n.Name, strings.Join(args, " "))
+}
+
+// withDeclaredUnit returns a node's arguments. A time that is read by fit_time is the same as by its unit, in each record that is
+// valid for both. So a column may gain its precision.
+func withDeclaredUnit(n *expr.Node) []*expr.Node {
+	isCall := func(n *expr.Node, name string) bool { return n.Op == expr.Call && n.Name == name }
+	if (isCall(n, "timestamp") || isCall(n, "timestamp_us")) && len(n.Args) == 1 && isCall(n.Args[0], "fit_time") {
+		return n.Args[0].Args
+	}
+	return n.Args
 }
 
 // fingerprint returns that of a part of one of the input's expressions.

@@ -234,6 +234,17 @@ func TestWhatDoesNotFollowFromTheStateIsNamed(t *testing.T) {
 	}
 }
 
+func TestATableKeepsItsStateIfItOnlyNamesItsTimesOtherwise(t *testing.T) {
+	for _, files := range [][2]string{
+		replaced(rowsOf("", "a: n"), "time: $timestamp, ", ""),
+		replaced(rowsOf("", `a: 'timestamp(fit_time(at, "ms"))'`), `fit_time(at, "ms")`, `at, "ms"`),
+	} {
+		if _, _, matches := load(t, files); matches[0].Fit > inherit.Exact {
+			t.Errorf("%s: %+v", files[1], matches[0])
+		}
+	}
+}
+
 func TestAnEarlierAdditionIsNotTakenForTheWholeHistory(t *testing.T) {
 	parts, fields := totals("aggregates: {a: sum(n), b: count(n)}"), rowsOf("", "a: city, b: n")
 	second, both := map[int]int64{1: 7}, map[int]int64{0: 7, 1: 7}

@@ -33,6 +33,7 @@ func (p *Plan) After(predecessor *Predecessor) *Plan {
 func ReadingChanges(old, changed *Input) []string {
 	describe := func(in Input) (d description) {
 		in.Where, in.Key, in.Unique, in.Distinct = nil, nil, nil, nil
+		in.CommitTimed = false
 		in.Reading.As.Types, in.Reading.FromKey = nil, nil
 		in.describe(&d, "", nil)
 		d = slices.DeleteFunc(d, func(it item) bool { return it.name == "columns" || it.name == "$fields" })

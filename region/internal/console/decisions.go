@@ -22,7 +22,7 @@ const (
 var decisionKinds = []decisionGroup{
 	{Kind: "outage", Title: "Outages", Means: "Regions or logs that are down"},
 	{Kind: "conflict", Title: "Lost writes", Means: "Writes that were lost in a failover"},
-	{Kind: "source", Title: "Stopped sources", Means: "Partitions that were truncated, recreated or changed after they were read"},
+	{Kind: "source", Title: "Stopped sources", Means: "Partitions that were truncated, recreated or changed after they were read, or whose next record a job can't apply"},
 	{Kind: "replica", Title: "Damaged replicas", Means: "Out of service until they are rebuilt"},
 	{Kind: "held", Title: "Held rows", Means: "Rows that are ready, but not delivered to a sink"},
 	{Kind: "resync", Title: "Regions that stay behind", Means: "Nothing proves that they have read the same records"},

@@ -95,6 +95,8 @@ func (c Change) choices(rejected []Input) (all []string) {
 		switch {
 		case in.loss.region != "":
 			offer("add --drop-history %s, which discards the history of that region", in.loss.region)
+		case in.Source.Halts && in.From == plan.NoInput:
+			offer("write every row to topic %s again, as a Debezium snapshot does. Then, or to do without those rows, add --accept-missing-history", in.Source.Topic)
 		case in.Source.Table:
 			offer("write every row to topic %s again, as a Debezium snapshot does, and then repeat this command", in.Source.Topic)
 		case !isGlobal(c.Job) && !isGlobal(c.Serving.Plan):
