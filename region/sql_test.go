@@ -42,7 +42,7 @@ func TestSQLWithoutTLSTakesAnyUserAndCountsAsCalls(t *testing.T) {
 	}
 }
 
-func TestASessionMayAskForOnlyTheColumnsOfAView(t *testing.T) {
+func TestAStarGivesOnlyTheColumnsOfAView(t *testing.T) {
 	t.Parallel()
 	c := newClustersWith(t, 1, 1, func(o *Options) { o.Config.Listen.SQL = "127.0.0.1:0" }, "a")[0]
 	conn, err := pgx.Connect(t.Context(), "postgres://anybody@"+c.nodes[0].node.sql.Addr().String())
@@ -50,10 +50,14 @@ func TestASessionMayAskForOnlyTheColumnsOfAView(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close(t.Context())
-	for _, v := range []struct{ name, query, all, own string }{
-		{"totals", "k, count(*) AS n FROM s GROUP BY k", "window_start window_end k n revision complete", "k n"},
-		{"copies", "k FROM s", "window_start window_end row k revision complete", "window_start window_end k"},
-		{"hours", "count(*) AS n FROM TUMBLE(s, ts, INTERVAL '1' HOUR) GROUP BY window_start", "window_start window_end n revision complete", "window_start window_end n"},
+	if _, err := conn.Exec(t.Context(), "SET only_own_columns = on"); err != nil {
+		t.Error(err)
+	}
+	for _, v := range []struct{ name, query, columns string }{
+		{"totals", "count(*) AS n, k FROM s GROUP BY k", "n k"},
+		{"copies", "k FROM s", "k"},
+		{"sizes", "count(*) AS n FROM s GROUP BY k", "n"},
+		{"hours", "count(*) AS n, window_end FROM TUMBLE(s, ts, INTERVAL '1' HOUR) GROUP BY window_end", "n window_end"},
 	} {
 		const source = "CREATE SOURCE s (k INT, ts TIMESTAMP, WATERMARK FOR ts AS ts) WITH (format = 'json');"
 		f, err := sqljob.Open("v.sql", []byte(source+"CREATE MATERIALIZED VIEW "+v.name+" AS SELECT "+v.query), nil)
@@ -61,17 +65,12 @@ func TestASessionMayAskForOnlyTheColumnsOfAView(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.apply(0, string(f.Text))
-		for setting, want := range map[string]string{"DEFAULT": v.all, "on": v.own} {
-			if _, err := conn.Exec(t.Context(), "SET only_own_columns = "+setting); err != nil {
-				t.Fatal(err)
-			}
-			read, err := conn.PgConn().Prepare(t.Context(), "", "SELECT * FROM "+v.name, nil)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if got := strings.Join(lists.Map(read.Fields, func(f pgconn.FieldDescription) string { return f.Name }), " "); got != want {
-				t.Errorf("%s with %s has the columns %s", v.name, setting, got)
-			}
+		read, err := conn.PgConn().Prepare(t.Context(), "", "SELECT *, revision FROM "+v.name, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Join(lists.Map(read.Fields, func(f pgconn.FieldDescription) string { return f.Name }), " "); got != v.columns+" revision" {
+			t.Errorf("%s has the columns %s", v.name, got)
 		}
 	}
 }

@@ -22,6 +22,12 @@ const (
 // RowsForm is the form of a sink that is not flat: its rows have their windows, keys and versions.
 const RowsForm = "rows"
 
+// The values of json_columns, which says how JSON is written into JSON.
+const (
+	JSONAsDocument = "document"
+	JSONAsText     = "text"
+)
+
 // Flat describes the rows of a sink that gets some columns, and nothing else.
 type Flat struct {
 	// Upsert says that a row replaces the one with its Key. That key is then the row's name: it has all members of the row's key, the bounds
@@ -183,7 +189,10 @@ func parseFlat(m map[string]Field, j *Job, forms []string, only ...string) *Flat
 		}
 	} else {
 		own := func(c Column) bool {
-			return !j.Selects || !slices.Contains([]string{WindowStart, WindowEnd, "row"}, c.Name)
+			if c.Name == "row" {
+				return !j.Selects && j.Hidden == nil
+			}
+			return !j.Selects || (c.Name != WindowStart && c.Name != WindowEnd)
 		}
 		f.Columns = lists.Map(lists.Filter(members, own), Column.Flat)
 	}
@@ -240,6 +249,11 @@ func parseFlatColumn(f Field, members []Column) FlatColumn {
 		f.Fail(member.Flat().Type, "the column %q is %s, and the job gives it values of the type %s", c.Name, c.Type, member.Type)
 	}
 	return c
+}
+
+// ParseDocuments reads which of a job's values are JSON, or have such parts.
+func ParseDocuments(f Field, values []Column) []FlatColumn {
+	return lists.Map(f.Members("a mapping such as {attrs: json}"), func(value Field) FlatColumn { return parseFlatColumn(value, values) })
 }
 
 // parseFlatPart reads a column or a part of one: its type, or a mapping with that.
@@ -331,6 +345,10 @@ func (f *Flat) parseTimestamp(field Field) {
 // checkKey checks that the key is the name of a row.
 func (f *Flat) checkKey(at Field, j *Job) {
 	const otherwise = "in SQL, a PRIMARY KEY after the view's name, which keeps the last row of each key"
+	if j.Hidden != nil && !j.Selects {
+		at.Fail("it among the job's columns; or, "+otherwise, "the job does not select %s, so two rows could have one key", j.Hidden[0])
+		return
+	}
 	if j.Selects || len(f.Key) == 0 {
 		at.Fail("a last stage with a key and aggregates such as last(x); or, "+otherwise, "upserts need a key that names each row, and these rows have none")
 		return

@@ -155,7 +155,7 @@ func (s KafkaSink) parseEncoding(m map[string]Field, j *Job) {
 	f.Times = cmp.Or(m["times"].Choice("iso", "sql", "numbers"), "iso")
 	f.KeyTimes = cmp.Or(m["key_times"].Choice("iso", "sql", "numbers"), f.Times)
 	f.TextDecimals = m["decimals"].Choice("number", "text") == "text"
-	f.Documents = m["json_columns"].Choice("text", "document") == "document"
+	s.parseJSONColumns(m["json_columns"], j)
 	f.Partitioner = m["partitioner"].Choice(Partitioners...)
 	f.inherits = j.Versions[kafkaInherits.Name] >= kafkaInherits.Version
 	if f.Columns != nil {
@@ -167,8 +167,6 @@ func (s KafkaSink) parseEncoding(m map[string]Field, j *Job) {
 		m["partitioner"].Fail("only one of the two", "a partitioner can't go with partition_by: shard")
 	case s.Format == recordformat.Protobuf:
 		m["format"].Fail("json or avro", "flat rows can't be Protobuf")
-	case f.Documents && s.HasSchema():
-		m["json_columns"].Fail("text, or the format json", "Avro has no type for documents")
 	case f.Upsert && !j.EveryRegion:
 		m["form"].Fail("every-region as emit.from, or as the sink's from", "upserts can't come from the owner alone: the topics of two regions have no last record in common")
 	case f.Upsert && s.ByShard():
@@ -186,6 +184,18 @@ func (s KafkaSink) parseEncoding(m map[string]Field, j *Job) {
 	}
 	if f.KeyFormat == "avro" && (f.OmitKey || !s.HasSchema()) {
 		checkAvro(m["form"], f.Key)
+	}
+}
+
+// parseJSONColumns reads whether a record's value has its columns of JSON as they are.
+func (s KafkaSink) parseJSONColumns(f Field, j *Job) {
+	if !f.Given() {
+		s.Flat.Documents = !j.TextJSON && !s.HasSchema() && slices.ContainsFunc(s.Flat.Values(), FlatColumn.HasJSON)
+		return
+	}
+	s.Flat.Documents = f.Choice(JSONAsText, JSONAsDocument) == JSONAsDocument
+	if s.Flat.Documents && s.HasSchema() {
+		f.Fail("text, or the format json", "Avro has no type for documents")
 	}
 }
 

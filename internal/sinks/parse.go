@@ -50,6 +50,10 @@ type Job struct {
 	Sources []string // the topics that it reads
 	// Keys and Values name the members of a row's key, and its values. Members are the others in a row's JSON, such as window_end.
 	Keys, Values, Members []string
+	// Hidden names the members of the key that sinks don't get. Keys then ends with row.
+	Hidden []string
+	// TextJSON says that JSON is written as a string, unless a sink says otherwise.
+	TextJSON bool
 	// Staged says that the rows are those of a later stage, and EveryRegion that each region sends them to this sink.
 	Staged, EveryRegion bool
 	// Selects says that the last member of the key is row. It is known with Columns.

@@ -24,12 +24,14 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rowid"
 )
 
 // Spec says what an outlet writes, and where to.
 type Spec struct {
 	Deployment, Region string
-	Stage              *plan.Stage // the last one of the job
+	Stage              *plan.Stage  // the last one of the job, as plan.Stage.Public has it
+	Secret             rowid.Secret // of the job's ids
 	Generation         crdt.GenerationID
 	// Tag distinguishes the generation from that of another deployment of the same name: a dash and random digits. The
 	// oldest jobs have none.
@@ -121,6 +123,8 @@ type Outlet interface {
 	Cursors(ctx context.Context) ([]string, error)
 	// Write adds rows to the transaction. A Hidden row is a retraction. Rows of one identity keep their order. A sweep is the only row
 	// of its call, and follows the rows that replace what it voids. Write must not keep the rows.
+	//
+	// The KeyValues of a row are those of the spec's Stage. Its Key is the shard's, and must not reach the target; see Namer.
 	Write(ctx context.Context, rows []job.Row) error
 	// Commit ends the transaction, or one without rows. It returns nil when rows and cursor are committed.
 	Commit(ctx context.Context, cursor string) error

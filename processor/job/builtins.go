@@ -91,6 +91,7 @@ var builtins = slices.Concat(aggregateVersions(), sinkVersions(), functionVersio
 	{"syntax.lists", 1, 7},
 	{longPin, 1, format.LongExprs},
 	{maxLagPin, 1, format.MaxLag},
+	{outwardPin, 1, format.Defaults},
 	{parallelismPin, 1, format.Parallelism},
 	{autoPin, 1, format.AutoPartial},
 	{"table", 1, 10},

@@ -77,7 +77,9 @@ type Job struct {
 	show         []int            // as in plan.Windows
 	clamps       []plan.Clamp     // the same
 	sourcesAt    map[int]position // in the file, by input
-	hasSinkRules bool             // see sinkRulesPin
+	outward      plan.Outward
+	saysOutward  bool // the file has one of outwardMembers
+	hasSinkRules bool // see sinkRulesPin
 	namesEdition bool
 	parallelism  int // as in plan.Plan
 	consistency
@@ -139,7 +141,7 @@ func (j *Job) InAnyOrder() *Job {
 func (j *Job) Warnings() []string {
 	ofRecords := slices.Concat(lists.Map(j.Stages(), (*Job).recordWarnings)...)
 	return slices.Concat(j.Last().returning(), ofRecords, j.Last().triggerWarnings(), j.Last().nameWarnings(),
-		j.Last().zoneWarnings(), j.Last().idleRetention, j.Last().CorrectionWarnings())
+		j.Last().plainKeyWarnings(), j.Last().zoneWarnings(), j.Last().idleRetention, j.Last().CorrectionWarnings())
 }
 
 // RequireTopics checks what a job needs when its sources are topics: a CSV source must declare its columns, since a

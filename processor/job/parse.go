@@ -121,7 +121,7 @@ func (p *parser) root(root *yaml.Node) {
 	if p.job.versions.has(plan.ConsistentPin) {
 		known = append(known, plan.ConsistentPin, transactionsMember, transactionsFromMember)
 	}
-	m := p.Fields(root, "the job", known...)
+	m := p.Fields(root, "the job", slices.Concat(known, outwardMembers)...)
 	if root.Kind != yaml.MappingNode {
 		return
 	}
@@ -133,6 +133,7 @@ func (p *parser) root(root *yaml.Node) {
 	p.duration(&p.job.ttl, m["ttl"], "ttl", minTTL)
 	p.readConsistency(m)
 	p.stages(root, m)
+	p.outward(m)
 	p.expiry(m)
 	p.freezing(m[plan.FreezePin])
 	p.regionScope(m)

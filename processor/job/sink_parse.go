@@ -143,10 +143,14 @@ var boundsOf = map[keyspace.WindowKind][][]string{
 
 // forSinks returns what a kind of sink may know of the job, without Columns and EveryRegion.
 func (j *Job) forSinks() *sinks.Job {
-	s := &sinks.Job{Name: j.Name, Keys: j.KeyNames, Values: j.valueNames(), Members: rowMembers, Staged: j.revises(),
+	s := &sinks.Job{Name: j.Name, Keys: j.publicKey(), Values: j.valueNames(), Members: rowMembers, Staged: j.revises(),
 		Sources: lists.Map(j.Sources(), func(in Input) string { return in.Topic }), Versions: j.versions, Delivers: j.delivers()}
 	s.Selects = len(j.Inputs) > 0 && len(j.KeyNames) > len(j.Inputs[0].Key)
 	s.Expires = j.ttl > 0
+	s.TextJSON = j.outward.JSONColumns == sinks.JSONAsText
+	if j.hidesMembers() {
+		s.Hidden = j.outward.Hidden
+	}
 	s.Bounds = boundsOf[j.Window.Kind]
 	if s.Staged {
 		s.Members = slices.Concat(rowMembers, stagedMembers)
@@ -162,9 +166,7 @@ func (p *parser) sinkColumns() []sinks.Column {
 	if len(p.Errs) > 0 || len(p.job.Inputs) == 0 {
 		return nil
 	}
-	return lists.Map(slices.Concat(p.job.KeyColumns(), p.job.ValueColumns()), func(c RowColumn) sinks.Column {
-		return sinks.Column{Name: c.Name, Type: c.Type.String(), Scale: c.Scale}
-	})
+	return sinkColumnsOf(slices.Concat(p.job.publicKeyColumns(), p.job.ValueColumns()))
 }
 
 // sinkField implements sinks.Field over the nodes of a file.
@@ -177,7 +179,7 @@ type sinkField struct {
 }
 
 func (f sinkField) Name() string               { return f.name }
-func (f sinkField) Path() string               { return f.parentPath + "." + f.name }
+func (f sinkField) Path() string               { return strings.TrimPrefix(f.parentPath+"."+f.name, ".") }
 func (f sinkField) Shorten(text string) string { return strict.Shorten(text) }
 
 // alone returns the parent's members as far as the field knows them.

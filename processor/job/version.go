@@ -95,6 +95,7 @@ const (
 	namedEditionPin = syntaxPin + "edition"
 	forDeliveryPin  = syntaxPin + "for_delivery"
 	parallelismPin  = syntaxPin + "parallelism"
+	outwardPin      = syntaxPin + "outward"
 )
 
 // SyntaxPins returns those of the job's Builtins that a build needs to read its file.
@@ -128,6 +129,9 @@ func (j *Job) SyntaxPins() (pins []Pinned) {
 	}
 	if j.Emit.MaxLag > 0 {
 		pins = append(pins, Pinned{maxLagPin, 1})
+	}
+	if j.Last().saysOutward {
+		pins = append(pins, Pinned{outwardPin, 1})
 	}
 	if j.parallelism > 0 || j.saysAuto {
 		pins = append(pins, Pinned{parallelismPin, 1})

@@ -16,7 +16,7 @@ type Address struct {
 	Ranked bool
 }
 
-// Address returns that of the last stage's rows. The rows of records have none, nor those of a union, or of a select that drops a part of one.
+// Address returns that of the last stage's rows. The rows of records have none, nor those of a union, or those that lack a part of one.
 // Sinks name rows by it, so it never changes for a plan.
 func (p *Plan) Address() (a Address, ok bool) {
 	var all []addressed
@@ -24,7 +24,7 @@ func (p *Plan) Address() (a Address, ok bool) {
 		all = append(all, s.address(all))
 	}
 	last := all[len(all)-1]
-	return last.Address, last.ok
+	return last.Address, last.ok && !p.Last().Opaque
 }
 
 // addressed is the Address of a stage's rows, if they have one.

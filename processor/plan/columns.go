@@ -2,6 +2,7 @@ package plan
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
@@ -39,6 +40,9 @@ type RowColumn struct {
 
 // KeyColumns describes the members of the key.
 func (s *Stage) KeyColumns() []RowColumn {
+	if s.publicKey {
+		return slices.Clone(s.publicColumns)
+	}
 	columns := make([]RowColumn, len(s.Key))
 	for i, name := range s.Key {
 		if i == len(s.Inputs[0].Key) { // RowMember

@@ -27,7 +27,7 @@ type KeptOrder struct {
 // GroupsRows reports whether the names of the stage's rows end with their groups. The versions of another job's row must
 // share a slot, whatever their values are.
 func (s *Stage) GroupsRows() bool {
-	return s.Order != nil && s.Selection() != nil && (len(s.Key) == 1 || len(s.Order.By) > 0) && !HasUnique(s.Inputs)
+	return s.Order != nil && s.Selection() != nil && (len(s.Inputs[0].Key) == 0 || len(s.Order.By) > 0) && !HasUnique(s.Inputs)
 }
 
 // OrderedBy returns the names of the columns of the stage's KeptOrder, which it must have.

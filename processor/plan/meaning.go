@@ -51,6 +51,7 @@ func (p *Plan) describe() description {
 	p.Scope.describe(&d)
 	p.describeExpiry(&d)
 	p.describeOrder(&d)
+	p.describeOutward(&d)
 	if p.Last().Body.Needs().Shards {
 		d.inPlace("retention", "%d", p.Retention)
 		if len(p.Stages) > 1 && p.SessionGap() > 0 { // longer sessions feed nothing

@@ -38,6 +38,7 @@ func New(p Plan) *Plan {
 		p.needs.Versions = p.needs.Versions || s.Needs().Versions
 	}
 	p.Outputs = p.outputs()
+	p.planOutward()
 	p.placeAggregates()
 	p.placeTally()
 	p.planDelivery()
@@ -68,6 +69,11 @@ type prepared struct {
 	schema      *crdt.Schema
 	columns     []RowColumn
 	labels      [][]byte
+
+	// An Opaque stage has the rest.
+	shown         []int
+	publicColumns []RowColumn // of the key
+	publicKey     bool        // it is the result of Public
 }
 
 // NewStage completes a stage.
@@ -75,7 +81,7 @@ func NewStage(s Stage) *Stage {
 	s.aggregation = &Windows{Window: s.Window, Trigger: s.Trigger, Lateness: s.Lateness}
 	s.schema = s.Cells().Schema
 	s.columns = s.KeyColumns()
-	s.labels = lists.Map(slices.Concat(s.columns, s.ValueColumns()), func(c RowColumn) []byte { return append(crdt.AppendQuoted(nil, c.Name), ':') })
+	s.labels = labelsOf(slices.Concat(s.columns, s.ValueColumns()))
 	switch body := s.Body.(type) {
 	case *Windows:
 		s.aggregation = body
@@ -84,6 +90,10 @@ func NewStage(s Stage) *Stage {
 		s.columns = append(s.columns, body.Gives...)
 	}
 	return &s
+}
+
+func labelsOf(columns []RowColumn) [][]byte {
+	return lists.Map(columns, func(c RowColumn) []byte { return append(crdt.AppendQuoted(nil, c.Name), ':') })
 }
 
 // Needs returns what the stage's body needs.

@@ -44,6 +44,8 @@ type Plan struct {
 	// OnlyDelivers says that the Retention is what the sinks need, and no length that the file names. A query of dropped rows fails.
 	OnlyDelivers bool
 
+	Outward Outward
+
 	// Versions has the version of everything that the job may use, by name.
 	Versions map[string]uint16
 	Review   Review
@@ -138,6 +140,7 @@ type Stage struct {
 	Properties
 	// TellsDue says that the stage's rows have a Due, and TellsTime that they have a Time although the stage is global.
 	TellsDue, TellsTime bool
+	Opaque              bool   // sinks and readers get an id in the key's RowMember; see Public
 	original            *Stage // nil unless it is a preview
 	peak                *PeakFilter
 	placed              Members // as in Keys

@@ -1,7 +1,7 @@
 // Package record encodes the slots that keep one record or row each: the name that ends such a slot's key, and its cell. It is pure.
 //
 // A name is a short text of the characters 0-9, A-Z, a-z and "_~.-". It is the same in every region and generation, and users see it as
-// the key member `row`. A slot's key ends with it, encoded as any text in a key. So the slots of one user key are neighbours.
+// the key member `row`, unless package rowid hides it. A slot's key ends with it, encoded as any text in a key. So the slots of one user key are neighbours.
 package record
 
 import (

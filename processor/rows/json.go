@@ -1,25 +1,42 @@
 package rows
 
 import (
+	"encoding/json/jsontext"
 	"strconv"
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // JSON writes the rows of a stage.
 type JSON struct {
-	keys, values [][]byte // the names of a row's members, each with its colon
-	instant      bool     // a row has a time, and no window or revision
-	boundless    bool     // see plan.Stage.HidesBounds
+	keys, values [][]byte           // the names of a row's members, each with its colon
+	instant      bool               // a row has a time, and no window or revision
+	boundless    bool               // see plan.Stage.HidesBounds
+	documents    []sinks.FlatColumn // nil, or one for each value
 }
 
 // NewJSON returns what writes the rows of a stage.
 func NewJSON(s *plan.Stage) *JSON {
 	keys, values := s.Labels()
 	_, instant := s.Body.(*plan.Fold)
-	return &JSON{keys, values, instant, s.HidesBounds()}
+	j := &JSON{keys: keys, values: values, instant: instant, boundless: s.HidesBounds()}
+	if documents := s.Documents(); documents != nil {
+		j.documents = lists.Map(s.ValueColumns(), func(c plan.RowColumn) sinks.FlatColumn {
+			found, _ := lists.Find(documents, func(d sinks.FlatColumn) bool { return d.From == c.Name })
+			return found
+		})
+	}
+	return j
+}
+
+// WithoutDocuments returns what quotes all texts, as readers get them.
+func (j JSON) WithoutDocuments() *JSON {
+	j.documents = nil
+	return &j
 }
 
 // AppendRow appends r as one JSON object: its window, key, aggregates and derived values, and where asked for, its
@@ -47,7 +64,7 @@ func (j *JSON) appendValues(b []byte, r *Row, revision bool) []byte {
 	for i, v := range r.Values {
 		b = append(b, ',')
 		b = append(b, j.values[i]...)
-		b = v.AppendJSON(b)
+		b = j.AppendValue(b, i, v)
 	}
 	if revision {
 		b = append(b, `,"revision":`...)
@@ -56,6 +73,20 @@ func (j *JSON) appendValues(b []byte, r *Row, revision bool) []byte {
 		b = strconv.AppendBool(b, r.Complete)
 	}
 	return append(b, '}')
+}
+
+// AppendValue appends the value at a position among a row's. A document has no white space, and one that is no JSON is quoted.
+func (j *JSON) AppendValue(b []byte, position int, v crdt.Value) []byte {
+	if j.documents == nil || !j.documents[position].HasJSON() {
+		return v.AppendJSON(b)
+	}
+	from := len(b)
+	b = AppendAsDocument(b, &j.documents[position], v)
+	document := jsontext.Value(b[from:])
+	if document.Compact() != nil {
+		return v.AppendJSON(b[:from])
+	}
+	return append(b[:from], document...)
 }
 
 // AppendRetraction appends the JSON object that takes back a row: its window, key, and the revision that caused it.

@@ -22,6 +22,8 @@ type Map struct {
 	Marks []Mapping `json:"marks"`           // in the order of the job file; at least one
 	Dates []string  `json:"dates,omitempty"` // the members of rows that are dates; a job file knows only times
 
+	// Columns has the members of rows that are the view's columns, in its order.
+	Columns []string `json:"columns,omitempty"`
 	// Documents has the members of rows that are JSON; a job file knows only texts.
 	Documents []string `json:"documents,omitempty"`
 	// Sources has the names of the sources that are not called like their topics, by topic.
@@ -159,6 +161,14 @@ func (m *Map) Upstreams() []string {
 
 // Linked reports whether the SQL is from a project, or reads a deployed view by its name.
 func (m *Map) Linked() bool { return m != nil && m.Parts != nil }
+
+// OwnColumns returns the map's Columns, if there is a map.
+func (m *Map) OwnColumns() []string {
+	if m == nil {
+		return nil
+	}
+	return m.Columns
+}
 
 // DateColumns returns the map's Dates, if there is a map.
 func (m *Map) DateColumns() []string {

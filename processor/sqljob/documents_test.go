@@ -29,10 +29,11 @@ func TestADatabaseIsToldWhichColumnsAreDocuments(t *testing.T) {
 	}
 }
 
-func TestATopicGetsDocumentsOnlyWithItsOption(t *testing.T) {
+func TestATopicGetsDocumentsUnlessItAsksForText(t *testing.T) {
 	const record = `{"id":1,"doc":{"b":1.50,"a":[]},"docs":[{"x":1},"y"],"note":" [ 1 ]"}`
 	for _, c := range []struct{ record, option, want string }{
-		{record, "", `{"id":1,"doc":"{\"b\":1.50,\"a\":[]}","docs":["{\"x\":1}","\"y\""],"printed":"{\"b\":1.50,\"a\":[]}","note":" [ 1 ]"}`},
+		{record, "", `{"id":1,"doc":{"b":1.50,"a":[]},"docs":[{"x":1},"y"],"printed":"{\"b\":1.50,\"a\":[]}","note":[1]}`},
+		{record, ", kafka.json_columns = 'text'", `{"id":1,"doc":"{\"b\":1.50,\"a\":[]}","docs":["{\"x\":1}","\"y\""],"printed":"{\"b\":1.50,\"a\":[]}","note":" [ 1 ]"}`},
 		{record, ", kafka.json_columns = 'document'", `{"id":1,"doc":{"b":1.50,"a":[]},"docs":[{"x":1},"y"],"printed":"{\"b\":1.50,\"a\":[]}","note":[1]}`},
 		{`{"id":1,"note":"{"}`, ", kafka.json_columns = 'document'", `the column note json can't hold "{"`},
 	} {
@@ -94,6 +95,8 @@ func TestDeclarationsAndOptionsOfOtherSystemsAreFollowed(t *testing.T) {
 
 		mixedJob("RisingWave SELECT doc FROM s") + "; CREATE SINK out FROM v WITH (connector = 'kafka', topic = 'out', " +
 			"properties.bootstrap.server = 'kafka:9092') FORMAT PLAIN ENCODE JSON (jsonb.handling.mode = 'dynamic')": "json_columns: document",
+		mixedJob("RisingWave SELECT doc FROM s") + "; CREATE SINK out FROM v WITH (connector = 'kafka', topic = 'out', " +
+			"properties.bootstrap.server = 'kafka:9092') FORMAT PLAIN ENCODE JSON": "json_columns: text",
 	} {
 		if got := string(mustOpen(t, text).Translation()); !strings.Contains(got, want) {
 			t.Errorf("%s\nlacks %s in\n%s", text, want, got)

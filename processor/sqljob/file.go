@@ -190,7 +190,7 @@ func (r result) openTimed(chosen timing) (_ *File, s *script, _ error) {
 	}
 	text, marks := write(root)
 	source := sourcemap.Map{File: filepath.Base(r.file), SQL: r.kept, Pipe: s.pipe != nil, Marks: marks, Dates: s.dates, Version: sourcemap.Version}
-	source.Documents, source.Reads = s.documents, s.reads
+	source.Columns, source.Documents, source.Reads = s.own, s.documents, s.reads
 	source.Parts, source.Dialect = s.imported.parts, r.dialect
 	source.Sources, source.Times = sourceNames(s.stages), packedTimes(s.stages)
 	f := &File{Name: r.file, Job: r.jobName(), Pipe: source.Pipe, keyJobs: s.keyJobs, OnlyOrder: t.OnlyOrder}

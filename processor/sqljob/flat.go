@@ -77,9 +77,9 @@ func (s *script) flatten(fields *node, c *sql.CreateSink) error {
 	return nil
 }
 
-// takesDocuments reports whether a sink may write JSON otherwise than a text. Other sinks are not told, so their jobs need no later format.
+// takesDocuments reports whether a sink may write JSON otherwise than a text.
 func takesDocuments(sink *node) bool {
-	return sinks.Named(sink.name).TakesDocuments || sink.part("json_columns") != nil
+	return sinks.Named(sink.name).TakesDocuments || sink.name == sinks.KafkaKind
 }
 
 // spelled returns the name of a column as flat rows have it. The job's parser reports one that is unknown.

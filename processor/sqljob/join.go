@@ -339,7 +339,7 @@ func (s *stage) writeJoin(items []sql.Item) error {
 	if j.lookup || (named.key != nil && columnOf(named.key[0]) == nil) {
 		named = j.sides[1]
 	}
-	names, rest := takeKey(items, named.key, j.isKey)
+	names, rest := s.takeKey(items, named.key, j.isKey)
 	for _, side := range j.sides {
 		in := side.input().in
 		in.node.add(text(side, "as", side.as))

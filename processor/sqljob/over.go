@@ -220,7 +220,7 @@ func (s *stage) writeOver(items []sql.Item) error {
 		return err
 	}
 	s.node.add(over)
-	names, rest := takeKey(items, q.partition, func(i int, e sql.Expr) bool { return sql.Equal(e, q.partition[i]) })
+	names, rest := s.takeKey(items, q.partition, func(i int, e sql.Expr) bool { return sql.Equal(e, q.partition[i]) })
 	if err := s.in.addKey(names, q.partition); err != nil {
 		return err
 	}

@@ -93,7 +93,9 @@ func (r *row) addKeys(groups []sql.Expr) error {
 		if err := addKeyMember(&r.keys, sql.Item{Expr: e, As: name}, r.in.scope); err != nil {
 			return err
 		}
+		r.unselected = append(r.unselected, name.Text)
 	}
+	r.keyed = namesOf(r.keys)
 	return nil
 }
 

@@ -46,6 +46,8 @@ type stage struct {
 	expire          *node    // nil unless the clock deletes its records
 	node            *node    // once it is written
 
+	keyed       []string               // the names of its key's members
+	unselected  []string               // those of them that no item has
 	packedTimes []*column              // that it hands on as numbers
 	dates       []string               // of the last stage: the names of its results that are dates
 	documents   []string               // the same: those that are JSON

@@ -23,7 +23,8 @@ type script struct {
 	pipe      *sql.CreateSink
 	sinks     []*sql.CreateSink // of the view
 	outputs   []output          // once the view is planned, if it declares columns or has a flat sink
-	dates     []string          // as of its last stage
+	own       []string          // as of its last stage
+	dates     []string          // likewise
 	documents []string          // likewise
 	choices   *choices          // of its planners
 	timing    timing
@@ -132,7 +133,7 @@ func (s *script) jobFile() (*node, error) {
 	}
 	last := stages[len(stages)-1]
 	s.stages = stages
-	s.dates, s.documents = last.dates, last.documents
+	s.own, s.dates, s.documents = s.ownColumns(last), last.dates, last.documents
 	if err := s.followJoinTTL(); err != nil {
 		return nil, err
 	}
@@ -147,6 +148,7 @@ func (s *script) jobFile() (*node, error) {
 	}
 	restoreDelivery(root)
 	s.writeOrder(root, last)
+	s.writeOutward(root, last)
 	s.sendEverywhere(root)
 	if err := s.sendOnClose(root); err != nil {
 		return nil, err
@@ -160,7 +162,7 @@ func (s *script) jobFile() (*node, error) {
 	s.fuseDistinct(root)
 	for _, s := range stages {
 		s.placeByStart()
-		s.node.order("name", "nulls", "stages", "sources", "join", "over", "window", "select", plan.OrderPin, "*", "derive", "having", "show", "emit", "side_outputs")
+		s.node.order("name", "nulls", "stages", "sources", "join", "over", "window", "select", plan.OrderPin, "*", "derive", "having", "show", "hide", "documents", "emit", "side_outputs")
 	}
 	return root, nil
 }

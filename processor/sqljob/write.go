@@ -78,7 +78,7 @@ func (s *stage) addCondition(to *node, name, clause string, e sql.Expr, scope sc
 // writeRecords writes a stage that has a row for each record of its source, or for each row of its table.
 func (s *stage) writeRecords(items []sql.Item) error {
 	key := lists.Map(s.in.key, func(c *column) sql.Expr { return c.at(s.in.create) })
-	names, rest := takeKey(items, key, func(i int, e sql.Expr) bool { return sql.Equal(e, key[i]) })
+	names, rest := s.takeKey(items, key, func(i int, e sql.Expr) bool { return sql.Equal(e, key[i]) })
 	if key != nil {
 		if err := s.in.addKey(names, key); err != nil {
 			return err
@@ -88,14 +88,17 @@ func (s *stage) writeRecords(items []sql.Item) error {
 }
 
 // takeKey names the members of a key. One that an item is has its name, and takes its place. It returns the other items too.
-func takeKey(items []sql.Item, key []sql.Expr, is func(member int, e sql.Expr) bool) (names []sql.Name, rest []sql.Item) {
+func (s *stage) takeKey(items []sql.Item, key []sql.Expr, is func(member int, e sql.Expr) bool) (names []sql.Name, rest []sql.Item) {
 	taken, rest := lists.Map(items, func(item sql.Item) string { return item.As.Text }), slices.Clone(items)
 	for member, e := range key {
 		name := sql.Name{Pos: e.Place(), Text: freeName(stemOf(e), taken)}
 		if i := slices.IndexFunc(rest, func(item sql.Item) bool { return is(member, item.Expr) && !isBound(item.As.Text) }); i >= 0 {
 			name = rest[i].As
 			rest = slices.Delete(rest, i, i+1)
+		} else if !slices.ContainsFunc(items, func(item sql.Item) bool { return is(member, item.Expr) }) {
+			s.unselected = append(s.unselected, name.Text)
 		}
+		s.keyed = append(s.keyed, name.Text)
 		names, taken = append(names, name), append(taken, name.Text)
 	}
 	return names, rest

@@ -379,7 +379,7 @@ func Settled(reg *registry.Registry, states []*shard.State) uint64 {
 }
 
 func addGeneration(e registry.Entry) shard.Command {
-	return &shard.AddGeneration{ID: e.Generation, Name: e.Name, File: e.File, Meaning: e.Meaning, Pinned: e.Pinned}
+	return &shard.AddGeneration{ID: e.Generation, Name: e.Name, File: e.File, Meaning: e.Meaning, Pinned: e.Pinned, Secret: e.Secret}
 }
 
 // outdated reports whether a shard's generation needs updateGeneration.

@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rowid"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/repair"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -270,6 +271,7 @@ func (w *writer) copyFrozen(snap *shard.Snapshot, p *pass) (err error) {
 
 // nextCopies takes a page of differences.
 func nextCopies(g *shard.OutletView, left *repair.Run) (page []emit.Held, _ error) {
+	mask := rowid.NewMask(g.Spec, g.Secret)
 	for size := 0; left.More() && len(page) < batchRows && size < copyBytes; {
 		e, err := left.Next()
 		if err != nil {
@@ -280,6 +282,7 @@ func nextCopies(g *shard.OutletView, left *repair.Run) (page []emit.Held, _ erro
 			return nil, fmt.Errorf("decode the key %x of a row in another region's topic: %w", e.Key, err)
 		}
 		row := job.Row{Start: e.Start, End: e.End, Key: e.Key, KeyValues: values, Revision: e.Revision, Complete: e.Flags&repair.Final != 0}
+		row.KeyValues = mask.Key(&row)
 		page = append(page, emit.Held{Row: row, Epoch: e.Epoch, Record: e.Record})
 		size += len(e.Record)
 	}

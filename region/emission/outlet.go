@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rowid"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -27,8 +28,8 @@ func (n outletID) command(c outbox.Command) shard.Command { return outbox.To(n.s
 // spec describes an outlet of a generation under an epoch, or under 0 one that writes nothing.
 func (e *Emission) spec(g *shard.OutletView, outlet string, epoch election.Epoch) emit.Spec {
 	c := e.c.Replica.Config()
-	return emit.Spec{Region: string(c.Self), Stage: g.Spec, Generation: g.ID, Shard: uint32(g.Shards.Index(c.Shard)), Shards: g.Shards.Count,
-		Epoch: uint64(epoch), Sinks: g.Plan.Emit.SinksOf(outlet), SharedTarget: g.Outbox.SharedTarget}
+	return emit.Spec{Region: string(c.Self), Stage: g.Spec.Public(), Generation: g.ID, Shard: uint32(g.Shards.Index(c.Shard)), Shards: g.Shards.Count,
+		Epoch: uint64(epoch), Sinks: g.Plan.Emit.SinksOf(outlet), SharedTarget: g.Outbox.SharedTarget, Secret: g.Secret}
 }
 
 // fence opens the outlet, which fences all other writers.
@@ -58,8 +59,19 @@ func (r *runner) open(ctx context.Context, spec emit.Spec) error {
 // region gets its new number while outlets are open, and the cursors of later stages go back then. Only a new claim asks for their repair.
 func (m *memory) stale(st *shard.State, epoch election.Epoch, g *shard.OutletView) bool {
 	rejoined := m.cursor.Member != st.Ownership().Incarnation
-	return m.spec.Epoch != uint64(epoch) || m.cursor.Epoch != m.spec.Epoch || m.spec.Stage != g.Spec || rejoined
+	return m.spec.Epoch != uint64(epoch) || m.cursor.Epoch != m.spec.Epoch || m.spec.Stage == nil || m.spec.Stage.Plan != g.Spec.Plan || rejoined
 }
 
 // closes reports whether a plan has windows that were not sent before, and not only rows that have changed.
 func closes(g *shard.OutletView, plan *outbox.Batch) bool { return plan.To > begin(g, plan.Partial) }
+
+// mask gives rows the keys that sinks may see.
+func (w *writer) mask(rows []job.Row) {
+	if !w.g.Spec.Opaque {
+		return
+	}
+	if w.ids == nil {
+		w.ids = rowid.NewMask(w.g.Spec, w.g.Secret)
+	}
+	w.ids.Apply(rows)
+}

@@ -16,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/meter"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rowid"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/repair"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -226,6 +227,7 @@ type writer struct {
 	upserted  *upsertIndex // stands in for a past that is not exact
 	sorts     bool
 	postponed *repair.Sorter // nil, or the rows that wait for writeAll
+	ids       *rowid.Mask    // nil until it is needed
 	*rowBuffer
 	held       batchCharge
 	sent       int
@@ -463,6 +465,7 @@ func (w *writer) handOver() error {
 	w.chargeWrite()
 	defer w.work.Set(w.work.Set(meter.Blocked))
 	began := time.Now()
+	w.mask(w.rows)
 	if err := w.outlet.Write(w.ctx, w.rows); err != nil {
 		return err
 	}

@@ -176,7 +176,7 @@ func ownerWritesInAny(states []*shard.State, id crdt.GenerationID, outlet string
 func (s *Server) trialSpec(ref jobRef, j *plan.Plan, sink job.Sink) emit.Spec {
 	shards := job.ShardsOf(ref.entry.Pinned, s.o.Shards).Count
 	spec := emit.Spec{
-		Deployment: s.o.Deployment, Region: s.o.Region, Stage: j.Last(), Generation: ref.generation.ID, Tag: ref.entry.Tag.Suffix(),
+		Deployment: s.o.Deployment, Region: s.o.Region, Stage: j.Last().Public(), Generation: ref.generation.ID, Tag: ref.entry.Tag.Suffix(),
 		Shard: uint32(shards - 1), Shards: shards, Sinks: []job.Sink{sink},
 	}
 	// Another region in the target is no obstacle if the owner would take it over.

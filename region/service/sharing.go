@@ -61,7 +61,7 @@ func (s *Server) fit(ctx context.Context, files sharing.Files, id crdt.Generatio
 			continue
 		}
 		ctx, cancel := context.WithTimeout(ctx, fitWithin)
-		err := s.o.Fits(ctx, emit.Spec{Stage: j.Last(), Began: sink.Began, Sinks: j.Emit.SinksOf(outlet), Siblings: func() []*plan.Stage { return files.SinkSiblings(id, outlet) }})
+		err := s.o.Fits(ctx, emit.Spec{Stage: j.Last().Public(), Began: sink.Began, Sinks: j.Emit.SinksOf(outlet), Siblings: func() []*plan.Stage { return files.SinkSiblings(id, outlet) }})
 		if cancel(); errors.Is(err, emit.ErrShape) {
 			misfits = append(misfits, redact.Quote(fmt.Sprintf("the sink %s", outlet), err))
 		} else if err != nil {

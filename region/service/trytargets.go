@@ -37,7 +37,7 @@ func (s *Server) tryTargets(ctx context.Context, name string, j *plan.Plan) (pro
 			return nil, nil
 		}
 		alters := func(warning string) { altered = append(altered, warning) }
-		err = s.o.TrySink(ctx, emit.Spec{Stage: j.Last(), Shards: s.o.Shards, Sinks: []job.Sink{sink}, Alters: alters})
+		err = s.o.TrySink(ctx, emit.Spec{Stage: j.Last().Public(), Shards: s.o.Shards, Sinks: []job.Sink{sink}, Alters: alters})
 		return altered, err
 	})
 	for i, answer := range answers {

@@ -59,12 +59,13 @@ func Decode(b []byte) (Command, error) {
 func (c *AddGeneration) AppendBody(b []byte) []byte {
 	b = wire.AppendBytes(append(b, c.ID[:]...), c.Name)
 	b = append(wire.AppendBytes(b, c.File), c.Meaning[:]...)
-	return registry.AppendPins(b, c.Pinned)
+	return registry.AppendSecret(registry.AppendPins(b, c.Pinned), c.Pinned, c.Secret)
 }
 
 func (c *AddGeneration) ReadBody(r *registry.Reader) {
 	c.ID, c.Name, c.File = r.Take16(), r.Text(registry.MaxName), r.Bytes(registry.MaxFile)
 	c.Meaning, c.Pinned = r.Take32(), r.Pins()
+	c.Secret = r.Secret(c.Pinned)
 }
 
 func (c *UpdateGeneration) AppendBody(b []byte) []byte {

@@ -3,6 +3,7 @@ package shard
 import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rowid"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -96,6 +97,7 @@ type AddGeneration struct {
 	File    []byte
 	Meaning [32]byte     // hash of all that can change a result
 	Pinned  []job.Pinned // versions of the built-ins that the job uses
+	Secret  rowid.Secret
 }
 
 // UpdateGeneration replaces a generation's file by one of the same meaning, and gives it the fixed epoch or takes that away.

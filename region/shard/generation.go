@@ -42,7 +42,7 @@ func (a *applier) addGeneration(c *AddGeneration) {
 		a.end(Malformed, "%v", err)
 		return
 	}
-	g := &Generation{ID: c.ID, Name: c.Name, Meaning: c.Meaning, Pinned: c.Pinned, Horizon: crdt.MinTime,
+	g := &Generation{ID: c.ID, Name: c.Name, Meaning: c.Meaning, Pinned: c.Pinned, Secret: c.Secret, Horizon: crdt.MinTime,
 		Watermark: crdt.MinTime, Partial: crdt.MinTime, origins: map[crdt.RegionID]*originState{},
 		outboxes: outbox.NewSet()}
 	g.setPlan(j, a.cfg)

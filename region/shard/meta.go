@@ -135,7 +135,8 @@ func (c *Config) identity() []byte {
 
 func (g *Generation) appendHead(b []byte) []byte {
 	b = append(wire.AppendBytes(append(b, registry.RecordVersion), g.Name), g.Meaning[:]...)
-	b = appendVarint(registry.AppendPins(b, g.Pinned), g.Horizon)
+	b = registry.AppendSecret(registry.AppendPins(b, g.Pinned), g.Pinned, g.Secret)
+	b = appendVarint(b, g.Horizon)
 	b = appendVarint(appendVarint(b, g.Watermark), g.Partial)
 	b = appendUvarint(registry.AppendRegions(b, g.Excluded), g.Expired)
 	return g.outboxes.Append(b)
@@ -144,6 +145,7 @@ func (g *Generation) appendHead(b []byte) []byte {
 func (g *Generation) readHead(r *registry.Reader) {
 	r.RecordVersion()
 	g.Name, g.Meaning, g.Pinned = r.Text(registry.MaxName), r.Take32(), r.Pins()
+	g.Secret = r.Secret(g.Pinned)
 	g.Horizon, g.Watermark, g.Partial = r.Varint(), r.Varint(), r.Varint()
 	g.Excluded, g.Expired = r.Regions(), r.Uvarint()
 	g.outboxes = outbox.ReadSet(r)

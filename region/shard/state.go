@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rowid"
 	"github.com/watershed-db/watershed/region/internal/state/members"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
@@ -48,6 +49,7 @@ type Generation struct {
 	Name    string
 	Meaning [32]byte
 	Pinned  []job.Pinned
+	Secret  rowid.Secret // of its rows' ids
 	Plan    *plan.Plan
 	Shards  keyspace.ShardRange // that hold its keys
 	// Keyless says that this is shard 0, and not one of those. It has the generation's points and the times that follow from them, but no

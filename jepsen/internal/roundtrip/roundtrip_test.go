@@ -63,7 +63,7 @@ func (s *source) copyToTablesAndTopic(t *testing.T, d *deployment) {
 		fmt.Sprintf("%s.target = '%[1]s', %[1]s.table = 'twin', %[1]s.form = 'upsert'", s.target),
 		"postgres.target = 'postgres', postgres.table = '" + name + "', postgres.form = 'upsert'",
 		"mysql.target = 'mysql', mysql.table = '" + name + "'",
-		"kafka.topic = '" + name + "', kafka.form = 'upsert', kafka.json_columns = 'document'",
+		"kafka.topic = '" + name + "', kafka.form = 'upsert'",
 	} {
 		job += "CREATE SINK FROM " + name + " WITH (" + options + ");\n"
 	}

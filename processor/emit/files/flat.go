@@ -45,7 +45,7 @@ type flatFile struct {
 }
 
 func newFlatFile(l *layout) *flatFile {
-	return &flatFile{columns: l.flat, shredder: encode.NewShredder(l.spec.Stage, l.flat), receipt: newReceipt(l.spec)}
+	return &flatFile{columns: l.flat, shredder: encode.NewShredder(l.spec.Stage, l.flat), receipt: newReceipt(l.spec, l.flat)}
 }
 
 // valueBytes is the size of a parquet.Value, and of a row without its values.

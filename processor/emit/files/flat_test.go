@@ -42,7 +42,7 @@ func (l *lake) flatRows() (list []emittest.Row) {
 		number, _ := strconv.Atoi(parts[2])
 		receipt := matching(all, fmt.Sprintf("out/%s*/*-%s-%06d", receiptsFolder, parts[1], number+1))[0]
 		generation := string(receipt[2 : 2+receipt[1]])
-		l.must(readReceipt(spec.Stage, generation, receipt, func(h *emit.Held) error {
+		l.must(readReceipt(spec.Namer(nil), generation, receipt, func(h *emit.Held) error {
 			r := found[0]
 			found = found[1:]
 			list = append(list, emittest.Row{End: r.End.UnixMilli(), K: r.K, N: r.N, Note: r.Note,
@@ -141,12 +141,12 @@ func TestTwoRegionsDoNotBothAppendToOnePath(t *testing.T) {
 
 func FuzzReceipt(f *testing.F) {
 	spec := flatSpec(f, "int", "")
-	seed := newReceipt(spec)
+	seed := newReceipt(spec, nil)
 	seed.add(new(rowWith(1, crdt.Int(1))), 1)
 	f.Add(seed.body)
 	f.Fuzz(func(t *testing.T, body []byte) {
 		sealed, _ := (&receipt{body: bytes.Clone(body)}).encode()
-		_ = readReceipt(spec.Stage, spec.GenerationName(), sealed, func(h *emit.Held) error { // most are damaged
+		_ = readReceipt(spec.Namer(nil), spec.GenerationName(), sealed, func(h *emit.Held) error { // most are damaged
 			if len(h.KeyValues) != 1 {
 				t.Errorf("a row has the key %v", h.KeyValues)
 			}

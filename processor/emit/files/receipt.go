@@ -12,10 +12,10 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/objects"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // receiptsFolder has a folder for each hour, with the receipts whose last window ends in it.
@@ -29,20 +29,23 @@ const receiptVersion = 1
 //
 // It has a version, the generation, the epoch, the rows, and a checksum.
 type receipt struct {
+	namer   *emit.Namer
+	name    []byte // of the last row
 	body    []byte
 	lastEnd int64
 }
 
-func newReceipt(spec emit.Spec) receipt {
+func newReceipt(spec emit.Spec, columns []sinks.FlatColumn) receipt {
 	body := wire.AppendBytes([]byte{receiptVersion}, spec.GenerationName())
-	return receipt{body: binary.AppendUvarint(body, spec.Epoch), lastEnd: crdt.MinTime}
+	return receipt{body: binary.AppendUvarint(body, spec.Epoch), lastEnd: crdt.MinTime, namer: spec.Namer(columns)}
 }
 
 // add lists a row, and returns how many bytes that takes.
 func (r *receipt) add(row *job.Row, sum uint64) int {
 	before := len(r.body)
 	r.body = binary.AppendVarint(binary.AppendVarint(r.body, row.Start), row.End)
-	r.body = wire.AppendBytes(r.body, row.Key)
+	r.name = r.namer.Append(r.name[:0], row)
+	r.body = wire.AppendBytes(r.body, r.name)
 	r.body = wire.AppendBool(wire.AppendNumbers(r.body, row.Revision, sum), row.Complete)
 	r.lastEnd = max(r.lastEnd, row.End)
 	return len(r.body) - before
@@ -59,7 +62,7 @@ func receiptFolder(end int64) string {
 }
 
 // readReceipt calls see with the rows of a receipt, if they name a generation.
-func readReceipt(stage *plan.Stage, generation string, body []byte, see func(*emit.Held) error) error {
+func readReceipt(namer *emit.Namer, generation string, body []byte, see func(*emit.Held) error) error {
 	end := len(body) - 8
 	if end < 1 || binary.BigEndian.Uint64(body[end:]) != stored.Sum(body[:end]) {
 		return objects.ErrDamaged
@@ -75,9 +78,7 @@ func readReceipt(stage *plan.Stage, generation string, body []byte, see func(*em
 	for len(r.B) > 0 && !r.Failed() {
 		h.Row = job.Row{Start: r.Varint(), End: r.Varint(), Key: r.Bytes(end), Revision: r.Uvarint()}
 		h.Sum, h.Complete = r.Uvarint(), r.Bool()
-		var err error
-		h.KeyValues, err = stage.DecodeKey(h.Key)
-		if err != nil || r.Failed() { // an earlier generation may have had another key
+		if !namer.Read(&h.Row, h.Key) || r.Failed() { // an earlier generation may have had another key
 			continue
 		}
 		if err := see(&h); err != nil {
@@ -89,12 +90,12 @@ func readReceipt(stage *plan.Stage, generation string, body []byte, see func(*em
 
 // scanReceipts is Scan for flat files. It never fails with emit.ErrUnreadable, after which rows would be appended again.
 func (t *target) scanReceipts(ctx context.Context, after int64, see func(*emit.Held) error) error {
-	first := receiptFolder(after)
+	first, namer := receiptFolder(after), t.spec.Namer(nil)
 	return t.eachCommitted(ctx, receiptsFolder, func(m move) error {
 		if !strings.HasPrefix(m.To, receiptsFolder) || path.Dir(m.To) < first {
 			return nil
 		}
-		err := t.withFile(ctx, t.root+m.From, func(body []byte) error { return readReceipt(t.spec.Stage, t.spec.GenerationName(), body, see) })
+		err := t.withFile(ctx, t.root+m.From, func(body []byte) error { return readReceipt(namer, t.spec.GenerationName(), body, see) })
 		if errors.Is(err, objects.ErrDamaged) {
 			return fmt.Errorf("%s %w: restore it, or delete it to have its rows appended a second time", t.root+m.From, err)
 		}

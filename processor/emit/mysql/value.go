@@ -12,7 +12,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit/internal/rounding"
-	"github.com/watershed-db/watershed/processor/encode"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // Even in strict mode the server rounds numbers and times, and cuts trailing spaces. The outlet does that itself, so that it knows what
@@ -128,7 +128,7 @@ func (c *column) spell(v crdt.Value) string {
 		}
 		return "0"
 	case kind != crdt.KindText && kind != crdt.KindRaw, isJSON && c.declared.Type != "text":
-		return string(encode.AppendAsDocument(nil, &c.declared, v))
+		return string(rows.AppendAsDocument(nil, &c.declared, v))
 	case c.declared.Type == "date":
 		return strings.TrimSuffix(v.Text(), "T00:00:00.000Z")
 	}

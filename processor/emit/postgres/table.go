@@ -153,7 +153,11 @@ func newTable(spec emit.Spec, sink job.PostgresSink) *table {
 	}
 	t.identity = len(t.columns)
 	for _, c := range stage.ValueColumns() {
-		t.columns = append(t.columns, column{name: c.Name, columnTypes: typesOf(c, false), gives: c.Type, given: givenBy(spec, c), mayBeText: mayBeText(spec, c)})
+		value := column{name: c.Name, columnTypes: typesOf(c, false), gives: c.Type, given: givenBy(spec, c), mayBeText: mayBeText(spec, c)}
+		if slices.ContainsFunc(stage.Documents(), func(d sinks.FlatColumn) bool { return d.From == c.Name && d.JSON }) {
+			value.create = "jsonb"
+		}
+		t.columns = append(t.columns, value)
 	}
 	t.values = len(t.columns) - t.identity
 	add("revision", countShape, t.appends)

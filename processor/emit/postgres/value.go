@@ -16,13 +16,13 @@ import (
 	"github.com/watershed-db/watershed/internal/special"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
-	"github.com/watershed-db/watershed/processor/encode"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // givenBy returns what is known of a member of the job's rows without a flat column for it.
 func givenBy(spec emit.Spec, member job.RowColumn) sinks.FlatColumn {
-	given, _ := lists.Find(spec.Documents, func(d sinks.FlatColumn) bool { return d.From == member.Name })
+	given, _ := lists.Find(slices.Concat(spec.Documents, spec.Stage.Documents()), func(d sinks.FlatColumn) bool { return d.From == member.Name })
 	if given.Parts == nil {
 		plain := sinks.Column{Type: member.Type.String(), Scale: member.Scale}.Flat()
 		plain.JSON = given.JSON
@@ -67,7 +67,7 @@ func (c *column) cell(v crdt.Value) pgtype.Text {
 	case c.Type == bit:
 		return text(c.bits(v))
 	case c.json() && (!c.mayBeText || json.Valid([]byte(v.Text()))):
-		return text(string(encode.AppendAsDocument(nil, &c.given, v)))
+		return text(string(rows.AppendAsDocument(nil, &c.given, v)))
 	}
 	var buf [32]byte
 	return text(string(v.AppendJSON(buf[:0])))

@@ -128,7 +128,7 @@ func (o *outlet) copyFlat(ctx context.Context, f *flatRows, h *emit.Held, p port
 	m.Headers = append(append(m.Headers, f.headers...),
 		crdt.Header{Key: revisionHeader, Value: strconv.AppendUint(nil, h.Revision, 10)},
 		crdt.Header{Key: completeHeader, Value: strconv.AppendBool(nil, h.Complete)},
-		crdt.Header{Key: nameHeader, Value: appendName(nil, &h.Row)})
+		crdt.Header{Key: nameHeader, Value: f.appendName(nil, &h.Row)})
 	m.Value, err = o.valueOf(ctx, f.value.subject, p)
 	return err
 }

@@ -13,14 +13,14 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/deadletter"
+	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/encode"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rowheader"
 )
 
-// The headers that flat records have beside those of every row. nameHeader has the row's window and key, which a repair can't learn
-// from the columns.
+// The headers that flat records have beside those of every row. nameHeader has the row's window, and its name as an
+// emit.Namer writes it.
 const (
 	revisionHeader = rowheader.Revision
 	completeHeader = rowheader.Complete
@@ -36,6 +36,7 @@ type flatRows struct {
 	keying     keying
 	headers    []crdt.Header // that tell of the keying
 	strays     *strays
+	namer      *emit.Namer
 	moved      []string // the keys whose strays the open transaction deletes
 }
 
@@ -59,8 +60,8 @@ func (p *flatPart) bodyOf(b []byte) []byte {
 }
 
 // flatRowsOf returns the writer of a flat topic, with the keying that the topic has. It registers no schema.
-func (k *Opener) flatRowsOf(ctx context.Context, stage *plan.Stage, s job.KafkaSink) (*flatRows, error) {
-	key, value, err := encode.NewFlat(stage, s)
+func (k *Opener) flatRowsOf(ctx context.Context, spec emit.Spec, s job.KafkaSink) (*flatRows, error) {
+	key, value, err := encode.NewFlat(spec.Stage, s)
 	if err != nil {
 		return nil, err
 	}
@@ -70,6 +71,7 @@ func (k *Opener) flatRowsOf(ctx context.Context, stage *plan.Stage, s job.KafkaS
 		value:  flatPart{Flat: value, subject: cmp.Or(s.Flat.ValueEncoding.Subject, subjectOf(s))},
 		keying: keying{cmp.Or(s.Flat.Partitioner, sinks.Murmur2), s.Flat.KeyEncoding.Style},
 		strays: k.straysOf(s.Topic),
+		namer:  spec.Namer(s.Flat.Columns),
 	}
 	if f.unregistered() != nil && k.Registry == nil {
 		return nil, noRegistry(s.Topic, job.Avro)
@@ -99,8 +101,8 @@ func (f *flatRows) unregistered() (parts []*flatPart) {
 }
 
 // registerFlat is flatRowsOf for writing.
-func (k *Opener) registerFlat(ctx context.Context, stage *plan.Stage, s job.KafkaSink) (*flatRows, error) {
-	f, err := k.flatRowsOf(ctx, stage, s)
+func (k *Opener) registerFlat(ctx context.Context, spec emit.Spec, s job.KafkaSink) (*flatRows, error) {
+	f, err := k.flatRowsOf(ctx, spec, s)
 	if err != nil {
 		return nil, err
 	}
@@ -115,11 +117,11 @@ func (k *Opener) registerFlat(ctx context.Context, stage *plan.Stage, s job.Kafk
 }
 
 // fitFlat is Fit for one flat topic.
-func (k *Opener) fitFlat(ctx context.Context, stage *plan.Stage, s job.KafkaSink) error {
+func (k *Opener) fitFlat(ctx context.Context, spec emit.Spec, s job.KafkaSink) error {
 	if !sinks.TraitsOf(s).NeedsRegistry {
 		return nil
 	}
-	f, err := k.flatRowsOf(ctx, stage, s)
+	f, err := k.flatRowsOf(ctx, spec, s)
 	if err != nil {
 		return err
 	}
@@ -183,7 +185,7 @@ func (o *outlet) appendFlat(ctx context.Context, messages []log.Message, f *flat
 		case skipped:
 			continue
 		case rejected:
-			messages = append(messages, named(o.reject(f.sink.Topic, row, whyCorrected(row)), row))
+			messages = append(messages, f.named(o.reject(f.sink.Topic, row, whyCorrected(row)), row))
 			continue
 		}
 		if row.Hidden && !f.sink.Flat.Upsert {
@@ -210,7 +212,7 @@ func (o *outlet) appendFlat(ctx context.Context, messages []log.Message, f *flat
 		m.Headers = append(append(headers, common...),
 			crdt.Header{Key: revisionHeader, Value: a.keep(strconv.AppendUint(a.free(), row.Revision, 10))},
 			crdt.Header{Key: completeHeader, Value: a.keep(strconv.AppendBool(a.free(), row.Complete && m.Value != nil))},
-			crdt.Header{Key: nameHeader, Value: a.keep(appendName(a.free(), row))})
+			crdt.Header{Key: nameHeader, Value: a.keep(f.appendName(a.free(), row))})
 		if homes.IsDuplicate(&o.spec, row) {
 			m.Headers = append(m.Headers, duplicate)
 		}
@@ -253,8 +255,8 @@ func (o *outlet) warnOfRetraction(s job.KafkaSink) {
 }
 
 // appendName appends the value of nameHeader.
-func appendName(b []byte, row *job.Row) []byte {
-	var space [128]byte
+func (f *flatRows) appendName(b []byte, row *job.Row) []byte {
+	var space [192]byte
 	bounds := binary.AppendVarint(binary.AppendVarint(space[:0], row.Start), row.End)
-	return base64.RawURLEncoding.AppendEncode(b, append(bounds, row.Key...))
+	return base64.RawURLEncoding.AppendEncode(b, f.namer.Append(bounds, row))
 }

@@ -212,12 +212,16 @@ func TestARowThatCantBePutAsideStopsTheTopic(t *testing.T) {
 }
 
 func FuzzTheNameOfAFlatRow(f *testing.F) {
-	target := flatTarget{ours: ours{spec: flat(f, "form: append")}}
+	target := flatTarget{rows: &flatRows{namer: flat(f, "form: append").Namer(nil)}}
+	appendName := target.rows.appendName
 	f.Add(appendName(nil, new(version("x", 1))))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		var row, again job.Row
-		if target.readName(text, &row) && (!target.readName(appendName(nil, &row), &again) || fmt.Sprint(row) != fmt.Sprint(again)) {
-			t.Errorf("%v comes back as %v", row, again)
+		if !target.readName(text, &row) {
+			return
+		}
+		if want := fmt.Sprint(row); !target.readName(appendName(nil, row.Clone()), &again) || fmt.Sprint(again) != want {
+			t.Errorf("%v comes back as %v", want, again)
 		}
 	})
 }

@@ -39,7 +39,7 @@ type schemaUse struct {
 
 // readFlat is Read for a flat topic.
 func (k *Opener) readFlat(ctx context.Context, topic stored.Topic, own ours, sink job.KafkaSink) (emit.Target, error) {
-	rows, err := k.flatRowsOf(ctx, own.spec.Stage, sink)
+	rows, err := k.flatRowsOf(ctx, own.spec, sink)
 	if errors.Is(err, log.ErrDenied) {
 		return nil, stored.Unreadable(err, "allow the nodes to read topic "+sink.Topic)
 	}
@@ -198,9 +198,7 @@ func (t *flatTarget) readName(text []byte, row *job.Row) bool {
 	if err != nil || r.Failed() || row.Start >= row.End {
 		return false
 	}
-	row.Key = r.B
-	row.KeyValues, err = t.spec.Stage.DecodeKey(row.Key)
-	return err == nil
+	return t.rows.namer.Read(row, r.B)
 }
 
 // sumOf hashes a record's key or value without its header. It returns 0 if that has another schema than the sink.

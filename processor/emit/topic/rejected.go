@@ -53,7 +53,7 @@ func (o *outlet) prepareAside(ctx context.Context, messages []log.Message) error
 }
 
 // named adds the header by which a consumer finds the appended record that a rejected correction is about.
-func named(m log.Message, row *job.Row) log.Message {
-	m.Headers = append(m.Headers, crdt.Header{Key: nameHeader, Value: appendName(nil, row)})
+func (f *flatRows) named(m log.Message, row *job.Row) log.Message {
+	m.Headers = append(m.Headers, crdt.Header{Key: nameHeader, Value: f.appendName(nil, row)})
 	return m
 }

@@ -15,7 +15,7 @@ func (k *Opener) Fit(ctx context.Context, spec emit.Spec) error {
 	for _, s := range spec.Sinks {
 		sink := s.(job.KafkaSink)
 		if sink.Flat != nil {
-			if err := k.fitFlat(ctx, spec.Stage, sink); err != nil {
+			if err := k.fitFlat(ctx, spec, sink); err != nil {
 				return err
 			}
 			continue

@@ -115,7 +115,7 @@ func (o *outlet) check(ctx context.Context) error {
 			return fmt.Errorf("%w: topic %s has no partition %d, which shard %[3]d writes to because the sink has `partition_by: shard`: give it a partition for each shard",
 				emit.ErrShape, s.Topic, o.spec.Shard)
 		case s.Flat != nil:
-			f, err := o.opener.registerFlat(ctx, o.spec.Stage, s)
+			f, err := o.opener.registerFlat(ctx, o.spec, s)
 			if err != nil {
 				return err
 			}

@@ -3,12 +3,14 @@ package dialect
 import (
 	"cmp"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/meaning"
 )
 
 // addSink adds the CREATE SINK that sends a result's rows where a table's connector would.
@@ -43,7 +45,7 @@ func (r *result) addSink(to *object) {
 		if r.isFlink() {
 			o.flinkKafka(connector.Text == "upsert-kafka")
 		} else {
-			o.risingWaveKafka()
+			o.risingWaveKafka(r.columns)
 		}
 		o.kafkaRecords()
 	case "jdbc", "postgres":
@@ -127,7 +129,7 @@ func (o *options) flinkKafka(upserts bool) {
 	}
 }
 
-func (o *options) risingWaveKafka() {
+func (o *options) risingWaveKafka(columns []*bind.Column) {
 	o.setForm(o.risingWaveUpserts())
 	o.setKey("kafka", o.take("primary_key"))
 	if o.oneOf([]string{"json", "avro"}, "ENCODE") == "avro" {
@@ -137,6 +139,8 @@ func (o *options) risingWaveKafka() {
 		o.set("kafka.decimals", "text")
 		if o.oneOf([]string{"string", "dynamic"}, "jsonb.handling.mode") == "dynamic" {
 			o.set("kafka.json_columns", "document")
+		} else if slices.ContainsFunc(columns, func(c *bind.Column) bool { return c.Type.IsJSON() || c.Type.HasPart(meaning.Type.IsJSON) }) {
+			o.set("kafka.json_columns", "text")
 		}
 	}
 	if o.oneOf([]string{"", "text"}, "KEY ENCODE") != "" {

@@ -235,6 +235,9 @@ func (t Type) HasNanos() bool {
 	return (t.IsTimestamp() && t.size > 6) || slices.ContainsFunc(t.parts, Type.HasNanos)
 }
 
+// IsJSON reports whether the type is JSON.
+func (t Type) IsJSON() bool { return t.kind == jsonb }
+
 // IsArray reports whether the type is one of arrays.
 func (t Type) IsArray() bool { return t.kind == array }
 

@@ -42,31 +42,25 @@ func TestAQueryListsWhatItsConditionsChoose(t *testing.T) {
 	}
 }
 
-func TestOwnColumnsLeavesTheAddedOnesToTheirNames(t *testing.T) {
+func TestAStarListsOnlyAViewsOwnColumnsAndNamesFindTheOthers(t *testing.T) {
 	job := func(name, column string, value, revision int64) Relation {
 		columns := []Column{{"window_end", timeType}, {"k", intType}, {column, intType}, {"revision", intType}}
 		r := holding(name, columns, [][]crdt.Value{{crdt.Null(), crdt.Int(1), crdt.Int(value), crdt.Int(revision)}}, nil)
-		r.Added = []int{0, 3}
+		r.Own = []int{2, 1}
 		return r
 	}
 	source := relations{job("a", "x", 2, 7), job("b", "y", 3, 8)}
-	for text, want := range map[string][2]string{
-		`SELECT * FROM a`: {"[[null 1 2 7]]", "[[1 2]]"},
-		`SELECT a.*, revision FROM a WHERE revision = 7`:                          {"[[null 1 2 7 7]]", "[[1 2 7]]"},
-		`SELECT * FROM a NATURAL JOIN b`:                                          {"[]", "[[1 2 3]]"},
-		`SELECT q FROM a AS t (p, q)`:                                             {"[[1]]", "[[2]]"},
-		`SELECT to_json(a) FROM a`:                                                {`[[{"window_end":null,"k":1,"x":2,"revision":7}]]`, `[[{"k":1,"x":2}]]`},
-		`SELECT attname, attnum FROM pg_attribute WHERE attrelid = 'a'::regclass`: {"[[window_end 1] [k 2] [x 3] [revision 4]]", "[[k 1] [x 2]]"},
+	for text, want := range map[string]string{
+		`SELECT * FROM a`: "[[2 1]]",
+		`SELECT a.*, revision FROM a WHERE revision = 7`:                          "[[2 1 7]]",
+		`SELECT * FROM a NATURAL JOIN b`:                                          "[[1 2 3]]",
+		`SELECT q FROM a AS t (p, q)`:                                             "[[1]]",
+		`SELECT to_json(a) FROM a`:                                                `[[{"x":2,"k":1}]]`,
+		`SELECT attname, attnum FROM pg_attribute WHERE attrelid = 'a'::regclass`: "[[x 1] [k 2]]",
 	} {
-		for i, options := range []Options{{}, {OwnColumns: true}} {
-			q, err := options.Prepare(t.Context(), source, mustPrepare(t, source, text).sel, nil)
-			if err != nil {
-				t.Fatal(err)
-			}
-			rows, err := all(q)
-			if got := fmt.Sprint(lists.Map(rows, func(row []crdt.Value) []string { return lists.Map(row, plain) })); err != nil || got != want[i] {
-				t.Errorf("%s with %+v: %s, %v", text, options, got, err)
-			}
+		rows, err := all(mustPrepare(t, source, text))
+		if got := fmt.Sprint(lists.Map(rows, func(row []crdt.Value) []string { return lists.Map(row, plain) })); err != nil || got != want {
+			t.Errorf("%s: %s, %v", text, got, err)
 		}
 	}
 }

@@ -130,16 +130,18 @@ func (l *level) leaf(f *sql.From, plan func() (*table, error)) (*node, error) {
 	if f.Call != nil {
 		relation = cmp.Or(f.As.Text, f.Call.Name)
 	}
-	shown, err := renamed(except(t.columns, t.unlisted), f.Columns)
+	listed := listedOf(t.columns, t.own)
+	shown, err := renamed(lists.Map(listed, func(i int) Column { return t.columns[i] }), f.Columns)
 	if err != nil {
 		return nil, err
 	}
+	n.names = make([]name, len(listed))
 	for i, c := range t.columns {
-		unlisted := slices.Contains(t.unlisted, i)
-		if !unlisted {
-			c, shown = shown[0], shown[1:]
+		if at := slices.Index(listed, i); at >= 0 {
+			n.names[at] = name{relation: undashed(relation), column: shown[at].Name, expr: l.addSlot(f.Name, shown[at], n.has)}
+		} else {
+			n.names = append(n.names, name{relation: undashed(relation), column: c.Name, expr: l.addSlot(f.Name, c, n.has), unlisted: true})
 		}
-		n.names = append(n.names, name{relation: undashed(relation), column: c.Name, expr: l.addSlot(f.Name, c, n.has), unlisted: unlisted})
 	}
 	return n, l.memory.take(len(t.columns) * columnBytes)
 }

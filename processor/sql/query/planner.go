@@ -16,10 +16,10 @@ import (
 type table struct {
 	columns []Column
 	// untyped has, by their columns, the constants that take their types from the other side of a UNION.
-	untyped  map[int]sql.Expr
-	edges    int   // as a Relation's
-	unlisted []int // the positions of the columns that only their names find
-	mixes    bool  // it is a SELECT with aggregates, OVER or set functions
+	untyped map[int]sql.Expr
+	edges   int   // as a Relation's
+	own     []int // the same
+	mixes   bool  // it is a SELECT with aggregates, OVER or set functions
 	// run may be called many times, but not from within itself.
 	run func(request) error
 }

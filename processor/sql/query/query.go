@@ -64,23 +64,12 @@ type Query struct {
 	source    Source
 	relations map[string]Relation // by the names that the text has for them
 
-	options Options
-	mixes   bool // as its table
+	mixes bool // as its table
 }
 
 // Prepare checks a SELECT. It infers the types of the parameters that params lacks or gives as Unknown.
 func Prepare(ctx context.Context, source Source, s *sql.Select, params []scalar.Type) (*Query, error) {
-	return Options{}.Prepare(ctx, source, s, params)
-}
-
-// Options are what decides a query's columns and their types, beside its text and its source.
-type Options struct {
-	OwnColumns bool // * and the catalog leave out a Relation's Added columns, which names still find
-}
-
-// Prepare is the function of that name, with the options.
-func (o Options) Prepare(ctx context.Context, source Source, s *sql.Select, params []scalar.Type) (*Query, error) {
-	q := &Query{Params: slices.Clone(params), sel: s, source: source, relations: map[string]Relation{}, options: o}
+	q := &Query{Params: slices.Clone(params), sel: s, source: source, relations: map[string]Relation{}}
 	if err := q.describe(ctx); err != nil {
 		return nil, err
 	}

@@ -42,25 +42,15 @@ func (p *planner) named(from *sql.From) (*table, error) {
 }
 
 func (p *planner) tableOf(r Relation, at sql.Node) *table {
-	return &table{columns: r.Columns, edges: r.Edges, unlisted: p.unlisted(r), run: func(asked request) error { return p.scan(r, at, asked) }}
+	return &table{columns: r.Columns, edges: r.Edges, own: r.Own, run: func(asked request) error { return p.scan(r, at, asked) }}
 }
 
-// unlisted returns the positions of the columns that * and the catalog leave out.
-func (p *planner) unlisted(r Relation) []int {
-	if p.options.OwnColumns {
-		return r.Added
+// listedOf returns the positions of the columns that * stands for. own is as in a Relation.
+func listedOf(columns []Column, own []int) []int {
+	if own == nil {
+		return upTo(len(columns))
 	}
-	return nil
-}
-
-// except returns the columns that are not at some positions.
-func except(columns []Column, positions []int) (others []Column) {
-	for i, c := range columns {
-		if !slices.Contains(positions, i) {
-			others = append(others, c)
-		}
-	}
-	return others
+	return own
 }
 
 // part returns the stage or the stored input that FROM names as JOB.NAME.
@@ -224,7 +214,7 @@ func (p *planner) listRelations() (listed []catalog.Relation, _ error) {
 			continue
 		}
 		entry := catalog.Relation{Name: r.Name, Table: r.Table}
-		entry.Columns = lists.Map(except(r.Columns, p.unlisted(r)), func(c Column) catalog.Column { return catalog.Column(c) })
+		entry.Columns = lists.Map(listedOf(r.Columns, r.Own), func(i int) catalog.Column { return catalog.Column(r.Columns[i]) })
 		entry.Materialized = r.FromSQL && undashed(r.Name) == r.Name
 		listed = append(listed, entry)
 		if written := undashed(r.Name); r.FromSQL && !slices.ContainsFunc(all, func(other Relation) bool { return other.Name == written }) {

@@ -41,8 +41,8 @@ type Relation struct {
 	Table   bool
 	FromSQL bool // it is a job whose author has written underscores for the dashes of Name
 	Columns []Column
-	// Added has the positions of the columns that its author has not chosen, and that no reader needs to tell its windows apart.
-	Added []int
+	// Own has the positions of the columns that * and the catalog list, in that order, or is nil for all. Names find the others too.
+	Own []int
 	// NoRows says why it can't be read, as a pipe can't. It has no Columns and no Scan then, and belongs in no catalog.
 	NoRows string
 	// Edges is the number of its first columns whose least and greatest values it can find without reading all rows.

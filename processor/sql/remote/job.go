@@ -58,7 +58,7 @@ func (s source) job(ctx context.Context, listed *watershedv1.Job) (query.Relatio
 		}
 	}
 	j.setColumns(listed.GetDates(), listed.GetDocuments())
-	r := query.Relation{Name: j.name, FromSQL: listed.GetFromSql(), Columns: j.columns, Added: j.added(), Edges: firstKey, Scan: j.scan, Part: j.part, Changes: j.changes()}
+	r := query.Relation{Name: j.name, FromSQL: listed.GetFromSql(), Columns: j.columns, Own: j.own(), Edges: firstKey, Scan: j.scan, Part: j.part, Changes: j.changes()}
 	if listed.GetRegional() != nil && s.locate != nil {
 		r.Scan, r.Part, r.Changes = j.scanLocated(s.locate), j.partLocated(s.locate), nil
 	}
@@ -87,15 +87,17 @@ func (j *job) setColumns(dates, documents []string) {
 	}
 }
 
-// added returns the relation's Added.
-func (j *job) added() (positions []int) {
-	if j.listed.GetGlobal() {
-		positions = append(positions, windowStart, windowEnd)
+// own returns the relation's Own.
+func (j *job) own() (positions []int) {
+	for _, name := range j.listed.GetOwn() {
+		for i, c := range j.columns {
+			if c.Name == name && !slices.Contains(positions, i) { // a key may be named like a bound
+				positions = append(positions, i)
+				break
+			}
+		}
 	}
-	if j.listed.GetSelected() { // the key ends with the row's name
-		positions = append(positions, firstKey+len(j.listed.GetKey())-1)
-	}
-	return append(positions, len(j.columns)-2, len(j.columns)-1)
+	return positions
 }
 
 // part is the relation's Part.

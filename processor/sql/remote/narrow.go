@@ -43,7 +43,7 @@ func (j *job) wholeKeys(bounds []query.Bound) (keys [][]*watershedv1.KeyFilter, 
 	keys = append(keys, nil)
 	for i, name := range j.listed.GetKey() {
 		values := j.stored(bounds, i)
-		if values == nil && i > 0 && i == len(j.listed.GetKey())-1 && j.listed.GetSelected() { // the source's key finds a select's rows
+		if values == nil && i > 0 && i == len(j.listed.GetKey())-1 && j.listed.GetSelected() && !j.listed.GetHidesKey() { // the source's key finds a select's rows
 			break
 		}
 		if values == nil || len(keys)*len(values) > maxKeys {

@@ -454,14 +454,19 @@ func (x *Row) GetGeneration() string {
 
 // Columns describes the rows of a job. Older builds send only the names.
 type Columns struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Key           []string               `protobuf:"bytes,1,rep,name=key,proto3" json:"key,omitempty"`
-	Values        []string               `protobuf:"bytes,2,rep,name=values,proto3" json:"values,omitempty"`
-	KeyTypes      []*ColumnType          `protobuf:"bytes,3,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`       // one for each name in key
-	ValueTypes    []*ColumnType          `protobuf:"bytes,4,rep,name=value_types,json=valueTypes,proto3" json:"value_types,omitempty"` // one for each name in values
-	Global        bool                   `protobuf:"varint,5,opt,name=global,proto3" json:"global,omitempty"`                          // the window is global: rows have no bounds
-	Selected      bool                   `protobuf:"varint,6,opt,name=selected,proto3" json:"selected,omitempty"`                      // the rows come from a select: the key's last member is `row`, which Get does not need
-	Region        string                 `protobuf:"bytes,7,opt,name=region,proto3" json:"region,omitempty"`                           // in Get, Scan and Watch of a regional job: the region whose rows these are
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Key        []string               `protobuf:"bytes,1,rep,name=key,proto3" json:"key,omitempty"`
+	Values     []string               `protobuf:"bytes,2,rep,name=values,proto3" json:"values,omitempty"`
+	KeyTypes   []*ColumnType          `protobuf:"bytes,3,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`       // one for each name in key
+	ValueTypes []*ColumnType          `protobuf:"bytes,4,rep,name=value_types,json=valueTypes,proto3" json:"value_types,omitempty"` // one for each name in values
+	Global     bool                   `protobuf:"varint,5,opt,name=global,proto3" json:"global,omitempty"`                          // the window is global: rows have no bounds
+	Selected   bool                   `protobuf:"varint,6,opt,name=selected,proto3" json:"selected,omitempty"`                      // the rows come from a select: the key's last member is `row`, which Get does not need
+	Region     string                 `protobuf:"bytes,7,opt,name=region,proto3" json:"region,omitempty"`                           // in Get, Scan and Watch of a regional job: the region whose rows these are
+	// The columns that the job's author has selected, in their order: some of key, values, window_start and window_end. SELECT * gives
+	// these. It is empty for an earlier stage or a stored input.
+	Own           []string `protobuf:"bytes,8,rep,name=own,proto3" json:"own,omitempty"`
+	Opaque        bool     `protobuf:"varint,9,opt,name=opaque,proto3" json:"opaque,omitempty"`                      // the key's last member is `row`, an id that identifies a row within its window, and does not tell its order
+	HidesKey      bool     `protobuf:"varint,10,opt,name=hides_key,json=hidesKey,proto3" json:"hides_key,omitempty"` // the job is keyed by columns that it does not show, so Get needs that id
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -543,6 +548,27 @@ func (x *Columns) GetRegion() string {
 		return x.Region
 	}
 	return ""
+}
+
+func (x *Columns) GetOwn() []string {
+	if x != nil {
+		return x.Own
+	}
+	return nil
+}
+
+func (x *Columns) GetOpaque() bool {
+	if x != nil {
+		return x.Opaque
+	}
+	return false
+}
+
+func (x *Columns) GetHidesKey() bool {
+	if x != nil {
+		return x.HidesKey
+	}
+	return false
 }
 
 // ColumnType says what a column holds, besides null.
@@ -3335,7 +3361,7 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"generation\x18\t \x01(\tR\n" +
 	"generationB\x12\n" +
 	"\x10_window_start_msB\x10\n" +
-	"\x0e_window_end_ms\"\xf1\x01\n" +
+	"\x0e_window_end_ms\"\xb8\x02\n" +
 	"\aColumns\x12\x10\n" +
 	"\x03key\x18\x01 \x03(\tR\x03key\x12\x16\n" +
 	"\x06values\x18\x02 \x03(\tR\x06values\x125\n" +
@@ -3344,7 +3370,11 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"valueTypes\x12\x16\n" +
 	"\x06global\x18\x05 \x01(\bR\x06global\x12\x1a\n" +
 	"\bselected\x18\x06 \x01(\bR\bselected\x12\x16\n" +
-	"\x06region\x18\a \x01(\tR\x06region\"\x8a\x02\n" +
+	"\x06region\x18\a \x01(\tR\x06region\x12\x10\n" +
+	"\x03own\x18\b \x03(\tR\x03own\x12\x16\n" +
+	"\x06opaque\x18\t \x01(\bR\x06opaque\x12\x1b\n" +
+	"\thides_key\x18\n" +
+	" \x01(\bR\bhidesKey\"\x8a\x02\n" +
 	"\n" +
 	"ColumnType\x121\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x1d.watershed.v1.ColumnType.KindR\x04kind\x12\x14\n" +

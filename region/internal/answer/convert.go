@@ -98,12 +98,22 @@ func Columns(stage *plan.Stage) *watershedv1.Columns {
 	}
 }
 
+// PublicColumns is Columns for rows that have their public keys.
+func PublicColumns(stage *plan.Stage) *watershedv1.Columns {
+	columns := Columns(stage.Public())
+	columns.Opaque, columns.HidesKey = stage.Opaque, stage.HidesMembers()
+	if stage.Stored == nil && stage.Original().IsLast() {
+		columns.Own = stage.Plan.OwnColumns()
+	}
+	return columns
+}
+
 // ColumnsOf returns the columns of a generation, or nil if it is not known or has no rows to read.
 func ColumnsOf(g *shard.Generation) *watershedv1.Columns {
 	if g == nil || !g.Plan.Needs().Queries {
 		return nil
 	}
-	return Columns(g.Plan.Last())
+	return PublicColumns(g.Plan.Last())
 }
 
 // ShownState is ShardState for a whole generation: with the times of its rows, and with its stages.

@@ -167,9 +167,8 @@ func (c *session) planDescription(ctx context.Context, s sql.Statement) (*plan, 
 
 // prepareSelect checks a query, which with Options.DDL may read sources and plain views. It then has a copy of their declarations.
 func (c *session) prepareSelect(ctx context.Context, s *sql.Select, params []scalar.Type) (_ *query.Query, declared bool, _ error) {
-	options := query.Options{OwnColumns: c.settings.now[onlyOwnColumns] == "on"}
 	if !c.server.o.DDL {
-		q, err := options.Prepare(ctx, c.source, s, params)
+		q, err := query.Prepare(ctx, c.source, s, params)
 		if read := c.unknownDeclarations(ctx, s, err); read != nil {
 			last := read[len(read)-1]
 			err = errorf(sql.UnknownTable, turnOnDDL, "%s %q can't be read, because sql.ddl is off", last.Kind, last.Name)
@@ -177,9 +176,9 @@ func (c *session) prepareSelect(ctx context.Context, s *sql.Select, params []sca
 		return q, false, err
 	}
 	sources := &ddl.Sources{API: *c.api, Jobs: c.source}
-	q, err := options.Prepare(ctx, sources, s, params)
+	q, err := query.Prepare(ctx, sources, s, params)
 	if withViews := ddl.WithViews(s, c.unknownDeclarations(ctx, s, err)); withViews != nil {
-		q, err = options.Prepare(ctx, sources, withViews, params)
+		q, err = query.Prepare(ctx, sources, withViews, params)
 		if e, ok := errors.AsType[*sql.Error](err); ok {
 			e.Pos = sql.Pos{} // it may be in the text of a view
 			if e.Code == sql.UnknownFunction || e.Code == sql.Unsupported {

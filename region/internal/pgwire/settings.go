@@ -26,9 +26,6 @@ const maxSetting = 256
 // regionSetting names the region whose rows a client wants of regional jobs. A node has only its own, so it takes no other value.
 const regionSetting = "region"
 
-// onlyOwnColumns names the setting for query.Options.OwnColumns. Programs count on the other columns, so it is off by default.
-const onlyOwnColumns = "only_own_columns"
-
 // setting is something that SHOW knows.
 type setting struct {
 	name, value string
@@ -40,7 +37,7 @@ type setting struct {
 func either(forms string) *regexp.Regexp { return regexp.MustCompile(`(?i)^(` + forms + `)$`) }
 
 // known has the settings that clients read or set. Of those that can change, only statement_timeout, TimeZone, onlyInstants,
-// onlyOwnColumns, regionSetting and those of ddl.go have an effect.
+// regionSetting and those of ddl.go have an effect.
 var known = []setting{
 	{acceptMissingHistory, "off", false, nil},
 	{"application_name", "", true, nil},
@@ -63,7 +60,7 @@ var known = []setting{
 	{"lock_timeout", "0", false, nil},
 	{"max_identifier_length", "255", false, either("255")},
 	{"max_index_keys", "32", false, either("32")},
-	{onlyOwnColumns, "off", false, nil},
+	{"only_own_columns", "on", false, either("on|true")},
 	{onlyInstants, "off", false, nil},
 	{regionSetting, "", false, nil},
 	{"search_path", "public", false, nil},
@@ -240,7 +237,7 @@ func (s *settings) assign(name, value string) error {
 		value = known
 	case k.name == regionSetting && value != "" && value != s.region:
 		return s.otherRegion(wrongState, value)
-	case k.name == onlyInstants || k.name == onlyOwnColumns:
+	case k.name == onlyInstants:
 		value = strings.ToLower(value)
 		if value != "on" && value != "off" {
 			return errorf(sql.WrongValue, "on or off", "invalid value for parameter %q: %.64q", k.name, value)

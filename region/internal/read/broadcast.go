@@ -19,6 +19,7 @@ import (
 	"github.com/watershed-db/watershed/processor/flush"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rowid"
 	"github.com/watershed-db/watershed/processor/rows"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -407,7 +408,7 @@ func (f *broadcast) changedRows(ctx context.Context) (t *changes, err error) {
 }
 
 func (f *broadcast) newCollector(ctx context.Context, snap *shard.Snapshot, g *shard.StageView) *collector {
-	return &collector{f: f, ctx: ctx, part: &changes{g: g, name: generationName(snap.State, g),
+	return &collector{f: f, ctx: ctx, mask: rowid.NewMask(g.Spec, g.Secret), part: &changes{g: g, name: generationName(snap.State, g),
 		state: f.describe(snap.State, g, false), bare: f.describe(snap.State, g, true)}}
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
+	"github.com/watershed-db/watershed/processor/rowid"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -24,7 +25,7 @@ func groupedByBuyer(t *testing.T) *plan.Stage {
 
 func TestAKeyWhoseRowsMoveForTheirOrderIsSoughtInAllShards(t *testing.T) {
 	const shards = 8
-	s, err := newSelection(groupedByBuyer(t), &watershedv1.Selection{Key: []*watershedv1.KeyFilter{keyPart("shop", crdt.Text("a"))}})
+	s, err := newSelection(groupedByBuyer(t), rowid.Secret{}, &watershedv1.Selection{Key: []*watershedv1.KeyFilter{keyPart("shop", crdt.Text("a"))}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -53,7 +54,7 @@ func TestAggregatesThatSomeMembersPlaceAreFoundByTheirKey(t *testing.T) {
 		t.Fatal(err)
 	}
 	shop, buyer, all := crdt.Text("a"), crdt.Text("ann"), keyspace.AllShards(1024)
-	s, err := newSelection(j.Last(), &watershedv1.Selection{Key: []*watershedv1.KeyFilter{keyPart("shop", shop), keyPart("buyer", buyer)}})
+	s, err := newSelection(j.Last(), rowid.Secret{}, &watershedv1.Selection{Key: []*watershedv1.KeyFilter{keyPart("shop", shop), keyPart("buyer", buyer)}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rowid"
 )
 
 // One command may change any number of rows. So a broadcast reads them in parts, and only as fast as its watchers take them.
@@ -32,12 +33,13 @@ type collector struct {
 	f     *broadcast
 	ctx   context.Context
 	part  *changes
+	mask  *rowid.Mask
 	bytes int // of its rows
 	// deletes says that any row may be one whose slots have gone.
 	deletes bool
 }
 
-// add takes a row, which nobody may modify afterwards. gone says that it has no slots any more.
+// add takes a row, and gives it its public key. Nobody may modify it afterwards. gone says that it has no slots any more.
 func (c *collector) add(r *job.Row, gone bool) error {
 	if c.bytes >= partBytes || c.bytes >= smallPart && c.f.queued.full() {
 		full := c.part
@@ -45,6 +47,7 @@ func (c *collector) add(r *job.Row, gone bool) error {
 		c.f.tell(c.ctx, full)
 		c.f.awaitWatchers(c.ctx)
 	}
+	r.KeyValues = c.mask.Key(r)
 	c.part.rows, c.bytes = append(c.part.rows, r), c.bytes+r.Size()
 	c.part.vanish = c.part.vanish || gone || c.deletes
 	return c.ctx.Err()

@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rowid"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -46,7 +47,7 @@ func tellWideRows(t *testing.T, queueBytes int, readers ...*reader) (peak int) {
 			}
 		})()
 	}
-	c := &collector{f: f, ctx: t.Context(), part: &changes{g: emptyStage(), state: &watershedv1.ShardState{}}}
+	c := &collector{f: f, ctx: t.Context(), mask: rowid.NewMask(new(plan.Stage), rowid.Secret{}), part: &changes{g: emptyStage(), state: &watershedv1.ShardState{}}}
 	wide := []crdt.Value{crdt.Text(string(make([]byte, wideBytes)))}
 	for i := range wideRows {
 		if err := c.add(&job.Row{Key: fmt.Append(nil, i), End: crdt.MaxTime, Values: wide}, false); err != nil {

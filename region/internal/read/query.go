@@ -77,7 +77,7 @@ func newQuery(v view, scan *watershedv1.ScanRequest) (*query, error) {
 	if err := readable(g); err != nil {
 		return nil, err
 	}
-	sel, err := newSelection(g.Spec, scan.GetSelection())
+	sel, err := newSelection(g.Spec, g.Secret, scan.GetSelection())
 	if err != nil {
 		return nil, err
 	}

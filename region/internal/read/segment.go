@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/processor/flush"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rowid"
 	"github.com/watershed-db/watershed/processor/rows"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/answer"
@@ -87,7 +88,8 @@ func (x *segment) rowsIn(snap *shard.Snapshot, g *shard.StageView, span job.Span
 	})
 }
 
-// read calls each with a shard's rows in a span. If the selection names its keys, it reads no others. It fails at a withheld row.
+// read calls each with a shard's rows in a span, which have their public keys. If the selection names its keys, it reads no others.
+// It fails at a withheld row.
 func (x *segment) read(snap *shard.Snapshot, g *shard.StageView, span job.Span, each func(*job.Row) error) error {
 	var withheld error
 	view := *g
@@ -102,10 +104,24 @@ func (x *segment) read(snap *shard.Snapshot, g *shard.StageView, span job.Span, 
 }
 
 func (x *segment) readAll(snap *shard.Snapshot, g *shard.StageView, span job.Span, each func(*job.Row) error) error {
+	each = masking(g, each)
 	if x.keys == nil {
 		return snap.Rows(g, span, each)
 	}
 	return snap.RowsOfKeys(g, x.keys, span, each)
+}
+
+// masking returns what calls each with a row under its public key.
+func masking(g *shard.StageView, each func(*job.Row) error) func(*job.Row) error {
+	if !g.Spec.Opaque {
+		return each
+	}
+	mask, public := rowid.NewMask(g.Spec, g.Secret), new(job.Row)
+	return func(r *job.Row) error {
+		*public = *r // the maker uses the values of its row again
+		public.KeyValues = mask.Key(r)
+		return each(public)
+	}
 }
 
 // wanted returns the points that a client has seen, as sources of the segment's generation. They may be another generation's, so

@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rowid"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/router"
@@ -62,7 +63,7 @@ func TestAKeyThatSpellsANumberReadsNoOtherKeys(t *testing.T) {
 	snap, err := m.Snapshot()
 	must(err)
 	defer snap.Close()
-	sel, err := newSelection(j.Stage(), &watershedv1.Selection{Key: []*watershedv1.KeyFilter{keyPart("zone", crdt.Text("7"))}})
+	sel, err := newSelection(j.Stage(), rowid.Secret{}, &watershedv1.Selection{Key: []*watershedv1.KeyFilter{keyPart("zone", crdt.Text("7"))}})
 	must(err)
 	var read []byte
 	must((&segment{selection: *sel}).read(snap, snap.Generation(id).First(), job.Everything(), func(r *job.Row) error {

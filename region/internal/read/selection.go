@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/processor/apivalue"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rowid"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/shard"
@@ -36,7 +37,7 @@ type selection struct {
 	from, to int64
 	// endsAfter bounds their window ends. It is nil without a bound.
 	endsAfter *int64
-	// allowed holds the allowed values of each part of the key, or nil for any.
+	// allowed holds the allowed values of each part of the public key, or nil for any.
 	allowed [][]crdt.Value
 	// keys are the only keys that can match, encoded and sorted, if the request gives every part of the key. Otherwise it is
 	// nil. The keys of a select lack `row`, unless that is all they have.
@@ -44,9 +45,10 @@ type selection struct {
 	seen []*watershedv1.SourcePoint
 }
 
-func newSelection(stage *plan.Stage, in *watershedv1.Selection) (*selection, error) {
+func newSelection(stage *plan.Stage, secret rowid.Secret, in *watershedv1.Selection) (*selection, error) {
+	public := stage.Public()
 	s := &selection{
-		spec: stage, closed: in.GetClosed(), from: crdt.MinTime, to: crdt.MaxTime, allowed: make([][]crdt.Value, len(stage.Key)),
+		spec: stage, closed: in.GetClosed(), from: crdt.MinTime, to: crdt.MaxTime, allowed: make([][]crdt.Value, len(public.Key)),
 		local: in.GetConsistency() == watershedv1.Consistency_CONSISTENCY_LOCAL && in.GetComplete() == nil,
 		seen:  in.GetSeen(), omitPoints: in.GetOmitPoints(), endsAfter: in.EndsAfterMs,
 	}
@@ -60,10 +62,10 @@ func newSelection(stage *plan.Stage, in *watershedv1.Selection) (*selection, err
 		return nil, status.Errorf(codes.InvalidArgument, "the read request asks to wait for %d partition offsets, and the limit is %d: give fewer", len(s.seen), MaxSeen)
 	}
 	for _, f := range in.GetKey() {
-		i := slices.Index(stage.Key, f.GetName())
+		i := slices.Index(public.Key, f.GetName())
 		if i < 0 {
 			return nil, status.Errorf(codes.InvalidArgument, "%q is not part of the key of job %s, which has %q",
-				f.GetName(), stage.Plan.Name, stage.Key)
+				f.GetName(), stage.Plan.Name, public.Key)
 		}
 		if s.allowed[i] != nil {
 			return nil, status.Errorf(codes.InvalidArgument, "the key column %s is given more than once in the filter", f.GetName())
@@ -72,9 +74,9 @@ func newSelection(stage *plan.Stage, in *watershedv1.Selection) (*selection, err
 		if err != nil {
 			return nil, status.Errorf(codes.InvalidArgument, "the key's %s: %v", f.GetName(), err)
 		}
-		s.allowed[i] = filterValues(v, f.GetExact(), stage.KeyColumns()[i].Type)
+		s.allowed[i] = filterValues(v, f.GetExact(), public.KeyColumns()[i].Type)
 	}
-	s.keys = s.enumerate()
+	s.keys = s.enumerate(s.allowedInState(secret))
 	return s, nil
 }
 
@@ -115,9 +117,29 @@ func filterValues(v crdt.Value, exact bool, column job.RowType) []crdt.Value {
 	return out
 }
 
+// allowedInState is allowed for the parts of the key that shards store.
+func (s *selection) allowedInState(secret rowid.Secret) [][]crdt.Value {
+	if !s.spec.Opaque {
+		return s.allowed
+	}
+	allowed := make([][]crdt.Value, len(s.spec.Key))
+	ids := s.allowed[len(s.allowed)-1]
+	if ids == nil {
+		for i, member := range s.spec.ShownMembers() {
+			allowed[member] = s.allowed[i]
+		}
+		return allowed
+	}
+	key, err := s.spec.DecodeKey(rowid.NewMask(s.spec, secret).Reveal(ids[0].AppendKey(nil)))
+	if err != nil { // no row has that id, so any key will do
+		key = make([]crdt.Value, len(allowed))
+	}
+	return lists.Map(key, func(v crdt.Value) []crdt.Value { return []crdt.Value{v} })
+}
+
 // enumerate returns all keys that can match, or nil if a part of the key is not given or there are too many.
-func (s *selection) enumerate() [][]byte {
-	keys, allowed := [][]byte{nil}, s.allowed
+func (s *selection) enumerate(allowed [][]crdt.Value) [][]byte {
+	keys := [][]byte{nil}
 	if answer.Selects(s.spec) && len(allowed) > 1 {
 		allowed = allowed[:len(allowed)-1]
 	}
@@ -139,7 +161,7 @@ func (s *selection) enumerate() [][]byte {
 
 // shards lists the shards that may have matching rows.
 func (s *selection) shards(of keyspace.ShardRange) []keyspace.ShardID {
-	if s.keys == nil || (s.spec.GroupsRows() && len(s.allowed) > 1) {
+	if s.keys == nil || (s.spec.GroupsRows() && len(s.spec.Key) > 1) {
 		return of.IDs()
 	}
 	out := lists.Map(s.keys, func(k []byte) keyspace.ShardID { return of.Of(s.homeOf(k)) })
@@ -159,7 +181,7 @@ func (s *selection) homeOf(key []byte) []byte {
 	if placed := holder.Keys().Placed; placed != 0 {
 		return placed.Of(key)
 	}
-	if len(s.allowed) > 1 { // it lacks a select's `row`
+	if len(s.spec.Key) > 1 { // it lacks a select's `row`
 		return key
 	}
 	if s.spec.Stored != nil && holder.Keys().Grouped { // all records share the empty key

@@ -16,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/apivalue"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rowid"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/shard"
@@ -31,7 +32,7 @@ func keyPart(name string, v crdt.Value) *watershedv1.KeyFilter {
 
 func mustSelect(t *testing.T, in *watershedv1.Selection) *selection {
 	t.Helper()
-	s, err := newSelection(minutes.Stage(), in)
+	s, err := newSelection(minutes.Stage(), rowid.Secret{}, in)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,7 +49,7 @@ func TestWrongSelectionsAreRefused(t *testing.T) {
 		"more than 64 bits":             {Key: []*watershedv1.KeyFilter{keyPart("zone", crdt.Big("99999999999999999999"))}},
 		"the limit is":                  {Seen: make([]*watershedv1.SourcePoint, MaxSeen+1)},
 	} {
-		if _, err := newSelection(minutes.Stage(), in); status.Code(err) != codes.InvalidArgument || !strings.Contains(err.Error(), says) {
+		if _, err := newSelection(minutes.Stage(), rowid.Secret{}, in); status.Code(err) != codes.InvalidArgument || !strings.Contains(err.Error(), says) {
 			t.Errorf("got %v, want InvalidArgument that says %s", err, says)
 		}
 	}
@@ -84,7 +85,7 @@ func TestADecimalSelectsItsKeyByAllDigits(t *testing.T) {
 		key, _ := crdt.ParseDecimal(digits)
 		other, _ := crdt.ParseDecimal(next)
 		for _, filter := range []*watershedv1.Value{apivalue.Of(key), {Decimal: digits}, apivalue.Of(crdt.Text(digits))} {
-			s, err := newSelection(j.Stage(), &watershedv1.Selection{Key: []*watershedv1.KeyFilter{{Name: "id", Value: filter}}})
+			s, err := newSelection(j.Stage(), rowid.Secret{}, &watershedv1.Selection{Key: []*watershedv1.KeyFilter{{Name: "id", Value: filter}}})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -21,6 +21,7 @@ type member struct {
 }
 
 func newShape(from, to *plan.Stage) *shape {
+	from, to = from.Public(), to.Public()
 	if slices.Equal(from.KeyColumns(), to.KeyColumns()) && slices.Equal(from.ValueColumns(), to.ValueColumns()) {
 		return nil
 	}

@@ -38,7 +38,7 @@ func (s *Server) Get(ctx context.Context, in *watershedv1.GetRequest) (out *wate
 func (s *Server) get(ctx context.Context, q *query, by time.Time) (*watershedv1.GetResponse, error) {
 	if q.sel.keys == nil {
 		return nil, status.Errorf(codes.InvalidArgument, "Get requires a value for every key column of job %s: %q", q.sel.spec.Plan.Name,
-			q.sel.spec.Key)
+			q.sel.spec.Public().Key)
 	}
 	if err := s.awaitComplete(ctx, q, by); err != nil {
 		return nil, err

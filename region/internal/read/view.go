@@ -177,7 +177,7 @@ func selectsNoWindow(s *watershedv1.Selection) bool {
 
 // columns returns the columns of an answer, which for a regional job say whose rows it has.
 func (s *Server) columns(q *query) *watershedv1.Columns {
-	columns := answer.Columns(q.sel.spec)
+	columns := answer.PublicColumns(q.sel.spec)
 	if q.serving().Regional() {
 		columns.Region = s.o.Region
 	}

@@ -3,6 +3,7 @@ package read
 import (
 	"google.golang.org/grpc/codes"
 
+	"github.com/watershed-db/watershed/processor/rowid"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/shard"
@@ -34,8 +35,11 @@ func (x *segment) checkRow(g *shard.StageView, row rows.Withheld) error {
 		return nil
 	}
 	if x.shape == nil && g.Spec.Computed == nil {
-		if values, err := g.Spec.DecodeKey(row.Key); err == nil && len(values) == len(g.Spec.Key) && !x.wantsKey(&rows.Row{KeyValues: values}) {
-			return nil
+		if values, err := g.Spec.DecodeKey(row.Key); err == nil && len(values) == len(g.Spec.Key) {
+			public := rowid.NewMask(g.Spec, g.Secret).Key(&rows.Row{Key: row.Key, KeyValues: values})
+			if !x.wantsKey(&rows.Row{KeyValues: public}) {
+				return nil
+			}
 		}
 	}
 	return errWithheld(g, row.Limit)

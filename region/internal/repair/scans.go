@@ -78,6 +78,14 @@ type reader struct {
 
 // Open opens a target without reading it.
 func (s *Scans) Open(ctx context.Context, spec emit.Spec) (emit.Target, error) {
+	target, err := s.open(ctx, spec)
+	if err != nil {
+		return nil, err
+	}
+	return masked{target, spec}, nil
+}
+
+func (s *Scans) open(ctx context.Context, spec emit.Spec) (emit.Target, error) {
 	readable, ok := s.sinks.(emit.Readable)
 	if !ok {
 		return nil, emit.ErrUnreadable
@@ -186,20 +194,23 @@ func (s *Scans) read(ctx context.Context, x *scan) error {
 	s.mu.Lock()
 	x.begun = true
 	s.mu.Unlock()
-	target, err := s.Open(ctx, x.spec)
+	target, err := s.open(ctx, x.spec)
 	if err != nil {
 		return err
 	}
-	x.target = target
+	x.target = masked{target, x.spec}
+	mask := x.spec.Mask()
 	keys := x.spec.Stage.Keys()
 	global := x.spec.Stage.Window.Kind == keyspace.Global
 	pass := func(h *emit.Held) error {
+		version := *h // the driver may use its key's memory again
+		version.Key = mask.Reveal(h.Key)
 		switch {
 		case emit.IsSweep(&h.Row):
 			x.passSweep(h, global)
-		case h.Global() == global && len(h.Key) <= keyspace.MaxUserKey:
-			for _, r := range x.readers[keyspace.ShardOf(keys.HomeOf(h.Key), x.spec.Shards)] {
-				r.passVersion(h)
+		case h.Global() == global && len(version.Key) <= keyspace.MaxUserKey && isKeyOf(x.spec.Stage, version.Key):
+			for _, r := range x.readers[keyspace.ShardOf(keys.HomeOf(version.Key), x.spec.Shards)] {
+				r.passVersion(&version)
 			}
 		}
 		return ctx.Err()

@@ -3,6 +3,7 @@
 package sharing
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -117,7 +118,7 @@ func (f Files) Apply(id crdt.GenerationID, j *plan.Plan) error {
 	return nil
 }
 
-// SinkSiblings returns the last stages of the other generations that write to the sink of a generation's outlet.
+// SinkSiblings returns the public last stages of the other generations that write to the sink of a generation's outlet.
 func (f Files) SinkSiblings(id crdt.GenerationID, outlet string) (stages []*plan.Stage) {
 	sink, _ := f.Sink(id, outlet)
 	for _, g := range f.Generations {
@@ -125,7 +126,7 @@ func (f Files) SinkSiblings(id crdt.GenerationID, outlet string) (stages []*plan
 			continue
 		}
 		if other := f.Of(g.ID); other != nil && slices.Contains(outletsOf(other), outlet) {
-			stages = append(stages, other.Last())
+			stages = append(stages, other.Last().Public())
 		}
 	}
 	return stages
@@ -170,7 +171,7 @@ func misfit(j, other *plan.Plan, outlet string, correction bool) string {
 		}
 	}
 	sink := j.Emit.SinksOf(outlet)[0]
-	if why := sinks.Misfit(sink, other.Emit.SinksOf(outlet)[0], j.Last().Key, other.Last().Key); why != "" {
+	if why := sinks.Misfit(sink, other.Emit.SinksOf(outlet)[0], j.Last().Public().Key, other.Last().Public().Key); why != "" {
 		return why
 	}
 	if correction && !slices.Equal(j.Last().KeyColumns(), other.Last().KeyColumns()) {
@@ -191,6 +192,11 @@ func Rekeyed(sink job.Sink, j, other *plan.Plan) string {
 	for _, before := range other.Emit.Sinks {
 		if why := sinks.Rekeyed(sink, before, sameZone && mine == theirs); why != "" {
 			return why
+		}
+		if sink.Kind() == before.Kind() && sink.Target() == before.Target() {
+			if why := cmp.Or(remasked(sink, j, other), unquoted(sink, before, j, other)); why != "" {
+				return why
+			}
 		}
 		// The order of its members chooses a row's shard, and the records of two shards have no order.
 		flat := sinks.TraitsOf(sink).Flat

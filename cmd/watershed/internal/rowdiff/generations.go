@@ -163,6 +163,8 @@ func (d *Diff) incomparable() string {
 	switch {
 	case !slices.Equal(a.GetKey(), b.GetKey()):
 		return fmt.Sprintf("%s has the key %v, and %s has %v", d.Old.Name, a.GetKey(), d.New.Name, b.GetKey())
+	case a.GetOpaque() != b.GetOpaque():
+		return "only one of them gives its rows opaque ids"
 	case a.GetGlobal() != b.GetGlobal():
 		return "only one of them has a global window"
 	}

@@ -67,6 +67,9 @@ func Compare(old, next Scan, w Windows, samples int) (*Result, error) {
 	r := &Result{Differ: map[Kind]int64{}, Columns: common(old.Columns().GetValues(), next.Columns().GetValues())}
 	a, b := &cursor{scan: old, windows: w}, &cursor{scan: next, windows: w}
 	err := errors.Join(a.next(), b.next())
+	if err == nil && next.Columns().GetOpaque() {
+		return r, r.pairOpaque(a, b, samples)
+	}
 	for err == nil && (a.row != nil || b.row != nil) {
 		switch order := a.compare(b.place); {
 		case order < 0:
@@ -165,7 +168,7 @@ func (c *cursor) next() (err error) {
 		}
 		// Around a cutover, two generations may give one name to records of different topics.
 		twin := before.row != nil && before.row.GetGeneration() != p.row.GetGeneration() && before.compare(p) == 0
-		if before.row != nil && before.compare(p) >= 0 && !twin {
+		if before.row != nil && before.compare(p) >= 0 && !twin && !c.scan.Columns().GetOpaque() {
 			return ErrOrder
 		}
 		c.place = p

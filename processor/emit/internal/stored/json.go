@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // JSON reads rows from their JSON, one after another. It is not safe for concurrent use.
@@ -102,14 +103,14 @@ func Member(row []byte, name string) (v crdt.Value) {
 func appendName(b []byte, name string) []byte { return append(append(append(b, 0), name...), 0) }
 
 // ExpectJSON implements emit.Target.Expect for a target that keeps the JSON of every row.
-func ExpectJSON(stage *plan.Stage, rows []job.Row) []emit.Expected {
-	columns := stage.ValueColumns()
-	expected := make([]emit.Expected, len(rows))
+func ExpectJSON(stage *plan.Stage, all []job.Row) []emit.Expected {
+	columns, printer := stage.ValueColumns(), rows.NewJSON(stage)
+	expected := make([]emit.Expected, len(all))
 	var values []byte
-	for i := range rows {
+	for i := range all {
 		values = values[:0]
-		for at, v := range rows[i].Values {
-			values = v.AppendJSON(appendName(values, columns[at].Name))
+		for at, v := range all[i].Values {
+			values = printer.AppendValue(appendName(values, columns[at].Name), at, v)
 		}
 		expected[i] = emit.Expected{Sum: Sum(values), Kept: true}
 	}

@@ -196,10 +196,17 @@ class Columns(_message.Message):
     GLOBAL_FIELD_NUMBER: _builtins.int
     SELECTED_FIELD_NUMBER: _builtins.int
     REGION_FIELD_NUMBER: _builtins.int
+    OWN_FIELD_NUMBER: _builtins.int
+    OPAQUE_FIELD_NUMBER: _builtins.int
+    HIDES_KEY_FIELD_NUMBER: _builtins.int
     selected: _builtins.bool
     """the rows come from a select: the key's last member is `row`, which Get does not need"""
     region: _builtins.str
     """in Get, Scan and Watch of a regional job: the region whose rows these are"""
+    opaque: _builtins.bool
+    """the key's last member is `row`, an id that identifies a row within its window, and does not tell its order"""
+    hides_key: _builtins.bool
+    """the job is keyed by columns that it does not show, so Get needs that id"""
     @_builtins.property
     def key(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
@@ -212,6 +219,12 @@ class Columns(_message.Message):
     def value_types(self) -> _containers.RepeatedCompositeFieldContainer[Global___ColumnType]:
         """one for each name in values"""
 
+    @_builtins.property
+    def own(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """The columns that the job's author has selected, in their order: some of key, values, window_start and window_end. SELECT * gives
+        these. It is empty for an earlier stage or a stored input.
+        """
+
     def __init__(
         self,
         *,
@@ -221,10 +234,13 @@ class Columns(_message.Message):
         value_types: _abc.Iterable[Global___ColumnType] | None = ...,
         selected: _builtins.bool = ...,
         region: _builtins.str = ...,
+        own: _abc.Iterable[_builtins.str] | None = ...,
+        opaque: _builtins.bool = ...,
+        hides_key: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["global", b"global", "key", b"key", "key_types", b"key_types", "region", b"region", "selected", b"selected", "value_types", b"value_types", "values", b"values"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["global", b"global", "hides_key", b"hides_key", "key", b"key", "key_types", b"key_types", "opaque", b"opaque", "own", b"own", "region", b"region", "selected", b"selected", "value_types", b"value_types", "values", b"values"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rowid"
 )
 
 // EntryOp says what a registry entry did.
@@ -58,6 +59,7 @@ type Entry struct {
 	Meaning    [32]byte
 	Pinned     []job.Pinned
 	Tag        Tag
+	Secret     rowid.Secret
 	Lineage    *Lineage // of the job from this entry on; nil if that stays as it is
 }
 
@@ -158,6 +160,7 @@ func (e Entry) AppendTo(b []byte) []byte {
 		return AppendTable(b, e.Table)
 	}
 	b = AppendPins(append(b, e.Meaning[:]...), e.Pinned)
+	b = AppendSecret(b, e.Pinned, e.Secret)
 	if e.Tag != (Tag{}) {
 		b = append(b, e.Tag[:]...)
 	}
@@ -190,6 +193,7 @@ func (r *Reader) Entry() (e Entry) {
 		return e
 	}
 	e.Meaning, e.Pinned = r.Take32(), r.Pins()
+	e.Secret = r.Secret(e.Pinned)
 	if hasTag {
 		e.Tag = r.Tag()
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rowid"
 )
 
 // Tag is the random part of the names that a job's transactions and consumer groups have in Kafka. Without it two
@@ -83,17 +84,19 @@ type JobApply struct {
 	File    []byte
 	Meaning [32]byte
 	Pinned  []job.Pinned
+	Secret  rowid.Secret // drawn by Prepare
 }
 
 func (c *JobApply) AppendBody(b []byte) []byte {
 	b = wire.AppendBytes(binary.AppendUvarint(b, c.Epoch), c.Name)
 	b = append(wire.AppendBytes(b, c.File), c.Meaning[:]...)
-	return AppendPins(b, c.Pinned)
+	return AppendSecret(AppendPins(b, c.Pinned), c.Pinned, c.Secret)
 }
 
 func (c *JobApply) ReadBody(r *Reader) {
 	c.Epoch, c.Name, c.File = r.Uvarint(), r.Text(MaxName), r.Bytes(MaxFile)
 	c.Meaning, c.Pinned = r.Take32(), r.Pins()
+	c.Secret = r.Secret(c.Pinned)
 }
 
 // Pins implements Pinning.
@@ -106,7 +109,7 @@ func (c *JobApply) HasStart() bool {
 	})
 }
 
-// Prepare checks the job's file, and draws its tag if the format in force has tags.
+// Prepare checks the job's file, and draws its tag and its secret if the format in force has those.
 func (c *JobApply) Prepare(o Owner) (Command, error) {
 	j, err := job.Load(c.Name, c.File, c.Pinned)
 	if err != nil || j.Name != c.Name || j.Meaning() != c.Meaning {
@@ -118,7 +121,7 @@ func (c *JobApply) Prepare(o Owner) (Command, error) {
 	}
 	withTag := &JobApplyTagged{JobApply: *c}
 	_, err = io.ReadFull(o.Random, withTag.Tag[:])
-	return withTag, err
+	return withTag, errors.Join(err, withTag.drawSecret(o))
 }
 
 // Raise implements Command.
@@ -137,7 +140,7 @@ func (c *JobApply) entry(r *Registry, d Deployment, tag Tag) (Entry, error) {
 	case !ok && c.HasStart():
 		return Entry{}, ErrNeedsStart
 	case !ok:
-		e.Pinned = r.place(c.Name, c.Pinned, d.Shards)
+		e.Pinned, e.Secret = r.place(c.Name, c.Pinned, d.Shards), r.secretFor(c.Name, c)
 		return e, nil
 	case live.Meaning != c.Meaning:
 		return live, errors.New("a job with this name is already running with different settings that affect its results: change it with watershed job replay, or use another name")
@@ -152,6 +155,7 @@ func (c *JobApply) entry(r *Registry, d Deployment, tag Tag) (Entry, error) {
 	}
 	e.Pinned = job.WithEdition(e.Pinned, job.HasEdition(c.Pinned))
 	e.Tag = live.Tag
+	e.Secret = live.Secret
 	return e, nil
 }
 

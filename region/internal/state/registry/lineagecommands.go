@@ -89,7 +89,7 @@ func (c *JobBegin) ReadBody(r *Reader) {
 	c.Lineage = r.Lineage()
 }
 
-// Prepare checks the job's file, and draws its tag.
+// Prepare checks the job's file, and draws its tag and its secret.
 func (c *JobBegin) Prepare(o Owner) (Command, error) {
 	j, err := job.Load(c.Name, c.File, c.Pinned)
 	if err != nil || j.Name != c.Lineage.Job || j.Meaning() != c.Meaning {
@@ -97,7 +97,7 @@ func (c *JobBegin) Prepare(o Owner) (Command, error) {
 	}
 	c.Epoch = o.Epoch
 	_, err = io.ReadFull(o.Random, c.Tag[:])
-	return c, err
+	return c, errors.Join(err, c.drawSecret(o))
 }
 
 // Entry implements Command.
@@ -129,6 +129,7 @@ func (c *JobBegin) Entry(r *Registry, d Deployment) (Entry, error) {
 	}
 	e.Name, e.File, e.Meaning, e.Tag, e.Lineage = c.Name, bytes.Clone(c.File), c.Meaning, c.Tag, &next
 	e.Pinned = r.place(next.Job, c.Pinned, d.Shards)
+	e.Secret = r.secretFor(next.Job, &c.JobApply)
 	if !runs && next.Copying() {
 		if err := r.followUpstream(&e); err != nil {
 			return Entry{}, err

@@ -173,6 +173,7 @@ func (r *Registry) ending(live Entry, epoch uint64, op EntryOp) Entry {
 	e := r.Next(epoch, op)
 	e.Generation, e.Name, e.Table = live.Generation, live.Name, live.Table
 	e.Meaning, e.Pinned, e.Tag, e.Lineage = live.Meaning, live.Pinned, live.Tag, live.Lineage
+	e.Secret = live.Secret
 	return e
 }
 

@@ -15,11 +15,13 @@ import (
 	"github.com/watershed-db/watershed/processor/encode"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/output"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/sqljob"
 )
 
 // printRows prints all rows of a run and returns their number.
-func printRows(ctx context.Context, j *job.Job, r runResult, stdout io.Writer, f output.Format) (rows uint64, err error) {
+func printRows(ctx context.Context, j *job.Job, r runResult, stdout io.Writer, f output.Format) (count uint64, err error) {
 	printer := jsonPrinter
 	if r.flat != nil {
 		printer = r.flatPrinter
@@ -28,7 +30,7 @@ func printRows(ctx context.Context, j *job.Job, r runResult, stdout io.Writer, f
 	}
 	add, end := printer(j, stdout, f)
 	err = r.rows(func(row *job.Row) error {
-		if rows++; rows%1024 == 0 && ctx.Err() != nil {
+		if count++; count%1024 == 0 && ctx.Err() != nil {
 			return ctx.Err()
 		}
 		return add(row)
@@ -39,7 +41,7 @@ func printRows(ctx context.Context, j *job.Job, r runResult, stdout io.Writer, f
 	if err != nil && !errors.Is(err, bounded.ErrMemory) {
 		err = fmt.Errorf("print rows: %w", err)
 	}
-	return rows, err
+	return count, err
 }
 
 // jsonPrinter prints rows as objects: one on each line, or in an array.
@@ -50,11 +52,13 @@ func jsonPrinter(j *job.Job, stdout io.Writer, f output.Format) (add func(*job.R
 		begin, between, last = "[", ",\n", "]\n"
 	}
 	line, empty := []byte(begin), true
+	key := shownKeyOf(j.Stage())
+	printer := rows.NewJSON(j.Stage().Public()).WithoutDocuments()
 	add = func(row *job.Row) error {
 		if !empty {
 			line = append(line, between...)
 		}
-		line = j.AppendRow(line, row, false)
+		line = printer.AppendRow(line, key.of(row), false)
 		_, err := w.Write(line)
 		line, empty = line[:0], false
 		return err
@@ -94,7 +98,8 @@ func columnPrinter(j *job.Job, stdout io.Writer, f output.Format) (add func(*job
 		names = nil
 	}
 	times := len(names)
-	for _, c := range slices.Concat(j.KeyColumns(), j.ValueColumns()) {
+	key := shownKeyOf(j.Stage())
+	for _, c := range slices.Concat(key.columns, j.ValueColumns()) {
 		names = append(names, c.Name)
 	}
 	p := output.NewValues(stdout, f, names)
@@ -104,7 +109,36 @@ func columnPrinter(j *job.Job, stdout io.Writer, f output.Format) (add func(*job
 		if !row.Global() {
 			bounds = [2]crdt.Value{output.Bound(row.Start), output.Bound(row.End)}
 		}
-		values = append(append(append(values[:0], bounds[:times]...), row.KeyValues...), row.Values...)
+		values = append(append(append(values[:0], bounds[:times]...), key.of(row).KeyValues...), row.Values...)
 		return p.Add(values)
 	}, p.Close
+}
+
+// shownKey is the public key of a stage's rows without their opaque ids. A run has no secret to make those of, and retracts no row.
+type shownKey struct {
+	stage   *plan.Stage
+	columns []job.RowColumn
+	row     job.Row
+}
+
+func shownKeyOf(stage *plan.Stage) *shownKey {
+	k := &shownKey{stage: stage, columns: stage.Public().KeyColumns()}
+	if stage.Opaque {
+		k.columns = k.columns[:len(k.columns)-1]
+	}
+	return k
+}
+
+// of returns a row with that key. It is valid until the next call.
+func (k *shownKey) of(row *job.Row) *job.Row {
+	if !k.stage.Opaque {
+		return row
+	}
+	values := k.row.KeyValues[:0]
+	for _, member := range k.stage.ShownMembers() {
+		values = append(values, row.KeyValues[member])
+	}
+	k.row = *row
+	k.row.KeyValues = values
+	return &k.row
 }

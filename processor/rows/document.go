@@ -1,4 +1,4 @@
-package encode
+package rows
 
 import (
 	"github.com/watershed-db/watershed/crdt"

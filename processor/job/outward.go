@@ -1,0 +1,103 @@
+package job
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/plan"
+)
+
+// outwardMembers are the members of a file that make its plan.Outward.
+var outwardMembers = []string{"hide", "row_keys", "documents", "json_columns"}
+
+// outward reads how the job's rows look to sinks and readers. It follows the last stage, which may be a hidden one.
+func (p *parser) outward(m map[string]strict.Pair) {
+	j := p.job
+	j.outward.PlainKeys = p.choice(m["row_keys"], "row_keys", "opaque", "plain") == "plain"
+	j.outward.JSONColumns = p.choice(m["json_columns"], "json_columns", sinks.JSONAsDocument, sinks.JSONAsText)
+	for _, name := range outwardMembers {
+		if m[name].Given() && m[name].Key.Line > 0 { // else processor/migrate has added it
+			j.saysOutward = true
+		}
+	}
+	switch {
+	case len(p.Errs) > 0:
+	case j.Fold != nil:
+		p.without(m, "a fold", "only the values that its function gives", "hide", "documents")
+	default:
+		p.hide(m["hide"])
+		if d := m["documents"]; d.Given() {
+			j.outward.Documents = sinks.ParseDocuments(sinkField{p, d.Key, "", "documents", d}, sinkColumnsOf(j.ValueColumns()))
+		}
+	}
+}
+
+// hide reads the members of the key that sinks and readers don't get.
+func (p *parser) hide(m strict.Pair) {
+	if !m.Given() {
+		return
+	}
+	j := p.job
+	members := j.KeyNames[:len(j.Inputs[0].Key)]
+	expected := "a list of key columns: " + strings.Join(members, ", ")
+	for _, item := range p.Items(m.Value, "hide", expected) {
+		switch name, ok := p.Text(item, "a part of hide", expected); {
+		case !ok:
+		case !slices.Contains(members, name):
+			p.Fail(item, expected, "hide: unknown key column %q%s", strict.Shorten(name), strict.DidYouMean(name, members))
+		case slices.Contains(j.outward.Hidden, name):
+			p.Fail(item, "each name once", "duplicate %q in hide", name)
+		default:
+			j.outward.Hidden = append(j.outward.Hidden, name)
+		}
+	}
+	shown := slices.Concat(j.shownMembers(), j.valueNames())
+	if j.hidesMembers() && slices.Contains(shown, plan.RowMember) {
+		p.Fail(m.Key, "another name for it", "a column is named %q, which is reserved for the id of rows whose key is hidden", plan.RowMember)
+	}
+}
+
+func (j *Job) hidesMembers() bool { return len(j.outward.Hidden) > 0 && !j.outward.PlainKeys }
+
+// shownMembers returns the members of the key that the file does not hide, without the name of a selected row.
+func (j *Job) shownMembers() []string {
+	return lists.Filter(j.KeyNames[:len(j.Inputs[0].Key)], func(name string) bool { return !slices.Contains(j.outward.Hidden, name) })
+}
+
+// publicKey returns the names in the key of plan.Stage.Public.
+func (j *Job) publicKey() []string {
+	if !j.hidesMembers() {
+		return j.KeyNames
+	}
+	return append(j.shownMembers(), plan.RowMember)
+}
+
+// publicKeyColumns describes those.
+func (j *Job) publicKeyColumns() []RowColumn {
+	columns := j.KeyColumns()
+	if !j.hidesMembers() {
+		return columns
+	}
+	shown := j.shownMembers()
+	columns = lists.Filter(columns, func(c RowColumn) bool { return slices.Contains(shown, c.Name) })
+	return append(columns, RowColumn{Name: plan.RowMember, Type: RowText})
+}
+
+func sinkColumnsOf(columns []RowColumn) []sinks.Column {
+	return lists.Map(columns, func(c RowColumn) sinks.Column {
+		return sinks.Column{Name: c.Name, Type: c.Type.String(), Scale: c.Scale}
+	})
+}
+
+// plainKeyWarnings tells of the columns that row_keys keeps from being hidden.
+func (j *Job) plainKeyWarnings() []string {
+	if !j.outward.PlainKeys || len(j.outward.Hidden) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("sinks and readers get %s, which the job does not select, because it has plain row_keys, as do all jobs from before format 20: "+
+		"set row_keys to opaque, name new targets for sinks that are not flat, and apply the file with --replace", strings.Join(j.outward.Hidden, ", "))}
+}
