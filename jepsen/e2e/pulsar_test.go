@@ -92,3 +92,18 @@ func TestRegionsOnKafkaAndPulsarContinueEachOthersSources(t *testing.T) {
 		return strings.Contains(said, "side_outputs.late needs Kafka, and the log of "+west+" is Pulsar"), said
 	})
 }
+
+func TestAPulsarRegionKeepsSkippedRecords(t *testing.T) {
+	t.Parallel()
+	b, dir := realpulsar.Shared(t), t.TempDir()
+	startDev(t, dir, "--regions", west, "--nodes", "1", "--shards", "1", "--partitions", "1",
+		"--pulsar", west+"="+pulsarOf(b, b.Namespace(t)), "--job", writeJob(t, mixedJob))
+	file := filepath.Join(t.TempDir(), "events.jsonl")
+	noError(t, os.WriteFile(file, []byte(`{"ts":1767225600000,"k":"good"}`+"\n"+`{"ts":1,"k":"late"}`+"\n"+`{"k":"untimed"}`+"\n"), 0o600))
+	must(t, "produce", "events", file, "--data", dir)
+	await(t, settleWithin, "the dead letters", func() (bool, string) {
+		r := watershed(t, nil, "consume", "watershed-rejected", "--headers", "--data", dir)
+		said := string(r.stdout)
+		return strings.Contains(said, "late: ") && strings.Contains(said, "untimed") && !strings.Contains(said, "good"), said + string(r.stderr)
+	})
+}
