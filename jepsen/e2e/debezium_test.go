@@ -28,8 +28,8 @@ var bookConnector = []string{
 	"provide.transaction.metadata=true", "skipped.operations=none", "max.batch.size=64", "max.queue.size=128", "transforms=entries,accounts",
 	"transforms.entries.type=io.debezium.transforms.ByLogicalTableRouter", "transforms.entries.topic.regex=.*entries_.",
 	"transforms.entries.topic.replacement=cdc_entries", "transforms.entries.key.enforce.uniqueness=false",
-	"transforms.accounts.type=org.apache.kafka.connect.transforms.RegexRouter", "transforms.accounts.regex=.*accounts",
-	"transforms.accounts.replacement=accounts",
+	"transforms.accounts.type=org.apache.kafka.connect.transforms.RegexRouter", "transforms.accounts.regex=.*(accounts|other)",
+	"transforms.accounts.replacement=$1",
 }
 
 // capturedBooks is a database whose cents add up to 0 after each transaction, and a region that follows it.
@@ -38,12 +38,13 @@ type capturedBooks struct {
 	t      *testing.T
 	query  func(testing.TB, string) string
 	broker *kgo.Client
+	reader *sqlSession
 }
 
 func openBooks(t *testing.T, flags []string, query func(testing.TB, string) string) *capturedBooks {
 	b := &capturedBooks{t: t, query: query, dev: startDev(t, t.TempDir(), append(flags, "--regions", east, "--nodes", "1", "--shards", "2")...)}
 	b.broker = kafkaOf(t, b.deployment, east)
-	for topic, partitions := range map[string]int32{"accounts": 3, "cdc_entries": 3, "bank.transaction": 1} {
+	for topic, partitions := range map[string]int32{"accounts": 3, "cdc_entries": 3, "other": 1, "bank.transaction": 1} {
 		createTopic(t, b.broker, topic, partitions)
 	}
 	query(t, `CREATE TABLE accounts (id BIGINT PRIMARY KEY, cents BIGINT); CREATE TABLE other (id BIGINT PRIMARY KEY);
@@ -53,6 +54,7 @@ func openBooks(t *testing.T, flags []string, query func(testing.TB, string) stri
 	file := filepath.Join(t.TempDir(), "books.sql")
 	noError(t, os.WriteFile(file, []byte(bookViews), 0o600))
 	b.apply(east, file)
+	b.reader = b.session(east)
 	return b
 }
 
@@ -69,15 +71,15 @@ func (b *capturedBooks) book(table string, first, entries int) {
 // agree waits until both views equal the database. The one with transactions must never show a part of one.
 func (b *capturedBooks) agree(after string) {
 	b.t.Helper()
-	want := "n,weighted,total\n" + strings.ReplaceAll(b.query(b.t, bookTotals), "|", ",")
+	want := b.query(b.t, bookTotals)
 	for _, view := range []string{"whole", "eventual"} {
-		await(b.t, 3*settleWithin, fmt.Sprintf("%s to be %q after %s", view, want, after), func() (bool, string) {
-			r := watershed(b.t, nil, append([]string{"sql", "SELECT n, weighted, total FROM " + view, "--output", "csv"}, b.endpoint(east)...)...)
-			got := strings.TrimSpace(string(r.stdout))
-			if view == "whole" && strings.Contains(got, "\n") && !strings.HasSuffix(got, ",0") && !strings.HasSuffix(got, ",") {
-				b.t.Fatalf("after %s the view shows %q, which was never true", after, got)
+		await(b.t, settleWithin, fmt.Sprintf("%s to be %s after %s", view, want, after), func() (bool, string) {
+			got, err := b.reader.try("SELECT n, weighted, total FROM " + view)
+			got = strings.TrimSpace(got)
+			if _, total, _ := strings.CutLast(got, "|"); view == "whole" && total != "" && total != "0" {
+				b.t.Fatalf("after %s the view shows %s, which was never true", after, got)
 			}
-			return got == want, got + string(r.stderr)
+			return got == want, fmt.Sprint(got, " ", err)
 		})
 	}
 }
