@@ -78,7 +78,7 @@ func TestAMalformedDrillIsRefusedWithLineAndColumn(t *testing.T) {
 		{steps + "  - load: {events: true}\n  - switch: undo\n", `4:13: there is nothing to undo`},
 		{steps + "  - load: {events: true}\n  - switch: {at: soon}\n", `4:18: switch`},
 		{steps + "  - consume: eu-west\n", `3:14: there are no rows to consume`},
-		{steps + "  - load: {events: true}\n  - consume: eu-west\n", `expected emit: {from: every-region} in the load`},
+		{steps + "  - load: {events: true, emit: {from: owner}}\n  - consume: eu-west\n", `expected no from in the emit of the load`},
 		{steps + "  - wait: {until: translated}\n", `3:19: there is no consumer group yet`},
 		{steps + "  - wait: 1s\nexpect: {group_repeats: 0}\n", "4:10: expect.group_repeats can't be told"},
 		{steps + "  - repeat: 2\n", `3:5: a step with repeat lacks "steps"`},

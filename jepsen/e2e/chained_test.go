@@ -12,7 +12,7 @@ const (
 	chainWriter = `name: paid
 sources: [{topic: orders, format: json, time: $timestamp, where: amount > 0}]
 select: {shop: shop, amount: amount}
-emit: {from: every-region, sinks: [{kafka: {topic: paid, form: append}}]}
+emit: {from: every-region, sinks: [{kafka: {topic: paid, form: append, corrections: append}}]}
 `
 	chainReader = `name: %s
 sources: [{topic: paid, format: json, time: $timestamp, key: [shop], aggregates: {total: sum(amount)}}]

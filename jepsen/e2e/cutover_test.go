@@ -68,7 +68,7 @@ func TestAChangedProjectionEmitsEachRecordOnceWhateverItsTime(t *testing.T) {
 	const source = "CREATE SOURCE %s (n INT, ts TIMESTAMP, WATERMARK FOR ts AS ts) WITH (format = 'json');"
 	script := func(query string) string {
 		return fmt.Sprintf(source+"CREATE MATERIALIZED VIEW results AS %s;"+
-			"CREATE SINK FROM results WITH (kafka.topic = 'results', kafka.form = 'append');", "a", query)
+			"CREATE SINK FROM results WITH (kafka.topic = 'results', kafka.form = 'append', kafka.corrections = 'append');", "a", query)
 	}
 	c := startChangingScript(t, script("SELECT n, 1 AS v FROM a"))
 	c.produce(east, "a", 1, -30*time.Minute)

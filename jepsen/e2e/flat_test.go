@@ -26,6 +26,9 @@ CREATE SINK FROM teams WITH (kafka.topic = 'teams', kafka.form = 'append'%s);`
 
 // flatFile writes flatViews for the goals below a number, with further options for the sink of teams.
 func flatFile(t *testing.T, below int, options ...string) string {
+	if options == nil {
+		options = []string{"kafka.corrections = 'append'"}
+	}
 	more := strings.Join(append([]string{""}, options...), ", ")
 	name := filepath.Join(t.TempDir(), "goals.sql")
 	if err := os.WriteFile(name, fmt.Appendf(nil, flatViews, below, more), 0o600); err != nil {

@@ -19,7 +19,7 @@ func TestDiffTellsANewMeaningFromAChangeInPlace(t *testing.T) {
 		{"# [a-z0-9-]+", "", "[]", "[]"},
 		{"zone: UTC", "zone: 'UTC'", "[]", "[]"},
 		// what changes in place
-		{"topic: surge}", "topic: surge2}", "[]", "[emit.sinks]"},
+		{"topic: surge,", "topic: surge2,", "[]", "[emit.sinks]"},
 		{"retention: 1d12h", "retention: 2d", "[]", "[retention]"},
 		{"idle_after: 20s", "idle_after: 21s", "[]", "[sources[0].idle_after]"},
 		{"from: every-region", "from: owner", "[]", "[emit.from]"},

@@ -91,7 +91,7 @@ func TestTheSampleJobParsesToItsSettings(t *testing.T) {
 		t.Errorf("%+v", s)
 	}
 	if got := fmt.Sprint(j.Builtins()); got != "[{aggregate.count() 1} {aggregate.distinct 1} {aggregate.sum 1} {delivery 1} {expression 2} {file 1} {fixed_epoch 1} "+
-		"{format.json 1} {function.geohash 1} {function.max 1} {large_rows 1} {time 2}]" {
+		"{format.json 1} {function.geohash 1} {function.max 1} {large_rows 1} {sink.rules 1} {time 2}]" {
 		t.Error(got)
 	}
 	known := fmt.Sprint(Announced())

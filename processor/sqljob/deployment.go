@@ -69,7 +69,10 @@ func (d Deployment) open(r result) (*File, error) {
 		return f, err
 	}
 	r = d.like(r, f, stored)
-	f, err = r.open()
+	suitsNewJob := isValid(f)
+	if f, err = r.open(); err == nil && suitsNewJob {
+		_, err = f.Plan()
+	}
 	switch {
 	case err != nil:
 		return nil, asRunning(err)

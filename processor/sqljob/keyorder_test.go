@@ -27,7 +27,7 @@ func appended(query string, keys ...string) []byte {
 		case "-":
 			options = ", kafka.form = 'append'"
 		case "rows":
-			options = ""
+			options = ", kafka.form = 'rows'"
 		}
 		text += fmt.Sprintf("CREATE SINK FROM v WITH (kafka.topic = 'out%d'%s);", i, options)
 	}

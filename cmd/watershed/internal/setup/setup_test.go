@@ -329,7 +329,7 @@ func TestTheScriptGrantsARegionsRights(t *testing.T) {
 		"allow d'rill $HOME prefixed us-east.drill- Delete",
 		"allow watershed prefixed --transactional-id watershed-mirror-rides- Write Describe",
 		"allow watershed prefixed watershed-offsets.rides. Read Write DescribeConfigs Create",
-		"allow watershed literal --group * Read",
+		"allow watershed prefixed --group drill- Read",
 		"allow d'rill $HOME prefixed --group drill- Read Delete",
 		"allow mirror literal --group * Describe",
 		"allow mirror prefixed results- Describe",
