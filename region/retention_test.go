@@ -15,6 +15,9 @@ import (
 	"github.com/watershed-db/watershed/region/limit"
 )
 
+// withOnePartition leaves no quiet partition to hold the watermark back.
+func withOnePartition(o *Options) { o.Parts.Logs.(*fakeLogs).partitions.Store(1) }
+
 // awaitHorizon waits until the toy job has dropped the windows up to a time.
 func (c *cluster) awaitHorizon(at int64) {
 	c.t.Helper()
@@ -30,7 +33,7 @@ func (c *cluster) awaitHorizon(at int64) {
 func TestAQueryFailsOnlyIfItReachesRowsThatWereKeptForSinksAndDropped(t *testing.T) {
 	t.Parallel()
 	const day = 24 * 3600 * 1000
-	c := newClustersWith(t, 1, 1, func(*Options) {}, "a")[0]
+	c := newClustersWith(t, 1, 1, withOnePartition, "a")[0]
 	f := c.feed(c.apply(0, toyJob+"retention: delivery\n").Job.Generation, 0)
 	all := toyScan(watershedv1.Consistency_CONSISTENCY_LINEARIZABLE)
 	f.send(0, 10*day, "x")
@@ -60,6 +63,7 @@ func TestAJobThatHasFilledTheDiskCanGetARetention(t *testing.T) {
 	var free atomic.Uint64
 	free.Store(1 << 40)
 	c := newClustersWith(t, 1, 1, func(o *Options) {
+		withOnePartition(o)
 		o.StatFS = func(string) (limit.Space, error) { return limit.Space{Total: 1 << 41, Free: free.Load()}, nil }
 	}, "a")[0]
 	f := c.feed(c.apply(0, toyJob).Job.Generation, 0)
