@@ -46,7 +46,7 @@ func TestAQueryFailsOnlyIfItReachesRowsThatWereKeptForSinksAndDropped(t *testing
 	c.awaitHorizon(12 * day)
 	for range 2 {
 		until(t, "the refusal", func(context.Context) error {
-			if rows, _, err := c.scan(0, all); status.Code(err) != codes.FailedPrecondition || !strings.Contains(err.Error(), "give the job a retention") {
+			if rows, _, err := c.scan(0, all); status.Code(err) != codes.FailedPrecondition || !strings.HasPrefix(status.Convert(err).Message(), "job toy keeps") {
 				return errors.Join(err, errors.New("the rows are "+strings.Join(rows, ", ")))
 			}
 			return nil

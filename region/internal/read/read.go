@@ -167,7 +167,7 @@ func (s *Server) readHere(ctx context.Context, r *replica.Replica, q *query, out
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, snap.Close()) }()
+	defer func() { err = cmp.Or(err, snap.Close()) }() // a status that is wrapped gets its code into its message
 	if err := q.check(snap.State); err != nil {
 		return err
 	}
