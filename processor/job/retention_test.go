@@ -111,9 +111,8 @@ func TestAFoldForgetsNoKeyUnlessItWasStoredSo(t *testing.T) {
 	if f := mustParse(t, file).Fold; f.ForgetAfter != plan.Forever || f.Past != 30*keyspace.Day {
 		t.Errorf("a new fold forgets after %d, and takes timers %d back", f.ForgetAfter, f.Past)
 	}
-	explicit := mustParse(t, strings.Replace(file, "version: 1", "version: 1, forget_after: 30d", 1))
-	if stored := loadStored(t, []byte(file)); stored.Meaning() != explicit.Meaning() {
-		t.Errorf("a stored fold forgets after %d", stored.Fold.ForgetAfter)
+	if f := loadStored(t, []byte(file)).Fold; f.ForgetAfter != 30*keyspace.Day || f.Past != f.ForgetAfter {
+		t.Errorf("a stored fold forgets after %d, and takes timers %d back", f.ForgetAfter, f.Past)
 	}
 }
 
