@@ -72,6 +72,12 @@ func TestAnInvalidChangeStopsItsPartitionUntilItIsSkippedOrTheJobIsChanged(t *te
 
 	update(2, "0.5")
 	stopsAt(3)
-	c.until(east, "job", "apply", file("DOUBLE"), "--replace", "--keep-state")
+	replace := []string{"job", "apply", file("DOUBLE"), "--replace"}
+	const again = "source skip " + east + "/accounts/0 --job credits-v2 --offset 1"
+	if said := in(east, replace...); !strings.Contains(said, again) {
+		t.Fatalf("the replay does not stop at the record that was skipped: %s", said)
+	}
+	c.until(east, strings.Fields(again)...)
+	c.until(east, replace...)
 	has("10", "0.5")
 }

@@ -89,6 +89,8 @@ func (w *watch) see(j *watershedv1.Job, now time.Time) (lines []string, done boo
 		return nil, true, nil
 	case j.GetState() == "paused":
 		return nil, false, fmt.Errorf("%s is paused: resume it with watershed job resume %[1]s", name)
+	case slices.ContainsFunc(j.GetSources(), func(s *watershedv1.JobSource) bool { return s.GetHalt() != nil }):
+		return nil, false, fmt.Errorf("%s can't catch up: %s. Then run this command again", name, why(j))
 	}
 	if left := p.GetRecordsLeft(); left > 0 && (w.least == 0 || left < w.least) {
 		w.least, w.gained = left, now

@@ -23,7 +23,7 @@ type skippedJSON struct {
 func newSourceSkip() *cobra.Command {
 	var in watershedv1.SkipRequest
 	cmd := &cobra.Command{
-		Use:   "skip SOURCE --job JOB --offset OFFSET",
+		Use:   "skip SOURCE",
 		Short: "Resume a partition that stopped at a record which a job can't apply",
 		Long: "Let a job go past the record at which a partition has stopped. An invalid change is written to the topic for rejected\n" +
 			"records, and its row keeps its old values. With a later offset, no record up to that one stops the partition, and the\n" +
