@@ -46,6 +46,9 @@ func copyOf(t *testing.T, j *job.Job, schema, value string) (out string) {
 		t.Fatal(err)
 	}
 	if _, err := r.Read(t.Context()); err != nil {
+		if _, why, stops := strings.Cut(err.Error(), "would stop here: "); stops {
+			return "invalid: " + why
+		}
 		return "fails: " + err.Error()
 	}
 	err = r.Rows(func(row *job.Row) error {
@@ -54,9 +57,6 @@ func copyOf(t *testing.T, j *job.Job, schema, value string) (out string) {
 	})
 	if err != nil {
 		t.Fatal(err)
-	}
-	for _, left := range r.LeftOut() {
-		out += "invalid: " + left.Reason
 	}
 	for _, warning := range r.Warnings() {
 		out += " -- " + strings.TrimPrefix(warning, file+" line 1: ")

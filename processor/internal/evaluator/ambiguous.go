@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/special"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/times"
@@ -66,7 +67,7 @@ func (k *Evaluator) settlePlaceholders(value []byte) error {
 func (k *Evaluator) checkUnit(u plan.FieldUnit) error {
 	const declare = "declare it as TIMESTAMP(3) for milliseconds, as TIMESTAMP(6) without another time.unit for microseconds, or as DATE for days"
 	v := k.row.Values[u.Field]
-	if v.Kind() != crdt.KindInt || k.row.States[u.Field] != decode.Present {
+	if v.Kind() != crdt.KindInt || k.row.States[u.Field] != decode.Present || special.IsInfinite(v.Int()) {
 		return nil
 	}
 	switch name, n := k.input.Fields[u.Field].Name, v.Int(); {

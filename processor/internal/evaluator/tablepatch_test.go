@@ -224,7 +224,12 @@ func TestAFieldThatOnlyTheFilterReadsIsNotStored(t *testing.T) {
 	for _, where := range []string{`x != "secret-b"`, `n > 0 && !(x == "secret-b")`, `x != y`} {
 		for x, want := range map[string]string{"secret-a": "1=2", "secret-b": "1=-"} {
 			v := filteredTable(t, where, "n: n")
-			v.Read("a", updates(`"n":1,"y":"secret-b","x":"`+x+`"`, `"n":2,"y":"secret-b","x":`+toast)...).Want(want)
+			v.Read("a", updates(`"n":1,"y":"secret-b","x":"`+x+`"`, `"n":2,"y":"secret-b","x":`+toast)...)
+			if where != `x != y` {
+				v.Want(want)
+			} else if !lacksValue(v) { // y may have changed, and x is not stored
+				t.Errorf("where %s has an outcome for %s", where, x)
+			}
 			for _, d := range v.Deltas {
 				if strings.Contains(string(d.Cell), "secret") {
 					t.Errorf("where %s stores %q", where, d.Cell)
