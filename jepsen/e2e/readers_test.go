@@ -24,8 +24,10 @@ func TestNoReaderKeepsTheOldDefinitionOfAView(t *testing.T) {
 		return watershed(t, nil, append(append([]string{"job"}, args...), d.endpoint(east)...)...)
 	}
 	s := d.session(east)
+	s.run(source + "CREATE SOURCE others (k TEXT, n INT) WITH (format = 'json')")
+	d.produceLines("others", `{"k":"a","n":100}`)
 	d.produceLines("events", `{"k":"a","n":1}`, `{"k":"a","n":2}`, `{"k":"b","n":4}`, `{"k":"b","n":8}`)
-	s.run(source + "CREATE " + fmt.Sprintf(sums, 0) + total + "CREATE MATERIALIZED VIEW doubled AS SELECT 2 * n AS n FROM total")
+	s.run("CREATE " + fmt.Sprintf(sums, 0) + total + "CREATE MATERIALIZED VIEW doubled AS SELECT 2 * n AS n FROM total")
 	s.awaits("SELECT n FROM doubled", "30\n")
 
 	// A statement replaces the readers too, or nothing.
@@ -44,6 +46,5 @@ func TestNoReaderKeepsTheOldDefinitionOfAView(t *testing.T) {
 	d.inJob(east, "switch", "sums", "--undo", "--force")
 
 	s.run("CREATE OR REPLACE SOURCE events (k TEXT, n INT) WITH (format = 'json', topic = 'others')")
-	d.produceLines("others", `{"k":"a","n":100}`)
 	s.awaits("SELECT n FROM total", "100\n")
 }

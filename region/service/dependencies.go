@@ -81,7 +81,10 @@ func (s *Server) checkReaders(ctx context.Context, to *plan.Plan, in *watershedv
 	if behind == nil || in.GetForce() {
 		return nil
 	}
-	names := lists.Filter(behind, s.grantsOf(ctx).seesJob)
+	names := behind
+	if g := s.grantsOf(ctx); g != nil {
+		names = lists.Filter(behind, g.seesJob)
+	}
 	if hidden := len(behind) - len(names); hidden > 0 {
 		names = append(names, fmt.Sprintf("%d that you may not see", hidden))
 	}

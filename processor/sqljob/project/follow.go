@@ -37,19 +37,19 @@ func (c *Catalog) SQLOf(job string) string {
 
 // Follows compares a job with its version in a later catalog, which was made of the job's own statement after an object was replaced.
 // It reports whether the job's copies have changed. It fails if one of them was the job's own, and has given way to another of its name.
-func (c *Catalog) Follows(job string, replaced *Object, later *Catalog) (changed bool, _ error) {
-	was, now := c.jobs[job], later.jobs[job]
+func (c *Catalog) Follows(name string, replaced *Object, later *Catalog) (changed bool, _ error) {
+	was, now := c.jobs[name], later.jobs[name]
 	if slices.EqualFunc(was.uses, now.uses, (*statement).sameAs) {
 		return false, nil
 	}
 	if dialect.IsScript(was.SQL) {
-		return true, fmt.Errorf("job %s is a script of another engine", job)
+		return true, fmt.Errorf("job %s is a script of another engine", name)
 	}
 	for _, old := range was.uses {
 		next, stays := lists.Find(now.uses, old.declaresLike)
-		if stays && !old.sameAs(next) && !old.runs() && !old.isFromDeclaration() && !old.declaresLike(replaced.statement) {
+		if stays && !old.sameAs(next) && old.kind != job && !old.isFromDeclaration() && !old.declaresLike(replaced.statement) {
 			kind, _ := sql.Created(old.Statement)
-			return true, fmt.Errorf("job %s has come with another %s %s than the deployment's", job, kind, old.name.Text)
+			return true, fmt.Errorf("job %s has come with another %s %s than the deployment's", name, kind, old.name.Text)
 		}
 	}
 	return true, nil
