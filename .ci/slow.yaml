@@ -79,7 +79,7 @@ steps:
     paths: [processor/worker, region/internal/switching, region/peer/copy.go, region/workflow]
   - name: e2e-jobs
     seconds: 160
-    e2e: [compacted, devjobs, expired, graph, history, invalidchange, largecopy, marketplace, now, psql, renamedfield, replace, residency, someregions, stall, start, widerfilter, windows]
+    e2e: [compacted, devjobs, expired, graph, history, invalidchange, largecopy, marketplace, now, psql, readers, renamedfield, replace, residency, someregions, stall, start, widerfilter, windows]
     paths: [processor/inherit, region/internal/ways, processor/sqljob/project, processor/topicscan, region/internal/ddl, examples/marketplace, processor/job, processor/plan, processor/worker, region/coordinator, region/internal/switching, region/internal/feeding, region/upkeep]
   - name: e2e-sinks
     seconds: 200
