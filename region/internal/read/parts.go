@@ -17,7 +17,8 @@ const (
 	// patience is how long a broadcast waits for a watcher to take a part.
 	patience = 5 * time.Second
 	// grace replaces patience while another watcher has nothing to do. It counts for each shard that the slow one reads.
-	grace = 50 * time.Millisecond
+	// On a busy machine a client that keeps up may pause for a good part of it.
+	grace = time.Second
 )
 
 // share is a part of a node's memory. The zero share counts nothing, and is never full.

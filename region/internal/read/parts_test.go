@@ -71,12 +71,12 @@ func TestALargeChangeIsReadOnlyAsFastAsItsSubscriberTakesIt(t *testing.T) {
 
 func TestASlowSubscriberHoldsUpNoOtherAndKeepsToTheNodesBound(t *testing.T) {
 	const queueBytes = 8 << 20
-	for name, takes := range map[string]time.Duration{"slow": time.Second, "stuck": time.Hour} {
+	for name, takes := range map[string]time.Duration{"slow": 3 * time.Second, "stuck": time.Hour} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				fast, slow, began := &reader{takes: time.Millisecond}, &reader{takes: takes}, time.Now()
 				peak := tellWideRows(t, queueBytes, fast, slow)
-				if took := time.Since(began) - patience; fast.rows != wideRows || took > time.Second {
+				if took := time.Since(began) - patience; fast.rows != wideRows || took > 3*grace {
 					t.Errorf("the fast one got %d of %d rows in %v: %v", fast.rows, wideRows, took, fast.mu.err)
 				}
 				if !errors.Is(slow.mu.err, errTooSlow) || peak > queueBytes+minBehind {
@@ -85,6 +85,15 @@ func TestASlowSubscriberHoldsUpNoOtherAndKeepsToTheNodesBound(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestASubscriberThatPausesBrieflyIsNotCutOffForAFasterOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fast, pausing := &reader{}, &reader{takes: 300 * time.Millisecond}
+		if tellWideRows(t, 0, fast, pausing); pausing.rows != wideRows {
+			t.Errorf("it got %d of %d rows: %v", pausing.rows, wideRows, pausing.mu.err)
+		}
+	})
 }
 
 func TestAWatcherOfFewWideRowsThatFallsBehindReadsAllRows(t *testing.T) {
