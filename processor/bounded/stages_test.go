@@ -100,12 +100,12 @@ func TestEveryStageOfALookupAndItsRankingHasItsRowsAtAnyBatchSize(t *testing.T) 
 		"west/orders", order(2, 1, 5, "999") + order(6, 3, 10, "0.1") + order(7, 2, 70, "3"),
 		"east/customers", customer("r", 1, 5, "CH") + customer("r", 2, 5, "FR") + customer("r", 3, 5, "IT") + customer("u", 1, 30, "FR") + customer("d", 3, 40, ""),
 	}
-	// Order 1 is older than the snapshot, order 2 is in both regions, and the customer of order 5 is gone.
+	// Order 1 is older than the snapshot, which holds from the beginning of time. Order 2 is in both regions, and the customer of order 5 is gone.
 	for stage, want := range []string{
-		`[1][null,1.00] [1]["CH",150.10] [2]["FR",20.00] [3]["IT",0.10] [1]["FR",7.50] [3][null,2.00] [2]["FR",3.00]`,
-		`[null][3.00,0] ["CH"][150.10,1] ["FR"][27.50,0] ["IT"][0.10,0] ["FR"][3.00,0]`,
-		`[][[["CH",150.10],["FR",27.50],[null,3.00]]] [][[["FR",3.00]]]`,
-		`[][1,"CH",150.10] [][2,"FR",27.50] [][3,null,3.00] [][1,"FR",3.00]`,
+		`[1]["CH",1.00] [1]["CH",150.10] [2]["FR",20.00] [3]["IT",0.10] [1]["FR",7.50] [3][null,2.00] [2]["FR",3.00]`,
+		`[null][2.00,0] ["CH"][151.10,1] ["FR"][27.50,0] ["IT"][0.10,0] ["FR"][3.00,0]`,
+		`[][[["CH",151.10],["FR",27.50],[null,2.00]]] [][[["FR",3.00]]]`,
+		`[][1,"CH",151.10] [][2,"FR",27.50] [][3,null,2.00] [][1,"FR",3.00]`,
 	} {
 		var first string
 		for i, change := range []func(*Config){

@@ -126,7 +126,7 @@ func TestOtherUsesOfNowAreRejectedAtTheirLine(t *testing.T) {
 
 func TestARunWithNowNeedsATime(t *testing.T) {
 	_, j := mustParse(t, "x.sql", logins+loginsWhere+lastHour)
-	if _, err := bounded.New(bounded.Config{Job: j, RecordTime: log.NoTimestamp}); !strings.Contains(fmt.Sprint(err), "--record-time") {
+	if _, err := bounded.New(bounded.Config{Job: j, RecordTime: log.NoTimestamp}); !strings.Contains(fmt.Sprint(err), "--now") {
 		t.Error(err)
 	}
 }

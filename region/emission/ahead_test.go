@@ -141,7 +141,7 @@ func TestABacklogBelowTheCursorRepeatsNoAppendedRow(t *testing.T) {
 
 func TestWithoutDeliveryRowsThatCanChangeAndOtherSinksWaitForTheWatermark(t *testing.T) {
 	for old, changed := range map[string]string{
-		"columns: {v: int}}],": "unique: v}], retention: 1h,",
+		"columns: {v: int}}],": "unique: v}],",
 		"every-region":         "owner",
 		"append}}":             "append}}, {kafka: {topic: ranked}}",
 	} {

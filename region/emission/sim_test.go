@@ -218,9 +218,9 @@ func newSimWorld(t *testing.T, j simJob, day simDay, sink simSink, seed uint64) 
 	return w
 }
 
-// inRows returns the further options of a topic, with the form rows unless they begin with another.
+// inRows returns the further options of a topic, with the form rows unless they name another.
 func inRows(options string) string {
-	if strings.HasPrefix(options, ", form:") {
+	if strings.Contains(options, " form:") {
 		return options
 	}
 	return ", form: rows" + options

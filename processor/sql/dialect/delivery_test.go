@@ -106,7 +106,7 @@ func TestSinksGetRowsWhenTheirEngineSendsThem(t *testing.T) {
 		{native + nativeSink + "'upsert', kafka.early = true)", "window, early"},
 		{native + nativeSink + "'append', kafka.corrections = 'reject')", "window, once"},
 		{native + onClose + nativeSink + "'append')", "window, once"},
-		{native + "; CREATE SINK FROM v WITH (kafka.topic = 'v')", "window"}, // with bounds as columns this sink is refused
+		{native + "; CREATE SINK FROM v WITH (kafka.topic = 'v', kafka.form = 'rows')", "window"}, // with bounds as columns this sink is refused
 	} {
 		files, jobs, err := open(c.text)
 		if err != nil {

@@ -79,10 +79,10 @@ func TestRisingWaveFindsFieldsInAnyCase(t *testing.T) {
 }
 
 func TestRisingWaveConvertsLessInDebeziumsChanges(t *testing.T) {
-	rows, leftOut := runOn(t, `{"payload":{"op":"c","after":{"ID":1,"n":"7","s":7,"b":1,"j":"{\"a\":2}","d":20513,"ts":1772359507000}}}`+"\n"+`{"op":"c","after":{"id":"2"}}`,
+	rows, leftOut := runOn(t, `{"payload":{"op":"c","after":{"ID":1,"n":"7","s":7,"b":1,"j":"{\"a\":2}","d":20513,"ts":1772359507000}}}`,
 		`CREATE TABLE t (id INT PRIMARY KEY, n INT, s VARCHAR, b BOOLEAN, j JSONB, d DATE, ts TIMESTAMP) WITH (connector = 'kafka', topic = 't') FORMAT DEBEZIUM ENCODE JSON;
 		SELECT id, n, s, b, j ->> 'a' AS a, d::varchar, ts FROM t`)
-	if rows != "(id=1 n=null s=null b=true a=2 d=2026-03-01 ts=10:05:07)" || leftOut == "" {
+	if rows != "(id=1 n=null s=null b=true a=2 d=2026-03-01 ts=10:05:07)" || leftOut != "" {
 		t.Error(rows, leftOut)
 	}
 }

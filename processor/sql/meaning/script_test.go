@@ -3,6 +3,7 @@ package meaning_test
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -73,7 +74,7 @@ func run(t *testing.T, script, file string) (rows []map[string]any, _ error) {
 	must(t, err)
 	_, err = r.Read(t.Context())
 	must(t, err)
-	must(t, r.Rows(func(row *job.Row) error {
+	err = r.Rows(func(row *job.Row) error {
 		var flat map[string]any
 		decoder := json.NewDecoder(bytes.NewReader(j.AppendRow(nil, row, false)))
 		decoder.UseNumber()
@@ -81,6 +82,10 @@ func run(t *testing.T, script, file string) (rows []map[string]any, _ error) {
 		maps.Copy(flat, flat["key"].(map[string]any))
 		rows = append(rows, flat)
 		return nil
-	}))
+	})
+	if errors.Is(err, bounded.ErrWithheld) {
+		return nil, err
+	}
+	must(t, err)
 	return rows, nil
 }

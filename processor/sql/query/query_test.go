@@ -41,7 +41,7 @@ func TestAQueryGivesItsRows(t *testing.T) {
 		`SELECT max_by(country, total), first(shopId), last(shopId) FROM best_countries`:           "CH,1,4",
 		`SELECT topn(shopId, total, 2), collect(country, 2), topk(country, 1) FROM best_countries`: `[1,4],["CH","DE"],[["CH",2]]`,
 		`SELECT round(quantile(shopId, 0.5)), approx_distinct(country) FROM best_countries`:        "2,2",
-		`SELECT DISTINCT row(country, shopId > 1) FROM best_countries ORDER BY 1`:                  `[null,true]; ["CH",false]; ["DE",true]`,
+		`SELECT DISTINCT row(country, shopId > 1) FROM best_countries ORDER BY 1`:                  `["CH",false]; ["DE",true]; [null,true]`,
 	} {
 		if got := answer(sales(nil), text); got != want {
 			t.Errorf("%s\n got %s\nwant %s", text, got, want)

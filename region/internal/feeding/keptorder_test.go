@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	appends = ", emit: {sinks: [{kafka: {topic: out, form: append}}]}"
+	appends = ", emit: {sinks: [{kafka: {topic: out, form: append, corrections: append}}]}"
 	// byGroup keeps the first record of each k and g.
 	byGroup = `{sources: [{topic: a, format: json, time: {field: ts, unit: ms}, key: [k, g], aggregates: {v: first(v)}}], window: {global: true}}`
 )

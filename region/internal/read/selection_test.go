@@ -174,6 +174,7 @@ func TestColumnsHaveTheirTypesAndSayWhetherTheWindowIsGlobal(t *testing.T) {
 	}
 	want := &watershedv1.Columns{
 		Key: []string{"k"}, KeyTypes: []*watershedv1.ColumnType{{}}, Values: []string{"n", "total", "seen", "pair"}, Global: true,
+		Own: []string{"k", "n", "total", "seen", "pair"},
 		ValueTypes: []*watershedv1.ColumnType{
 			{Kind: watershedv1.ColumnType_KIND_INT}, {Kind: watershedv1.ColumnType_KIND_DECIMAL, Scale: 2},
 			{Kind: watershedv1.ColumnType_KIND_TIME}, {Kind: watershedv1.ColumnType_KIND_LIST},

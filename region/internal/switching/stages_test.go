@@ -41,7 +41,7 @@ func TestASwitchOfStagesOrSelectsSaysWhatItCannotKeep(t *testing.T) {
 		v := replayed(t, tens, tens, 35*second)
 		v.Generations[0].Job, v.Generations[1].Job, v.Generations[1].WholeFrom = parseFile(t, c.old), parseFile(t, c.new), c.wholeFrom
 		d, err := v.Decide(registry.Hold{To: v2, After: registry.NextWindow}, now)
-		said := strings.Join(d.Warnings, "")
+		said := strings.Join(d.Warnings, "") + d.Tear
 		if err != nil {
 			said = err.Error()
 		}
