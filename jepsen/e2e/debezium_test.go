@@ -116,7 +116,7 @@ func (b *capturedBooks) play(connector *debezium.Worker, truncate string) {
 	if written := b.records() - before; written <= 2 {
 		b.t.Errorf("the connector has written %d records after its crash, so it has repeated none", written)
 	}
-	b.until(east, "audit", "whole")
+	b.until(east, "audit", "whole", "--recount")
 }
 
 func TestViewsEqualPostgreSQLThroughDebezium(t *testing.T) {
