@@ -220,7 +220,7 @@ func newSimWorld(t *testing.T, j simJob, day simDay, sink simSink, seed uint64) 
 
 // inRows returns the further options of a topic, with the form rows unless they name another.
 func inRows(options string) string {
-	if strings.Contains(options, " form:") {
+	if own, _, _ := strings.Cut(options, "}}"); strings.Contains(own, "form:") {
 		return options
 	}
 	return ", form: rows" + options
