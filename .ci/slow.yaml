@@ -83,7 +83,7 @@ steps:
     paths: [processor/inherit, region/internal/ways, processor/sqljob/project, processor/topicscan, region/internal/ddl, examples/marketplace, processor/job, processor/plan, processor/worker, region/coordinator, region/internal/switching, region/internal/feeding, region/upkeep]
   - name: e2e-sinks
     seconds: 200
-    e2e: [chained, compaction, cutover, flat, future, health, jointtl, once, openwindows, outage, restated, sharedsinks, sinktargets, sinkwriters, stagedsinks, targets, valkey]
+    e2e: [chained, compaction, cutover, flat, future, health, jointtl, once, openwindows, outage, restated, selected, sharedsinks, sinktargets, sinkwriters, stagedsinks, targets, valkey]
     paths: [internal/sinks, processor/emit, processor/encode, region/emission, region/internal/repair, region/internal/absence, region/internal/stepdown, region/internal/autoflip, region/internal/freshness]
   - name: e2e-mysql
     seconds: 120

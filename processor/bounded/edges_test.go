@@ -210,7 +210,7 @@ func TestAJoinWithATableHasNoLimitOnPairs(t *testing.T) {
 }
 
 func TestEachTimeOfADebeziumTableHasItsOwnUnit(t *testing.T) {
-	const file = `CREATE TABLE p (k INT %s, d DATE, ms TIMESTAMP(3), us TIMESTAMP, ns TIMESTAMP, born TIMESTAMP(6), never TIMESTAMP(3))
+	const file = `CREATE TABLE p (k INT %s, d DATE, ms TIMESTAMP(3), us TIMESTAMP(6), ns TIMESTAMP(6), born TIMESTAMP(6), never TIMESTAMP(3))
 		WITH (format = 'json', envelope = 'debezium' %s); CREATE MATERIALIZED VIEW j AS SELECT * FROM p`
 	const change = `{"op":"c","after":{"k":1,"d":20513,"ms":1772323200000,"us":1772323200000000,"ns":1772323200000000000,` +
 		`"born":31536000000001,"never":253402214400000}}`

@@ -19,6 +19,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rowid"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -47,7 +48,7 @@ func samples(t *testing.T) [2][]any {
 	first := registry.Lineage{Job: "count", Generations: []registry.Generation{{Number: 1, Name: "count"}}}
 	begin := registry.JobBegin{Lineage: first}
 	begin.JobApply = registry.JobApply{Name: "count", File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}
-	both = append(both, []registry.JobBegin{begin}, registry.Agreement{}, registry.Digest{}, []registry.Expected{{Name: "count"}})
+	both = append(both, []registry.JobBegin{begin}, registry.Agreement{}, registry.Digest{}, rowid.Secret{1}, []registry.Expected{{Name: "count"}})
 	return [2][]any{slices.Concat(both, []any{j.File, first}), slices.Concat(both, []any{tableFile, registry.PlainLineage("count", id)})}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rowid"
 	"github.com/watershed-db/watershed/region/internal/state/members"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -43,7 +44,7 @@ func examples(tb testing.TB) []Command {
 	drivers := tables.Live{ID: table.IDOf(1<<16, 3), Def: table.Def{Name: "drivers", Type: table.Owned, Durability: table.Quorum, TTL: 1000, MaxBytes: 64}}
 	tableEntry := registry.Entry{Epoch: 1, Position: 3, Op: registry.TableAdded, Generation: id, Name: "drivers", File: []byte("f"), Table: drivers.Def}
 	return append([]Command{
-		&AddGeneration{id, "count", []byte("file"), [32]byte{1, 2}, job.BuiltinsOf(j), rowid.Secret{3}},
+		&AddGeneration{id, "count", []byte("file"), [32]byte{1, 2}, []job.Pinned{{Name: "expression", Version: 2}, {Name: plan.FilePin, Version: 1}}, rowid.Secret{3}},
 		&UpdateGeneration{id, []byte("file"), [32]byte{3}, false, false},
 		&DropGeneration{id},
 		&AddSources{id, "a", points},

@@ -48,7 +48,11 @@ func feedExamples(tb testing.TB) []Command {
 func TestFeedsDecodeToThemselvesAndMalformedOnesDoNot(t *testing.T) {
 	for _, c := range feedExamples(t) {
 		raw := Encode(c)
-		if got, err := Decode(raw); err != nil || !reflect.DeepEqual(got, c) || raw[1] != format.Stages {
+		needs := byte(format.Stages)
+		if f, ok := c.(*Feed); ok && f.Withheld.Any {
+			needs = format.Withheld
+		}
+		if got, err := Decode(raw); err != nil || !reflect.DeepEqual(got, c) || raw[1] != needs {
 			t.Errorf("%+v came back as %+v, %v", c, got, err)
 		}
 		for i := range raw {

@@ -65,7 +65,8 @@ func (x *expiring) write(region, format string, args ...any) bool {
 	feed.Expire(0, x.horizon(region), false)
 	reader, err := feed.Reader(source)
 	x.must(err)
-	d, err := reader.Read(&log.Record{Offset: r.Offset(x.job, source), Value: fmt.Appendf(nil, format, args...)})
+	const afterAllEvents = 3_600_000
+	d, err := reader.Read(&log.Record{Offset: r.Offset(x.job, source), Timestamp: afterAllEvents, Value: fmt.Appendf(nil, format, args...)})
 	if x.must(err); d.Outcome != crdt.Counted {
 		x.t.Fatalf("%+v", d)
 	}
