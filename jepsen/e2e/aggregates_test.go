@@ -62,15 +62,19 @@ func TestAJobWithoutAKeyMergesItsAggregatesOverRegions(t *testing.T) {
 		}
 	}
 	produce(east, order(0, "ann", 5), order(1, "bob", 70), order(16, "ann", 20), notes(16, 0), order(100, "end", 0))
-	produce(west, order(2, "bob", 9), notes(17, 30), order(100, "end", 0))
+	produce(west, order(2, "bob", 9), order(100, "end", 0))
 	expect(`"key":{},"users":2,"median":9,"large":1,"busiest":[["bob",2]],"best":[["bob",70],["bob",9]],"notes":null`)
 	produce(west, order(9, "cy", 20))
-	expect(`"key":{},"users":3,"median":20,"large":3,"busiest":[["ann",2]],"best":[["bob",70],["cy",20]],"notes":null`)
-	r := watershed(t, nil, append([]string{"job", "show", "all"}, d.endpoint(west)...)...)
-	if said := string(r.stdout) + string(r.stderr); !strings.Contains(said, "rows whose topk, exact percentile, mode or distinct list is null") {
-		t.Errorf("job show says nothing of the overflow: %s", said)
-	}
+	expect(`"key":{},"users":3,"median":20,"large":3,"busiest":[["ann",2]],"best":[["bob",70],["cy",20]]`)
 	d.kill(west, 0)
 	d.restart(west, 0)
-	expect(`"best":[["bob",70],["cy",20]],"notes":null`)
+	expect(`"best":[["bob",70],["cy",20]]`)
+
+	produce(west, notes(17, 30))
+	for _, region := range d.regions() {
+		await(t, settleWithin, region+" to withhold the row that has overflowed", func() (bool, string) {
+			said := string(watershed(t, nil, append([]string{"query", "all"}, d.endpoint(region)...)...).stderr)
+			return strings.Contains(said, "withholds rows"), said
+		})
+	}
 }

@@ -355,7 +355,7 @@ func TestSubscribersHaveTheRowsOfTheQueryThroughFailuresAndChanges(t *testing.T)
 	})
 	s.survive("a change that drops keys", func() {
 		changed := strings.NewReplacer(">= 0", ">= 4", "n AS delta", "2 * n AS delta", "-n FROM", "-2 * n FROM", "WITH (parallelism = 2) ", "", "parallelism = 2, ", "")
-		d.until(east, "job", "apply", "--replace", "--timeout", "3m", file(changed.Replace(subscribedViews)))
+		d.until(east, "job", "apply", "--replace", "--force", "--timeout", "3m", file(changed.Replace(subscribedViews)))
 	})
 	for _, k := range s.all {
 		if _, gone, _ := k.state(); gone == 0 && !strings.Contains(k.name, "balances") && !strings.Contains(k.name, "best") { // all their keys stay
