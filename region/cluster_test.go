@@ -259,7 +259,7 @@ func (c *cluster) apply(i int, file string) *watershedv1.ApplyJobResponse {
 // onAllShards returns a job's file with the parallelism that feeders expect, unless it mentions one.
 func onAllShards(file string) string {
 	switch {
-	case strings.Contains(file, "parallelism"):
+	case strings.Contains(file, "parallelism"), strings.Contains(file, "\nnulls: sql\n"): // a source map fits only its own translation
 		return file
 	case strings.HasPrefix(file, "{name:"):
 		return "{parallelism: all, " + file[1:]

@@ -38,7 +38,7 @@ func (s quotingSink) Try(context.Context, emit.Spec) error {
 	return nil
 }
 
-const sinkOfPayroll = "emit: {sinks: [{kafka: {topic: payroll.out}}]}\n"
+const sinkOfPayroll = "emit: {from: owner, sinks: [{kafka: {topic: payroll.out}}]}\n"
 
 func TestOnlyReadersOfTheTopicsGetTheValuesInASinksError(t *testing.T) {
 	t.Parallel()

@@ -95,7 +95,14 @@ func TestAJobKeepsItsNameThroughAReplayAndASwitch(t *testing.T) {
 	counted("toy", 5)
 	shows("toy", "toy running, changed true, 0 left, caught up false")
 	shows("toy-v1", "toy-v1 replaced, changed false, 3 left, caught up false")
-	if c.apply(0, changedToy).GetChanged() || !c.apply(0, changedToy+"# a comment\n").GetChanged() {
+	changes := func(file string) bool {
+		applied, err := jobs.Apply(ctx, &watershedv1.ApplyJobRequest{File: []byte(file)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return applied.GetChanged()
+	}
+	if changes(changedToy) || !changes(changedToy+"# a comment\n") {
 		t.Error("Apply does not go by the serving generation")
 	}
 	_, err = jobs.Apply(ctx, &watershedv1.ApplyJobRequest{File: []byte(toyJob)})

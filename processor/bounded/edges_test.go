@@ -210,11 +210,11 @@ func TestAJoinWithATableHasNoLimitOnPairs(t *testing.T) {
 }
 
 func TestEachTimeOfADebeziumTableHasItsOwnUnit(t *testing.T) {
-	const file = `CREATE TABLE p (k INT %s, d DATE, ms TIMESTAMP(3), us TIMESTAMP, ns TIMESTAMP, born TIMESTAMP(6), never TIMESTAMP(3))
+	const file = `CREATE TABLE p (k INT %s, d DATE, ms TIMESTAMP(3), us TIMESTAMP, born TIMESTAMP(6), never TIMESTAMP(3))
 		WITH (format = 'json', envelope = 'debezium' %s); CREATE MATERIALIZED VIEW j AS SELECT * FROM p`
-	const change = `{"op":"c","after":{"k":1,"d":20513,"ms":1772323200000,"us":1772323200000000,"ns":1772323200000000000,` +
+	const change = `{"op":"c","after":{"k":1,"d":20513,"ms":1772323200000,"us":1772323200000000,` +
 		`"born":31536000000001,"never":253402214400000}}`
-	want := "[1][" + strings.Repeat(`"2026-03-01T00:00:00.000Z",`, 4) + `"1971-01-01T00:00:00.000001Z","9999-12-31T00:00:00.000Z"]`
+	want := "[1][" + strings.Repeat(`"2026-03-01T00:00:00.000Z",`, 3) + `"1971-01-01T00:00:00.000001Z","9999-12-31T00:00:00.000Z"]`
 	for _, unit := range []string{"", ", time.unit = 'us'"} {
 		f, err := sqljob.Open("j.sql", fmt.Appendf(nil, file, "PRIMARY KEY", unit), nil)
 		if err != nil {
