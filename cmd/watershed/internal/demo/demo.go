@@ -177,7 +177,7 @@ func (r *run) start(ctx context.Context, o Options, dir string) (err error) {
 	r.deployment, err = dev.Start(ctx, dev.Options{
 		Data: filepath.Join(dir, "data"), Regions: []string{"us-east", "eu-west"}, Witness: witness, Shards: shards, Partitions: partitions,
 		Jobs: []string{file}, Command: o.Command, StopWithin: 2 * time.Second, Temporary: true, Logger: o.Logger,
-		Offsets: o.drills(),
+		Offsets: o.drills(), Groups: []string{pricesTopic}, // a drill names its group after the topic that it reads
 	})
 	if err != nil {
 		return err
