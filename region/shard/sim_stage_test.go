@@ -131,7 +131,7 @@ func newChainWorld(t *testing.T, seed uint64, stats map[string]int) *chainWorld 
 	if slices.Contains(windows, globalWindow) {
 		options = "retention: forever"
 	}
-	file := chainFile(options+", emit: {from: every-region, sinks: [{kafka: {topic: out, form: rows}}]}", windows...)
+	file := chainFile(options+", emit: {from: every-region, sinks: [{kafka: {topic: out}}]}", windows...)
 	j := chainJob(t, file)
 	w.stages = j.Stages
 	w.writeLogs()
