@@ -280,9 +280,9 @@ kafka:
 #  read_cpu_percent: 50        # the part of the cores that reads queue for. Default: 50
 #  watchers: 20000             # watches in progress. Default: 20000
 #  jobs: 1000                  # live jobs; beyond that, delete one: waiting does not help. Default: 1000
-#  proposals: 64MiB            # writes without an outcome, per shard. Default: 64MiB
-#  backlog: 64MiB              # writes that are committed but not applied yet, per shard. Default: 64MiB
-#  peer_queue: 64MiB           # data that waits for other regions, for all of them together. Default: 64MiB
+#  proposals: 64MiB            # writes without an outcome, per shard. Default: a sixteenth of memory, from 16MiB to 64MiB
+#  backlog: 64MiB              # writes that are committed but not applied yet, per shard. Default: a sixteenth of memory, from 16MiB to 64MiB
+#  peer_queue: 64MiB           # data that waits for other regions, for all of them together. Default: a sixteenth of memory, from 16MiB to 64MiB
 
 # Other regions.
 #peers:

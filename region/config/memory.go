@@ -32,6 +32,10 @@ func (c *Config) fitMemory() {
 	or(&c.Worker.Memory, c.share(16, 16<<20, 256<<20))
 	or(&c.Store.Table, c.defaultTable())
 	or(&c.Store.Cache, c.defaultCache())
+	queue := c.share(16, 16<<20, 64<<20)
+	or(&c.Limits.UnderWay, queue)
+	or(&c.Limits.Backlog, queue)
+	or(&c.Limits.PeerQueue, queue)
 }
 
 // defaultTable leaves room for a replica of every shard, since a node may come to hold them all.

@@ -60,3 +60,12 @@ func TestFetchesGetNoMoreThanALargeWorkerLeaves(t *testing.T) {
 		}
 	}
 }
+
+func TestQueuesOfWritesFollowMemory(t *testing.T) {
+	for memory, want := range map[Size]Size{0: 64 << 20, MinMemory: 16 << 20, 512 << 20: 32 << 20, 8 << 30: 64 << 20} {
+		l := Config{Memory: memory, Shards: 8}.Defaults().Limits
+		if l.UnderWay != want || l.Backlog != want || l.PeerQueue != want {
+			t.Errorf("%s of memory give %+v, want %s for each queue", memory, l, want)
+		}
+	}
+}
