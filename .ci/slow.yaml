@@ -111,7 +111,7 @@ steps:
     paths: [region/peer, region/link, region/workflow, region/shard]
   - name: e2e-restore
     seconds: 120
-    e2e: [archive, checkpoint, lostall, manual, mirror, mirroracls, procedure, runbook, split]
+    e2e: [archive, checkpoint, lostall, manual, mirror, mirroracls, procedure, rejectedacls, runbook, split]
     paths: [log/archive, log/mirror, region/backup, region/checkpoint, docs/operations, docs/runbook.md]
   - name: e2e-groups
     seconds: 340
