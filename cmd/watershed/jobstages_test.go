@@ -29,7 +29,7 @@ retention: 1d
 	want := file + `: ok
   stage priced: joins orders and customers by lookup; keeps each record in every region, for the longest window, a join's reach, and the retention of 1d; ` +
 		`and a row for each key that a table has ever had, with its versions within the retention
-  stage (last): aggregates the stage before in tumbling windows; keeps at most a cell for each key, window or slice, and feeding shard
+  stage (last): aggregates the stage before in tumbling windows; keeps at most one partial aggregate for each key, window or slice, and upstream shard
   edge from priced to (last): append-only, with event time
   replicated to other regions from topic orders: customer in keys; counts and event times
   replicated to other regions from topic customers: id in keys; country as single values; counts and event times

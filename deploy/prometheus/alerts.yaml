@@ -63,7 +63,7 @@ groups:
         expr: max by (job, region, job_name, shard) (watershed_audit_differing) == 1
         labels: {severity: page}
         annotations:
-          summary: Cells of {{ $labels.job_name }} in shard {{ $labels.shard }} of {{ $labels.region }} differ from another region's.
+          summary: The state of {{ $labels.job_name }} in shard {{ $labels.shard }} of {{ $labels.region }} differs from another region's.
           runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#regions-differ
 
       - alert: WatershedRegionsApart

@@ -87,7 +87,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, job: w, region: a, job_name: surge, shard: "3"}
             exp_annotations:
-              summary: Cells of surge in shard 3 of a differ from another region's.
+              summary: The state of surge in shard 3 of a differs from another region's.
               runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#regions-differ
       - {eval_time: 1m, alertname: WatershedRegionsDiffer}
 

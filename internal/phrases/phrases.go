@@ -66,8 +66,8 @@ var ownPhrases = []string{
 	`details stay in [a-z0-9-]+: ask a node there`,
 
 	// What an audit can't compare.
-	`the job is regional; only a recount can check the cells`,
-	`no other region holds data; only a recount can check the cells`,
+	`the job is regional; only a recount can check its state`,
+	`no other region holds data; only a recount can check its state`,
 	`the regions stand at different offsets, and the windows still take records`,
 	`a later stage is compared where its windows are final(?: in both regions|, and the global window never is|, and with a ttl none is)?`,
 	`only its first stage is recounted`,

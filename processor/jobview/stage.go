@@ -189,11 +189,11 @@ func stageKeeps(s *plan.Stage, retention int64) string {
 	case s.IsFed() && named && !s.Needs().Pairs:
 		return "each row that it gives"
 	case s.IsFed() && !named:
-		return "at most a cell for each key, window or slice, and feeding shard"
+		return "at most one partial aggregate for each key, window or slice, and upstream shard"
 	case s.Keys().Dated:
-		return "a cell for each key, region and slice of " + strict.FormatDuration(plan.SliceOf(s.TTL)) + ", for the ttl of " + strict.FormatDuration(s.TTL)
+		return "a partial aggregate for each key, region and slice of " + strict.FormatDuration(plan.SliceOf(s.TTL)) + ", for the ttl of " + strict.FormatDuration(s.TTL)
 	case !named:
-		return "a cell for each key, window or slice, and region"
+		return "a partial aggregate for each key, window or slice, and region"
 	case !events:
 	case s.TTL > 0:
 		keeps = append(keeps, "each record in every region, for the ttl of "+strict.FormatDuration(s.TTL))

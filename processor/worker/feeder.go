@@ -361,7 +361,7 @@ func (f *feeder) shrink() bool {
 		return false
 	}
 	f.mu.batch = max(f.mu.batch/2, minBatch)
-	f.logger.Warn("a shard refused an Advance as too large; sending smaller ones", "batch_bytes", f.mu.batch)
+	f.logger.Warn("a shard refused a batch as too large; sending smaller ones", "batch_bytes", f.mu.batch)
 	return true
 }
 

@@ -50,7 +50,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		parked: prometheus.NewGauge(prometheus.GaugeOpts{Name: "watershed_worker_parked_shards",
 			Help: "Shards, over all jobs, that take no writes and are left behind."}),
 		stopped: prometheus.NewGauge(prometheus.GaugeOpts{Name: "watershed_worker_stopped_sources",
-			Help: "Sources whose log does not fit their point, whose next record can't be applied, or whose Advances shards will not take."}),
+			Help: "Partitions that no longer match what was read, whose next record can't be applied, or whose batches shards will not take."}),
 		sideRecords: prometheus.NewCounter(prometheus.CounterOpts{Name: "watershed_worker_side_records_total",
 			Help: "Late, implausible and invalid records written to side outputs."}),
 		memory: prometheus.NewGauge(prometheus.GaugeOpts{Name: "watershed_worker_memory_bytes",

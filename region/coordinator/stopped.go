@@ -80,7 +80,7 @@ func (c *Coordinator) stop(ctx context.Context, t Task, reason string, cause log
 	if earlier, _ := stopped(c.registry(), t); earlier != "" {
 		return
 	}
-	c.o.Logger.Error("a source is stopped: its log does not fit its point", "source", t.Source, "reason", phrases.ForLog(c.o.Logger, reason))
+	c.o.Logger.Error("a source is stopped: the partition no longer matches what was read from it", "source", t.Source, "reason", phrases.ForLog(c.o.Logger, reason))
 	command := &shard.SourceStopped{Generation: t.Generation, Source: t.Source, Reason: shorten(reason)}
 	if c.o.Shards.State(0).Format >= format.StopCauses {
 		command.Cause = string(cause)

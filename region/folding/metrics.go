@@ -25,7 +25,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		events:   counter("watershed_fold_events_total", "Events that this node has folded and logged."),
 		refused:  counter("watershed_fold_refused_total", "Events and timers for which the fold raised an error."),
 		warnings: counter("watershed_fold_warnings_total", "Times that the fold was seen to do what may lose data; job show says what."),
-		rows:     counter("watershed_fold_sent_rows_total", "Rows of the fold that a sink has taken, once for each outlet."),
+		rows:     counter("watershed_fold_sent_rows_total", "Rows of the fold that a sink has taken, once for each sink."),
 		waiting: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "watershed_fold_waiting_shards",
 			Help: "Shards that this node leads and whose fold or rows wait; job show says why.", ConstLabels: prometheus.Labels{"reason": "fold"}}, job),
 	}

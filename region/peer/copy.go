@@ -39,7 +39,7 @@ func (s *Shard) copyOriginals(ctx context.Context) {
 		for id, origin := range st.AwaitingCopy(s.o.Self) {
 			waiting = true
 			if err := s.inTurn(ctx, func() error { return s.copyOriginal(ctx, id, origin) }); err != nil && ctx.Err() == nil {
-				s.logger.Warn("a generation's cells were not copied; trying again", "job", st.Generation(id).Name, "error", err)
+				s.logger.Warn("a generation's state was not copied; trying again", "job", st.Generation(id).Name, "error", err)
 				pause = s.o.Timing.Again
 			}
 		}

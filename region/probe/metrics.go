@@ -29,14 +29,14 @@ var (
 	freeDesc = prometheus.NewDesc("watershed_node_free_bytes",
 		"Free space of the disk of another node of the region, as it told last.", []string{"peer_node"}, nil)
 	fullDesc = prometheus.NewDesc("watershed_node_full",
-		"1 for another node of the region whose free space is below its floor, else 0.", []string{"peer_node"}, nil)
+		"1 for another node of the region whose free space is below its reserve, else 0.", []string{"peer_node"}, nil)
 
 	oldDeadDesc = prometheus.NewDesc("watershed_node_dead",
 		"1 for a node of the region that is not heard of any more, -1 for one that never was, else 0.", []string{"node"}, nil)
 	oldFreeDesc = prometheus.NewDesc("watershed_node_disk_free_bytes",
 		"Free space of the disk of another node of the region, as it told last.", []string{"node"}, nil)
 	oldShortDesc = prometheus.NewDesc("watershed_node_disk_short",
-		"1 for another node of the region whose free space is below its floor, else 0.", []string{"node"}, nil)
+		"1 for another node of the region whose free space is below its reserve, else 0.", []string{"node"}, nil)
 )
 
 var _ prometheus.Collector = (*Prober)(nil)

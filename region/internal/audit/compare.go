@@ -82,11 +82,11 @@ func (a *Auditor) Compare(ctx context.Context, in *watershedv1.AuditRequest, sen
 		var pairs []func()
 		for _, s := range subjects {
 			if s.regional() {
-				out.gap(&watershedv1.AuditGap{Generation: s.name, Reason: "the job is regional; only a recount can check the cells"})
+				out.gap(&watershedv1.AuditGap{Generation: s.name, Reason: "the job is regional; only a recount can check its state"})
 				continue
 			}
 			if len(a.others()) == 0 {
-				out.gap(&watershedv1.AuditGap{Generation: s.name, Reason: "no other region holds data; only a recount can check the cells"})
+				out.gap(&watershedv1.AuditGap{Generation: s.name, Reason: "no other region holds data; only a recount can check its state"})
 			}
 			later := s.comparableStages(in, out)
 			for _, region := range a.others() {

@@ -26,10 +26,10 @@ func newMetrics(r prometheus.Registerer) *metrics {
 			Name: "watershed_audit_cells_total", Help: "Cells that this node has compared with another region's by itself, and found equal.",
 		}),
 		differences: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "watershed_audit_differences_total", Help: "Times that this node has found a cell that differs from another region's.",
+			Name: "watershed_audit_differences_total", Help: "Times that this node has found a partial aggregate that differs from another region's.",
 		}),
 		differing: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "watershed_audit_differing", Help: "1 while this node's cells of a job in a shard differ from another region's; absent otherwise.",
+			Name: "watershed_audit_differing", Help: "1 while this node's state of a job in a shard differs from another region's; absent otherwise.",
 		}, []string{"job_name", "shard"}),
 	}
 	r.MustRegister(m.cells, m.differences, m.differing)

@@ -166,7 +166,7 @@ func describer(p *plan.Plan, edge int, at rows.Stream) func(encoded []byte) stri
 		hash := xxh3.Hash(encoded) >> 32
 		cell, err := crdt.DecodeCell(encoded)
 		if err != nil {
-			return fmt.Sprintf("(not a cell, hash %08x)", hash)
+			return fmt.Sprintf("(unreadable, hash %08x)", hash)
 		}
 		stage, _ := stageOf(p, edge, at.Slot().Key)
 		if stage.Keys().Named && cell.Columns() > 0 { // it keeps the values of one record or row

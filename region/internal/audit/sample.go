@@ -161,5 +161,5 @@ func (a *Auditor) logDifference(d *watershedv1.AuditDifference) {
 	}
 	here, there := d.Values[0], d.Values[1]
 	a.logger.Error("regions differ", "job", d.Generation, "window", window, "shard", d.Shard, "origin", d.Origin, "other", there.Holder)
-	a.logger.Debug("the cell that differs", "key", d.Key, "here", cmp.Or(here.Value, "no cell"), "there", cmp.Or(there.Value, "no cell"))
+	a.logger.Debug("the partial aggregate that differs", "key", d.Key, "here", cmp.Or(here.Value, "nothing"), "there", cmp.Or(there.Value, "nothing"))
 }

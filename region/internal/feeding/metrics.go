@@ -36,7 +36,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 	}
 	m := &Metrics{running: map[labels]int{},
 		rows:      counter("watershed_stage_fed_rows_total", "Rows that were read to feed the stage. Replacing reads rows again."),
-		replacing: counter("watershed_stage_replacing_seconds_total", "Time spent making slots of the stage anew, where no difference could correct them."),
+		replacing: counter("watershed_stage_replacing_seconds_total", "Time spent recomputing state of the stage that no difference could correct."),
 		failures:  counter("watershed_stage_feed_failures_total", "Tries to feed the stage that a shard did not take, and that were made again."),
 	}
 	if r != nil {

@@ -31,7 +31,7 @@ func NewAudit() *cobra.Command {
 		Long: "Compare a job's state in the region that you connect to with its state in every other region, while the job runs. JOB\n" +
 			"means all its generations, and NAME-v2 only one. With --recount, each region also recomputes the state from its topics\n" +
 			"and compares the result. Only that finds an error that all regions share. The command prints the first partial\n" +
-			"aggregate (cell) that differs in each window, and what it could not compare. The exit status is 1 if anything differs,\n" +
+			"aggregate that differs in each window, and what it could not compare. The exit status is 1 if anything differs,\n" +
 			"or if nothing could be compared.",
 		Example: "  watershed audit surge --endpoint 127.0.0.1:7401\n" +
 			"  watershed audit surge-v2 --recount --from 1h --output json",
@@ -177,7 +177,7 @@ func (a *auditJSON) print(w io.Writer, f output.Format) error {
 }
 
 func (r *auditResult) lines(step string) []string {
-	head := fmt.Sprintf("%s: %d equal %s, %d %s", step, r.Cells, cli.Plural(int(r.Cells), "cell"), len(r.Differences), cli.Plural(len(r.Differences), "difference"))
+	head := fmt.Sprintf("%s: %d equal %s, %d %s", step, r.Cells, cli.Plural(int(r.Cells), "aggregate"), len(r.Differences), cli.Plural(len(r.Differences), "difference"))
 	if r.More {
 		head += " and perhaps more"
 	}
@@ -197,7 +197,7 @@ func (r *auditResult) lines(step string) []string {
 		}
 		lines = append(lines, fmt.Sprintf("  differs: %s, shard %d, %s", d.Generation, d.Shard, what))
 		for _, v := range d.Values {
-			lines = append(lines, fmt.Sprintf("    %s: %s", v.Holder, *cmp.Or(v.Value, new("no cell"))))
+			lines = append(lines, fmt.Sprintf("    %s: %s", v.Holder, *cmp.Or(v.Value, new("nothing"))))
 		}
 	}
 	for _, g := range r.Gaps {

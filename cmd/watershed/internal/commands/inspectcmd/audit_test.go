@@ -40,12 +40,12 @@ func TestAnAuditPrintsBothValuesAndWhatItLeftOut(t *testing.T) {
 	a := &auditJSON{Job: "surge", Regions: newAuditResult(&watershedv1.AuditReport{Gaps: []*watershedv1.AuditGap{auditAway}}),
 		Recount: newAuditResult(&watershedv1.AuditReport{Cells: 1, Sources: 2, Differences: []*watershedv1.AuditDifference{auditDiffers}})}
 	for f, want := range map[output.Format]string{
-		output.Table: `between regions: 0 equal cells, 0 differences
+		output.Table: `between regions: 0 equal aggregates, 0 differences
   not compared: surge, with b: the region can't be reached
-against the log: 1 equal cell, 1 difference; compared the chains and counts of 2 sources
+against the log: 1 equal aggregate, 1 difference; compared the chains and counts of 2 sources
   differs: surge, shard 3, origin a, window 1970-01-01T00:00:00Z to 1970-01-01T00:01:00Z, key {"k":"x"}
     a/a-1: n=2
-    log: no cell
+    log: nothing
 `,
 		output.Lines: `"key":{"k":"x"},"values":[{"holder":"a/a-1","value":"n=2"},{"holder":"log","value":null}]`,
 	} {
