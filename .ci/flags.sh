@@ -1,4 +1,4 @@
-# The build settings of the README, the scripts, CI and releases: `source .ci/flags.sh`. Go compiles every package again for other settings.
+# The build settings of the scripts, CI and releases: `source .ci/flags.sh`. Go compiles every package again for other settings.
 # They shorten builds, and don't change the program's code. Flags that GOFLAGS already has come after them, and so override them.
 case ${GOFLAGS:-} in
 *-d=gcstart=*) ;; # they are set already

@@ -20,7 +20,7 @@ var shellBlock = regexp.MustCompile("(?s)```sh\n(.*?)```")
 var sqlBlock = regexp.MustCompile("(?s)```sql\n(.*?)```")
 
 // elsewhere are commands of these pages that other tests run: TestGoInstallGivesABinaryThatRunsTheREADMEsJob, TestTheDemoEndsWithEqualRowsDespiteItsFaults, TestTheCommandEndsAsPromisedAndLeavesNothing, and the suite itself.
-var elsewhere = regexp.MustCompile(`^(source \.ci/flags\.sh$|go install |go run ./cmd/watershed demo$|go run ./jepsen$|go test |jepsen/suite\.sh)`)
+var elsewhere = regexp.MustCompile(`^(go install |go run ./cmd/watershed demo$|go run ./jepsen$|go test |jepsen/suite\.sh)`)
 
 // This test runs the commands of the README and then of docs/overview.md as they are printed, in a clean directory that holds
 // the examples. `dev` runs beside what comes behind it, as in a terminal of its own.

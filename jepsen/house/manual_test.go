@@ -11,13 +11,16 @@ import (
 	"testing"
 )
 
-// manualWords bounds the pages below docs. Words are counted as wc -w counts them, with those of code and tables.
-const manualWords = 150_000
+// manualWords bounds the pages below docs that people write. Words are counted as wc -w counts them, with those of code and tables.
+const manualWords = 132_000
+
+// generatedPage repeats the help of all commands.
+const generatedPage = "docs/reference/commands.md"
 
 func TestTheManualStaysBelowItsWordLimit(t *testing.T) {
 	words := 0
 	for name, text := range texts(t) {
-		if strings.HasPrefix(name, "docs/") && path.Ext(name) == ".md" {
+		if strings.HasPrefix(name, "docs/") && path.Ext(name) == ".md" && name != generatedPage {
 			words += len(strings.Fields(text))
 		}
 	}
@@ -25,17 +28,16 @@ func TestTheManualStaysBelowItsWordLimit(t *testing.T) {
 		t.Fatal("the manual is not found")
 	}
 	if words >= manualWords {
-		t.Errorf("docs has %d words, and must stay below %d: shorten a page, or delete what another one says too", words, manualWords)
+		t.Errorf("docs has %d words, and must stay below %d: delete a subject, or what another page says too", words, manualWords)
 	}
 }
 
-// Go compiles all packages again for other settings, which costs a reader minutes.
-func TestThePagesThatBuildSetTheSameFlagsOnce(t *testing.T) {
-	const want = "source .ci/flags.sh"
+// With Go's defaults, all commands of a reader share one build cache, and the shell stays as it was.
+func TestThePagesThatBuildSetNoFlags(t *testing.T) {
 	setting := regexp.MustCompile(`(?m)^(source .*|.*\b(CGO_ENABLED|GOFLAGS)=.*)$`)
 	for _, name := range []string{"README.md", "CONTRIBUTING.md", "docs/operations/install.md"} {
-		if got := setting.FindAllString(readFile(t, "../../"+name), -1); len(got) != 1 || got[0] != want {
-			t.Errorf("%s builds with %q, want only %q", name, got, want)
+		if got := setting.FindAllString(readFile(t, "../../"+name), -1); len(got) > 0 {
+			t.Errorf("%s builds with %q, want Go's defaults", name, got)
 		}
 	}
 }
@@ -56,7 +58,8 @@ func TestTheFlagsAreSetOnceAndBeforeThoseOfTheUser(t *testing.T) {
 	}
 }
 
-func TestScriptsBuildWithTheFlagsOfTheREADME(t *testing.T) {
+// Go compiles all packages again for other settings, which costs minutes.
+func TestScriptsBuildWithTheSameFlags(t *testing.T) {
 	builds := regexp.MustCompile(`(?m)^[^#\n]*\bgo (build|install|run|test|tool|vet) `)
 	scripts, _ := filepath.Glob("../../jepsen/*.sh")
 	benchmarks, _ := filepath.Glob("../../bench/*.sh")
