@@ -41,27 +41,10 @@ markdown_extensions:
           class: mermaid
           format: !!python/name:pymdownx.superfences.fence_code_format
 
-# Every page of docs/ must be in the navigation, except these, which only point to pages that have moved.
+# Every page of docs/ must be in the navigation.
 not_in_nav: |
   *.md
   !/docs/**/*.md
-  /docs/files.md
-  /docs/formats.md
-  /docs/install.md
-  /docs/jobs.md
-  /docs/kubernetes.md
-  /docs/ownership.md
-  /docs/postgres.md
-  /docs/regions.md
-  /docs/restore.md
-  /docs/security.md
-  /docs/sinks.md
-  /docs/traces.md
-  /docs/webhook.md
-  /docs/operations/helm.md
-  /docs/operations/kubernetes-changes.md
-  /docs/reference/ownership.md
-  /docs/reference/pulsar.md
 
 nav:
   - Start:
@@ -95,6 +78,8 @@ nav:
       - docs/reference/joins.md
       - docs/reference/aggregates.md
       - docs/reference/over.md
+      - docs/reference/stages.md
+      - docs/reference/retention.md
       - docs/guides/ttl.md
   - From Flink or RisingWave:
       - docs/guides/from-flink.md
@@ -173,7 +158,7 @@ nav:
       - docs/reference/commands.md
       - docs/reference/expressions.md
       - docs/reference/jobs.md
-      - docs/reference/stages.md
+      - docs/reference/job-file.md
       - docs/reference/tables.md
       - docs/reference/metrics.md
       - docs/reference/limits.md

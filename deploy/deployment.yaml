@@ -73,7 +73,7 @@ regions:
     kubernetes:
       address: watershed.eu.example.org # the name that you give its load balancer. A region that is alone needs none
       nodes: 3                          # Default: 3, or 1 for a witness
-    helm: {image: "registry.example.org/watershed:v1.2.0"} # values of deploy/helm/watershed
+    helm: {image: "registry.example.org/watershed:v0.7.0"} # values of deploy/helm/watershed
     kafka:
       brokers: ["kafka.eu.example.org:9093"]
       sasl: {password: "file:secrets/kafka-eu"}

@@ -297,7 +297,7 @@ kafka:
 #  compression: zstd           # of replication between regions: zstd | none. Either end can turn it off. Default: zstd
 
 # Each shard is owned by one region, which sends rows, writes the registry of jobs (shard 0) and accepts the writes of owned
-# tables. Use the same values in all regions. docs/reference/ownership.md explains them.
+# tables. Use the same values in all regions. docs/operations/ownership.md explains them.
 #ownership:
   # How long another region is bound by its promise, and so how long an owner that is cut off keeps answering. Never reduce it to
   # less than half of its value at once.

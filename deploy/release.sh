@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds a release: static binaries with manual pages and completion, container images, bills of materials and checksums.
 #
-#   deploy/release.sh VERSION [DIR]     for example: deploy/release.sh v1.2.0; DIR is ./dist by default
+#   deploy/release.sh VERSION [DIR]     for example: deploy/release.sh v0.7.0; DIR is ./dist by default
 #
 # PLATFORMS lists what is built: linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 by default. What it builds from one commit is the same
 # each time, with the same Go and tools. It needs Go and GNU tar, and fetches what makes the bills of materials.
@@ -9,7 +9,7 @@ set -euo pipefail
 
 version=${1:-}
 if [[ ! $version =~ ^v[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z.-]+)?$ ]]; then
-  echo "usage: deploy/release.sh VERSION [DIR]: a version such as v1.2.0 or v1.2.0-rc.1, not ${version:-nothing}" >&2
+  echo "usage: deploy/release.sh VERSION [DIR]: a version such as v0.7.0 or v0.7.0-rc.1, not ${version:-nothing}" >&2
   exit 2
 fi
 mkdir -p "${2:-dist}"

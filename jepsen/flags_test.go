@@ -36,9 +36,13 @@ func TestAWrongCommandLineIsUndecidedAndSaysWhatToDo(t *testing.T) {
 }
 
 func TestTheManualNamesEveryFlagPromiseWorkloadAndFault(t *testing.T) {
-	text, err := os.ReadFile("../docs/operations/partition-tests.md")
-	if err != nil {
-		t.Fatal(err)
+	var text []byte
+	for _, name := range []string{"../docs/operations/partition-tests.md", "README.md"} {
+		page, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		text = append(text, page...)
 	}
 	var names []string
 	newFlags().VisitAll(func(f *pflag.Flag) { names = append(names, "--"+f.Name) })
@@ -53,7 +57,7 @@ func TestTheManualNamesEveryFlagPromiseWorkloadAndFault(t *testing.T) {
 	}
 	for _, name := range names {
 		if !strings.Contains(string(text), name) {
-			t.Errorf("the page lacks %s", name)
+			t.Errorf("the pages lack %s", name)
 		}
 	}
 	_, example, _ := strings.Cut(string(text), "```yaml\n")

@@ -89,9 +89,9 @@ func TestTheChartLosesNoMajorityAndNoRow(t *testing.T) {
 }
 
 func (x *chartDesk) rollOut() {
-	x.edit("v1.2.0", "v1.3.0")
+	x.edit("v0.7.0", "v0.8.0")
 	x.run(x.install, x.settle)
-	if images := x.run(ofNodes("spec.containers[0].image")); strings.Count(images, "v1.3.0") != 3 {
+	if images := x.run(ofNodes("spec.containers[0].image")); strings.Count(images, "v0.8.0") != 3 {
 		x.t.Errorf("after the rollout the pods have %s", images)
 	}
 	if on := x.run(ofNodes("spec.nodeName")); strings.Count(on, "machine-1") != 1 || strings.Count(on, "machine-2") != 1 { // the others share a zone
@@ -152,7 +152,7 @@ func TestTheChartHoldsABadChangeOfASinglePod(t *testing.T) {
 	kafka.Close()
 	x.run("kubectl delete pod watershed-0")
 	x.available(1)
-	x.edit("v1.2.0", "v1.3.0")
+	x.edit("v0.7.0", "v0.8.0")
 	x.run(x.install, x.settle)
 }
 

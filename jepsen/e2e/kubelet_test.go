@@ -112,7 +112,7 @@ func newClusterDesk(t *testing.T) *clusterDesk {
 	x.describe("Install with Helm", strings.NewReplacer(
 		"kafka.us.example.org:9092", x.kafka,
 		"{nodes: 3}", "{nodes: 1}\n    replication: 1",
-		"registry.example.org/watershed:v1.2.0", "watershed:"+clusterRelease,
+		"registry.example.org/watershed:v0.7.0", "watershed:"+clusterRelease,
 		"helm: {", "helm: {minReadySeconds: 5, preStopSeconds: 1, resources: {requests: {cpu: 200m, memory: 1Gi}, limits: {memory: 1Gi}}, ",
 		"regions:", `targets: {webhook: [{name: hook, url: "file:secrets/hook"}]}`+"\nregions:"))
 	x.run("mkdir secrets; echo http://" + hook.Addr().String() + " > secrets/hook")

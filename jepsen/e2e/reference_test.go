@@ -74,7 +74,7 @@ func (r *reference) run(special func(line string) bool) map[string]string {
 // The examples of both pages are a job and a table, and their commands work on them.
 func TestTheJobsAndTablesPagesRunAsPrinted(t *testing.T) {
 	t.Parallel()
-	jobs := openPage(t, "reference/jobs.md", "job.yaml")
+	jobs := openPage(t, "reference/job-file.md", "job.yaml")
 	jobs.file("requests.jsonl", `{"ts":1709629200000,"fare":3.5,"lat":40.74,"lon":-73.98}`+"\n")
 	jobs.file("pings.csv", "ts;driver_id;lat;lon\n2024-03-05 10:00:05;d1;40,74;-73,98\n")
 	described := func(line string) bool { // by a program that needs no package of Python

@@ -30,16 +30,22 @@ func documented(t *testing.T, page, heading string) []string {
 	return names
 }
 
-// This test holds docs/reference/jobs.md to the parser: its example is a job, and each table has the fields that are taken, and no others.
-func TestTheJobsPageAgreesWithTheParser(t *testing.T) {
-	text, err := os.ReadFile("../../docs/reference/jobs.md")
+func referencePage(t *testing.T, name string) string {
+	t.Helper()
+	text, err := os.ReadFile("../../docs/reference/" + name)
 	if err != nil {
 		t.Fatal(err)
 	}
-	page := string(text)
-	_, example, _ := strings.Cut(page, "```yaml\n")
+	return string(text)
+}
+
+// Each table of docs/reference/jobs.md has the fields that the parser takes, and no others. The parser lists them when the first
+// example of docs/reference/job-file.md gets an unknown one.
+func TestTheJobsPageAgreesWithTheParser(t *testing.T) {
+	page := referencePage(t, "jobs.md")
+	_, example, _ := strings.Cut(referencePage(t, "job-file.md"), "```yaml\n")
 	example, _, _ = strings.Cut(example, "```")
-	if _, err := Parse("jobs.md", []byte(example)); err != nil {
+	if _, err := Parse("job-file.md", []byte(example)); err != nil {
 		t.Errorf("the example: %v", err)
 	}
 	for heading, place := range map[string][2]string{
@@ -51,7 +57,7 @@ func TestTheJobsPageAgreesWithTheParser(t *testing.T) {
 		if !strings.Contains(example, place[0]) {
 			t.Fatalf("no %q in the example", place[0])
 		}
-		_, err := Parse("jobs.md", []byte(strings.Replace(example, place[0], place[1], 1)))
+		_, err := Parse("job-file.md", []byte(strings.Replace(example, place[0], place[1], 1)))
 		if err == nil {
 			t.Fatalf("%s: an unknown field is taken", heading)
 		}
@@ -65,16 +71,24 @@ func TestTheJobsPageAgreesWithTheParser(t *testing.T) {
 }
 
 func TestTheAggregatesPageAgreesWithTheParser(t *testing.T) {
-	text, err := os.ReadFile("../../docs/reference/aggregates.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, example, _ := strings.Cut(string(text), "```yaml\n")
-	example, _, _ = strings.Cut(example, "```")
-	if _, err := Parse("aggregates.md", []byte(example)); err != nil {
-		t.Errorf("the example: %v", err)
-	}
-	if got := documented(t, string(text), "All aggregates"); !slices.Equal(got, aggregatorNames) {
+	if got := documented(t, referencePage(t, "aggregates.md"), "All aggregates"); !slices.Equal(got, aggregatorNames) {
 		t.Errorf("the page has %v, the parser %v", got, aggregatorNames)
+	}
+}
+
+func TestTheExamplesOfJobFilesAreValid(t *testing.T) {
+	const name = "job-file.md"
+	examples := regexp.MustCompile("(?s)```yaml\n(name: .*?)```").FindAllStringSubmatch(referencePage(t, name), -1)
+	if len(examples) == 0 {
+		t.Errorf("%s has no example", name)
+	}
+	for _, example := range examples {
+		j, err := ParsePinned(name, []byte(example[1]), Announced())
+		if err == nil {
+			err = j.RequireTopics(name)
+		}
+		if err != nil {
+			t.Errorf("%s\n%v", example[1], err)
+		}
 	}
 }

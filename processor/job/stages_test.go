@@ -2,9 +2,7 @@ package job
 
 import (
 	"fmt"
-	"os"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -209,27 +207,5 @@ func TestTablesAndGlobalStagesPassChangesOnEachSecond(t *testing.T) {
 	table, global := mustParse(t, loneTable), mustParse(t, twoStages+"window: {global: true}\n")
 	if table.Trigger.Every != 1000 || table.Inputs[0].IdleAfter != 1000 || global.Trigger.Every != 1000 || table.Warnings() != nil {
 		t.Errorf("the table has %+v, idle after %d, and warns of %q; the global stage has %+v", table.Trigger, table.Inputs[0].IdleAfter, table.Warnings(), global.Trigger)
-	}
-}
-
-func TestTheExamplesOfStagesAndJoinsAreValid(t *testing.T) {
-	for _, name := range []string{"stages.md", "joins.md"} {
-		page, err := os.ReadFile("../../docs/reference/" + name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		examples := regexp.MustCompile("(?s)```yaml\n(name: .*?)```").FindAllSubmatch(page, -1)
-		if len(examples) == 0 {
-			t.Errorf("%s has no example", name)
-		}
-		for _, example := range examples {
-			j, err := ParsePinned(name, example[1], Announced())
-			if err == nil {
-				err = j.RequireTopics(name)
-			}
-			if err != nil {
-				t.Errorf("%s\n%v", example[1], err)
-			}
-		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -195,10 +196,16 @@ func TestAFileMeansTheSameAsWindowsSavesIt(t *testing.T) {
 	}
 }
 
-func TestThePageShowsTheTranslationOfItsExample(t *testing.T) {
-	blocks := strings.Split(read(t, root+"docs/reference/sql.md"), "```")
-	if f, _ := mustParse(t, "x.sql", strings.TrimPrefix(blocks[1], "sql")); "yaml\n"+string(f.Translation()) != blocks[3] {
-		t.Errorf("the example gives\n%s", f.Text)
+func TestTheWholeJobsOfTheManualAreValid(t *testing.T) {
+	wholeJob := regexp.MustCompile("```sql\n(CREATE (?:SOURCE|TABLE)[^`]*CREATE MATERIALIZED VIEW[^`]*)```")
+	for _, page := range []string{"reference/sql.md", "reference/stages.md", "reference/retention.md", "reference/joins.md", "guides/deduplication.md"} {
+		examples := wholeJob.FindAllStringSubmatch(read(t, root+"docs/"+page), -1)
+		if len(examples) == 0 {
+			t.Errorf("%s has no example", page)
+		}
+		for _, example := range examples {
+			mustParse(t, "x.sql", example[1])
+		}
 	}
 }
 

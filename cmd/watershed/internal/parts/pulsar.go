@@ -10,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/region/coordinator"
 )
 
-var errNeedsKafka = errors.New("the requested operation is available only with Kafka, and this node's region uses Pulsar; see \"What needs Kafka\" in docs/reference/pulsar.md")
+var errNeedsKafka = errors.New("the requested operation is available only with Kafka, and this node's region uses Pulsar; see \"What needs Kafka\" in docs/guides/pulsar.md")
 
 var _ coordinator.ReadOnly = (*cluster)(nil)
 

@@ -1,5 +1,5 @@
 {{- define "watershed.image" -}}
-{{ required "set image to the one in your registry, such as registry.example.org/watershed:v1.2.0" .Values.image }}
+{{ required "set image to the one in your registry, such as registry.example.org/watershed:v0.7.0" .Values.image }}
 {{- end }}
 
 {{/* What the pods of nodes, mirrors and the controller share. */}}
