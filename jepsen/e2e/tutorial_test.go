@@ -87,15 +87,10 @@ func followPage(t *testing.T, page string) {
 	}
 }
 
-// printsAsShown compares an output with the page's. On a machine that stalls for a second, an owner may begin another epoch, and a flip
-// may find a batch in flight. So of an epoch only the owner counts, and the first owner's rows may come again (docs/guides/sinks.md).
+// printsAsShown compares an output with the page's. On a machine that stalls for a second, an owner may begin another epoch. So of an
+// epoch only the owner counts.
 func printsAsShown(out, shown string) bool {
-	want := linesByOwner(shown)
-	got := slices.DeleteFunc(linesByOwner(out), func(line string) bool {
-		before, ok := strings.CutSuffix(line, "owner 2}")
-		return ok && slices.Contains(want, before+"owner 1}")
-	})
-	return slices.Equal(got, want)
+	return slices.Equal(linesByOwner(out), linesByOwner(shown))
 }
 
 // linesByOwner splits an output into lines, in which a row's owner stands for its epoch and its generation. The spaces and
