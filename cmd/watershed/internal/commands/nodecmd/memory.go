@@ -52,7 +52,8 @@ const unmapEvery = 10 * time.Second
 func (l *heapLimit) next(live, code int64) int64 {
 	const smoothing, runtimeOwn = 8, 16 << 20
 	l.live += (live - l.live) / smoothing
-	overshoot := 8<<20 + l.shared/64 // the limit is soft, and does not count the program's variables
+	// The limit is soft: a burst of wide rows passes it by up to 15 MiB before a cycle ends. Nor does it count the program's variables.
+	overshoot := 24<<20 + l.shared/64
 	return min(max(l.shared-code-overshoot, l.live+l.live/8+runtimeOwn), l.most)
 }
 

@@ -5,9 +5,9 @@ import "testing"
 func TestTheHeapLeavesRoomForResidentCode(t *testing.T) {
 	const mib = 1 << 20
 	for name, c := range map[string]struct{ live, code, collections, want int64 }{
-		"little code":                     {live: 50, code: 30, collections: 100, want: 200},
-		"much code":                       {live: 50, code: 90, collections: 100, want: 154},
-		"a heap that is large for a time": {live: 160, code: 90, collections: 3, want: 154},
+		"little code":                     {live: 50, code: 20, collections: 100, want: 200},
+		"much code":                       {live: 50, code: 90, collections: 100, want: 138},
+		"a heap that is large for a time": {live: 160, code: 90, collections: 3, want: 138},
 		"a heap that stays large":         {live: 160, code: 90, collections: 100, want: 195},
 		"a heap that does not fit":        {live: 250, code: 90, collections: 100, want: 200},
 	} {
