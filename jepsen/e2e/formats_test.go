@@ -98,7 +98,7 @@ func TestTheFormatsPageRunsAsPrinted(t *testing.T) {
 		rows := string(must(t, append([]string{"query", "revenue"}, d.endpoint(east)...)...))
 		return strings.Contains(rows, swiss) && strings.Contains(rows, `"orders":2,"revenue":128.5`), rows
 	})
-	if row := consumed(t, registry, firstRecord(t, d.deployment, "revenue")); !strings.Contains(row, swiss) {
+	if row := consumed(t, registry, firstRecord(t, d.deployment, "revenue")); !strings.Contains(row, `"country":"CH","orders":2,"revenue":43.5,"coupons":1`) {
 		t.Errorf("a consumer reads %s", row)
 	}
 }
