@@ -6,4 +6,4 @@ CREATE MATERIALIZED VIEW revenue WITH (emit.unreachable.partial = '400ms', side_
 SELECT window_start, country, count(*) AS orders, sum(total) AS revenue, count(coupon) AS coupons
 FROM TUMBLE(orders, placed, INTERVAL '1' HOUR) GROUP BY window_start, country;
 
-CREATE SINK FROM revenue WITH (kafka.topic = 'revenue', kafka.format = 'avro', kafka.from = 'every-region');
+CREATE SINK FROM revenue WITH (kafka.topic = 'revenue', kafka.format = 'avro');

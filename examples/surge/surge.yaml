@@ -21,7 +21,6 @@ allowed_lateness: 1m
 derive: {surge: "requests / max(drivers, 1)"}
 emit:
   # Active-active: each region sends all rows to its own Kafka, and goes on without a region that is down.
-  from: every-region
   unreachable: {partial: 400ms}
   sinks:
     - kafka: {topic: surge, form: rows}

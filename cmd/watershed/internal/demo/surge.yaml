@@ -27,7 +27,6 @@ retention: 24h
 derive: {surge: "requests / max(drivers, 1)"}
 having: "requests > 0"
 emit:
-  from: every-region
   unreachable: {partial: auto}
   sinks:
     - kafka: {topic: surge, form: rows}
