@@ -46,12 +46,12 @@ func header(rec *kgo.Record, name string) string {
 func (k *loadedDeployment) checkOutputs() {
 	k.t.Helper()
 	for _, l := range k.loads {
-		switch {
-		case bytes.HasSuffix(l.file, []byte(sinkPart)):
+		switch l.extra {
+		case sinkPart:
 			k.checkSink(l.job, "e2e-rows")
-		case bytes.HasSuffix(l.file, []byte(windowsPart)):
+		case windowsPart:
 			k.checkStanding([]*caseLoad{l}, true) // a region may have taken a copy of the state
-		case bytes.HasSuffix(l.file, []byte(sidePart)):
+		case sidePart:
 			k.checkAsides(l, "e2e-late", "e2e-implausible", "e2e-invalid")
 		}
 	}

@@ -87,7 +87,8 @@ func dealTo(d *deployment, loads []*caseLoad) *loadedDeployment {
 	d.t.Helper()
 	t, dir, regions := d.t, d.t.TempDir(), loads[0].regions()
 	k := &loadedDeployment{deployment: d, t: t, loads: loads}
-	k.traffic = newTraffic(t, d, partitions(t, loads), "e2e-rows", "e2e-windows", "e2e-filtered", "e2e-late", "e2e-implausible", "e2e-invalid")
+	topics := append(k.windowsTopics(), "e2e-rows", "e2e-filtered", "e2e-late", "e2e-implausible", "e2e-invalid")
+	k.traffic = newTraffic(t, d, partitions(t, loads), topics...)
 	for i, l := range loads {
 		name := filepath.Join(dir, l.job+".yaml")
 		if err := os.WriteFile(name, l.file, 0o600); err != nil {

@@ -23,6 +23,7 @@ type caseLoad struct {
 	cases.Case
 	job    string // the job's name
 	file   []byte
+	extra  string // what the file has in addition to the case's
 	logs   []oracle.Partition
 	oracle *oracle.Oracle
 	topics map[string]string // the topic of a case to the one in Kafka
@@ -36,7 +37,7 @@ func newCaseLoad(t testing.TB, name, prefix, extra string, regions ...string) *c
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := &caseLoad{Case: cases.Split(c, regions...), job: name, file: c.Job(), topics: map[string]string{}}
+	l := &caseLoad{Case: cases.Split(c, regions...), job: name, file: c.Job(), extra: extra, topics: map[string]string{}}
 	l.logs, err = l.Logs()
 	if errors.Is(err, cases.ErrNoData) {
 		leftout.Note(t, "recorded data", err)
@@ -51,7 +52,7 @@ func newCaseLoad(t testing.TB, name, prefix, extra string, regions ...string) *c
 	text := string(l.file)
 	if extra != "" {
 		l.job = name + "-more"
-		text = strings.Replace(text, "name: "+name, "name: "+l.job, 1) + extra
+		text = strings.Replace(text, "name: "+name, "name: "+l.job, 1) + strings.Replace(extra, "e2e-windows", l.windowsTopic(), 1)
 	}
 	for _, p := range l.logs {
 		if l.topics[p.Topic] == "" {

@@ -15,8 +15,20 @@ import (
 	"github.com/watershed-db/watershed/jepsen/versions"
 )
 
-// windowsPart has a job write its rows to a topic that it shares with others.
+// windowsPart has a job write its rows to a topic of its own, which newCaseLoad names.
 const windowsPart = "emit: {from: owner, unreachable: {partial: 1s}, sinks: [{kafka: {topic: e2e-windows}}]}\n"
+
+func (l *caseLoad) windowsTopic() string { return "e2e-windows-" + l.job }
+
+// windowsTopics lists the topics of the loads that have windowsPart.
+func (k *loadedDeployment) windowsTopics() (topics []string) {
+	for _, l := range k.loads {
+		if l.extra == windowsPart {
+			topics = append(topics, l.windowsTopic())
+		}
+	}
+	return topics
+}
 
 // Sessions, local days, cumulative and global windows go to Kafka from two regions, through a planned flip, a killed owner, a cut and a
 // takeover. Queries give the oracle's rows, and a reader of both topics ends with those of the closed windows. Meanwhile `job show`
@@ -101,21 +113,23 @@ func (k *loadedDeployment) versions() map[string][]versions.Version {
 	k.t.Helper()
 	all, end := map[string][]versions.Version{}, time.Now().String()
 	for _, region := range k.regions() {
-		if err := k.clients[region].ProduceSync(k.t.Context(), &kgo.Record{Topic: "e2e-windows", Value: []byte(end)}).FirstErr(); err != nil {
-			k.t.Fatal(err)
+		topics, ended := k.windowsTopics(), 0
+		for _, topic := range topics {
+			noError(k.t, k.clients[region].ProduceSync(k.t.Context(), &kgo.Record{Topic: topic, Value: []byte(end)}).FirstErr())
 		}
-		ended := false
 		k.consume(region, settleWithin, "the rows of "+region, func(rec *kgo.Record) (bool, string) {
-			job := header(rec, "job")
-			if ended = ended || string(rec.Value) == end; job != "" {
+			if string(rec.Value) == end {
+				ended++
+			}
+			if job := header(rec, "job"); job != "" {
 				v, err := versions.Parse(rec.Value, "", k.epochOf(rec))
 				if err != nil {
 					k.t.Fatal(err)
 				}
 				all[job] = append(all[job], v)
 			}
-			return ended, "not all are committed"
-		}, "e2e-windows")
+			return ended == len(topics), "not all are committed"
+		}, topics...)
 	}
 	return all
 }
