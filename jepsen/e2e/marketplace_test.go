@@ -266,7 +266,7 @@ func TestTheMarketplaceGainsViewsOnTrimmedTopics(t *testing.T) {
 		m.shows(region, "titles", "market.public.products has lost its first records in "+west, true)
 	}
 
-	// The project changes the view, and gains another. Readers from outside keep the old definition, also when the view is deleted.
+	// The project changes the view, and gains another. With --force, readers from outside keep the old definition, also when the view is deleted.
 	changed := t.TempDir()
 	noError(t, os.CopyFS(changed, os.DirFS(marketProject)))
 	view := filepath.Join(changed, "views", "enriched_orders.sql")
@@ -279,8 +279,9 @@ func TestTheMarketplaceGainsViewsOnTrimmedTopics(t *testing.T) {
 	for _, name := range []string{"enriched_orders", "daily_revenue", "best_sellers"} {
 		delete(m.views, name)
 	}
+	m.job(west, "apply", changed, "--replace").refused(t, 1, "would keep its old definition", "category-sales", "top-category")
 	m.underTraffic(func() {
-		m.says(m.job(west, "apply", changed, "--replace"), "replaced by enriched-orders-v", "replaced by best-sellers-v", "applied, with a copy of enriched-orders")
+		m.says(m.job(west, "apply", changed, "--replace", "--force"), "replaced by enriched-orders-v", "replaced by best-sellers-v", "applied, with a copy of enriched-orders")
 	})
 	m.shows(east, "category_sales", "reads enriched-orders (changed since)", true)
 	m.shows(east, "enriched_orders", "read by best-sellers\n", true)
