@@ -80,7 +80,7 @@ func (d *ticketDesk) readUntil(c *kgo.Client, want int) (restated int) {
 // The survivor hears that the tickets are closed before it hears that they were opened, so it never has their rows.
 func TestAConsumerThatFailsOverKeepsNoDeletedRowOnceItsRegionReturns(t *testing.T) {
 	t.Parallel()
-	d := newTicketDesk(t, openTickets, "2")
+	d := newTicketDesk(t, strings.Replace(openTickets, " AS ", " WITH (parallelism = 2) AS ", 1), "2")
 	before, after := d.consumer(east), d.consumer(west)
 	d.set(east, 0, 0, "open")
 	d.readUntil(after, 1)
