@@ -10,7 +10,7 @@ CREATE VIEW ranked AS
 SELECT *, RANK() OVER (PARTITION BY window_start ORDER BY points DESC) AS place FROM totals;
 
 CREATE MATERIALIZED VIEW leaderboard
-WITH (allowed_lateness = '1h', emit.from = 'every-region', emit.unreachable.partial = '400ms') AS
+WITH (allowed_lateness = '1h', emit.unreachable.partial = '400ms') AS
 SELECT window_start, place, player, points FROM ranked WHERE place <= 3;
 
 CREATE SINK FROM leaderboard WITH (kafka.topic = 'leaderboard');
