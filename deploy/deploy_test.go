@@ -51,7 +51,7 @@ func TestAlertsAndDashboardUseOnlyDocumentedMetricsThatAreNotOld(t *testing.T) {
 	table, _, _ := strings.Cut(read(t, "../docs/reference/metrics.md"), "\n## Old names\n")
 	metric := regexp.MustCompile(`watershed_[a-z_]+`)
 	known := metric.FindAllString(table, -1)
-	for _, name := range []string{"prometheus/alerts.yaml", "grafana/watershed.json", "kubernetes/autoscaled/autoscaler.yaml"} {
+	for _, name := range []string{"prometheus/alerts.yaml", "grafana/watershed.json", "helm/watershed/templates/autoscaler.yaml"} {
 		for _, m := range metric.FindAllString(read(t, name), -1) {
 			if !slices.Contains(known, strings.TrimSuffix(m, "_bucket")) {
 				t.Errorf("%s: %s is not among the current metrics of docs/reference/metrics.md", name, m)
@@ -66,24 +66,5 @@ func TestTheUnitLetsProcessorsRunAndEndAlone(t *testing.T) {
 		if slices.Contains(lines, line) != want {
 			t.Errorf("it has %s: %t", line, !want)
 		}
-	}
-}
-
-// TestOnlyServicesForNodesHaveUnreadyPods: publishNotReadyAddresses also keeps pods that are terminating.
-func TestOnlyServicesForNodesHaveUnreadyPods(t *testing.T) {
-	all := read(t, "kubernetes/base/services.yaml") + "---\n" + read(t, "kubernetes/two-regions/link/link.yaml")
-	for object := range strings.SplitSeq(all, "---\n") {
-		forNodes := strings.Contains(object, "name: watershed-nodes\n") || strings.Contains(object, "type: LoadBalancer\n")
-		if strings.Contains(object, "publishNotReadyAddresses: true") != forNodes {
-			t.Error(object)
-		}
-	}
-}
-
-// Kubernetes removes pods without asking, and six nodes have shards with two of their three replicas on the last three.
-func TestTheAutoscalerRemovesNoPod(t *testing.T) {
-	if !regexp.MustCompile(`scaleDown:\s+selectPolicy: Disabled`).MatchString(read(t, "kubernetes/autoscaled/autoscaler.yaml")) ||
-		!strings.Contains(read(t, "kubernetes/autoscaled/kustomization.yaml"), "{op: remove, path: /spec/replicas}") {
-		t.Error("the autoscaler or an apply may scale down")
 	}
 }

@@ -1,10 +1,10 @@
 package deploy
 
 import (
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -17,20 +17,6 @@ func needHelm(t *testing.T) {
 	if _, err := exec.LookPath("helm"); err != nil {
 		leftout.Skip(t, "the Helm chart", err)
 	}
-}
-
-func TestTheManifestsAreThoseOfTheChart(t *testing.T) {
-	needHelm(t)
-	made := t.TempDir()
-	if said, err := exec.Command("helm/manifests.sh", made).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, said)
-	}
-	ok(t, fs.WalkDir(os.DirFS(made), ".", func(name string, d fs.DirEntry, err error) error {
-		if err == nil && !d.IsDir() && read(t, filepath.Join(made, name)) != read(t, filepath.Join("kubernetes", name)) {
-			t.Errorf("%s differs from the chart: change the chart, and run deploy/helm/manifests.sh", name)
-		}
-		return err
-	}))
 }
 
 func TestValuesThatCannotWorkAreRefused(t *testing.T) {
@@ -70,6 +56,27 @@ func TestValuesAddToTheChartsOwnRules(t *testing.T) {
 		if n := strings.Count(made, text); n != want {
 			t.Errorf("%q is there %d times; want %d", text, n, want)
 		}
+	}
+}
+
+// publishNotReadyAddresses also keeps pods that are terminating.
+func TestOnlyServicesForNodesHaveUnreadyPods(t *testing.T) {
+	needHelm(t)
+	for object := range strings.SplitSeq(helm(t, "template", "helm/watershed", "--set", someValues), "---\n") {
+		forNodes := strings.Contains(object, "name: watershed-nodes\n") || strings.Contains(object, "type: LoadBalancer\n")
+		if strings.Contains(object, "publishNotReadyAddresses: true") != forNodes {
+			t.Error(object)
+		}
+	}
+}
+
+// Kubernetes removes pods without asking, and six nodes have shards with two of their three replicas on the last three.
+func TestTheAutoscalerRemovesNoPod(t *testing.T) {
+	needHelm(t)
+	made := helm(t, "template", "helm/watershed", "--set", someValues+",autoscaling.enabled=true",
+		"--show-only", "templates/autoscaler.yaml", "--show-only", "templates/statefulset.yaml")
+	if !regexp.MustCompile(`scaleDown:\s+selectPolicy: Disabled`).MatchString(made) || strings.Contains(made, "\n  replicas:") {
+		t.Errorf("the autoscaler or an apply may scale down:\n%s", made)
 	}
 }
 

@@ -1,7 +1,6 @@
 package deploy
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -11,41 +10,37 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/internal/leftout"
-	"github.com/watershed-db/watershed/internal/long"
 )
 
-// TestTheManifestsAreValid needs kustomize and kubeconform on the PATH, and in WATERSHED_KUBERNETES_API the file api/openapi-spec/swagger.json
+// TestTheManifestsAreValid needs helm and kubeconform on the PATH, and in WATERSHED_KUBERNETES_API the file api/openapi-spec/swagger.json
 // of Kubernetes' source. .ci/tools shows how to get them.
 func TestTheManifestsAreValid(t *testing.T) {
-	long.Test(t, "it reads the schemas of Kubernetes ten times")
+	needHelm(t)
 	api := os.Getenv("WATERSHED_KUBERNETES_API")
 	if api == "" {
 		leftout.Skip(t, "the manifests for Kubernetes", "WATERSHED_KUBERNETES_API is not set")
 	}
 	schemas := writeSchemas(t, api)
-	conform := func(manifests []byte) (string, error) {
+	conform := func(manifests string) (string, error) {
 		cmd := exec.Command("kubeconform", "-strict", "-summary", "-schema-location", schemas+"/{{.ResourceKind}}{{.KindSuffix}}.json")
 		// To kubectl a null removes a field, which the schemas don't know.
-		cmd.Stdin = bytes.NewReader(bytes.ReplaceAll(manifests, []byte("    rollingUpdate: null\n"), nil))
+		cmd.Stdin = strings.NewReader(strings.ReplaceAll(manifests, ", rollingUpdate: null", ""))
 		said, err := cmd.CombinedOutput()
 		return string(said), err
 	}
-	for folder, objects := range map[string]int{"base": 7, "autoscaled": 8, "iceberg": 2, "two-regions/us-east": 9, "two-regions/eu-west": 9} {
-		var stderr bytes.Buffer
-		cmd := exec.Command("kustomize", "build", filepath.Join("kubernetes", folder))
-		cmd.Stderr = &stderr
-		manifests, err := cmd.Output()
-		if err != nil || stderr.Len() > 0 {
-			t.Fatalf("%s: %v: %s", folder, err, &stderr)
-		}
+	const example = "--values=helm/example.yaml"
+	for name, manifests := range map[string]string{
+		"the example": helm(t, "template", "helm/watershed", example),
+		"every part": helm(t, "template", "helm/watershed", example, "--set",
+			"link.enabled=true,autoscaling.enabled=true,mirror.config.region=a,secrets.tokens=text"),
+		"the committer": read(t, "watershed-iceberg.yaml"),
+	} {
+		objects := strings.Count(manifests, "\nkind: ")
 		if said, err := conform(manifests); err != nil || !strings.Contains(said, fmt.Sprintf("Valid: %d, Invalid: 0, Errors: 0, Skipped: 0", objects)) {
-			t.Errorf("%s: %v: %s", folder, err, said)
+			t.Errorf("%s: %v: %s", name, err, said)
 		}
-		if region := "\n    region: " + strings.NewReplacer("base", "us-east", "autoscaled", "us-east").Replace(filepath.Base(folder)) + "\n"; folder != "iceberg" && !bytes.Contains(manifests, []byte(region)) {
-			t.Errorf("%s lacks its node.yaml", folder)
-		}
-		if said, err := conform(bytes.Replace(manifests, []byte("livenessProbe"), []byte("lifenessProbe"), 1)); err == nil {
-			t.Errorf("%s: a misspelt field is accepted: %s", folder, said)
+		if said, err := conform(strings.Replace(manifests, "livenessProbe", "lifenessProbe", 1)); err == nil {
+			t.Errorf("%s: a misspelt field is accepted: %s", name, said)
 		}
 	}
 }

@@ -42,7 +42,7 @@ func TestAPathThatIsNoSinkOfParquetIsRefused(t *testing.T) {
 
 // The unit, the manifest and the page name flags, which no other test gives to the program.
 func TestTheFlagsOfTheManualAndOfDeployExist(t *testing.T) {
-	for _, name := range []string{"docs/guides/iceberg.md", "deploy/watershed-iceberg@.service", "deploy/kubernetes/iceberg/deployment.yaml"} {
+	for _, name := range []string{"docs/guides/iceberg.md", "deploy/watershed-iceberg@.service", "deploy/watershed-iceberg.yaml"} {
 		text, err := os.ReadFile(filepath.Join(root, name))
 		must(t, err)
 		text = regexp.MustCompile(`(?m)^(watershed|sudo|python3) .*`).ReplaceAll(text, nil)

@@ -8,15 +8,13 @@ import (
 	"testing"
 )
 
-// The pods of deploy/kubernetes/autoscaled go from three to six, back to three and to four, while events come and a table is written. In between
+// The pods of an autoscaled region go from three to six, back to three and to four, while events come and a table is written. In between
 // three are deleted with their replicas, as an autoscaler would do if it were allowed to.
 func TestARegionGrowsToSixNodesAndShrinksWithoutLossOrRepeats(t *testing.T) {
 	t.Parallel()
 	kafka, _ := broker(t, "")
 	address := kafka.ListenAddrs()[0]
-	s := newStatefulSet(t, "base", t.TempDir(), map[string]string{"kafka.example.org:9092": address, "shards: 8": "shards: 6"})
-	flag := regexp.MustCompile(`args/-, value: (.*)}`).FindStringSubmatch(readManifest(t, "autoscaled", "kustomization.yaml"))[1]
-	s.spec.Containers[0].Args = append(s.spec.Containers[0].Args, flag)
+	s := newStatefulSet(t, east, t.TempDir(), map[string]string{"kafka.example.org:9092": address, "shards: 8": "shards: 6"}, "autoscaling.enabled=true")
 	for i := len(s.pods); i < 6; i++ {
 		s.pods = append(s.pods, s.newPod(fmt.Sprint("watershed-", i), fmt.Sprint("zone-", i%3)))
 	}

@@ -60,11 +60,11 @@ func (s *statefulSet) shows(p *pod, field string) {
 	})
 }
 
-// oneRegion reads deploy/kubernetes/base, with fewer shards.
+// oneRegion is the chart's example, with fewer shards.
 func oneRegion(t *testing.T) *statefulSet {
 	t.Helper()
 	kafka, _ := broker(t, "")
-	return newStatefulSet(t, "base", t.TempDir(), map[string]string{"kafka.example.org:9092": kafka.ListenAddrs()[0], "shards: 8": "shards: 3"})
+	return newStatefulSet(t, east, t.TempDir(), map[string]string{"kafka.example.org:9092": kafka.ListenAddrs()[0], "shards: 8": "shards: 3"})
 }
 
 // docs/operations/kubernetes.md, under writes.
@@ -73,7 +73,7 @@ func TestAStatefulSetIsInstalledScaledAndUpdatedUnderWrites(t *testing.T) {
 	s := oneRegion(t)
 	p := s.pods
 	p[1].zone = "" // as before Kubernetes 1.35
-	install := s.podProcedure("operations/kubernetes.md", "Install with kustomize")
+	install := s.podProcedure("operations/kubernetes.md", "Without the controller")
 	s.start(p[:3]...)
 	s.waits(awaitsFounding, p[:3]...)
 	if said := install(); !strings.Contains(said, `"already":false`) {
@@ -205,15 +205,18 @@ func TestNoPodFoundsARegionThatWasThere(t *testing.T) {
 	s.logs(p[0], "has already run as member 2")
 }
 
-// deploy/kubernetes/two-regions. One pod of each region stands for its load balancer.
+// One pod of each region stands for its load balancer.
 func TestTwoStatefulSetsFormOneDeployment(t *testing.T) {
 	t.Parallel()
 	outside := map[string]string{"shards: 8": "shards: 3"}
 	desk := t.TempDir()
-	a, b := newStatefulSet(t, "two-regions/"+east, desk, outside), newStatefulSet(t, "two-regions/"+west, desk, outside)
+	a, b := newStatefulSet(t, east, desk, outside), newStatefulSet(t, west, desk, outside)
+	_, both, _ := strings.Cut(sections(t, "operations/kubernetes.md")["Two regions"], "```yaml\n")
+	both, _, _ = strings.Cut(both, "```")
 	for name, s := range map[string]*statefulSet{east: a, west: b} {
 		kafka, _ := broker(t, "")
-		outside["kafka."+name+".example.org:9092"], outside["watershed."+name+".example.org:7401"] = kafka.ListenAddrs()[0], s.pods[2].ports["7401"]
+		s.config = strings.NewReplacer("kafka.example.org:9092", kafka.ListenAddrs()[0], "regions:\n  - {name: us-east, member: 1}\n", both).Replace(s.config)
+		outside["watershed."+name+".example.org:7401"] = s.pods[2].ports["7401"]
 	}
 	a.start(a.pods[:3]...)
 	a.exec(a.pods[0], "region", "found", "--timeout", "3s").refused(t, 1, "--without eu-west")

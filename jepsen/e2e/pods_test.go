@@ -18,10 +18,15 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/watershed-db/watershed/internal/leftout"
 	"github.com/watershed-db/watershed/jepsen/child"
 )
 
-const manifests = "../../deploy/kubernetes"
+// The chart, and the manual's values for it.
+const (
+	helmChart     = "../../deploy/helm/watershed"
+	exampleValues = "../../deploy/helm/example.yaml"
+)
 
 // podSpec is what a kubelet needs of the StatefulSet's template.
 type podSpec struct {
@@ -53,7 +58,7 @@ type podProbe struct {
 	Get struct{ Path, Port string } `yaml:"httpGet"`
 }
 
-// statefulSet runs the pods of deploy/kubernetes as processes. It stands in for the cluster's network and volumes by replacing addresses
+// statefulSet runs the pods of the chart as processes. It stands in for the cluster's network and volumes by replacing addresses
 // and folders in what the manifests say.
 type statefulSet struct {
 	t       testing.TB
@@ -73,12 +78,13 @@ type pod struct {
 	output     *child.Tail
 }
 
-// newStatefulSet reads the manifests, with the node.yaml of one folder, and with Secrets that are made at the operator's desk. No pod runs yet.
-func newStatefulSet(t testing.TB, folder, desk string, outside map[string]string) *statefulSet {
+// newStatefulSet renders the chart with the example's values and some more, for a region whose Secrets are made at the operator's desk.
+// No pod runs yet.
+func newStatefulSet(t *testing.T, region, desk string, outside map[string]string, values ...string) *statefulSet {
 	t.Helper()
-	s := &statefulSet{t: t, config: readManifest(t, folder, "node.yaml"), outside: outside}
-	s.volumes = makeSecrets(t, desk, regexp.MustCompile(`(?m)^region: (.*)$`).FindStringSubmatch(s.config)[1])
-	documents := yaml.NewDecoder(strings.NewReader(readManifest(t, "base", "statefulset.yaml")))
+	s := &statefulSet{t: t, config: exampleConfig(t, region), outside: outside}
+	documents := yaml.NewDecoder(bytes.NewReader(renderStatefulSet(t, values)))
+	s.volumes = makeSecrets(t, desk, region)
 	for len(s.spec.Containers) == 0 {
 		var object struct {
 			Spec struct{ Template struct{ Spec podSpec } }
@@ -99,7 +105,7 @@ func newStatefulSet(t testing.TB, folder, desk string, outside map[string]string
 func makeSecrets(t testing.TB, desk, region string) map[string]string {
 	t.Helper()
 	_, err := os.Stat(filepath.Join(desk, "tokens.yaml"))
-	for _, line := range printed(sections(t, "operations/kubernetes.md")["Install with kustomize"]) {
+	for _, line := range printed(sections(t, "operations/kubernetes.md")["Install without init"]) {
 		if err == nil && !strings.Contains(line, east) {
 			continue
 		}
@@ -109,16 +115,36 @@ func makeSecrets(t testing.TB, desk, region string) map[string]string {
 			t.Fatalf("%s: %v: %s", line, err, said)
 		}
 	}
-	return map[string]string{"tls": filepath.Join(desk, region), "access": desk}
+	return map[string]string{"tls": filepath.Join(desk, region), "access": desk, "secrets": t.TempDir()}
 }
 
-func readManifest(t testing.TB, folder, name string) string {
+func renderStatefulSet(t *testing.T, values []string) []byte {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(manifests, folder, name))
+	if _, err := exec.LookPath("helm"); err != nil {
+		leftout.Skip(t, "the Helm chart", err)
+	}
+	cmd := exec.Command("helm", "template", helmChart, "--values", exampleValues, "--show-only", "templates/statefulset.yaml")
+	for _, value := range values {
+		cmd.Args = append(cmd.Args, "--set", value)
+	}
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
+	manifests, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("helm template: %v: %s", err, &stderr)
+	}
+	return manifests
+}
+
+// exampleConfig returns the nodes' file as the example's values spell it, for a region.
+func exampleConfig(t testing.TB, region string) string {
+	t.Helper()
+	values, err := os.ReadFile(exampleValues)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return string(text)
+	_, config, _ := strings.Cut(string(values), "\nconfig:")
+	return strings.NewReplacer("\n  region: "+east, "\nregion: "+region, "\n  ", "\n").Replace(config)
 }
 
 func (s *statefulSet) newPod(name, zone string) *pod {

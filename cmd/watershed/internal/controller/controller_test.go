@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"net"
@@ -54,12 +55,13 @@ func TestARegionIsEmptyOnlyIfEveryNodeSaysSo(t *testing.T) {
 	}
 }
 
-func TestTheRulesOfTheManifestsFileCanBeRead(t *testing.T) {
-	src, err := os.ReadFile("../../../../deploy/kubernetes/base/node.yaml")
+func TestTheRulesOfTheChartsExampleCanBeRead(t *testing.T) {
+	src, err := os.ReadFile("../../../../deploy/helm/example.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if c, err := parseRules(src); err != nil || c.Deployment != "rides" || c.Region != "us-east" {
+	_, file, _ := bytes.Cut(src, []byte("\nconfig:\n"))
+	if c, err := parseRules(file); err != nil || c.Deployment != "rides" || c.Region != "us-east" {
 		t.Errorf("%+v, %v", c, err)
 	}
 }

@@ -23,7 +23,7 @@ spec:
   {{- end }}
   serviceName: watershed-nodes
   podManagementPolicy: Parallel # no pod is ready without a majority, so none may wait for another
-  # With Parallel, a RollingUpdate deletes a pod while a lower one is down, which leaves no majority. The controller or update.sh replaces the pods.
+  # With Parallel, a RollingUpdate deletes a pod while a lower one is down, which leaves no majority. The controller replaces the pods.
   updateStrategy: {type: OnDelete, rollingUpdate: null} # null removes what a RollingUpdate has left
   minReadySeconds: {{ .Values.minReadySeconds }} # until then the other nodes may send their probes to the pod's old IP address
   # A node keeps its name, and comes back with its volume. Deleting the volumes of a majority loses the region.

@@ -1,23 +1,25 @@
+# The committer of one Iceberg table, for Kubernetes. docs/guides/iceberg.md explains its arguments.
+# Copy the file for each further table, and replace `rides` with its name.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: watershed-iceberg # give it your cloud's role for the files' bucket; it never calls the Kubernetes API
+  name: watershed-iceberg-rides # give it your cloud's role for the files' bucket; it never calls the Kubernetes API
 automountServiceAccountToken: false
 ---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: watershed-iceberg
-  labels: {app.kubernetes.io/name: watershed-iceberg}
+  name: watershed-iceberg-rides
+  labels: {app.kubernetes.io/name: watershed-iceberg, app.kubernetes.io/instance: rides}
 spec:
   replicas: 1 # a second one, as during an update, does no harm
   selector:
-    matchLabels: {app.kubernetes.io/name: watershed-iceberg}
+    matchLabels: {app.kubernetes.io/name: watershed-iceberg, app.kubernetes.io/instance: rides}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: watershed-iceberg}
+      labels: {app.kubernetes.io/name: watershed-iceberg, app.kubernetes.io/instance: rides}
     spec:
-      serviceAccountName: watershed-iceberg
+      serviceAccountName: watershed-iceberg-rides
       enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
@@ -27,7 +29,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: watershed-iceberg
-          image: watershed-iceberg
+          image: registry.example.org/watershed-iceberg:v0.7.0
           args:
             - commit
             - --files=s3://lake/rides?region=us-east-1
