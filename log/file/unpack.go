@@ -3,6 +3,7 @@ package file
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -168,19 +169,14 @@ func (u unpacked) Read(p []byte) (int, error) {
 
 // toUTF8 returns f as UTF-8: by its byte order mark, or else from the declared encoding.
 func toUTF8(f io.Reader, declared encoding.Encoding) (io.Reader, error) {
-	mark, whole := peek(f)
+	first, whole := peek(f)
 	switch {
-	case bytes.HasPrefix(mark, []byte("\xff\xfe")), bytes.HasPrefix(mark, []byte("\xfe\xff")):
-		declared = unicode.UTF16(unicode.LittleEndian, unicode.ExpectBOM)
-	case bytes.HasPrefix(mark, []byte("\xef\xbb\xbf")):
-		return whole, nil
-	case declared == nil && len(mark) >= 4 && (mark[0] == 0) != (mark[1] == 0) && (mark[2] == 0) == (mark[0] == 0) && (mark[3] == 0) == (mark[1] == 0):
-		return nil, fmt.Errorf("%w: the file looks like UTF-16 without a byte order mark: set `%w` on the job's source, or save it as UTF-8", ErrNotText, AsUTF16)
+	case declared != nil || len(first) > 0 && first[0] >= 0xfe: // UTF-8 has no such byte, and is read without a copy
+		return transform.NewReader(whole, unicode.BOMOverride(cmp.Or(declared, encoding.Nop).NewDecoder())), nil
+	case bytes.Contains(first, []byte{0}):
+		return nil, fmt.Errorf("%w: it has NUL bytes, as UTF-16 without a byte order mark does: save it as UTF-8, or set `%w` on the job's source", ErrNotText, AsUTF16)
 	}
-	if declared == nil {
-		return whole, nil
-	}
-	return transform.NewReader(whole, declared.NewDecoder()), nil
+	return whole, nil
 }
 
 // carriageReturns reads a file whose lines end in a lone carriage return, and replaces those with newlines.

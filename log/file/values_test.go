@@ -112,8 +112,10 @@ func TestZstdAndUTF16FilesAreDecoded(t *testing.T) {
 			t.Errorf("%s: %d records, %.3q, %v", name, len(got), got, err)
 		}
 	}
-	if _, err := Open(write(t, "f", utf16(unicode.LittleEndian, unicode.IgnoreBOM)), Options{}); !errors.Is(err, ErrNotText) {
-		t.Errorf("UTF-16 without a mark: %v", err)
+	for _, content := range [][]byte{utf16(unicode.LittleEndian, unicode.IgnoreBOM), utf16(unicode.BigEndian, unicode.IgnoreBOM), []byte("\x7fELF\x02\x01\x00")} {
+		if _, err := Open(write(t, "f", content), Options{}); !errors.Is(err, ErrNotText) || !strings.Contains(err.Error(), "NUL bytes") {
+			t.Errorf("%q: %v", content, err)
+		}
 	}
 	if _, err := Open(write(t, "f.zst", packed[:len(packed)/2]), Options{}); !errors.Is(err, ErrTruncated) { // it is one block
 		t.Errorf("half of it: %v", err)

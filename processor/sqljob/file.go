@@ -5,7 +5,6 @@
 package sqljob
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -15,6 +14,7 @@ import (
 	"strings"
 
 	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
@@ -308,10 +308,8 @@ func Decode(b []byte) string {
 	if len(b) > sql.MaxBytes { // it may have been cut, and must not shrink to a size that passes
 		return string(b)
 	}
-	if bytes.HasPrefix(b, []byte("\xff\xfe")) || bytes.HasPrefix(b, []byte("\xfe\xff")) {
-		if text, err := unicode.UTF16(unicode.LittleEndian, unicode.ExpectBOM).NewDecoder().Bytes(b); err == nil {
-			b = text
-		}
+	if text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), b); err == nil {
+		b = text
 	}
 	return strings.ReplaceAll(string(b), "\r\n", "\n")
 }

@@ -194,6 +194,11 @@ func TestAFileMeansTheSameAsWindowsSavesIt(t *testing.T) {
 			t.Errorf("%.10q gives\n%s", saved, got.Text)
 		}
 	}
+	for _, unmarked := range []string{little[2:], big[2:]} {
+		if _, err := OpenAll("x.sql", []byte(unmarked), nil); err == nil || !strings.Contains(err.Error(), "encoding UTF8: 0x00") {
+			t.Errorf("%.10q: %v", unmarked, err)
+		}
+	}
 }
 
 func TestTheWholeJobsOfTheManualAreValid(t *testing.T) {

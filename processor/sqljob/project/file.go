@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"sort"
-	"strings"
 
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sourcemap"
@@ -59,7 +58,7 @@ func parse(written File, amongScripts bool) *file {
 	if !sqljob.IsSQL(f.Name) {
 		return f
 	}
-	text := strings.TrimPrefix(sqljob.Decode(written.Text), "\ufeff")
+	text := sqljob.Decode(written.Text)
 	f.text = []rune(text)
 	f.script = dialect.IsScript(text)
 	if !f.script {

@@ -76,7 +76,7 @@ func (t Text) Read(text []byte) (*Sample, error) {
 	case errors.Is(err, file.AsAvro):
 		return nil, fmt.Errorf("%s: %w: this is an Avro file: give --format avro", t.Name, file.ErrNotText)
 	case errors.Is(err, file.AsUTF16):
-		return nil, fmt.Errorf("%s: %w: UTF-16 without a byte order mark: give --csv-encoding utf-16le, or save it as UTF-8", t.Name, file.ErrNotText)
+		return nil, fmt.Errorf("%s: %w: it has NUL bytes, as UTF-16 without a byte order mark does: save it as UTF-8, or give --csv-encoding utf-16le", t.Name, file.ErrNotText)
 	case err != nil:
 		return nil, err
 	}
