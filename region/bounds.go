@@ -18,7 +18,6 @@ import (
 	"github.com/watershed-db/watershed/region/limit"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/replica"
-	"github.com/watershed-db/watershed/region/router"
 )
 
 // connectionWait is the retry delay for a refused connection. It shows only in /metrics, because an excess connection is
@@ -44,18 +43,17 @@ func (n *Node) openBounds() (err error) {
 	c := n.o.Config
 	n.bounds = limit.NewSet()
 	n.env.Bounds = n.bounds
-	n.metrics.Now.MustRegister(n.bounds)
-	n.metrics.Old.MustRegister(n.bounds.Old())
+	n.metrics.Node.MustRegister(n.bounds)
 	n.readMemory = limit.New("read_bytes", "bytes", int64(c.ReadMemory()), queueWait)
 	n.openCaches()
 	n.viewMemory = limit.New("view_bytes", "bytes", int64(c.ViewMemory()), queueWait)
-	n.bounds.Mention("view_bytes", n.viewMemory.Most, n.viewMemory.Used, n.viewMemory.Refused)
+	n.bounds.CountRefusals("view_bytes", n.viewMemory.Refused)
 	n.openBuffers()
 	n.env.Buffers = n.bufferMemory
 	n.subscribed = n.bounds.Add(limit.New("subscribed_bytes", "bytes", int64(c.ReadMemory()/2), queueWait))
 	n.subscribed.ChargeTo(n.bufferMemory)
 	n.feedMemory = feeding.NewMemory(int64(c.FeedMemory()), n.batchMemory)
-	n.bounds.Mention("feed_bytes", n.feedMemory.Most, n.feedMemory.Used, n.feedMemory.Waits)
+	n.bounds.CountRefusals("feed_bytes", n.feedMemory.Waits)
 	n.openReaders()
 	stat := n.o.StatFS
 	if stat == nil {
@@ -66,7 +64,7 @@ func (n *Node) openBounds() (err error) {
 		return err
 	}
 	n.disk.Largest = n.largestJob
-	n.bounds.Mention("disk_free_bytes", n.disk.Floor, n.disk.Free, n.disk.Refused)
+	n.bounds.CountRefusals("disk_free_bytes", n.disk.Refused)
 	n.openMerges()
 	return nil
 }
@@ -75,18 +73,18 @@ func (n *Node) openBounds() (err error) {
 func (n *Node) openCaches() {
 	n.totalsMemory = limit.New("totals_bytes", "bytes", int64(n.o.Config.ReadMemory()/2), queueWait)
 	n.caches = cache.NewPool(n.totalsMemory)
-	n.bounds.Mention("totals_bytes", n.totalsMemory.Most, n.totalsMemory.Used, func() uint64 {
+	n.bounds.CountRefusals("totals_bytes", func() uint64 {
 		stats := n.caches.Stats() // the limit's own count also rises with each eviction, which refuses nobody
 		return stats.Rejections + stats.Refusals
 	})
 	count := func(name, help string, value func() uint64) {
-		n.metrics.Now.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help}, func() float64 { return float64(value()) }))
+		n.metrics.Node.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help}, func() float64 { return float64(value()) }))
 	}
 	count("watershed_accumulator_cache_hits_total", "Reads that used cached accumulators.", func() uint64 { return n.caches.Stats().Hits })
 	count("watershed_accumulator_cache_misses_total", "Reads that computed costly rows from stored state.", func() uint64 { return n.caches.Stats().Misses })
 	count("watershed_accumulator_cache_evictions_total", "Cache entries that were dropped to make room.", func() uint64 { return n.caches.Stats().Evictions })
 	count("watershed_accumulator_cache_rejections_total", "Cache entries that found no room.", func() uint64 { return n.caches.Stats().Rejections })
-	n.metrics.Now.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+	n.metrics.Node.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "watershed_accumulator_cache_bytes", Help: "Estimated memory of the cached accumulators.",
 	}, func() float64 { return float64(n.caches.Stats().Bytes) }))
 }
@@ -95,13 +93,13 @@ func (n *Node) openCaches() {
 func (n *Node) openBuffers() {
 	c := n.o.Config
 	n.batchMemory = limit.New("batch_bytes", "bytes", int64(c.BatchMemory()), queueWait)
-	n.bounds.Mention("batch_bytes", n.batchMemory.Most, n.batchMemory.Used, n.batchMemory.Refused)
+	n.bounds.CountRefusals("batch_bytes", n.batchMemory.Refused)
 	if c.Memory > 0 {
 		n.bufferMemory = n.batchMemory
 		n.totalsMemory.Cover(n.batchMemory)
 	}
 	gauge := func(name, help string, value func() int64) {
-		n.metrics.Now.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 { return float64(value()) }))
+		n.metrics.Node.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 { return float64(value()) }))
 	}
 	gauge("watershed_buffer_used_bytes", "Memory that the node's buffers hold. Above its limit, caches get less.", n.batchMemory.Used)
 	gauge("watershed_buffer_limit_bytes", "The part of the node's memory for buffers.", n.batchMemory.Most)
@@ -114,7 +112,7 @@ const mergeRate = 16 << 20
 func (n *Node) openMerges() {
 	n.merges = keyspace.NewMergeBudget(mergeRate*float64(runtime.GOMAXPROCS(0)), func() int64 { return n.disk.Free() - n.disk.Floor() })
 	count := func(name, help string, value func() uint64) {
-		n.metrics.Now.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help}, func() float64 { return float64(value()) }))
+		n.metrics.Node.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help}, func() float64 { return float64(value()) }))
 	}
 	count("watershed_store_merges_total", "Merges of the stores' cold or overlapping files.", n.merges.Merges)
 	count("watershed_store_merged_bytes_total", "Bytes of the files that those merges have rewritten.", n.merges.Bytes)
@@ -128,7 +126,7 @@ func (n *Node) openReaders() {
 	cores := float64(min(cmp.Or(n.o.Cores, usable), usable)*c.Limits.ReadPercent) / 100
 	n.readers = limit.NewReaders(cores, int64(c.ReadMemory()))
 	query.LimitMemory(int64(c.ReadMemory()))
-	n.metrics.Now.MustRegister(
+	n.metrics.Node.MustRegister(
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "watershed_read_queued_scans", Help: "Scans that wait for their part of the readers' memory.",
 		}, func() float64 { return float64(n.readers.Queued()) }),
@@ -218,9 +216,6 @@ func (n *Node) exportBounds() {
 	n.bounds.Show("raft_connections", n.host.MaxConnections, n.host.Connections, nil)
 	n.bounds.Show("snapshot_transfers", func() int64 { return group.SendsAtOnce }, func() int64 { return n.host.Snapshots().Sending }, nil)
 	n.bounds.Show("peer_window_bytes", func() int64 { return peer.Window }, n.peers.QueuedBytes, nil)
-	n.bounds.Mention("message_bytes", func() int64 { return router.MaxMessage }, func() int64 { return 0 }, nil)
-	n.bounds.Mention("block_cache_bytes", func() int64 { return int64(c.BlockCache()) },
-		func() int64 { return n.cache.Size() }, nil)
 }
 
 // maxOverShards returns the highest value among the shards.

@@ -71,7 +71,7 @@ func TestANearlyFullDiskRefusesTableWritesButNotReadsOrDeletes(t *testing.T) {
 		}
 		return nil
 	})
-	if text := c.page(0, "/metrics"); !strings.Contains(text, `watershed_used{name="disk_free_bytes"} 12345`) {
+	if text := c.page(0, "/metrics"); !strings.Contains(text, "\nwatershed_disk_free_bytes 12345\n") {
 		t.Error("the free space is not shown")
 	}
 	for kind, in := range more {
@@ -130,15 +130,18 @@ func TestBoundsAreShownAndHold(t *testing.T) {
 	for _, name := range []string{
 		"calls", "region_calls", "scans", "region_reads", "watchers", "peer_streams", "grpc_connections", "http_connections", "sql_connections",
 		"raft_connections", "shard_proposal_bytes", "shard_backlog_bytes", "shard_table_bytes", "peer_queue_bytes", "snapshot_transfers",
-		"peer_window_bytes", "jobs", "whole_watches", "disk_free_bytes", "block_cache_bytes", "totals_bytes", "view_bytes", "feed_bytes", "batch_bytes",
+		"peer_window_bytes", "jobs", "whole_watches",
 	} {
-		for _, metric := range []string{"watershed_limit", "watershed_used"} {
-			if !strings.Contains(text, metric+`{name="`+name+`"} `) {
-				t.Errorf("%s of %s is not shown", metric, name)
-			}
+		if !strings.Contains(text, `watershed_limit_used_ratio{name="`+name+`"} `) {
+			t.Errorf("the use of %s is not shown", name)
 		}
 	}
-	if !strings.Contains(text, `watershed_used{name="watchers"} 1`) {
+	for _, name := range []string{"disk_free_bytes", "totals_bytes", "view_bytes", "feed_bytes", "batch_bytes"} {
+		if !strings.Contains(text, `watershed_limited_total{name="`+name+`"} `) {
+			t.Errorf("the refusals of %s are not shown", name)
+		}
+	}
+	if !inUse(text, "watchers") {
 		t.Error("the watcher is not counted")
 	}
 	cancel()
@@ -183,7 +186,7 @@ func TestJobsAreBounded(t *testing.T) {
 	if status.Code(err) != codes.ResourceExhausted || len(status.Convert(err).Details()) != 0 || !strings.Contains(err.Error(), "has 1, and the limit is 1") {
 		t.Errorf("a job too many: %v", err)
 	}
-	if text := c.page(0, "/metrics"); !strings.Contains(text, `watershed_used{name="jobs"} 1`) ||
+	if text := c.page(0, "/metrics"); !strings.Contains(text, `watershed_limit_used_ratio{name="jobs"} 1`) ||
 		!strings.Contains(text, `watershed_limited_total{name="jobs"} 1`) {
 		t.Error("the jobs are not counted")
 	}
@@ -232,10 +235,16 @@ func TestCallsAreBoundedBeforeTheirMessages(t *testing.T) {
 	}
 }
 
+// inUse reports whether a page of metrics shows some use of a limit.
+func inUse(page, limit string) bool {
+	series := `watershed_limit_used_ratio{name="` + limit + `"} `
+	return strings.Contains(page, series) && !strings.Contains(page, series+"0\n")
+}
+
 func TestSinksDisplaceCachesOnlyOnANodeWithMemory(t *testing.T) {
 	for _, memory := range []config.Size{0, config.MinMemory} {
 		n := &Node{o: Options{Config: config.Config{Memory: memory}}, bounds: limit.NewSet()}
-		n.metrics = &metrics.Registries{Now: prometheus.NewRegistry()}
+		n.metrics = &metrics.Registries{Node: prometheus.NewRegistry()}
 		n.totalsMemory = limit.New("totals_bytes", "bytes", 1<<20, 0)
 		n.openBuffers()
 		held := budget.In(n.bufferMemory)

@@ -47,8 +47,7 @@ func (n *Node) openCheckpoints() (*service.Checkpoints, error) {
 	})
 	first := n.local.Get(0)
 	first.Lead(keeper.Run)
-	n.metrics.Now.MustRegister(metrics)
-	n.metrics.Old.MustRegister(metrics.Old())
+	n.metrics.Node.MustRegister(metrics)
 	logger.Info("the region's state is kept", "in", location.String(), "every", c.Checkpoints.Interval)
 	return &service.Checkpoints{
 		Uploader: uploader, Keeper: keeper, Lineage: lineage, Store: store, Place: location.String(),

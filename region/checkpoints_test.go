@@ -45,8 +45,8 @@ func TestAFailingObjectStoreHarmsNothingButCheckpoints(t *testing.T) {
 	f := c.feed(c.apply(0, toyJob).GetJob().GetGeneration(), 0)
 	f.send(0, 500, "x")
 	c.checkpoint("")
-	if age := c.metric(0, "watershed_checkpoint_age_seconds"); age == "" {
-		t.Error("the age of the checkpoint is not told")
+	if at := c.metric(0, "watershed_checkpoint_timestamp_seconds"); at == "" || at == "0" {
+		t.Error("the time of the checkpoint is not told")
 	}
 	proxy.Set(s3.Faults{Busy: func(*http.Request) bool { return true }})
 	f.send(0, 600, "x", "y")

@@ -148,7 +148,7 @@ func (c *cluster) checkOut(node int, place string) {
 	if why := n.notReady(); !strings.Contains(why, "damaged, to be rebuilt: shard 0") {
 		c.t.Fatalf("%s: ready page says %q", place, why)
 	}
-	metrics, err := n.metrics.Now.Gather()
+	metrics, err := n.metrics.Node.Gather()
 	if err != nil {
 		c.t.Fatal(err)
 	}

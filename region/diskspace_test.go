@@ -76,8 +76,8 @@ func TestOnlyAMajorityOfNearlyFullDisksStopsWrites(t *testing.T) {
 		return errors.New("it does not")
 	})
 	until(t, "a minority stops nothing", w.write)
-	if text := c.page(lead, "/metrics"); !strings.Contains(text, `watershed_node_disk_short{node="`+name(one)+`"} 1`) ||
-		!strings.Contains(text, `watershed_node_disk_free_bytes{node="`+name(one)+`"} 11111`) {
+	if text := c.page(lead, "/metrics"); !strings.Contains(text, `watershed_node_full{peer_node="`+name(one)+`"} 1`) ||
+		!strings.Contains(text, `watershed_node_free_bytes{peer_node="`+name(one)+`"} 11111`) {
 		t.Error("the follower's disk is not shown")
 	}
 

@@ -21,7 +21,7 @@ func (n *Node) openGuard() (err error) {
 		return err
 	}
 	n.env.Conns.Secure(n.o.Config.Deployment, n.o.Config.Region, n.env.Guard.DialOptions)
-	n.metrics.Now.MustRegister(n.env.Guard)
+	n.metrics.Node.MustRegister(n.env.Guard)
 	return nil
 }
 

@@ -25,7 +25,7 @@ func (n *Node) openPages() (err error) {
 			node.Provider = n.env.Guard
 		}
 		n.httpAPI, err = httpapi.New(httpapi.Options{
-			Caller: n.httpCaller, Hosts: c.HTTPHosts(), Connections: n.httpConnections, Bounds: n.bounds, Registerer: n.metrics.Now, Version: n.o.Version,
+			Caller: n.httpCaller, Hosts: c.HTTPHosts(), Connections: n.httpConnections, Bounds: n.bounds, Registerer: n.metrics.Node, Version: n.o.Version,
 			Console: console.New(node, n.httpCaller), Subscribed: n.subscribed,
 		})
 		api = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { // the console runs SQL itself

@@ -19,7 +19,7 @@ import (
 // gather returns what a node shows, all pages together.
 func (n *Node) gather(t *testing.T) []*dto.MetricFamily {
 	t.Helper()
-	families, err := prometheus.Gatherers{n.metrics.Now, n.metrics.Old, n.metrics.Shards}.Gather()
+	families, err := prometheus.Gatherers{n.metrics.Node, n.metrics.Shards}.Gather()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,24 +52,15 @@ func sum(t *testing.T, clusters []*cluster, name string, labels ...string) (tota
 	return total, series
 }
 
-// documented returns the metrics that the manual lists: those of today, and the old names.
-func documented(t *testing.T) (now, old map[string]bool) {
+// documented returns the metrics in the first column of the manual's tables.
+func documented(t *testing.T) map[string]bool {
 	t.Helper()
 	text, err := os.ReadFile("../docs/reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	above, below, found := strings.Cut(string(text), "\n## Old names\n")
-	if !found {
-		t.Fatal("the heading of the old names is gone")
-	}
-	return metricsIn(above), metricsIn(below)
-}
-
-// metricsIn returns the metrics in the first column of a text's tables.
-func metricsIn(table string) map[string]bool {
 	names := map[string]bool{}
-	for line := range strings.Lines(table) {
+	for line := range strings.Lines(string(text)) {
 		if cells := strings.Split(line, "|"); len(cells) > 3 {
 			for _, found := range regexp.MustCompile("`(watershed_[a-z_]+)`").FindAllStringSubmatch(cells[1], -1) {
 				names[found[1]] = true
@@ -83,7 +74,7 @@ func metricsIn(table string) map[string]bool {
 // regions has.
 func TestEveryMetricIsDocumented(t *testing.T) {
 	t.Parallel()
-	now, old := documented(t)
+	listed := documented(t)
 	there := map[string]bool{}
 	literal := regexp.MustCompile(`"(watershed_[a-z_]*[a-z])"`)
 	for _, dir := range []string{".", "../processor", "../log", "../cmd"} {
@@ -117,16 +108,14 @@ func TestEveryMetricIsDocumented(t *testing.T) {
 	delete(there, "watershed_rejected")
 	delete(there, "watershed_unlogged")
 	for name := range there {
-		if !now[name] && !old[name] {
+		if !listed[name] {
 			t.Errorf("%s is not in docs/reference/metrics.md", name)
 		}
 	}
 	there["watershed_peer_refused_total"] = true // named in parts, and there only at times
-	for _, names := range []map[string]bool{now, old} {
-		for name := range names {
-			if !there[name] {
-				t.Errorf("%s is in docs/reference/metrics.md and nowhere else", name)
-			}
+	for name := range listed {
+		if !there[name] {
+			t.Errorf("%s is in docs/reference/metrics.md and nowhere else", name)
 		}
 	}
 	problems, err := promlint.NewWithMetricFamilies(families).Lint()
@@ -136,8 +125,8 @@ func TestEveryMetricIsDocumented(t *testing.T) {
 	for _, f := range families {
 		for _, m := range f.GetMetric() {
 			for _, l := range m.GetLabel() {
-				if slices.Contains([]string{"job", "region", "node"}, l.GetName()) && !old[f.GetName()] {
-					t.Errorf("%s has the scraper's label %s, and is not among the old ones", f.GetName(), l.GetName())
+				if slices.Contains([]string{"job", "region", "node"}, l.GetName()) {
+					t.Errorf("%s has the scraper's label %s", f.GetName(), l.GetName())
 				}
 			}
 		}
@@ -163,8 +152,16 @@ func TestMetricsCountEachRecordOnceAcrossReplicasAndRegions(t *testing.T) {
 		t.Errorf("6 records are counted as %v", n)
 	}
 	until(t, "the other region has all", func(ctx context.Context) error {
-		if n, _ := sum(t, clusters[1:], "watershed_source_records_total", "shard=0", "outcome=counted"); n != 6*3 {
-			return fmt.Errorf("its three replicas have %v", n)
+		for i, r := range clusters[1].nodes {
+			var taken int64
+			for _, g := range r.node.local.Get(0).State().Generations() {
+				for at := range g.Sources("a") {
+					taken += at.Point.Offset
+				}
+			}
+			if taken != 5 {
+				return fmt.Errorf("its replica %d has %d records of the first region", i, taken)
+			}
 		}
 		return nil
 	})

@@ -193,11 +193,11 @@ type Node struct {
 func Open(o Options) (node *Node, err error) {
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	n := &Node{o: o, metrics: metrics.NewRegistries(o.Version), commands: metrics.NewCommands(o.Config.RegionID()), expelled: make(chan struct{})}
-	n.env = &Env{Config: o.Config, Conns: router.NewConns().LogTo(o.Logger).WithSlack(&n.slack), Registerer: n.metrics.Now, Meter: meter.New(), Logger: o.Logger, LimitBulk: n.limitBulk}
+	n.env = &Env{Config: o.Config, Conns: router.NewConns().LogTo(o.Logger).WithSlack(&n.slack), Registerer: n.metrics.Node, Meter: meter.New(), Logger: o.Logger, LimitBulk: n.limitBulk}
 	n.env.Pacer = beat.NewPacer(runtime.GOMAXPROCS(0))
 	n.gate = backpressure.New(n.env.Pacer.Short)
 	n.compared.ended = make(chan struct{})
-	n.handovers = newHandoverCounter(n.metrics.Now)
+	n.handovers = newHandoverCounter(n.metrics.Node)
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, n.Close())
@@ -293,7 +293,7 @@ func (n *Node) wire() (err error) {
 	first.Lead(n.carrier.Run)
 	o := service.Options{
 		Config: c, Version: n.o.Version, Router: n.env.Router, Conns: n.env.Conns, Coordinator: leads, Carrier: n.carrier,
-		Logger: n.o.Logger.Named("service"), Registerer: n.metrics.Now, Readers: n.readers, Bounds: n.bounds, Admission: n.admission,
+		Logger: n.o.Logger.Named("service"), Registerer: n.metrics.Node, Readers: n.readers, Bounds: n.bounds, Admission: n.admission,
 		Functions: n.o.Parts.Functions, Folds: n.o.Parts.Folds, Targets: n.o.Parts.checkSink, Fits: n.o.Parts.fitSink,
 		CancelStatement: n.cancelStatement, Places: n.o.Parts.placeOf, Guard: n.env.Guard, ProbeKey: n.prober.Key(), Stalls: n.openStalls(first, leads), Memory: n.bufferMemory,
 		ReadMemory: n.readMemory,
@@ -329,7 +329,7 @@ func (n *Node) wire() (err error) {
 		n.attach(r)
 	}
 	n.registerMetrics()
-	n.scrubber = integrity.NewScrubber(n.metrics.Now, n.host, n.o.ScrubEvery)
+	n.scrubber = integrity.NewScrubber(n.metrics.Node, n.host, n.o.ScrubEvery)
 	n.exportBounds()
 	n.sqlServer = n.newSQL()
 	n.leadCatalog(first, leads)

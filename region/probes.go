@@ -36,8 +36,7 @@ func (n *Node) openProbe() (err error) {
 	if err != nil {
 		return err
 	}
-	n.metrics.Now.MustRegister(n.prober)
-	n.metrics.Old.MustRegister(n.prober.Old())
+	n.metrics.Node.MustRegister(n.prober)
 	n.stopProbing = clock.Beside(context.Background(), func(ctx context.Context) {
 		stop := clock.Beside(ctx, func(ctx context.Context) { n.verifyMajorities(ctx, lost) })
 		defer stop()

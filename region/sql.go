@@ -35,7 +35,7 @@ func (n *Node) listenForSQL() error {
 // newSQL returns the server of the SQL port. A node without that port has its metrics too.
 func (n *Node) newSQL() *pgwire.Server {
 	return pgwire.New(pgwire.Options{
-		Gate: sqlGate{n.env.Guard, n.server}, Region: n.o.Config.Region, Version: n.o.Version, Registerer: n.metrics.Now, Logger: n.o.Logger.Named("sql"),
+		Gate: sqlGate{n.env.Guard, n.server}, Region: n.o.Config.Region, Version: n.o.Version, Registerer: n.metrics.Node, Logger: n.o.Logger.Named("sql"),
 		Connections: n.bounds.Add(limit.New("sql_connections", "connections", int64(n.o.Config.Limits.SQL), connectionWait)),
 		Subscribed:  n.subscribed,
 		Running:     &n.server.Reporter.Running,

@@ -31,7 +31,7 @@ func TestSQLWithoutTLSTakesAnyUserAndCountsAsCalls(t *testing.T) {
 		t.Errorf("%d rows, %v", rows, err)
 	}
 	if text := c.page(0, "/metrics"); !strings.Contains(text, `method="/watershed.v1.JobService/List"`) ||
-		!strings.Contains(text, `watershed_used{name="sql_connections"} 1`) {
+		!inUse(text, "sql_connections") {
 		t.Error("the connection or its calls are not counted")
 	}
 

@@ -25,7 +25,7 @@ func (n *Node) openStalls(first *replica.Replica, leads *coordinator.Coordinator
 		return names
 	}}
 	if !n.o.Config.Witness() {
-		n.metrics.Now.MustRegister(n.stalls)
+		n.metrics.Node.MustRegister(n.stalls)
 		first.Lead(func(ctx context.Context) {
 			n.stalls.WatchRegion(ctx, func() []stall.Observation { return leads.Due(ctx) })
 		})

@@ -19,7 +19,7 @@ func (n *Node) openTraces() (err error) {
 	}
 	n.env.Tracer, err = trace.New(trace.Options{
 		Endpoint: c.Traces.Endpoint, OneIn: c.Traces.Sample(), Deployment: c.Deployment, Region: c.RegionID(), Node: c.Node, Version: n.o.Version,
-		Headers: os.Getenv(trace.HeadersVariable), Registerer: n.metrics.Now, Logger: n.o.Logger.Named("traces"),
+		Headers: os.Getenv(trace.HeadersVariable), Registerer: n.metrics.Node, Logger: n.o.Logger.Named("traces"),
 	})
 	return err
 }

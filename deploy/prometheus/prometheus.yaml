@@ -6,7 +6,6 @@ global:  # with the default of a minute each, alerts come two minutes later
   evaluation_interval: 10s
 scrape_configs:
   - job_name: watershed
-    params: {old: ["no"]}  # leave out the series that newer ones have replaced
     # With TLS (docs/operations/security.md). The targets' names must be among the --host names of their certificates.
     # scheme: https
     # tls_config: {ca_file: /etc/prometheus/watershed/ca.crt}

@@ -17,55 +17,41 @@ import (
 // Mirrors are the mirrors of one process. They export its metrics and serve its health page.
 type Mirrors []*Mirror
 
-// metrics describes a mirror's metrics under one set of names.
-type metrics struct{ copied, lag, behind, stopped, waiting *prometheus.Desc }
-
+// The label is origin, because scrapers set region themselves.
 var (
-	// currentMetrics has no label that scrapers set themselves.
-	currentMetrics = describe("origin", "watershed_mirror_copied_records_total", "watershed_mirror_behind_records", "watershed_mirror_behind_seconds",
-		"watershed_mirror_halted", "watershed_mirror_unanswered")
-	// legacyMetrics are the names and the label of the first release.
-	legacyMetrics = describe("region", "watershed_mirror_records_total", "watershed_mirror_lag_records", "watershed_mirror_lag_seconds",
-		"watershed_mirror_stopped", "watershed_mirror_waiting")
-)
+	partitionLabels = []string{"origin", "topic", "partition"}
 
-func describe(of, copied, lag, behind, stopped, waiting string) metrics {
-	labels := []string{of, "topic", "partition"}
-	return metrics{
-		copied: prometheus.NewDesc(copied, "Records copied since the start.", labels, nil),
-		lag:    prometheus.NewDesc(lag, "Offsets of the origin's log, as last heard of, that the copy does not reach yet.", labels, nil),
-		behind: prometheus.NewDesc(behind, "How long ago the copy last held all that its origin did; 0 while it does.", labels, nil),
-		stopped: prometheus.NewDesc(stopped, "1 where the copy has stopped for good: its origin is not the log that was copied.",
-			labels, nil),
-		waiting: prometheus.NewDesc(waiting, "1 while the Kafka of a region, or the mirror's own, has not answered since the mirror was started.",
-			[]string{of}, nil),
-	}
-}
+	copiedDesc = prometheus.NewDesc("watershed_mirror_copied_records_total", "Records copied since the start.", partitionLabels, nil)
+	lagDesc    = prometheus.NewDesc("watershed_mirror_behind_records",
+		"Offsets of the origin's log, as last heard of, that the copy does not reach yet.", partitionLabels, nil)
+	behindDesc = prometheus.NewDesc("watershed_mirror_behind_seconds",
+		"How long ago the copy last held all that its origin did; 0 while it does.", partitionLabels, nil)
+	haltedDesc = prometheus.NewDesc("watershed_mirror_halted",
+		"1 where the copy has stopped for good: its origin is not the log that was copied.", partitionLabels, nil)
+	unansweredDesc = prometheus.NewDesc("watershed_mirror_unanswered",
+		"1 while the Kafka of a region, or the mirror's own, has not answered since the mirror was started.", []string{"origin"}, nil)
+)
 
 // Describe implements prometheus.Collector.
 func (m Mirrors) Describe(out chan<- *prometheus.Desc) {
-	for _, x := range []metrics{currentMetrics, legacyMetrics} {
-		for _, d := range []*prometheus.Desc{x.copied, x.lag, x.behind, x.stopped, x.waiting} {
-			out <- d
-		}
+	for _, d := range []*prometheus.Desc{copiedDesc, lagDesc, behindDesc, haltedDesc, unansweredDesc} {
+		out <- d
 	}
 }
 
 // Collect implements prometheus.Collector.
 func (m Mirrors) Collect(out chan<- prometheus.Metric) {
-	now, status := time.Now(), m.status()
-	for _, as := range []metrics{currentMetrics, legacyMetrics} {
-		for _, x := range m {
-			out <- prometheus.MustNewConstMetric(as.waiting, prometheus.GaugeValue, boolValue(x.waits() != nil), string(x.config.From.Region))
-		}
-		for _, s := range status {
-			names := []string{string(s.Region), s.Partition.Topic, strconv.Itoa(int(s.Partition.Index))}
-			lag, behind := s.Lag(now)
-			out <- prometheus.MustNewConstMetric(as.copied, prometheus.CounterValue, float64(s.Copied), names...)
-			out <- prometheus.MustNewConstMetric(as.lag, prometheus.GaugeValue, float64(lag), names...)
-			out <- prometheus.MustNewConstMetric(as.behind, prometheus.GaugeValue, behind.Seconds(), names...)
-			out <- prometheus.MustNewConstMetric(as.stopped, prometheus.GaugeValue, boolValue(s.State == Stopped), names...)
-		}
+	for _, x := range m {
+		out <- prometheus.MustNewConstMetric(unansweredDesc, prometheus.GaugeValue, boolValue(x.waits() != nil), string(x.config.From.Region))
+	}
+	now := time.Now()
+	for _, s := range m.status() {
+		names := []string{string(s.Region), s.Partition.Topic, strconv.Itoa(int(s.Partition.Index))}
+		lag, behind := s.Lag(now)
+		out <- prometheus.MustNewConstMetric(copiedDesc, prometheus.CounterValue, float64(s.Copied), names...)
+		out <- prometheus.MustNewConstMetric(lagDesc, prometheus.GaugeValue, float64(lag), names...)
+		out <- prometheus.MustNewConstMetric(behindDesc, prometheus.GaugeValue, behind.Seconds(), names...)
+		out <- prometheus.MustNewConstMetric(haltedDesc, prometheus.GaugeValue, boolValue(s.State == Stopped), names...)
 	}
 }
 

@@ -112,7 +112,6 @@ func NewKeeper(o KeeperOptions) *Keeper {
 func (k *Keeper) Run(ctx context.Context) {
 	k.failure.Store(nil)
 	k.forget()
-	defer k.o.Metrics.stopped()
 	k.observeNewest(ctx)
 	for range clock.Ticks(ctx, k.o.Interval) {
 		_, err := k.round(ctx, false)
@@ -134,7 +133,7 @@ func (k *Keeper) observeNewest(ctx context.Context) {
 		return
 	}
 	if cut, _, err := readCut(ctx, k.o.Store, k.place.checkpoint(id)); err == nil {
-		k.o.Metrics.found(cut.At)
+		k.o.Metrics.setNewest(cut.At)
 	}
 }
 
@@ -228,7 +227,7 @@ func (k *Keeper) round(ctx context.Context, all bool) (cut *Cut, err error) {
 			k.note, k.last = nil, nil // another keeper may have changed them: read them again
 			return
 		}
-		k.o.Metrics.made(began)
+		k.o.Metrics.setNewest(began)
 	}()
 	if err := k.prepare(ctx); err != nil {
 		return nil, err

@@ -16,17 +16,12 @@ type Metrics struct {
 	removed  *prometheus.CounterVec
 	interval prometheus.Gauge
 
-	mu    sync.Mutex
-	last  time.Time // of the newest cut that this node knows to be complete; zero for none
-	keeps bool      // this node makes the cuts
+	mu   sync.Mutex
+	last time.Time // of the newest cut that this node knows to be complete; zero for none
 }
 
-var (
-	madeDesc = prometheus.NewDesc("watershed_checkpoint_timestamp_seconds",
-		"When the newest checkpoint that this node knows of was begun; 0 for none. The greatest over the region's nodes counts.", nil, nil)
-	ageDesc = prometheus.NewDesc("watershed_checkpoint_age_seconds",
-		"Time since the newest checkpoint was begun; only on the node that keeps the region's.", nil, nil)
-)
+var madeDesc = prometheus.NewDesc("watershed_checkpoint_timestamp_seconds",
+	"When the newest checkpoint that this node knows of was begun; 0 for none. The greatest over the region's nodes counts.", nil, nil)
 
 // NewMetrics returns Metrics without any values.
 func NewMetrics() *Metrics {
@@ -67,7 +62,7 @@ func (m *Metrics) Collect(out chan<- prometheus.Metric) {
 	for _, c := range m.collectors() {
 		c.Collect(out)
 	}
-	last, _ := m.newest()
+	last := m.newest()
 	made := 0.0
 	if !last.IsZero() {
 		made = float64(last.UnixMilli()) / 1000
@@ -75,25 +70,10 @@ func (m *Metrics) Collect(out chan<- prometheus.Metric) {
 	out <- prometheus.MustNewConstMetric(madeDesc, prometheus.GaugeValue, made)
 }
 
-func (m *Metrics) newest() (last time.Time, keeps bool) {
+func (m *Metrics) newest() time.Time {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.last, m.keeps
-}
-
-// Old returns a collector for the first release's metric of the newest checkpoint.
-func (m *Metrics) Old() prometheus.Collector { return oldMetrics{m} }
-
-type oldMetrics struct{ of *Metrics }
-
-// Describe implements prometheus.Collector.
-func (m oldMetrics) Describe(out chan<- *prometheus.Desc) { out <- ageDesc }
-
-// Collect implements prometheus.Collector.
-func (m oldMetrics) Collect(out chan<- prometheus.Metric) {
-	if last, keeps := m.of.newest(); keeps {
-		out <- prometheus.MustNewConstMetric(ageDesc, prometheus.GaugeValue, time.Since(last).Seconds())
-	}
+	return m.last
 }
 
 func (m *Metrics) collectors() []prometheus.Collector {
@@ -116,23 +96,9 @@ func (m *Metrics) done(what string, took time.Duration, err error) {
 	m.seconds.WithLabelValues(what).Observe(took.Seconds())
 }
 
-// made records a cut that this node has made.
-func (m *Metrics) made(at time.Time) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.last, m.keeps = at, true
-}
-
-// found records the newest cut in the store.
-func (m *Metrics) found(at time.Time) {
+// setNewest records when the newest cut in the store was begun.
+func (m *Metrics) setNewest(at time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.last = at
-}
-
-// stopped records that this node has stopped making cuts.
-func (m *Metrics) stopped() {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.keeps = false
 }

@@ -143,7 +143,7 @@ type Emission struct {
 func New(c Config) *Emission {
 	c.Logger = cmp.Or(c.Logger, hclog.NewNullLogger())
 	if c.Metrics == nil {
-		c.Metrics = NewMetrics(nil, nil)
+		c.Metrics = NewMetrics(nil)
 	}
 	c.Logger = c.Logger.Named("emission").With("shard", c.Replica.Config().Shard)
 	if c.Tell == nil {

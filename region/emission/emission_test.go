@@ -178,7 +178,7 @@ func TestARegionThatFindsANewerEpochInTheSinkWritesNothing(t *testing.T) {
 	s, registry := &sink{cursors: []string{theirs.String()}}, prometheus.NewRegistry()
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
-	running.Go(func() { New(Config{Replica: m, Sinks: s, Metrics: NewMetrics(registry, registry)}).Run(ctx, nil) })
+	running.Go(func() { New(Config{Replica: m, Sinks: s, Metrics: NewMetrics(registry)}).Run(ctx, nil) })
 	m.advance("a", "x", 5, 15)
 	m.advance("b", "y", 6, 25)
 	await(t, "the region stands down, or sends", func() bool {
@@ -218,7 +218,7 @@ func TestOnlyALoneRegionGoesOnAboveAnEpochThatNobodyOwns(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			var running sync.WaitGroup
 			running.Go(func() {
-				New(Config{Replica: m, Sinks: s, Metrics: NewMetrics(registry, registry)}).Run(ctx, raise)
+				New(Config{Replica: m, Sinks: s, Metrics: NewMetrics(registry)}).Run(ctx, raise)
 			})
 			m.advance("a", "x", 5, 15)
 			m.advance("b", "y", 6, 25)
@@ -354,7 +354,7 @@ func TestAnOwnerThatNoQuorumKnowsOfSendsNothing(t *testing.T) {
 	m.claim(m.State().Epoch().Next(1))
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
-	running.Go(func() { New(Config{Replica: m, Sinks: s, Metrics: NewMetrics(registry, registry)}).Run(ctx, nil) })
+	running.Go(func() { New(Config{Replica: m, Sinks: s, Metrics: NewMetrics(registry)}).Run(ctx, nil) })
 	defer running.Wait()
 	defer cancel()
 	m.advance("a", "x", 5, 15)

@@ -27,7 +27,7 @@ func TestALeaderFencedByAnUnknownWriterReportsIt(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() {
-		New(Config{Replica: m, Sinks: s, Metrics: NewMetrics(registry, registry),
+		New(Config{Replica: m, Sinks: s, Metrics: NewMetrics(registry),
 			Tell: func(_ crdt.GenerationID, why string) { told.Store(why) }}).Run(ctx, nil)
 	})
 	m.advance("a", "x", 5, 15)

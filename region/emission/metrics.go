@@ -17,7 +17,6 @@ type Metrics struct {
 	delay    *prometheus.HistogramVec
 	lost     *prometheus.CounterVec
 	bySink   bySink
-	old      legacyMetrics
 	recent   recentLatencies
 
 	transactions *prometheus.CounterVec
@@ -37,15 +36,8 @@ type bySink struct {
 	latency  *prometheus.HistogramVec
 }
 
-// legacyMetrics holds the first release's versions of these metrics.
-type legacyMetrics struct {
-	rows     *prometheus.CounterVec
-	failures *prometheus.CounterVec
-	held     *prometheus.GaugeVec
-}
-
-// NewMetrics returns metrics, registered with now, and those of the first release with old; either may be nil.
-func NewMetrics(now, old prometheus.Registerer) *Metrics {
+// NewMetrics returns metrics that are registered with r, which may be nil.
+func NewMetrics(r prometheus.Registerer) *Metrics {
 	job, held := []string{"job_name"}, []string{"job_name", "reason"}
 	m := &Metrics{running: map[string]map[string]int{},
 		rows: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_job_sent_rows_total",
@@ -79,22 +71,10 @@ func NewMetrics(now, old prometheus.Registerer) *Metrics {
 				Help:    "Time from the arrival of a record until a sink has committed the row that it made due; of the oldest record in each batch.",
 				Buckets: LatencyBounds}, []string{"job_name", "sink"}),
 		},
-		old: legacyMetrics{
-			rows: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_emitted_rows_total",
-				Help: "Rows that every sink of a job has taken."}, []string{"job"}),
-			failures: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_emission_failures_total",
-				Help: "Batches that a sink or the shard did not take, and that were tried again."}, []string{"job"}),
-			held: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "watershed_emission_held",
-				Help: "Shards of this node whose rows of a job wait, by reason: sink is retried, the others need an operator."},
-				[]string{"job", "reason"}),
-		},
 	}
-	if now != nil {
-		now.MustRegister(m.rows, m.failures, m.held, m.delay, m.lost, m.bySink.rows, m.bySink.held, m.bySink.refills)
-		now.MustRegister(m.bySink.repairs, m.bySink.repaired, m.bySink.owed, m.bySink.latency, m.transactions)
-	}
-	if old != nil {
-		old.MustRegister(m.old.rows, m.old.failures, m.old.held)
+	if r != nil {
+		r.MustRegister(m.rows, m.failures, m.held, m.delay, m.lost, m.bySink.rows, m.bySink.held, m.bySink.refills)
+		r.MustRegister(m.bySink.repairs, m.bySink.repaired, m.bySink.owed, m.bySink.latency, m.transactions)
 	}
 	return m
 }
@@ -164,7 +144,6 @@ func (m *Metrics) end(job, sink string, jobGone, sinkGone bool) {
 func (m *Metrics) sent(job, sink string, rows int, end int64, now time.Time) {
 	m.rows.WithLabelValues(job).Add(float64(rows))
 	m.bySink.rows.WithLabelValues(job, sink).Add(float64(rows))
-	m.old.rows.WithLabelValues(job).Add(float64(rows))
 	if end != 0 {
 		m.delay.WithLabelValues(job).Observe(max(now.Sub(time.UnixMilli(end)).Seconds(), 0))
 	}
@@ -172,7 +151,6 @@ func (m *Metrics) sent(job, sink string, rows int, end int64, now time.Time) {
 
 func (m *Metrics) failed(job string) {
 	m.failures.WithLabelValues(job).Inc()
-	m.old.failures.WithLabelValues(job).Inc()
 }
 
 // setHeld replaces the reason that a shard's rows for a sink were held under, "" for none.
@@ -183,7 +161,6 @@ func (m *Metrics) setHeld(job, sink, was, is string) {
 	for reason, n := range map[string]float64{was: -1, is: 1} {
 		if reason != "" {
 			m.held.WithLabelValues(job, reason).Add(n)
-			m.old.held.WithLabelValues(job, reason).Add(n)
 			m.bySink.held.WithLabelValues(job, sink, reason).Add(n)
 		}
 	}

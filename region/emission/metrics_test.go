@@ -33,7 +33,7 @@ func TestSeriesAreThereAsLongAsTheJob(t *testing.T) {
 	m, s, registry := newMachine(t), &sink{}, prometheus.NewRegistry()
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
-	running.Go(func() { New(Config{Replica: m, Sinks: s, Metrics: NewMetrics(registry, nil)}).Run(ctx, nil) })
+	running.Go(func() { New(Config{Replica: m, Sinks: s, Metrics: NewMetrics(registry)}).Run(ctx, nil) })
 	defer running.Wait()
 	defer cancel()
 	await(t, "the series", func() bool { return len(shown(t, registry, "counts")) == 13 })

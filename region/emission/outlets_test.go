@@ -58,7 +58,7 @@ func run(t *testing.T, sinks byOutlet, owner Owner, file string) *running {
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		New(Config{Replica: r.machine, Sinks: sinks, Metrics: NewMetrics(r.registry, nil),
+		New(Config{Replica: r.machine, Sinks: sinks, Metrics: NewMetrics(r.registry),
 			Tell: func(_ crdt.GenerationID, why string) { r.told.Store(why) }}).Run(ctx, owner)
 	})
 	t.Cleanup(func() { cancel(); wg.Wait() })

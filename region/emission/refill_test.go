@@ -96,7 +96,7 @@ type cachedShard struct {
 }
 
 func newCachedShard(t *testing.T, file string) *cachedShard {
-	s := &cachedShard{&running{machine: newMachineOf(t, withSinks(file, cacheSink))}, &cache{}, NewMetrics(nil, nil)}
+	s := &cachedShard{&running{machine: newMachineOf(t, withSinks(file, cacheSink))}, &cache{}, NewMetrics(nil)}
 	s.must(&shard.Raise{Format: beforeRepairs})
 	s.cache.rows = map[string]bool{}
 	return s

@@ -88,7 +88,7 @@ func TestASessionThatLostItsHeadIsCounted(t *testing.T) {
 	m.must(&shard.Horizon{Generation: m.id, H: 125})
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
-	running.Go(func() { New(Config{Replica: m, Sinks: s, Metrics: NewMetrics(registry, nil)}).Run(ctx, nil) })
+	running.Go(func() { New(Config{Replica: m, Sinks: s, Metrics: NewMetrics(registry)}).Run(ctx, nil) })
 	defer running.Wait()
 	defer cancel()
 	await(t, "all have ended", func() bool { return m.settled(200) })

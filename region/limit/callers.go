@@ -38,8 +38,7 @@ type reading struct {
 // NewCallers returns Callers whose refusals a Set exports.
 func NewCallers(shown *Set) *Callers {
 	c := &Callers{byName: map[string]*reading{}}
-	none := func() int64 { return 0 }
-	shown.Mention("caller_reads", none, none, c.refused.Load)
+	shown.CountRefusals("caller_reads", c.refused.Load)
 	return c
 }
 

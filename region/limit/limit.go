@@ -124,17 +124,14 @@ type Set struct {
 
 type shown struct {
 	name    string
-	most    func() int64
+	most    func() int64 // nil, as is used, if only refusals are counted
 	used    func() int64
 	refused func() uint64
-	bounds  bool // nothing fits in above most
 }
 
 var (
 	ratioDesc   = desc("watershed_limit_used_ratio", "The fraction of a bound that is in use: at 1 callers are refused, or wait.")
 	limitedDesc = desc("watershed_limited_total", "Callers that were refused, or made to wait, for a bound.")
-	mostDesc    = desc("watershed_limit", "Bound on what the node takes on, by name, in the unit that its name says.")
-	usedDesc    = desc("watershed_used", "How much of a bound is in use.")
 )
 
 func desc(name, help string) *prometheus.Desc {
@@ -152,12 +149,12 @@ func (s *Set) Add(l *Limit) *Limit {
 
 // Show exports a limit that is enforced elsewhere. refused may be nil.
 func (s *Set) Show(name string, most, used func() int64, refused func() uint64) {
-	s.show(shown{name, most, used, refused, true})
+	s.show(shown{name, most, used, refused})
 }
 
-// Mention exports a limit and its use where reaching the limit is normal, as for a cache. refused may be nil.
-func (s *Set) Mention(name string, most, used func() int64, refused func() uint64) {
-	s.show(shown{name, most, used, refused, false})
+// CountRefusals exports only the refusals of a limit that is normally reached, such as that of a cache.
+func (s *Set) CountRefusals(name string, refused func() uint64) {
+	s.show(shown{name: name, refused: refused})
 }
 
 func (s *Set) show(x shown) {
@@ -185,7 +182,7 @@ func (u Use) Ratio() float64 { return float64(u.Used) / float64(max(u.Most, 1)) 
 // Uses lists the limits that Show and Add have named.
 func (s *Set) Uses() (list []Use) {
 	for _, x := range s.list() {
-		if !x.bounds {
+		if x.most == nil {
 			continue
 		}
 		u := Use{Name: x.name, Used: x.used(), Most: x.most()}
@@ -206,30 +203,11 @@ func (s *Set) Describe(out chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (s *Set) Collect(out chan<- prometheus.Metric) {
 	for _, x := range s.list() {
-		if most := x.most(); x.bounds && most > 0 {
-			out <- prometheus.MustNewConstMetric(ratioDesc, prometheus.GaugeValue, float64(x.used())/float64(most), x.name)
+		if x.most != nil && x.most() > 0 {
+			out <- prometheus.MustNewConstMetric(ratioDesc, prometheus.GaugeValue, float64(x.used())/float64(x.most()), x.name)
 		}
 		if x.refused != nil {
 			out <- prometheus.MustNewConstMetric(limitedDesc, prometheus.CounterValue, float64(x.refused()), x.name)
 		}
-	}
-}
-
-// Old returns a collector of the first release's metrics: limits and their use, in mixed units.
-func (s *Set) Old() prometheus.Collector { return oldSet{s} }
-
-type oldSet struct{ *Set }
-
-// Describe implements prometheus.Collector.
-func (s oldSet) Describe(out chan<- *prometheus.Desc) {
-	out <- mostDesc
-	out <- usedDesc
-}
-
-// Collect implements prometheus.Collector.
-func (s oldSet) Collect(out chan<- prometheus.Metric) {
-	for _, x := range s.list() {
-		out <- prometheus.MustNewConstMetric(mostDesc, prometheus.GaugeValue, float64(x.most()), x.name)
-		out <- prometheus.MustNewConstMetric(usedDesc, prometheus.GaugeValue, float64(x.used()), x.name)
 	}
 }

@@ -52,9 +52,9 @@ func TestASetShowsLimitAndUse(t *testing.T) {
 	if err := s.Add(New("scans", "scans", 4, time.Second)).Take(3); err != nil {
 		t.Fatal(err)
 	}
-	s.Mention("cache_bytes", func() int64 { return 8 }, func() int64 { return 8 }, nil)
+	s.CountRefusals("cache_bytes", func() uint64 { return 8 })
 	r := prometheus.NewRegistry()
-	r.MustRegister(s, s.Old())
+	r.MustRegister(s)
 	families, err := r.Gather()
 	if err != nil {
 		t.Fatal(err)
@@ -65,7 +65,7 @@ func TestASetShowsLimitAndUse(t *testing.T) {
 			got[f.GetName()+" "+m.Label[0].GetValue()] = m.GetGauge().GetValue() + m.GetCounter().GetValue()
 		}
 	}
-	if got["watershed_limit scans"] != 4 || got["watershed_used scans"] != 3 || got["watershed_limit_used_ratio scans"] != 0.75 || len(got) != 6 {
+	if got["watershed_limit_used_ratio scans"] != 0.75 || got["watershed_limited_total cache_bytes"] != 8 || len(got) != 3 {
 		t.Errorf("%v", got)
 	}
 }

@@ -9,21 +9,19 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-func TestBothPagesSayHowManyNodesAreNeeded(t *testing.T) {
+func TestThePageSaysHowManyNodesAreNeeded(t *testing.T) {
 	r := NewRegistries("test")
-	r.Now.MustRegister(collector(func(out chan<- prometheus.Metric) {
+	r.Node.MustRegister(collector(func(out chan<- prometheus.Metric) {
 		shardDisk.tell(out, 500, "0")
 		shardDisk.tell(out, 500, "1")
 	}))
-	for _, url := range []string{"/metrics", "/metrics?old=no"} {
-		page := httptest.NewRecorder()
-		r.Page().ServeHTTP(page, httptest.NewRequest("GET", url, nil))
-		found := regexp.MustCompile(`(?m)^watershed_nodes_needed (.*)$`).FindStringSubmatch(page.Body.String())
-		if found == nil {
-			t.Fatalf("%s has\n%s", url, page.Body)
-		}
-		if nodes, err := strconv.ParseFloat(found[1], 64); err != nil || nodes < 1.5 {
-			t.Errorf("%s: a node whose shards fill its disk needs %s nodes", url, found[1])
-		}
+	page := httptest.NewRecorder()
+	r.Page().ServeHTTP(page, httptest.NewRequest("GET", "/metrics", nil))
+	found := regexp.MustCompile(`(?m)^watershed_nodes_needed (.*)$`).FindStringSubmatch(page.Body.String())
+	if found == nil {
+		t.Fatalf("the page has\n%s", page.Body)
+	}
+	if nodes, err := strconv.ParseFloat(found[1], 64); err != nil || nodes < 1.5 {
+		t.Errorf("a node whose shards fill its disk needs %s nodes", found[1])
 	}
 }

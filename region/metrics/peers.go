@@ -259,19 +259,6 @@ func (p *Peers) Forget(s *peer.Shard) {
 var (
 	shardPeerHeard = gauge("watershed_shard_peer_heard_timestamp_seconds", "When the shard, which this node leads, last heard the region.", "shard", "peer")
 	shardPeerLag   = gauge("watershed_shard_peer_lag_records", "Records that the region has taken and the shard, which this node leads, has not.", "shard", "peer")
-
-	oldPeerSilent = gauge("watershed_peer_silent_seconds", "Time since a shard's leader heard from its peer in a region.", "shard", "region")
-	oldPeerBehind = gauge("watershed_peer_records_behind", "Records that the peer has taken and this shard not; -1 if unknown.", "shard", "region")
-	oldPeerTables = gauge("watershed_peer_table_behind", "Entries of tables' histories that the region has and the shard not.", "shard", "region")
-	oldPeerKnown  = gauge("watershed_peer_addresses", "Addresses at which nodes of a region are dialed.", "region")
-	oldPeers      = [len(peerCounters)]family{
-		counter("watershed_peer_entries_total", "Commands taken from the peer.", "shard", "region"),
-		counter("watershed_peer_bytes_total", "Bytes of commands taken from the peer.", "shard", "region"),
-		counter("watershed_peer_joined_bytes_total", "Bytes taken from the peer by state joins.", "shard", "region"),
-		counter("watershed_peer_gaps_total", "Commands of the peer that did not fit yet.", "shard", "region"),
-		counter("watershed_peer_join_refusals_total", "State joins that could not be made: people have to look.", "shard", "region"),
-		counter("watershed_peer_table_waits_total", "Times that operations on tables waited for stamps too far ahead: a clock is wrong.", "shard", "region"),
-	}
 )
 
 // Shards collects the same for each shard that this node leads.
@@ -289,27 +276,5 @@ func (p *Peers) Shards() prometheus.Collector {
 				}
 			}
 		})
-	})
-}
-
-// Old collects the first release's metrics.
-func (p *Peers) Old() prometheus.Collector {
-	return collector(func(out chan<- prometheus.Metric) {
-		p.each(func(id keyspace.ShardID, leads bool, _ []crdt.RegionID, list []peer.View) {
-			for _, v := range list {
-				of := []string{strconv.Itoa(int(id)), string(v.Region)}
-				if leads {
-					oldPeerSilent.tell(out, time.Since(v.Heard).Seconds(), of...)
-					oldPeerBehind.tell(out, float64(v.Behind), of...)
-				}
-				oldPeerTables.tell(out, float64(v.Tables), of...)
-				for i, c := range peerCounters {
-					oldPeers[i].tell(out, float64(c.of(&v)), of...)
-				}
-			}
-		})
-		for _, region := range p.Directory.Regions() {
-			oldPeerKnown.tell(out, float64(len(p.Directory.Addresses(region))), string(region))
-		}
 	})
 }

@@ -30,13 +30,6 @@ var (
 		"Free space of the disk of another node of the region, as it told last.", []string{"peer_node"}, nil)
 	fullDesc = prometheus.NewDesc("watershed_node_full",
 		"1 for another node of the region whose free space is below its reserve, else 0.", []string{"peer_node"}, nil)
-
-	oldDeadDesc = prometheus.NewDesc("watershed_node_dead",
-		"1 for a node of the region that is not heard of any more, -1 for one that never was, else 0.", []string{"node"}, nil)
-	oldFreeDesc = prometheus.NewDesc("watershed_node_disk_free_bytes",
-		"Free space of the disk of another node of the region, as it told last.", []string{"node"}, nil)
-	oldShortDesc = prometheus.NewDesc("watershed_node_disk_short",
-		"1 for another node of the region whose free space is below its reserve, else 0.", []string{"node"}, nil)
 )
 
 var _ prometheus.Collector = (*Prober)(nil)
@@ -68,45 +61,11 @@ func (p *Prober) Collect(ch chan<- prometheus.Metric) {
 		ch <- prometheus.MustNewConstMetric(freeDesc, prometheus.GaugeValue, float64(r.Free), node)
 		ch <- prometheus.MustNewConstMetric(fullDesc, prometheus.GaugeValue, float64(asByte(r.Short)), node)
 	}
-	p.eachState(func(node string, known, dead bool) {
-		if known {
-			ch <- prometheus.MustNewConstMetric(downDesc, prometheus.GaugeValue, float64(asByte(dead)), node)
-		}
-	})
-}
-
-// eachState tells of every other node of the region whether it was ever heard, and whether it is not heard of any more.
-func (p *Prober) eachState(tell func(node string, known, dead bool)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for node := range p.o.Peers() {
-		tell(node, p.mu.detector.Known(node), p.mu.detector.Dead(time.Now(), node))
-	}
-}
-
-// Old returns a collector of the first release's metrics about other nodes.
-func (p *Prober) Old() prometheus.Collector { return deprecatedMetrics{p} }
-
-type deprecatedMetrics struct{ *Prober }
-
-// Describe lists the metrics.
-func (deprecatedMetrics) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{oldDeadDesc, oldFreeDesc, oldShortDesc} {
-		ch <- d
-	}
-}
-
-// Collect reads them.
-func (p deprecatedMetrics) Collect(ch chan<- prometheus.Metric) {
-	for node, r := range p.disks.list() {
-		ch <- prometheus.MustNewConstMetric(oldFreeDesc, prometheus.GaugeValue, float64(r.Free), node)
-		ch <- prometheus.MustNewConstMetric(oldShortDesc, prometheus.GaugeValue, float64(asByte(r.Short)), node)
-	}
-	p.eachState(func(node string, known, dead bool) {
-		state := float64(asByte(dead))
-		if !known {
-			state = -1
+		if p.mu.detector.Known(node) {
+			ch <- prometheus.MustNewConstMetric(downDesc, prometheus.GaugeValue, float64(asByte(p.mu.detector.Dead(time.Now(), node))), node)
 		}
-		ch <- prometheus.MustNewConstMetric(oldDeadDesc, prometheus.GaugeValue, state, node)
-	})
+	}
 }

@@ -31,7 +31,7 @@ type Pages struct {
 // contents is the first page, which lists the others.
 const contents = `watershed node
 
-/metrics         figures for Prometheus; with ?old=no only those that docs/reference/metrics.md doesn't call old
+/metrics         figures for Prometheus
 /metrics/shards  what /metrics adds up, for each shard
 /healthz         ok while the process serves
 /readyz          ready, or what the node waits for

@@ -235,7 +235,7 @@ func (n *Node) Metrics(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	page, _, err := get(ctx, client, scheme+"://"+n.HTTP+"/metrics?old=no")
+	page, _, err := get(ctx, client, scheme+"://"+n.HTTP+"/metrics")
 	return page, err
 }
 

@@ -45,16 +45,6 @@ type holder struct {
 // NewMemory returns a Memory of that many bytes. Rounds take from spare what they can't send yet, and read rows again if it has no room.
 func NewMemory(most int64, spare budget.Memory) *Memory { return &Memory{most: most, spare: spare} }
 
-// Most returns the bound.
-func (m *Memory) Most() int64 { return m.most }
-
-// Used returns the bytes that rounds have reserved.
-func (m *Memory) Used() int64 {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.used
-}
-
 // Waits returns how often a round had to wait for its turn.
 func (m *Memory) Waits() uint64 {
 	m.mu.Lock()

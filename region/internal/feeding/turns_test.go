@@ -24,8 +24,8 @@ func TestJobsTakeTurnsInTheMemoryHoweverManyRoundsEachHas(t *testing.T) {
 		for range 3 * leastTurns {
 			busy = append(busy, ask(1))
 		}
-		if m.Used() != m.Most() || !busy[leastTurns].lacks() || busy[0].isOwed() {
-			t.Fatalf("one job holds %d of %d bytes", m.Used(), m.Most())
+		if reserved(m) != m.most || !busy[leastTurns].lacks() || busy[0].isOwed() {
+			t.Fatalf("one job holds %d of %d bytes", reserved(m), m.most)
 		}
 		other := ask(2)
 		if !other.lacks() || !busy[0].isOwed() {
@@ -46,8 +46,8 @@ func TestJobsTakeTurnsInTheMemoryHoweverManyRoundsEachHas(t *testing.T) {
 		for _, x := range busy {
 			x.end()
 		}
-		if m.Used() != 0 || len(m.jobs) != 0 {
-			t.Errorf("%d bytes of %d jobs are left", m.Used(), len(m.jobs))
+		if reserved(m) != 0 || len(m.jobs) != 0 {
+			t.Errorf("%d bytes of %d jobs are left", reserved(m), len(m.jobs))
 		}
 	})
 }
@@ -88,8 +88,8 @@ func TestALargeRoundWaitsForItsTurnAndASmallOneDoesNot(t *testing.T) {
 		others[i].end()
 	}
 	r.pass(time.Minute)
-	if r.check(); m.Used() != 0 {
-		t.Errorf("idle feeders hold %d bytes", m.Used())
+	if r.check(); reserved(m) != 0 {
+		t.Errorf("idle feeders hold %d bytes", reserved(m))
 	}
 }
 
@@ -116,4 +116,11 @@ func TestAJobsFeedersAreWokenOnlyByItsOwnChanges(t *testing.T) {
 	if r.apply(0, &shard.DropGeneration{ID: r.id}); !woken() {
 		t.Error("the end of their job does not wake them")
 	}
+}
+
+// reserved returns the bytes that rounds hold.
+func reserved(m *Memory) int64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.used
 }

@@ -66,7 +66,7 @@ func (b *builder) addScrapes() {
 			targets := lists.Map(running, func(n *node) string { return address(n.Host, port) })
 			groups = append(groups, mapping("labels", mapping("region", r.Name), "targets", targets))
 		}
-		return mapping("job_name", name, "params", mapping("old", []string{"no"}), "scheme", "https", "tls_config", mapping("ca_file", "ca.crt"),
+		return mapping("job_name", name, "scheme", "https", "tls_config", mapping("ca_file", "ca.crt"),
 			"authorization", mapping("credentials_file", "token"), "static_configs", groups)
 	}
 	b.put("prometheus/prometheus.yaml", render(mapping(

@@ -31,7 +31,6 @@ spec:
   endpoints:
     - port: http
       scheme: https
-      params: {old: ["no"]}
       interval: {{ $own.interval | default "10s" }}
       authorization:
         credentials: {name: {{ $own.tokenSecret | default "watershed-prometheus" | quote }}, key: token}
