@@ -309,8 +309,8 @@ func firstFrame(t *testing.T, address, folder string, self secure.Name, node str
 		}
 	}
 	body := append([]byte("\x00\x00\x00\x00\x04test\x01a"), byte(len(node)))
-	body = append(body, node...)
-	frame := append(binary.BigEndian.AppendUint16([]byte("WSRP\x02"), uint16(len(body)+4)), body...)
+	body = append(append(body, node...), "\x02n0"...) // the node that it wants
+	frame := append(binary.BigEndian.AppendUint16([]byte("WSRP\x03"), uint16(len(body)+4)), body...)
 	if _, err := conn.Write(binary.BigEndian.AppendUint32(frame, crc32.Checksum(frame, crc32.MakeTable(crc32.Castagnoli)))); err != nil {
 		return 0, err
 	}

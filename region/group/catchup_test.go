@@ -1,6 +1,7 @@
 package group
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -93,14 +94,13 @@ func (f *follower) install(index uint64) {
 	f.snapshotInto(store, index)
 	newest, _, err := store.Newest()
 	f.must(err)
-	meta, archive, err := store.Open(newest.Raft.ID)
+	manifest, err := sendFiles(store, f.group().snapshots)
 	f.must(err)
-	defer archive.Close()
 	request := &raft.InstallSnapshotRequest{
-		RPCHeader: f.header, SnapshotVersion: meta.Version, Term: leaderTerm, LastLogIndex: index, LastLogTerm: leaderTerm,
-		Configuration: raft.EncodeConfiguration(meta.Configuration), ConfigurationIndex: 1, Size: meta.Size,
+		RPCHeader: f.header, SnapshotVersion: newest.Raft.Version, Term: leaderTerm, LastLogIndex: index, LastLogTerm: leaderTerm,
+		Configuration: raft.EncodeConfiguration(newest.Raft.Configuration), ConfigurationIndex: 1, Size: int64(len(manifest)),
 	}
-	if !f.call(request, archive).(*raft.InstallSnapshotResponse).Success {
+	if !f.call(request, bytes.NewReader(manifest)).(*raft.InstallSnapshotResponse).Success {
 		f.t.Fatalf("the snapshot at %d is rejected", index)
 	}
 }

@@ -148,34 +148,8 @@ func loopbackTransport(node string, snapshots func(net.Conn)) (tr *transport.Tra
 
 // install takes the newest snapshot of another member, as a leader sends it.
 func (m *member) install(from *member, index uint64) error {
-	newest, _, err := from.group.snapshots.Newest()
+	manifest, err := sendFiles(from.group.snapshots, m.group.snapshots)
 	if err != nil {
-		return err
-	}
-	_, archive, err := from.group.snapshots.Open(newest.Raft.ID)
-	if err != nil {
-		return err
-	}
-	defer archive.Close()
-	taking := snapshot.NewReceiver(m.group.snapshots, hclog.NewNullLogger())
-	defer taking.Close()
-	leader, stopLeader := loopbackTransport("leader", nil)
-	defer stopLeader()
-	follower, stopFollower := loopbackTransport("follower", taking.Take)
-	defer stopFollower()
-	sent := make(chan error, 1)
-	go func() {
-		defer stopFollower() // which ends the wait for Raft's message, if the transfer fails
-		sending := snapshot.NewSender(leader, snapshot.NewTransfers(0), func(error) {})
-		sent <- sending.Install("follower", follower.LocalAddr(), new(raft.InstallSnapshotRequest), new(raft.InstallSnapshotResponse), archive)
-	}()
-	rpc, ok := follower.Next()
-	if !ok {
-		return <-sent
-	}
-	manifest, err := io.ReadAll(rpc.Reader)
-	rpc.Respond(&raft.InstallSnapshotResponse{Success: true}, nil)
-	if err := errors.Join(err, <-sent); err != nil {
 		return err
 	}
 	sink, err := m.group.snapshots.Create(raft.SnapshotVersionMax, index, 1, raft.Configuration{}, 1, nil)
@@ -198,6 +172,38 @@ func (m *member) install(from *member, index uint64) error {
 	first, _ := m.log.FirstIndex()
 	last, _ := m.log.LastIndex()
 	return m.log.DeleteRange(first, last)
+}
+
+// sendFiles sends the files of a store's newest snapshot to another store, and returns the body of Raft's message that follows them.
+func sendFiles(from, to *snapshot.Store) ([]byte, error) {
+	newest, _, err := from.Newest()
+	if err != nil {
+		return nil, err
+	}
+	_, archive, err := from.Open(newest.Raft.ID)
+	if err != nil {
+		return nil, err
+	}
+	defer archive.Close()
+	taking := snapshot.NewReceiver(to, hclog.NewNullLogger())
+	defer taking.Close()
+	leader, stopLeader := loopbackTransport("leader", nil)
+	defer stopLeader()
+	follower, stopFollower := loopbackTransport("follower", taking.Take)
+	defer stopFollower()
+	sent := make(chan error, 1)
+	go func() {
+		defer stopFollower() // which ends the wait for Raft's message, if the transfer fails
+		sending := snapshot.NewSender(leader, snapshot.NewTransfers(0), func(error) {})
+		sent <- sending.Install("follower", follower.LocalAddr(), new(raft.InstallSnapshotRequest), new(raft.InstallSnapshotResponse), archive)
+	}()
+	rpc, ok := follower.Next()
+	if !ok {
+		return nil, <-sent
+	}
+	manifest, err := io.ReadAll(rpc.Reader)
+	rpc.Respond(&raft.InstallSnapshotResponse{Success: true}, nil)
+	return manifest, errors.Join(err, <-sent)
 }
 
 // story is what happens to a member: commands, snapshots, a log that is cut, and a snapshot from elsewhere. acknowledged is

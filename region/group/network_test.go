@@ -85,7 +85,6 @@ func TestAFlippedByteBetweenNodesIsCountedAndNotApplied(t *testing.T) {
 	}
 }
 
-// Nodes of older builds refuse trunks.
 func TestAGroupReplicatesWithoutTrunks(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	for _, n := range c.nodes[1:] {

@@ -243,8 +243,8 @@ func (g *Group) witnessed(w Witness) (commit uint64, ok bool) {
 // asks for may be left out where another is just in progress.
 const askAgain = 20 * time.Millisecond
 
-// verifyByHeartbeats makes sure by heartbeats that a majority followed after a time, at the same term throughout. It is for members of older
-// builds, which don't say their terms.
+// verifyByHeartbeats makes sure by heartbeats that a majority followed after a time, at the same term throughout. It is for when too few
+// members have said their terms.
 func (g *Group) verifyByHeartbeats(ctx context.Context, term uint64, began time.Time) error {
 	defer g.transport.HurryHeartbeats()()
 	for {

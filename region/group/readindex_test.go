@@ -86,7 +86,7 @@ func TestAForwardedReadNeedsOnlyTheTermOfItsWitness(t *testing.T) {
 	}
 }
 
-// Where the others don't say their terms, as older builds don't, Raft's own check is made.
+// Where the others don't say their terms, Raft's own check is made.
 func TestReadsGoOnWithoutTerms(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	leader := c.nodes[c.leader()]

@@ -18,7 +18,7 @@ import (
 // state counts how often each node's folder was opened (StartCounter). Before a node exchanges votes with another, it
 // asks for that node's count of its folder. If the count is higher than the folder's own, it stops voting
 // and campaigning. Each node asks for itself, once per start; from then on it holds everything it acknowledges. The request
-// is sent as a term query for a group that does not exist, so older builds, which count nothing, answer 0.
+// is sent as a term query for a group that does not exist.
 const (
 	// startCountUnknown is the answer of a node that can't say yet.
 	startCountUnknown = math.MaxUint64

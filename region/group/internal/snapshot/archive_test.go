@@ -3,13 +3,11 @@ package snapshot
 import (
 	"bytes"
 	"errors"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/iotest"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -60,21 +58,19 @@ var testFiles = map[string]string{
 	"000001.sst": strings.Repeat("sorted", 10_000), "MANIFEST-000002": "manifest", "empty": "", "deep/er/file": "x",
 }
 
-func testArchive(t testing.TB, files map[string]string, index uint64) []byte {
+// testArchive returns the archive of some files, and puts their contents into the folder staged, as a Receiver does.
+func testArchive(t testing.TB, files map[string]string, index uint64, staged string) []byte {
 	t.Helper()
-	p, size, err := newArchiveReader(vfs.Default, testFolder(t, files), index)
-	if err != nil {
+	listed, err := sumFiles(vfs.Default, testFolder(t, files), nil, false)
+	if err = errors.Join(err, os.MkdirAll(staged, 0o755)); err != nil {
 		t.Fatal(err)
 	}
-	defer p.Close()
-	archive, err := io.ReadAll(iotest.OneByteReader(p))
-	if err != nil {
-		t.Fatal(err)
+	for _, f := range listed {
+		if err := os.WriteFile(filepath.Join(staged, f.Sum.String()), []byte(files[f.Name]), 0o644); err != nil {
+			t.Fatal(err)
+		}
 	}
-	if int64(len(archive)) != size {
-		t.Fatalf("archive has %d bytes, %d were announced", len(archive), size)
-	}
-	return archive
+	return appendManifest(nil, index, listed)
 }
 
 func sameFiles(a, b map[string]string) bool {
@@ -91,9 +87,8 @@ func sameFiles(a, b map[string]string) bool {
 
 func TestAnArchiveUnpacksToTheSameFiles(t *testing.T) {
 	for _, files := range []map[string]string{nil, testFiles} {
-		archive := testArchive(t, files, 42)
-		dir := filepath.Join(t.TempDir(), "out")
-		index, _, err := unpack(vfs.Default, bytes.NewReader(archive), dir, "")
+		staged, dir := t.TempDir(), filepath.Join(t.TempDir(), "out")
+		index, _, err := unpack(vfs.Default, bytes.NewReader(testArchive(t, files, 42, staged)), dir, staged)
 		if err != nil || index != 42 {
 			t.Fatalf("index %d, %v", index, err)
 		}
@@ -105,12 +100,12 @@ func TestAnArchiveUnpacksToTheSameFiles(t *testing.T) {
 
 // TestAFlippedOrCutArchiveIsRefused flips every byte and cuts at every byte of a small archive.
 func TestAFlippedOrCutArchiveIsRefused(t *testing.T) {
-	archive := testArchive(t, map[string]string{"a": "aaa", "b/c": "c"}, 7)
-	dir := t.TempDir()
+	staged, dir := t.TempDir(), t.TempDir()
+	archive := testArchive(t, map[string]string{"a": "aaa", "b/c": "c"}, 7, staged)
 	try := func(what string, at int, damaged []byte) {
 		out := filepath.Join(dir, "out")
 		defer os.RemoveAll(out)
-		if _, _, err := unpack(vfs.Default, bytes.NewReader(damaged), out, ""); err == nil {
+		if _, _, err := unpack(vfs.Default, bytes.NewReader(damaged), out, staged); err == nil {
 			t.Errorf("byte %d: %s was not noticed", at, what)
 		}
 	}
@@ -124,11 +119,8 @@ func TestAFlippedOrCutArchiveIsRefused(t *testing.T) {
 }
 
 func TestArchiveStaysInItsFolder(t *testing.T) {
-	honest := testArchive(t, map[string]string{"xxxxxxxxx": "evil"}, 7)
 	for _, name := range []string{"../escape", "/absolute", "a/../../b", "./dotted.", "aaaaaaaa/"} {
-		p := archiveReader{files: []File{{Name: name, Size: 4}}}
-		body := appendFileHeader(nil, p.files[0])
-		archive := append(bytes.Clone(honest[:archiveHeader+archiveChecksum]), body...)
+		archive := appendManifest(nil, 7, []File{{Name: name, Size: 4}})
 		dir := filepath.Join(t.TempDir(), "out")
 		if _, _, err := unpack(vfs.Default, bytes.NewReader(archive), dir, ""); !errors.Is(err, codec.ErrCorrupt) {
 			t.Errorf("%q: %v", name, err)
@@ -136,24 +128,15 @@ func TestArchiveStaysInItsFolder(t *testing.T) {
 	}
 }
 
-func FuzzUnpack(f *testing.F) {
-	archive := testArchive(f, map[string]string{"a": "aaa", "b/c": "c"}, 7)
+func FuzzReadManifest(f *testing.F) {
+	archive := testArchive(f, map[string]string{"a": "aaa", "b/c": "c"}, 7, f.TempDir())
 	f.Add(archive)
 	f.Add(archive[:len(archive)-3])
-	f.Add(testArchive(f, nil, 0))
+	f.Add(appendManifest(nil, 0, nil))
 	f.Fuzz(func(t *testing.T, archive []byte) {
-		dir := filepath.Join(t.TempDir(), "out")
-		index, _, err := unpack(vfs.Default, bytes.NewReader(archive), dir, "")
-		if err != nil {
-			return
-		}
-		p, size, err := newArchiveReader(vfs.Default, dir, index)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer p.Close()
-		if size != int64(len(archive)) {
-			t.Fatalf("%d bytes became %d", len(archive), size)
+		index, files, err := readManifest(bytes.NewReader(archive))
+		if err == nil && !bytes.HasPrefix(archive, appendManifest(nil, index, files)) {
+			t.Fatalf("%x was read as %v at %d", archive, files, index)
 		}
 	})
 }

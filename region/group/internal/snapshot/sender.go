@@ -67,8 +67,7 @@ func (s *Sender) Matched(id raft.ServerID, index, commit uint64) {
 // RetainFrom returns the index from which the log must be kept for followers. ok is false if none needs it.
 func (s *Sender) RetainFrom(now time.Time) (index uint64, ok bool) { return s.retention.lowest(now) }
 
-// Install is raft.Transport's InstallSnapshot. It sends first the files that the follower lacks, then the message that names
-// them. A node of an older build gets all of it in Raft's own message.
+// Install is raft.Transport's InstallSnapshot. It sends first the files that the follower lacks, then the message that names them.
 func (s *Sender) Install(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest,
 	resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	r, ok := data.(*snapshotReader)
@@ -100,16 +99,7 @@ func (s *Sender) sendAndInstall(id raft.ServerID, target raft.ServerAddress, arg
 	if err != nil {
 		return err
 	}
-	err = s.sendFiles(id, target, args.Term, manifest, r, needs)
-	if errors.Is(err, transport.ErrUnknownKind) {
-		end, err := s.awaitSlot(needs)
-		if err != nil {
-			return err
-		}
-		defer end()
-		return s.transport.InstallSnapshot(id, target, args, resp, r)
-	}
-	if err != nil {
+	if err := s.sendFiles(id, target, args.Term, manifest, r, needs); err != nil {
 		return err
 	}
 	short := *args
@@ -121,7 +111,7 @@ func (s *Sender) sendAndInstall(id raft.ServerID, target raft.ServerAddress, arg
 func (r *snapshotReader) manifest(proceed func() error) ([]byte, error) {
 	if r.sums == nil { // an older build has made it
 		var err error
-		r.sums, err = sumFiles(r.fs, r.dir, nil, false)
+		r.sums, err = sumFiles(r.store.fs, r.dir, nil, false)
 		if err != nil {
 			return nil, err
 		}
@@ -219,7 +209,7 @@ func (s *Sender) sendOnce(id raft.ServerID, target raft.ServerAddress, term uint
 // sendFile sends a file from some byte on. It reads the whole file, so that it notices a changed one, and only then counts it as sent.
 func (s *Sender) sendFile(conn net.Conn, term uint64, r *snapshotReader, f File, from int64, needs func()) error {
 	path := f.pathIn(r.dir)
-	file, err := r.fs.Open(path)
+	file, err := r.store.fs.Open(path)
 	if err != nil {
 		return fmt.Errorf("%w snapshot: %w", codec.ErrCorrupt, err)
 	}

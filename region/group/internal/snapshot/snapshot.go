@@ -174,7 +174,7 @@ func (s *Store) List() ([]*raft.SnapshotMeta, error) {
 	return metas, nil
 }
 
-// Open returns a snapshot's archive. The snapshot stays until it is closed.
+// Open returns a snapshot, which stays until it is closed.
 func (s *Store) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	s.mu.Lock()
 	s.mu.open[id]++
@@ -184,15 +184,8 @@ func (s *Store) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 		s.release(id)
 		return nil, nil, err
 	}
-	state := s.fs.PathJoin(s.dir, id, stateFolder)
-	archive, size, err := newArchiveReader(s.fs, state, meta.StateIndex)
-	if err != nil {
-		s.release(id)
-		return nil, nil, err
-	}
-	meta.Raft.Size = size
 	return &meta.Raft, &snapshotReader{
-		archiveReader: archive, store: s, index: meta.StateIndex, sums: meta.known(), close: sync.OnceFunc(func() { s.release(id) }),
+		store: s, dir: s.fs.PathJoin(s.dir, id, stateFolder), index: meta.StateIndex, sums: meta.known(), close: sync.OnceFunc(func() { s.release(id) }),
 	}, nil
 }
 
@@ -205,18 +198,22 @@ func (s *Store) release(id string) {
 	}
 }
 
-// snapshotReader reads a snapshot's archive, and knows the snapshot itself.
+// snapshotReader is an open snapshot. Raft only passes it on, to Sender.Install or to StateOf, which use its files.
 type snapshotReader struct {
-	*archiveReader
 	store *Store
+	dir   string // of the state
 	index uint64
 	sums  []File // with checksums, unless deferred; empty if none were kept
 	close func()
 }
 
+func (*snapshotReader) Read([]byte) (int, error) {
+	return 0, errors.New("internal error: a Raft snapshot is a folder, and can't be read as a stream")
+}
+
 func (r *snapshotReader) Close() error {
-	defer r.close()
-	return r.archiveReader.Close()
+	r.close()
+	return nil
 }
 
 // reap removes all snapshots but the newest and those being read.
@@ -340,14 +337,11 @@ func (s *snapshotSink) finish() error {
 	if s.meta.StateIndex > s.meta.Raft.Index {
 		return fmt.Errorf("%w Raft snapshot: its state is at index %d, beyond the snapshot's log index %d", codec.ErrCorrupt, s.meta.StateIndex, s.meta.Raft.Index)
 	}
-	sizer, size, err := newArchiveReader(fsys, state, s.meta.StateIndex)
-	if err != nil {
-		return err
-	}
-	sizer.Close()
-	s.meta.Raft.Size = size
 	if err := s.sum(state); err != nil {
 		return err
+	}
+	for _, f := range s.meta.known() {
+		s.meta.Raft.Size += f.Size
 	}
 	raw, err := json.MarshalIndent(s.meta, "", "  ")
 	if err != nil {

@@ -48,9 +48,8 @@ func TestTheStoreKeepsTheNewestSnapshotAndThoseBeingRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	second := testSink(t, s, 20) // received
-	n, err := io.Copy(second, archive)
-	if err != nil || n != meta.Size {
-		t.Fatalf("copied %d of %d: %v", n, meta.Size, err)
+	if _, err := second.Write(testArchive(t, testFiles, 9, s.incoming)); err != nil {
+		t.Fatal(err)
 	}
 	if err := second.Close(); err != nil {
 		t.Fatal(err)
@@ -87,7 +86,7 @@ func TestBadSnapshotsAreNotKept(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	archive := testArchive(t, testFiles, 9)
+	archive := testArchive(t, testFiles, 9, s.incoming)
 	for name, fill := range map[string]func(*snapshotSink) error{
 		"empty":    func(*snapshotSink) error { return nil },
 		"cut off":  func(sink *snapshotSink) error { _, err := sink.Write(archive[:len(archive)-1]); return err },
@@ -146,7 +145,7 @@ func newerSnapshot(t *testing.T) error {
 }
 
 func newerArchive(t *testing.T) error {
-	archive := testArchive(t, map[string]string{"a": "b"}, 7)
+	archive := appendManifest(nil, 7, nil)
 	archive[len(archiveMagic)] = archiveVersion + 1
 	binary.BigEndian.PutUint32(archive[archiveHeader:], crc32.Checksum(archive[:archiveHeader], codec.Castagnoli))
 	_, _, err := unpack(vfs.Default, io.NopCloser(bytes.NewReader(archive)), filepath.Join(t.TempDir(), "out"), "")

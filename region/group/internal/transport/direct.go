@@ -1,16 +1,12 @@
 package transport
 
 import (
-	"fmt"
 	"io"
-	"time"
 
 	"github.com/hashicorp/raft"
 )
 
-// direct makes calls on a group's own connections. Each goes to the node that it names, and only that node's response counts.
-// A node of an older build takes connections that are meant for others, but its responses have its name. It may act on such a call:
-// whatever a leader or a candidate tells one member is true for all.
+// direct makes calls on a group's own connections. Each goes to the node that it names.
 type direct struct {
 	*raft.NetworkTransport
 	stream *stream
@@ -41,55 +37,26 @@ func nameCandidate(rpc raft.RPC) {
 
 // AppendEntries implements raft.Transport.
 func (d direct) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	to := d.endpointOf(id, target)
-	return checked(d, to, resp, d.NetworkTransport.AppendEntries(id, to.key(), args, resp))
+	return d.NetworkTransport.AppendEntries(id, d.endpointOf(id, target).key(), args, resp)
 }
 
 // RequestVote implements raft.Transport.
 func (d direct) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
-	to := d.endpointOf(id, target)
-	return checked(d, to, resp, d.NetworkTransport.RequestVote(id, to.key(), args, resp))
+	return d.NetworkTransport.RequestVote(id, d.endpointOf(id, target).key(), args, resp)
 }
 
 // RequestPreVote implements raft.WithPreVote.
 func (d direct) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
-	to := d.endpointOf(id, target)
-	return checked(d, to, resp, d.NetworkTransport.RequestPreVote(id, to.key(), args, resp))
+	return d.NetworkTransport.RequestPreVote(id, d.endpointOf(id, target).key(), args, resp)
 }
 
 // InstallSnapshot implements raft.Transport.
 func (d direct) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest,
 	resp *raft.InstallSnapshotResponse, data io.Reader) error {
-	to := d.endpointOf(id, target)
-	return checked(d, to, resp, d.NetworkTransport.InstallSnapshot(id, to.key(), args, resp, data))
+	return d.NetworkTransport.InstallSnapshot(id, d.endpointOf(id, target).key(), args, resp, data)
 }
 
-// TimeoutNow implements raft.Transport. Its response has no name, and counts for nothing.
+// TimeoutNow implements raft.Transport.
 func (d direct) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
 	return d.NetworkTransport.TimeoutNow(id, d.endpointOf(id, target).key(), args, resp)
-}
-
-// checked returns the error of a call. If another node has responded, it erases the response and fails as a refused dial does.
-func checked[R any, P interface {
-	*R
-	raft.WithRPCHeader
-}](d direct, to endpoint, resp P, err error) error {
-	if wrong := d.checkResponder(to, resp.GetRPCHeader()); wrong != nil {
-		*resp = *new(R)
-		return wrong
-	}
-	return err
-}
-
-// checkResponder fails if a response names another node than the wanted one. It then closes the connections that may lead there.
-func (d direct) checkResponder(to endpoint, header raft.RPCHeader) error {
-	if len(header.ID) == 0 || string(header.ID) == string(to.node) {
-		return nil
-	}
-	err := fmt.Errorf("%w: %.64q has responded", errAnotherNode, header.ID)
-	l := d.stream.listener
-	l.refused[refusedAnotherNode].Add(1)
-	l.noteStale(to, err)
-	d.stream.disconnect(to, time.Now().Add(time.Nanosecond)) // also one of this very moment
-	return &dialError{address: to.address, err: err}
 }

@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"errors"
 	"io"
 	"net"
 	"strings"
@@ -19,8 +18,8 @@ type dnsName struct {
 	leadsTo atomic.Pointer[Listener]
 }
 
-// newDNSName returns a name that leads to a node. With older, the nodes behind it know only the first frame of older builds.
-func newDNSName(t *testing.T, to *Listener, older bool) *dnsName {
+// newDNSName returns a name that leads to a node.
+func newDNSName(t *testing.T, to *Listener) *dnsName {
 	l := must(net.Listen("tcp", "127.0.0.1:0"))
 	t.Cleanup(func() { l.Close() })
 	n := &dnsName{address: raft.ServerAddress(l.Addr().String())}
@@ -31,29 +30,20 @@ func newDNSName(t *testing.T, to *Listener, older bool) *dnsName {
 			if err != nil {
 				return
 			}
-			go n.forward(conn, older)
+			go n.forward(conn)
 		}
 	}()
 	return n
 }
 
-func (n *dnsName) forward(near net.Conn, older bool) {
+func (n *dnsName) forward(near net.Conn) {
 	defer near.Close()
-	p, err := readPreface(near)
-	if err != nil {
-		return
-	}
-	if older && p.Wanted != "" {
-		near.Write([]byte{byte(refusedVersion), unnamedVersion})
-		return
-	}
 	far, err := net.Dial("tcp", n.leadsTo.Load().Addr().String())
 	if err != nil {
 		return
 	}
 	go func() {
 		defer far.Close()
-		far.Write(p.appendTo(nil))
 		io.Copy(far, near)
 	}()
 	io.Copy(near, far)
@@ -169,7 +159,7 @@ func TestOnlyTheWantedNodeTakesAConnection(t *testing.T) {
 		for kind, succeeds := range calls {
 			t.Run(kind, func(t *testing.T) {
 				a, b, c := newAgreeing(t, "a"), newAgreeing(t, "b"), newAgreeing(t, "c")
-				name := newDNSName(t, c.listener, false)
+				name := newDNSName(t, c.listener)
 				for _, wrong := range []*agreeing{c, a} {
 					name.leadsTo.Store(wrong.listener)
 					awaitCondition(t, "a refusal", func() bool {
@@ -184,50 +174,6 @@ func TestOnlyTheWantedNodeTakesAConnection(t *testing.T) {
 			})
 		}
 	}
-}
-
-func TestOnlyTheWantedNodesResponseCountsAmongOlderBuilds(t *testing.T) {
-	for kind, agrees := range agreements {
-		t.Run(kind, func(t *testing.T) {
-			a, b, c := newAgreeing(t, "a"), newAgreeing(t, "b"), newAgreeing(t, "c")
-			name := newDNSName(t, c.listener, true)
-			if agrees(a, name.address) || c.calls.Load() != 1 {
-				t.Fatalf("c has got %d calls, and was taken for b if it has got one", c.calls.Load())
-			}
-			name.leadsTo.Store(a.listener)
-			if agrees(a, name.address) || a.calls.Load() > 0 {
-				t.Fatal("a has called itself")
-			}
-			name.leadsTo.Store(b.listener)
-			if !agrees(a, name.address) {
-				t.Fatal("b is not reached")
-			}
-		})
-	}
-}
-
-func TestAnswersWithoutANameAreNotTakenFromOlderBuilds(t *testing.T) {
-	a := newAgreeing(t, "a")
-	name := newDNSName(t, newAgreeing(t, "c").listener, true)
-	if err := a.ask(name.address, testShard); !errors.Is(err, errOlderBuild) {
-		t.Errorf("a question for a term: %v", err)
-	}
-	if err := a.ask(name.address, NodeWide); err != nil {
-		t.Errorf("the check of the disk, without which there are no votes: %v", err)
-	}
-	lane, to, ended := a.trunks.small, endpoint{"b", string(name.address)}, atomic.Bool{}
-	go func() {
-		lane.keep(to)
-		ended.Store(true)
-	}()
-	awaitCondition(t, "the end of the trunk", func() bool {
-		lane.mu.Lock()
-		defer lane.mu.Unlock()
-		if lane.mu.to[to] != nil {
-			t.Fatal("there is a trunk")
-		}
-		return ended.Load()
-	})
 }
 
 // A node may be given the address that another one had.

@@ -181,7 +181,7 @@ func (m *Listener) check(conn net.Conn, p preface, err error) (prefaceReply, *st
 		return refusedDeployment, nil
 	case p.Region != m.self.Region:
 		return refusedRegion, nil
-	case !p.isFor(m.self.Node):
+	case p.Wanted != m.self.Node:
 		return refusedAnotherNode, nil
 	case !certifies(conn, p.Node):
 		return refusedCertificate, nil

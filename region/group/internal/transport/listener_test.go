@@ -23,7 +23,7 @@ func FuzzPreface(f *testing.F) {
 	f.Add(preface{Deployment: strings.Repeat("x", MaxName)}.appendTo(nil))
 	f.Add(good[:len(good)-1])
 	f.Add([]byte("GET / HTTP/1.1\r\n\r\n"))
-	f.Add([]byte(prefaceMagics[prefaceRaft] + "\x02\xff\xff"))
+	f.Add([]byte(prefaceMagics[prefaceRaft] + "\x03\xff\xff"))
 	f.Fuzz(func(t *testing.T, frame []byte) {
 		r := bytes.NewReader(frame)
 		p, err := readPreface(r)
@@ -124,7 +124,8 @@ func TestGarbageIsRefused(t *testing.T) {
 	}{
 		{"GET / HTTP/1.1\r\n\r\n", refusedFrame},
 		{prefaceMagics[prefaceRaft] + "\x09\x00\x00", refusedVersion},
-		{prefaceMagics[prefaceRaft] + "\x02\xff\xff", refusedFrame},
+		{prefaceMagics[prefaceRaft] + "\x02\x00\x00", refusedVersion},
+		{prefaceMagics[prefaceRaft] + "\x03\xff\xff", refusedFrame},
 	} {
 		conn, err := net.Dial("tcp", server.net.Addr().String())
 		if err != nil {

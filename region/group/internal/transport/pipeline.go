@@ -19,15 +19,14 @@ const repeatWithin = 20 * time.Millisecond
 // AppendEntriesPipeline returns a pipeline that sends nothing while the disk stalls, and that ends with the first answer
 // that is not a success.
 func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddress) (raft.AppendPipeline, error) {
-	to := t.endpointOf(id, target)
-	under, err := t.NetworkTransport.AppendEntriesPipeline(id, to.key())
+	under, err := t.NetworkTransport.AppendEntriesPipeline(id, t.endpointOf(id, target).key())
 	if err != nil {
 		return nil, err
 	}
 	p := &pipeline{under: under, transport: t, id: id, target: target, done: make(chan raft.AppendFuture, unreadAnswers),
 		closed: make(chan struct{}), onTrunk: make(chan struct{}, 1), settled: make(chan struct{}, 1), opened: time.Now()}
 	t.pipelines.Store(p, true)
-	go p.pass(to)
+	go p.pass()
 	return p, nil
 }
 
@@ -165,15 +164,11 @@ func (p *pipeline) Close() error {
 	return p.closeErr
 }
 
-// pass hands on the answers of the wanted node until the pipeline is closed or about to be.
-func (p *pipeline) pass(to endpoint) {
+// pass hands on the answers until the pipeline is closed or about to be.
+func (p *pipeline) pass() {
 	for {
 		select {
 		case f := <-p.under.Consumer():
-			if p.transport.checkResponder(to, f.Response().RPCHeader) != nil {
-				p.Close() // Raft asks again, and gets the error
-				return
-			}
 			if !p.answered(f) {
 				return
 			}

@@ -14,20 +14,20 @@ import (
 // preface is the first frame of every connection between nodes. Version 3:
 //
 //	offset  size  what
-//	0       4     "WSRP"; "WSTP" where files of snapshots are to follow, which older builds don't take for a first frame
+//	0       4     "WSRP"; "WSTP" where files of snapshots are to follow
 //	4       1     version
 //	5       2     length of the rest, big-endian, at most maxPrefaceBody
 //	7       4     shard, big-endian
 //	11            deployment, region, the node that dials, the node that it wants: each one byte of length and as many bytes
 //	end-4   4     CRC-32C of the above, big-endian
 //
-// Version 2 lacks the last name. The listener answers with one byte, a prefaceReply, before anything else is sent;
+// The listener answers with one byte, a prefaceReply, before anything else is sent;
 // refusedVersion is followed by its own version. All that follows travels in frames.
 type preface struct {
 	Deployment string
 	Region     string
 	Node       string // who dials
-	Wanted     string // whom it wants; "" in version 2
+	Wanted     string // whom it wants
 	Shard      uint32
 	Kind       prefaceKind
 }
@@ -50,7 +50,6 @@ var prefaceMagics = [...]string{prefaceRaft: "WSRP", prefaceSnapshot: "WSTP"}
 
 const (
 	prefaceVersion = 3
-	unnamedVersion = 2 // of older builds
 	prefaceHeader  = 7
 	maxPrefaceBody = 4 + 4*(1+MaxName) + 4
 )
@@ -66,7 +65,7 @@ const (
 	refusedRegion
 	refusedShard       // not served here, or not yet
 	refusedNode        // the one who dials was removed from the region
-	refusedCertificate // it is of another node than the first frame names; said over TLS only, which older builds lack
+	refusedCertificate // it is of another node than the first frame names; said over TLS only
 	refusedAnotherNode // the one who dials wants another node: its address for that node is stale
 	lastReply          = refusedAnotherNode
 )
@@ -94,38 +93,18 @@ var (
 	errPrefaceVersion = errors.New("the other node uses a different version of the Raft transport protocol, so the connection is refused")
 )
 
-// names returns the names that a frame of a version has.
-func (p *preface) names(version byte) []*string {
-	if version == unnamedVersion {
-		return []*string{&p.Deployment, &p.Region, &p.Node}
-	}
-	return []*string{&p.Deployment, &p.Region, &p.Node, &p.Wanted}
-}
-
-func (p preface) version() byte {
-	if p.Wanted == "" {
-		return unnamedVersion
-	}
-	return prefaceVersion
-}
-
-// isFor reports whether a connection may be meant for a node. An older build does not say whom it wants, but no node dials itself.
-func (p preface) isFor(node string) bool {
-	if p.Wanted == "" {
-		return p.Node != node
-	}
-	return p.Wanted == node
-}
+// names returns the names of a frame, in their order.
+func (p *preface) names() []*string { return []*string{&p.Deployment, &p.Region, &p.Node, &p.Wanted} }
 
 // appendTo appends the frame. The names must have at most MaxName bytes.
 func (p preface) appendTo(dst []byte) []byte {
 	start := len(dst)
 	dst = append(dst, prefaceMagics[p.Kind]...)
-	dst = append(dst, p.version())
+	dst = append(dst, prefaceVersion)
 	length := len(dst)
 	dst = append(dst, 0, 0)
 	dst = binary.BigEndian.AppendUint32(dst, p.Shard)
-	for _, name := range p.names(p.version()) {
+	for _, name := range p.names() {
 		dst = append(dst, byte(len(*name)))
 		dst = append(dst, *name...)
 	}
@@ -143,8 +122,7 @@ func readPreface(r io.Reader) (preface, error) {
 	if kind < 0 {
 		return preface{}, errPreface
 	}
-	version := header[4]
-	if version != prefaceVersion && version != unnamedVersion {
+	if version := header[4]; version != prefaceVersion {
 		return preface{}, fmt.Errorf("%w. Upgrade the node with the lower version: the other node uses Raft transport version %d, and this node uses version %d", errPrefaceVersion, version, prefaceVersion)
 	}
 	size := int(binary.BigEndian.Uint16(header[5:]))
@@ -161,14 +139,14 @@ func readPreface(r io.Reader) (preface, error) {
 	}
 	p := preface{Shard: binary.BigEndian.Uint32(body), Kind: prefaceKind(kind)}
 	body = body[4 : size-4]
-	for _, name := range p.names(version) {
+	for _, name := range p.names() {
 		if len(body) == 0 || int(body[0]) > MaxName || len(body) < 1+int(body[0]) {
 			return preface{}, errPreface
 		}
 		n := 1 + int(body[0])
 		*name, body = string(body[1:n]), body[n:]
 	}
-	if len(body) != 0 || p.version() != version {
+	if len(body) != 0 {
 		return preface{}, errPreface
 	}
 	return p, nil

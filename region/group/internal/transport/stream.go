@@ -39,25 +39,15 @@ type refusal prefaceReply
 
 func (r refusal) Error() string { return "refused: " + prefaceReply(r).String() }
 
-// The refusals that a caller can act on.
-var (
-	// ErrNotServed says that the shard does not run on the other node, or not yet. Of a node-wide stream it says that the node
-	// starts or stops, or that its build lacks the stream.
-	ErrNotServed error = refusal(refusedShard)
-	// ErrUnknownKind says that the other node does not know such connections: it runs an older build.
-	ErrUnknownKind error = refusal(refusedFrame)
-)
+// ErrNotServed says that the shard does not run on the other node, or not yet. Of a node-wide stream it says that the node starts or stops.
+var ErrNotServed error = refusal(refusedShard)
 
 // RefusedForGood reports whether another node has refused a connection, and will again.
 func RefusedForGood(err error) bool {
 	return errors.As(err, new(refusal)) && !errors.Is(err, ErrNotServed) && !misdirected(err)
 }
 
-var (
-	errAnotherNode error = refusal(refusedAnotherNode)
-	// errOlderBuild says that the other node can't confirm that it is the wanted one.
-	errOlderBuild = errors.New("the other node runs an older build, which does not confirm its name")
-)
+var errAnotherNode error = refusal(refusedAnotherNode)
 
 // misdirected reports whether a connection has reached another node than the wanted one. The next one may not.
 func misdirected(err error) bool {
@@ -130,8 +120,6 @@ type streamConn struct {
 	from   string   // the node that dialled, empty for this one
 	to     endpoint // whom this node dialled for Raft's messages, else zero
 	opened time.Time
-	// confirmed says that the other end has confirmed that it is the wanted node. Only the goroutine that has dialled uses it.
-	confirmed bool
 }
 
 func (c *streamConn) Close() error {
@@ -253,16 +241,11 @@ func (s *stream) connect(to endpoint, timeout time.Duration) (*streamConn, error
 	return conn, nil
 }
 
-// dial connects to the same shard of another node. Each call resolves the address anew. A node of an older build gets the first
-// frame that it knows, and the connection is then not confirmed.
+// dial connects to the same shard of another node. Each call resolves the address anew.
 func (s *stream) dial(to endpoint, timeout time.Duration, kind prefaceKind) (*streamConn, error) {
 	p := s.listener.self
 	p.Shard, p.Kind, p.Wanted = s.shard, kind, string(to.node)
 	conn, err := s.dialWith(p, to, timeout)
-	if errors.Is(err, errOlderBuild) {
-		p.Wanted = ""
-		conn, err = s.dialWith(p, to, timeout)
-	}
 	if misdirected(err) {
 		s.listener.noteStale(to, err)
 	}
@@ -290,7 +273,6 @@ func (s *stream) dialWith(p preface, to endpoint, timeout time.Duration) (*strea
 		conn.Close()
 		return nil, err
 	}
-	conn.confirmed = p.Wanted != ""
 	return conn, nil
 }
 
@@ -308,9 +290,6 @@ func (s *stream) sendPreface(conn net.Conn, p preface, timeout time.Duration) er
 	case refusedVersion:
 		if _, err := io.ReadFull(conn, answer[:]); err != nil {
 			return refusal(v)
-		}
-		if answer[0] == unnamedVersion {
-			return errOlderBuild
 		}
 		return fmt.Errorf("%w. The nodes can't connect until you upgrade the one with the lower version: the other node uses Raft transport version %d, and this node uses version %d", refusal(v), answer[0], prefaceVersion)
 	case refusedNode:

@@ -22,9 +22,8 @@ import (
 //	asks:     2 bytes, 1 to maxAsked: how many groups; for each, 4 bytes: its shard
 //	answers:  for each, 8 bytes: the term; 0 where the group doesn't run there
 //
-// The first frame names a shard that does not exist. If a node refuses that, or does not confirm its name, Raft's own check is used.
-// To a question about that shard a node answers what it has counted of the one that asks: how often it has started. That answer counts
-// without a confirmed name too, or nobody would exchange votes with a node of an older build.
+// The first frame names a shard that does not exist. If a node refuses that, Raft's own check is used.
+// To a question about that shard a node answers what it has counted of the one that asks: how often it has started.
 const (
 	// NodeWide is that shard.
 	NodeWide = math.MaxUint32
@@ -177,24 +176,17 @@ func (q *termClient) run() {
 		}
 		answers, err := q.exchange(asked)
 		for i, a := range asked {
-			switch {
-			case err != nil:
-				a.to <- TermAnswer{From: q.id, Err: err}
-			case !q.conn.confirmed && a.shard != NodeWide:
-				a.to <- TermAnswer{From: q.id, Err: errOlderBuild}
-			default:
-				a.to <- TermAnswer{From: q.id, Term: binary.BigEndian.Uint64(answers[8*i:])}
+			answer := TermAnswer{From: q.id, Err: err}
+			if err == nil {
+				answer.Term = binary.BigEndian.Uint64(answers[8*i:])
 			}
+			a.to <- answer
 		}
 	}
 }
 
 // exchange makes one round trip, on a new connection where there is none or the last one turns out to be dead.
 func (q *termClient) exchange(asked []termQuestion) (answers []byte, err error) {
-	if q.conn != nil && !q.conn.confirmed && time.Since(q.conn.opened) > refusedPause { // it may lead to another node
-		q.conn.Close()
-		q.conn = nil
-	}
 	if q.conn != nil {
 		if answers, err = q.trip(asked); err == nil {
 			return answers, nil

@@ -13,7 +13,7 @@ import (
 
 // trunkKind says what a trunk carries.
 type trunkKind struct {
-	shard      uint32 // that its first frame names. A node of an older build refuses it
+	shard      uint32 // that its first frame names
 	maxCall    int    // bytes
 	maxBatch   int    // bytes, which are written at once
 	maxBatches int    // that may be without all their answers. The next one is not read meanwhile
@@ -30,7 +30,7 @@ var (
 // a long queue, and slow groups hold up no other.
 const maxLargeCalls = 8
 
-// trunkPause is the pause between two tries to dial a node, and refusedPause that after a refusal, or for an older build.
+// trunkPause is the pause between two tries to dial a node, and refusedPause that after a refusal.
 const trunkPause, refusedPause = 500 * time.Millisecond, 10 * time.Second
 
 // Trunks are the connections to other nodes that all groups share, for heartbeats and AppendEntries. A trunk is only a short cut:
@@ -132,10 +132,6 @@ func (t *lane) to(at endpoint) *trunk {
 func (t *lane) keep(at endpoint) {
 	conn, err := t.stream.connect(at, maxDial)
 	if errors.As(err, new(refusal)) && !misdirected(err) {
-		return
-	}
-	if err == nil && !conn.confirmed { // answers on a trunk have no name
-		conn.Close()
 		return
 	}
 	var k *trunk
