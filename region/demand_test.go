@@ -11,7 +11,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/flush"
-	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -119,32 +118,6 @@ func TestAllNodesLearnOfWatchersAndLocalReads(t *testing.T) {
 			}
 			return nil
 		})
-	}
-}
-
-// Older builds name records in a call of their own, and no job with their watches. Only those watches hurry all jobs.
-func TestTheDemandsOfOlderBuildsReachTheWorker(t *testing.T) {
-	c := newCluster(t, 1, 1)
-	id, heard, source := crdt.GenerationID{1}, c.hear(), crdt.Source{Region: "a", Topic: "events"}
-	client := regionv1.NewShardServiceClient(c.conn(0))
-	_, err := client.Want(t.Context(), &regionv1.WantRequest{Deployment: "test", Generation: id[:], Sources: [][]byte{crdt.AppendSource(nil, source)}, Offsets: []int64{7}})
-	if err != nil || !heard(func(d flush.Demand) bool { return d.Generation == id && d.Below[source] == 7 }) {
-		t.Errorf("the worker has not heard of the records: %v", err)
-	}
-	stream, err := client.Unflushed(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, reads := range [][]*regionv1.UnflushedRequest_Read{{{Generation: id[:], Watch: true}}, nil} {
-		if err = stream.Send(&regionv1.UnflushedRequest{Deployment: "test", Followed: true, Reads: reads}); err == nil {
-			_, err = stream.Recv()
-		}
-		all := heard(func(d flush.Demand) bool {
-			return d.Watch && d.Generation == crdt.GenerationID{} && d.Shard == flush.AllShards
-		})
-		if err != nil || all != (reads == nil) {
-			t.Errorf("with the reads %v, a watch of all jobs is %t: %v", reads, all, err)
-		}
 	}
 }
 

@@ -23,7 +23,7 @@ type switchingNode struct {
 func (n *switchingNode) Switch(_ context.Context, in *watershedv1.SwitchRequest) (*watershedv1.SwitchResponse, error) {
 	if n.lags.Add(-1) >= 0 {
 		st, err := status.New(codes.FailedPrecondition, "surge-v1 is 5 records behind: switch when it has caught up").
-			WithDetails(&watershedv1.ErrorDetail{Reason: "lags"})
+			WithDetails(&watershedv1.ErrorDetail{Reason: "lags", State: "surge-v1 is 5 records behind"})
 		if err != nil {
 			return nil, err
 		}

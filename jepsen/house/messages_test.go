@@ -8,7 +8,6 @@ import (
 
 // readsMessages has the files that may look into the text of an error, and why nothing else tells them.
 var readsMessages = map[string]string{
-	"processor/replays/switch.go":                       "older nodes",
 	"cmd/watershed/internal/commands/ownercmd/owner.go": "it only avoids printing a prefix twice",
 	"internal/objects/errors.go":                        "the library of S3",
 	"log/cause.go":                                      "older builds and formats record no code for a stopped source",

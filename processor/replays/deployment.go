@@ -50,13 +50,7 @@ func WithDeployed(ctx context.Context, c *client.Client, p project.Project) proj
 		}
 		return shown.GetJob().GetSql(), err
 	}
-	p.Catalog = func() (*project.Catalog, error) {
-		catalog, err := Catalog(ctx, c, false)
-		if status.Code(err) == codes.Unimplemented { // such a build stores no declarations
-			return project.NewCatalog(nil), nil
-		}
-		return catalog, err
-	}
+	p.Catalog = func() (*project.Catalog, error) { return Catalog(ctx, c, false) }
 	return p
 }
 

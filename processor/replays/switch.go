@@ -2,10 +2,7 @@ package replays
 
 import (
 	"context"
-	"strings"
 	"time"
-
-	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/proto/client"
@@ -17,19 +14,10 @@ func Switch(ctx context.Context, c *client.Client, in *watershedv1.SwitchRequest
 	answer, err := c.SwitchJob(ctx, in)
 	for told := (time.Time{}); client.Detail(err).GetReason() == "lags" && clock.Sleep(ctx, time.Second); {
 		if time.Since(told) >= 10*time.Second {
-			tell("waiting: " + lagOf(err))
+			tell("waiting: " + client.Detail(err).GetState())
 			told = time.Now()
 		}
 		answer, err = c.SwitchJob(ctx, in)
 	}
 	return answer, err
-}
-
-// lagOf returns how far a generation is behind. An older node says that only within its message.
-func lagOf(err error) string {
-	if state := client.Detail(err).GetState(); state != "" {
-		return state
-	}
-	how, _, _ := strings.Cut(status.Convert(err).Message(), ": switch when")
-	return how
 }

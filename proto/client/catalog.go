@@ -8,7 +8,7 @@ import (
 )
 
 // ListCatalog returns the deployment's SQL, as far as the caller may read it. With latest, it has every change that any region has
-// acknowledged. An older node answers UNIMPLEMENTED.
+// acknowledged.
 func (c *Client) ListCatalog(ctx context.Context, latest bool) ([]*watershedv1.Definition, error) {
 	key := func(d *watershedv1.Definition) string { return d.GetKind() + "/" + d.GetName() }
 	return lists.Paged(key, func(after string) ([]*watershedv1.Definition, bool, error) {

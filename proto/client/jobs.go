@@ -102,7 +102,7 @@ func (c *Client) show(ctx context.Context, name string, omitPoints bool) (out *w
 			if err != nil {
 				return err
 			}
-			if page.GetJob() != nil { // also the whole answer of an older build that has become the coordinator
+			if page.GetJob() != nil { // the first page
 				all = page
 			} else if shards := page.GetShards(); len(shards) > 0 && !bytes.Equal(shards[0].GetGeneration(), all.GetJob().GetGeneration()) {
 				return status.Errorf(codes.Unavailable, "job %s was replaced during the call: try again", name)

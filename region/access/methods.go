@@ -153,7 +153,6 @@ var Methods = map[string]Row{
 	shard + "CancelStatement": {Least: secure.Node},
 	shard + "Observe":         {Least: secure.Node},
 	shard + "Alter":           {Least: secure.Node},
-	shard + "Want":            {Least: secure.Node},
 	shard + "Unflushed":       {Least: secure.Node},
 	shard + "Placement":       {Least: secure.Node},
 	shard + "ReadTable":       {Least: secure.Node, From: Holder},

@@ -9,11 +9,11 @@ import (
 // partBytes is about how much of an assignment one message holds. The whole grows with jobs times sources, and has every job's file.
 const partBytes = 1 << 20
 
-// sendAssignment sends an assignment, in parts if the worker takes them. One that doesn't would drop the jobs of later parts.
-func sendAssignment(stream regionv1.CoordinatorService_WorkServer, a *regionv1.Assignment, inParts bool) error {
+// sendAssignment sends an assignment, in parts if it is large.
+func sendAssignment(stream regionv1.CoordinatorService_WorkServer, a *regionv1.Assignment) error {
 	from, size := 0, 0
 	for i, j := range a.GetJobs() {
-		if size >= partBytes && inParts {
+		if size >= partBytes {
 			if err := stream.Send(&regionv1.Assignment{Jobs: a.Jobs[from:i], More: true}); err != nil {
 				return err
 			}

@@ -9,28 +9,26 @@ import (
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 )
 
-func TestALargeAssignmentComesInPartsIfTheWorkerTakesThem(t *testing.T) {
+func TestALargeAssignmentComesInParts(t *testing.T) {
 	whole := &regionv1.Assignment{Revision: 7, LeaseMs: 900}
 	for i := range byte(5) {
 		whole.Jobs = append(whole.Jobs, &regionv1.JobAssignment{Generation: []byte{i}, File: make([]byte, partBytes*2/3)})
 	}
-	for inParts, want := range map[bool][]int{true: {2, 2, 1}, false: {5}} {
-		s := &fakeSession{ctx: t.Context(), got: make(chan *regionv1.Assignment, len(whole.Jobs))}
-		if err := sendAssignment(s, whole, inParts); err != nil {
-			t.Fatal(err)
+	s := &fakeSession{ctx: t.Context(), got: make(chan *regionv1.Assignment, len(whole.Jobs))}
+	if err := sendAssignment(s, whole); err != nil {
+		t.Fatal(err)
+	}
+	var jobs []int
+	sum := &regionv1.Assignment{}
+	for len(s.got) > 0 {
+		part := <-s.got
+		if part.GetMore() != (len(s.got) > 0) {
+			t.Errorf("%d parts follow one that says more: %t", len(s.got), part.GetMore())
 		}
-		var jobs []int
-		sum := &regionv1.Assignment{}
-		for len(s.got) > 0 {
-			part := <-s.got
-			if part.GetMore() != (len(s.got) > 0) {
-				t.Errorf("%d parts follow one that says more: %t", len(s.got), part.GetMore())
-			}
-			part.More, jobs = false, append(jobs, len(part.GetJobs()))
-			proto.Merge(sum, part)
-		}
-		if !slices.Equal(jobs, want) || !proto.Equal(sum, whole) {
-			t.Errorf("parts of %v jobs, want %v; together they are the whole: %t", jobs, want, proto.Equal(sum, whole))
-		}
+		part.More, jobs = false, append(jobs, len(part.GetJobs()))
+		proto.Merge(sum, part)
+	}
+	if want := []int{2, 2, 1}; !slices.Equal(jobs, want) || !proto.Equal(sum, whole) {
+		t.Errorf("parts of %v jobs, want %v; together they are the whole: %t", jobs, want, proto.Equal(sum, whole))
 	}
 }

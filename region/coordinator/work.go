@@ -73,7 +73,7 @@ func (c *Coordinator) Work(stream regionv1.CoordinatorService_WorkServer) error 
 	if err != nil {
 		return err
 	}
-	name, inParts := report.GetWorker(), report.GetTakesParts()
+	name := report.GetWorker()
 	switch {
 	case report.GetDeployment() != c.o.Deployment:
 		return status.Errorf(codes.PermissionDenied, "the worker belongs to another deployment: this is deployment %s. Check that the worker connects to the nodes of its own deployment", c.o.Deployment)
@@ -107,7 +107,7 @@ func (c *Coordinator) Work(stream regionv1.CoordinatorService_WorkServer) error 
 			return status.Error(codes.Aborted, "the worker's session with the coordinator has ended, because the worker has reconnected or was presumed to have failed. No action is needed: a running worker reconnects")
 		}
 		if assignment != nil && assignment.Revision != sent {
-			if err := sendAssignment(stream, assignment, inParts); err != nil {
+			if err := sendAssignment(stream, assignment); err != nil {
 				return err
 			}
 			sent = assignment.Revision

@@ -8,9 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
@@ -178,9 +175,6 @@ func (s *session) endFetch(ctx context.Context, f *flow, took time.Duration, err
 	case ctx.Err() != nil:
 	case err == nil:
 		f.failure, s.fetchLimit = nil, nextFetchLimit(s.fetchLimit, took)
-	case status.Code(err) == codes.Unimplemented: // a node of an older build leads the shard now, or has got the bulk connection
-		s.cursor, s.cannotFetch = s.backlog.takenThrough(s.cursor, func(*flow) bool { return true }), true
-		return errAgain
 	case errors.Is(err, ErrProtocol):
 		return err
 	default:

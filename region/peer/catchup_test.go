@@ -219,8 +219,7 @@ func TestAFetchServesOnlyWhatAStreamWould(t *testing.T) {
 // announcer is a peer that announces the first of two Advances, and sends the second.
 type announcer struct {
 	peerv1.UnimplementedPeerServiceServer
-	job     *peertest.Job
-	fetches bool
+	job *peertest.Job
 }
 
 func (a *announcer) entry(n int64) *peerv1.Entry {
@@ -232,10 +231,8 @@ func (a *announcer) announce(stream grpc.BidiStreamingServer[peerv1.PullRequest,
 	if err != nil {
 		return err
 	}
-	list := []*peerv1.Entry{a.entry(0), a.entry(1)}
-	if first.Fetches {
-		list[0] = &peerv1.Entry{Index: 1, Announced: &peerv1.Announced{Flow: &peerv1.Flow{Generation: a.job.ID[:], Origin: "a"}, Steps: []uint64{0}, Sizes: []uint32{100}}}
-	}
+	announced := &peerv1.Announced{Flow: &peerv1.Flow{Generation: a.job.ID[:], Origin: "a"}, Steps: []uint64{0}, Sizes: []uint32{100}}
+	list := []*peerv1.Entry{{Index: 1, Announced: announced}, a.entry(1)}
 	return stream.Send(&peerv1.PullResponse{Entries: list[first.Cursor:], Applied: 2})
 }
 
@@ -247,23 +244,16 @@ func (a *announcer) Pull(stream grpc.BidiStreamingServer[peerv1.PullRequest, pee
 	return err
 }
 
-func (a *announcer) Fetch(req *peerv1.FetchRequest, stream grpc.ServerStreamingServer[peerv1.FetchResponse]) error {
-	if !a.fetches {
-		return a.UnimplementedPeerServiceServer.Fetch(req, stream)
-	}
+func (a *announcer) Fetch(_ *peerv1.FetchRequest, stream grpc.ServerStreamingServer[peerv1.FetchResponse]) error {
 	return stream.Send(&peerv1.FetchResponse{Pieces: []*peerv1.Piece{{Entry: a.entry(0)}}})
 }
 
 func TestAFlowKeepsItsOrderAcrossBothConnections(t *testing.T) {
-	for name, fetches := range map[string]bool{"fetched": true, "an older node gets the fetch": false} {
-		t.Run(name, func(t *testing.T) {
-			b, j := lonelyReceiver(t)
-			sh := pullFrom(t, b, &announcer{job: j, fetches: fetches})
-			peertest.Await(t, "both Advances", func() bool { return b.Offset(j, peertest.Source("a", 0)) == 2 || sh.Peers()[0].Gaps > 0 })
-			if sh.Peers()[0].Gaps > 0 {
-				t.Error("the second Advance came first")
-			}
-		})
+	b, j := lonelyReceiver(t)
+	sh := pullFrom(t, b, &announcer{job: j})
+	peertest.Await(t, "both Advances", func() bool { return b.Offset(j, peertest.Source("a", 0)) == 2 || sh.Peers()[0].Gaps > 0 })
+	if sh.Peers()[0].Gaps > 0 {
+		t.Error("the second Advance came first")
 	}
 }
 
@@ -281,6 +271,6 @@ func (a *livelyAnnouncer) Pull(stream grpc.BidiStreamingServer[peerv1.PullReques
 func TestABacklogArrivesWithoutASecondConnection(t *testing.T) {
 	t.Parallel()
 	b, j := lonelyReceiver(t)
-	pullThrough(t, b, &livelyAnnouncer{announcer{job: j, fetches: true}}, func(l net.Listener) net.Listener { return netutil.LimitListener(l, 1) })
+	pullThrough(t, b, &livelyAnnouncer{announcer{job: j}}, func(l net.Listener) net.Listener { return netutil.LimitListener(l, 1) })
 	peertest.Await(t, "both Advances", func() bool { return b.Offset(j, peertest.Source("a", 0)) == 2 })
 }

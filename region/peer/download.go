@@ -41,22 +41,14 @@ type download struct {
 	interrupted time.Time
 }
 
-// downloads is what a shard keeps between the attempts of its state transfers, by peer. Shard.joining guards it.
-type downloads struct {
-	interrupted map[crdt.RegionID]*download
-	// unsupported has the last time that a node did not know PeerService.Transfer. A node of an older build may forward to a newer leader.
-	unsupported map[crdt.RegionID]time.Time
-}
-
-func newDownloads() downloads {
-	return downloads{interrupted: map[crdt.RegionID]*download{}, unsupported: map[crdt.RegionID]time.Time{}}
-}
+// downloads holds a shard's interrupted state transfers, by peer. Shard.joining guards it.
+type downloads map[crdt.RegionID]*download
 
 // expire forgets the downloads that were interrupted before a time. Upkeep then drops their copies.
-func (all *downloads) expire(before time.Time) {
-	for region, d := range all.interrupted {
+func (all downloads) expire(before time.Time) {
+	for region, d := range all {
 		if d.interrupted.Before(before) {
-			delete(all.interrupted, region)
+			delete(all, region)
 		}
 	}
 }
@@ -65,9 +57,9 @@ var errInterrupted = errors.New("the state transfer was interrupted, and resumes
 
 // transfer takes a state from the peer. It first finishes the peer's interrupted transfer, of whichever state, and calls begin
 // unless that was the one. The caller holds Shard.joining.
-func (p *puller) transfer(ctx context.Context, conn *link, key originKey, begin func(resumable bool) (*download, error)) error {
-	all := &p.shard.downloads
-	if d := all.interrupted[p.peer.Region]; d != nil {
+func (p *puller) transfer(ctx context.Context, conn *link, key originKey, begin func() (*download, error)) error {
+	all := p.shard.downloads
+	if d := all[p.peer.Region]; d != nil {
 		err := p.resume(ctx, conn, d)
 		if errors.Is(err, errInterrupted) || err == nil && d.key == key {
 			return err
@@ -76,12 +68,12 @@ func (p *puller) transfer(ctx context.Context, conn *link, key originKey, begin 
 			p.logger.Warn("a state transfer can't be resumed, and starts again", "bytes", d.offset, "reason", err)
 		}
 	}
-	for region, d := range all.interrupted { // a new copy would drop that one, and two peers could go on undoing each other's work
+	for region, d := range all { // a new copy would drop that one, and two peers could go on undoing each other's work
 		if d.key == key && time.Since(d.interrupted) < 2*p.timing.Again {
 			return fmt.Errorf("region %s is sending the same state: %w", region, errInterrupted)
 		}
 	}
-	d, err := begin(time.Since(all.unsupported[p.peer.Region]) > p.timing.Resume)
+	d, err := begin()
 	if err != nil {
 		return err
 	}
@@ -89,7 +81,7 @@ func (p *puller) transfer(ctx context.Context, conn *link, key originKey, begin 
 }
 
 func (p *puller) resume(ctx context.Context, conn *link, d *download) error {
-	delete(p.shard.downloads.interrupted, p.peer.Region)
+	delete(p.shard.downloads, p.peer.Region)
 	if !d.installable(p.replica.State()) {
 		return errors.Join(errors.New("the shard has got other data of the same origin meanwhile"), d.abandon(ctx))
 	}
@@ -120,7 +112,7 @@ func (p *puller) complete(ctx context.Context, conn *link, d *download) (err err
 		if d.offset > before || d.interrupted.IsZero() { // attempts that bring nothing don't keep it alive
 			d.interrupted = time.Now()
 		}
-		p.shard.downloads.interrupted[p.peer.Region] = d
+		p.shard.downloads[p.peer.Region] = d
 	case err != nil:
 		if err := d.abandon(ctx); err != nil {
 			p.logger.Debug("a copy was not given up", "error", err)
@@ -135,7 +127,7 @@ func (p *puller) fetch(ctx context.Context, conn *link, d *download) error {
 	defer cancel()
 	stream, err := peerv1.NewPeerServiceClient(conn).Transfer(streaming)
 	if err != nil {
-		return p.streamFailed(err)
+		return streamFailed(err)
 	}
 	request := &peerv1.TransferRequest{Hello: p.shard.o.Hello(p.replica.Config().Shard), Transfer: d.id, Offset: d.offset}
 	for {
@@ -146,7 +138,7 @@ func (p *puller) fetch(ctx context.Context, conn *link, d *download) error {
 		m, err := receiveWithin(conn, stream, cancel, joinPatience*p.timing.Silence)
 		switch {
 		case err != nil:
-			return p.streamFailed(err)
+			return streamFailed(err)
 		case m.End && len(d.unstaged) > 0:
 			return fmt.Errorf("%w: the state transfer ends within a chunk, so the state is not installed. If this repeats, report a bug", ErrProtocol)
 		case m.End:
@@ -159,11 +151,9 @@ func (p *puller) fetch(ctx context.Context, conn *link, d *download) error {
 }
 
 // streamFailed returns errInterrupted, unless the peer has refused to go on.
-func (p *puller) streamFailed(err error) error {
+func streamFailed(err error) error {
 	switch status.Code(err) {
-	case codes.Unimplemented, codes.PermissionDenied:
-		p.shard.downloads.unsupported[p.peer.Region] = time.Now()
-	case codes.NotFound, codes.Aborted:
+	case codes.NotFound, codes.Aborted, codes.PermissionDenied:
 	default:
 		return fmt.Errorf("%w: %w", errInterrupted, err)
 	}

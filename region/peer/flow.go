@@ -81,7 +81,7 @@ func decodeFlow(m *peerv1.Flow) (flowKey, error) {
 }
 
 // flowControl decides which commands a Pull stream carries, and which it only announces. A nil flowControl lets it carry all: the puller
-// runs an older build.
+// imports what a removed region has left, and fetches nothing.
 type flowControl struct {
 	began          uint64 // the shard's index when the stream began
 	unacknowledged map[flowKey]int64

@@ -68,7 +68,7 @@ func (s *Shard) Handover(ctx context.Context, from crdt.RegionID, id crdt.Genera
 			switch status.Code(e) {
 			case codes.OK:
 				return a, nil
-			case codes.FailedPrecondition, codes.Unimplemented:
+			case codes.FailedPrecondition:
 				return nil, fmt.Errorf("%w: region %s: %s", shard.ErrNoHandover, from, status.Convert(e).Message())
 			}
 			err = fmt.Errorf("%w: region %s: %s", shard.ErrHandoverLater, from, status.Convert(e).Message())

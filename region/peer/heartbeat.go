@@ -16,7 +16,7 @@ type heartbeats struct {
 	byLink map[linkKey]*heartbeat
 }
 
-// linkKey names a link. Pullers of older builds have the number 0, and get a message on every stream.
+// linkKey names a link. The import from a removed region has the number 0, and gets a message on every stream.
 type linkKey struct {
 	region string
 	number uint64

@@ -1,7 +1,6 @@
 package peer
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,10 +30,10 @@ func (p *puller) join(ctx context.Context, conn *link, key originKey, have, clai
 	j := &stateJoin{puller: p, key: key, have: have}
 	streaming, cancel := context.WithCancel(ctx)
 	defer cancel()
-	return p.transfer(ctx, conn, key, func(resumable bool) (*download, error) {
+	return p.transfer(ctx, conn, key, func() (*download, error) {
 		stream, err := peerv1.NewPeerServiceClient(conn).State(streaming, &peerv1.StateRequest{
 			Hello: p.shard.o.Hello(p.replica.Config().Shard), Generation: key.generation[:], Group: string(key.origin),
-			Have: crdt.AppendFrontier(nil, claimed), Resumable: resumable,
+			Have: crdt.AppendFrontier(nil, claimed), Resumable: true,
 		})
 		if err != nil {
 			return nil, fmt.Errorf("request a state transfer from the other region: %w", err)
@@ -82,7 +81,7 @@ func (j *stateJoin) check() (err error) {
 		why := errProving
 		if !j.head.Proving {
 			why = fmt.Errorf("%.400s. If the topic no longer retains the records that this check needs, run: watershed region resync %s",
-				cmp.Or(j.head.Why, "the other region runs a version of watershed that can't reread the topic to compare the records: upgrade it first"), j.shard.o.Self)
+				j.head.Why, j.shard.o.Self)
 		}
 		return fmt.Errorf("%w: %v at offset %d (%d partitions in total): %w", errUnconfirmed, src, j.have[src].Offset, n, why)
 	}

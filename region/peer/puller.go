@@ -54,7 +54,6 @@ type puller struct {
 
 	backlog      backlog
 	fetchLimit   int    // bytes
-	cannotFetch  bool   // the peer has refused a Fetch, so the next stream has to carry everything
 	joinedBefore uint64 // see countState
 
 	mu sync.Mutex

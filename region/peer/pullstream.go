@@ -34,7 +34,6 @@ type pullStream struct {
 	out      *schedule
 	credit   int64
 	seeks    bool          // the puller has no cursor, and no bookmark has been looked up yet
-	inParts  bool          // the puller takes standings in parts
 	registry registryPlace // of the last registry entry sent, or that the puller has
 
 	heartbeat *heartbeat

@@ -54,21 +54,16 @@ func TestAPullerReportsPromptlyOnlyToAPeerThatWaitsForIt(t *testing.T) {
 	here := fixedReplica{state: emptyState(t)}
 	for name, c := range map[string]struct {
 		peers int
-		first *peerv1.PullResponse
 		want  int
 	}{
-		"two regions":     {1, &peerv1.PullResponse{TakesShort: true, SkipsEchoes: true}, keepalives},
-		"a third region":  {2, &peerv1.PullResponse{TakesShort: true, SkipsEchoes: true}, changes},
-		"an older server": {1, &peerv1.PullResponse{TakesShort: true}, changes},
+		"two regions":    {1, keepalives},
+		"a third region": {2, changes},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				stream := new(reportCounter)
 				sh := &Shard{summarizer: &summarizer{replica: here, every: every}, pullers: make([]*puller, c.peers)}
 				s := &session{puller: &puller{shard: sh, replica: here}, stream: stream, reported: newPeerSummaries(), saidAt: time.Now()}
-				if err := s.takeSummaries(c.first); err != nil {
-					t.Fatal(err)
-				}
 				for i := range changes {
 					<-time.After(every)
 					src := source("a", 0)

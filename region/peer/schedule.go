@@ -16,7 +16,7 @@ import (
 const (
 	maxScan    = 256      // markers looked at, at once
 	maxHeld    = 1 << 12  // commands held back for one puller
-	maxBatch   = 1 << 20  // bytes of commands that are read at once, and of entries in a message of an older build
+	maxBatch   = 1 << 20  // bytes of commands that are read at once
 	maxEntries = 64 << 10 // bytes of entries in a message, unless it has only one
 	entryExtra = 32       // what an entry costs beyond its command, in bytes of credit
 	heldExtra  = 256      // what a command that is held back takes here, in bytes

@@ -39,7 +39,6 @@ type session struct {
 	watch    *watchdog
 	silent   atomic.Bool    // it was given up for its silence
 	short    atomic.Bool    // the peer takes short summaries
-	skips    atomic.Bool    // it does not send back the Advances that came from here
 	reported *peerSummaries // of this stream; by puller.mu
 	news     uint64         // how often the peer told summaries; by puller.mu
 	settled  bool           // the shard held all of them when it last compared, and they have not changed since; by puller.mu
@@ -114,9 +113,8 @@ func (s *session) run(ctx context.Context) (worked bool, err error) {
 	}
 	watch.reset() // connecting may have taken most of its time
 	first := &peerv1.PullRequest{Hello: s.shard.o.Hello(s.replica.Config().Shard), Cursor: s.cursor, TakesParts: true,
-		TakesShort: true, Link: s.conn.number, Stream: number, SendsWatches: true, Fetches: !s.cannotFetch}
+		TakesShort: true, Link: s.conn.number, Stream: number, SendsWatches: true, Fetches: true}
 	first.Credit, first.FlowCredits = s.backlog.resume(s.cursor)
-	s.cannotFetch = false
 	r := s.replica.State().Registry()
 	first.RegistryEpoch, first.Registry = lastCopied(r)
 	s.registry = slices.Clone(r.After(max(first.Registry, 1) - 1))
@@ -161,9 +159,9 @@ func (s *session) sendRequest(m *peerv1.PullRequest) error {
 	return nil
 }
 
-// reportsPromptly reports whether the peer holds Advances back until it knows what this shard has: those of a third region, and in an
-// older build those that came from here. Otherwise the summaries go only with the keepalives.
-func (s *session) reportsPromptly() bool { return len(s.shard.pullers) > 1 || !s.skips.Load() }
+// reportsPromptly reports whether the peer holds Advances back until it knows what this shard has: those of a third region.
+// Otherwise the summaries go only with the keepalives.
+func (s *session) reportsPromptly() bool { return len(s.shard.pullers) > 1 }
 
 // receive reads the peer's messages until the stream ends. It never waits for them to be processed: credit bounds the
 // entries, and messages without entries are merged.
@@ -230,7 +228,6 @@ func (s *session) takeSummaries(m *peerv1.PullResponse) error {
 	s.hear(now)
 	if m.TakesShort {
 		s.short.Store(true)
-		s.skips.Store(m.SkipsEchoes)
 	}
 	if err := s.reported.take(m.Standings, m.StandingsIndex); err != nil {
 		return err

@@ -46,7 +46,7 @@ func New(o Options) *Shard {
 	}
 	s := &Shard{o: o, logger: o.Logger.With("shard", o.Replica.Config().Shard), watchesEnded: make(chan struct{}, 1)}
 	s.proofs.prove = o.Prove
-	s.downloads = newDownloads()
+	s.downloads = downloads{}
 	s.summarizer = &summarizer{replica: o.Replica, every: o.Timing.Summaries}
 	self, _ := o.member(o.Self)
 	for _, m := range o.Members {
@@ -77,7 +77,7 @@ func (s *Shard) Run(ctx context.Context) {
 	running.Wait()
 	s.joining.Lock()
 	defer s.joining.Unlock()
-	s.downloads = newDownloads() // the next leader drops their copies
+	s.downloads = downloads{} // the next leader drops their copies
 }
 
 // Joining reports whether a state join is in progress, or may be resumed: a copy that is open otherwise was abandoned.
@@ -87,7 +87,7 @@ func (s *Shard) Joining() bool {
 	}
 	defer s.joining.Unlock()
 	s.downloads.expire(time.Now().Add(-s.o.Timing.Resume))
-	return len(s.downloads.interrupted) > 0
+	return len(s.downloads) > 0
 }
 
 // Member returns this region's number.

@@ -31,7 +31,7 @@ func (s *Shard) Silent(d time.Duration) (list []crdt.RegionID) {
 }
 
 // Held has a region read the shard's rows back from its target, and calls see with each message. If a node breaks off, the next one
-// begins anew, so entries may come twice. It fails with emit.ErrUnreadable if the region can't read them, or runs an older build.
+// begins anew, so entries may come twice. It fails with emit.ErrUnreadable if the region can't read them.
 func (s *Shard) Held(ctx context.Context, from crdt.RegionID, q shard.SinkRead, see func([]byte) error) error {
 	in := &peerv1.SinkRequest{Hello: s.o.Hello(s.o.Replica.Config().Shard), Generation: q.Generation[:], Outlet: q.Outlet, Place: q.Place,
 		Epoch: q.Epoch, After: q.After}
@@ -50,7 +50,7 @@ func (s *Shard) Held(ctx context.Context, from crdt.RegionID, q shard.SinkRead, 
 		switch code := answer.Code(); {
 		case err == nil || !isStatus:
 			return err
-		case code == codes.FailedPrecondition || code == codes.Unimplemented:
+		case code == codes.FailedPrecondition:
 			return fmt.Errorf("%w: %s", emit.ErrUnreadable, answer.Message())
 		case code == codes.Aborted: // the leader has tried
 			return errors.New(answer.Message())

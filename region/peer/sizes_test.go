@@ -155,22 +155,6 @@ func TestSummariesLargerThanAMessageArrive(t *testing.T) {
 	}
 }
 
-func TestAPullerOfAnOlderBuildGetsTheSummariesWhole(t *testing.T) {
-	long.Test(t, "it needs much data")
-	t.Parallel()
-	w := peertest.New(t, peertest.Options{}, "a", "b")
-	w.Between("a", "b", (*peertest.Proxy).Cut)
-	jobs := manySources(t, w)
-	stream := ask(t, w.Region("a"), &peerv1.PullRequest{Hello: hello()})
-	for n := 0; n < len(jobs); {
-		m, err := stream.Recv()
-		if err != nil || m.GetMoreStandings() {
-			t.Fatalf("a part of the standings, or %v", err)
-		}
-		n += len(m.GetStandings())
-	}
-}
-
 // maxEntries is a limit of messages that leaves just enough room for a full batch of entries.
 const maxEntries = 1<<20 + 1<<10
 
@@ -218,15 +202,15 @@ func (c slowWriter) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// An older build sends it as one message, which takes longer than a stream may be silent.
-func TestALargeEntryOfAnOlderBuildMayTakeLongOnASlowLink(t *testing.T) {
+// A stream without fetches carries it as one message, which takes longer than a stream may be silent.
+func TestALargeEntryInOneMessageMayTakeLongOnASlowLink(t *testing.T) {
 	long.Test(t, "it waits for regions to converge")
 	t.Parallel()
 	w := peertest.New(t, peertest.Options{}, "a", "b")
 	w.Between("a", "b", (*peertest.Proxy).Cut)
 	j, b := visitors(t, w), w.Region("b")
 	b.Must(j.Sources("a", 1))
-	older := &rogue{say: &peerv1.PullResponse{Entries: []*peerv1.Entry{{Index: 1, Command: shard.Encode(visit(j, 0, 2100))}}, Applied: 1}}
-	pullThrough(t, b, older, func(l net.Listener) net.Listener { return slowWrites{l} })
+	whole := &rogue{say: &peerv1.PullResponse{Entries: []*peerv1.Entry{{Index: 1, Command: shard.Encode(visit(j, 0, 2100))}}, Applied: 1}}
+	pullThrough(t, b, whole, func(l net.Listener) net.Listener { return slowWrites{l} })
 	b.AwaitOffset(j, peertest.Source("a", 0), 1)
 }

@@ -1,9 +1,10 @@
 package peer
 
 import (
+	"time"
+
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
-	"time"
 
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 )
@@ -41,10 +42,9 @@ func sendRequest(stream grpc.BidiStreamingClient[peerv1.PullRequest, peerv1.Pull
 	}
 }
 
-// send sends a response. If the puller takes parts, most of a long list of standings goes ahead. Other pullers get the list
-// whole: they would take a part for all jobs, and could find themselves level when they are not.
+// send sends a response. Most of a long list of standings goes ahead.
 func (f *pullStream) send(m *peerv1.PullResponse) error {
-	for f.inParts {
+	for {
 		part, rest := cutStandings(m.Standings)
 		if rest == nil {
 			break

@@ -65,8 +65,8 @@ func (p *puller) joinTables(ctx context.Context, conn *link) error {
 	defer p.shard.joining.Unlock()
 	streaming, cancel := context.WithCancel(ctx)
 	defer cancel()
-	return p.transfer(ctx, conn, originKey{}, func(resumable bool) (*download, error) {
-		request := &peerv1.TablesRequest{Hello: p.shard.o.Hello(p.replica.Config().Shard), Resumable: resumable}
+	return p.transfer(ctx, conn, originKey{}, func() (*download, error) {
+		request := &peerv1.TablesRequest{Hello: p.shard.o.Hello(p.replica.Config().Shard), Resumable: true}
 		stream, err := peerv1.NewPeerServiceClient(conn).Tables(streaming, request)
 		if err != nil {
 			return nil, fmt.Errorf("request the table state from the other region: %w", err)

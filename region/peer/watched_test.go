@@ -34,7 +34,7 @@ func watchedInA(t *testing.T, names ...string) (*peertest.World, func(crdt.Gener
 	}
 }
 
-// Region c gets a's records through b, or runs an older build.
+// Region c gets a's records through b.
 func TestAllJobsCountAsWatchedWhileARegionDoesNotSayWhatItReads(t *testing.T) {
 	t.Parallel()
 	w, told := watchedInA(t, "a", "b", "c")
@@ -45,9 +45,9 @@ func TestAllJobsCountAsWatchedWhileARegionDoesNotSayWhatItReads(t *testing.T) {
 		c.Shard.Watch(j.ID)
 		return told(j.ID) > 0
 	})
-	older := hello()
-	older.Region, older.Member = "c", 3
-	stream := ask(t, a, &peerv1.PullRequest{Hello: older})
+	other := hello()
+	other.Region, other.Member = "c", 3
+	stream := ask(t, a, &peerv1.PullRequest{Hello: other})
 	if _, err := stream.Recv(); err != nil {
 		t.Fatal(err)
 	}

@@ -115,7 +115,7 @@ func (s *Shard) expectWatches(first *peerv1.PullRequest) (end func()) {
 	return func() {}
 }
 
-// assumeWatches counts all jobs as watched while a region does not say what it reads, until ctx ends. That region may run an older build, or
+// assumeWatches counts all jobs as watched while a region does not say what it reads, until ctx ends. That region may be cut off, or
 // get this one's records through a third.
 func (s *Shard) assumeWatches(ctx context.Context) {
 	for {

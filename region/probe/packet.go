@@ -26,7 +26,7 @@ type Candidacy struct {
 	Lost      bool   // the leader that the node knows, if any, does not serve: what Tick finds
 }
 
-// View is what a node has seen of another one that it has heard at some time. A node also lists itself, which older builds don't.
+// View is what a node has seen of another one that it has heard at some time. A node also lists itself.
 type View struct {
 	Node string
 	Dead bool
@@ -43,7 +43,7 @@ type View struct {
 //	1         1 where the node's disk has stalled, else 0
 //	name      of the sender
 //	varint    number of views; each a name and one byte, 1 for dead. The last may be the addressee, with a zero byte before
-//	          its name: older builds take that for a node that they don't know
+//	          its name
 //	varint    number of candidacies; each shard, term, last term, last index, voters, flags, leader: 0 for none, 1 for the
 //	          sender, else 2 + the place among the views. A sender that is named and does not lead asks for votes
 //	4         CRC-32C of the above
@@ -53,7 +53,7 @@ type Packet struct {
 	Sequence uint64
 	Stalled  bool
 	Node     string
-	To       string // the node that it is for; "" from an older build, and where the views have no room for it
+	To       string // the node that it is for; "" where the views have no room for it
 	Views    []View
 	Groups   []Candidacy
 }

@@ -97,12 +97,12 @@ func TestTheProbeOfTheLargestRegionIsRead(t *testing.T) {
 	}
 }
 
-// Older builds read the addressee as one more view.
+// The addressee travels as one more view.
 func TestTheAddresseeTravelsAsAView(t *testing.T) {
-	p, older := sample(), sample()
-	p.To, older.Views = "b", append(older.Views, View{Node: "\x00b"})
+	p, asView := sample(), sample()
+	p.To, asView.Views = "b", append(asView.Views, View{Node: "\x00b"})
 	got, err := Decode(p.Append(nil), nil)
-	if err != nil || !reflect.DeepEqual(got, p) || !reflect.DeepEqual(p.Append(nil), older.Append(nil)) {
+	if err != nil || !reflect.DeepEqual(got, p) || !reflect.DeepEqual(p.Append(nil), asView.Append(nil)) {
 		t.Errorf("%+v, %v", got, err)
 	}
 }

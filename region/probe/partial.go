@@ -28,11 +28,9 @@ func (d *Detector) cutPair(now time.Time, own []View) pair {
 		}
 	}
 	heard := map[string]bool{}
-	for node, list := range views {
-		if listsOnlyHeard(node, list) {
-			for _, v := range list {
-				heard[v.Node] = heard[v.Node] || !v.Dead
-			}
+	for _, list := range views {
+		for _, v := range list {
+			heard[v.Node] = heard[v.Node] || !v.Dead
 		}
 	}
 	var cut pair
@@ -49,7 +47,7 @@ func (d *Detector) cutPair(now time.Time, own []View) pair {
 		}
 	}
 	for node, list := range views {
-		if !slices.Contains(cut[:], node) && listsOnlyHeard(node, list) && hears(list, cut[0]) && hears(list, cut[1]) {
+		if !slices.Contains(cut[:], node) && hears(list, cut[0]) && hears(list, cut[1]) {
 			return cut
 		}
 	}
@@ -68,10 +66,6 @@ func (d *Detector) anyDead(now time.Time, own []View) bool {
 }
 
 func hears(views []View, node string) bool { return slices.Contains(views, View{Node: node}) }
-
-// listsOnlyHeard reports whether a node's views prove that it hears the nodes that are not dead in them. An older build also lists
-// nodes that it has never heard, and does not list itself.
-func listsOnlyHeard(node string, views []View) bool { return hears(views, node) }
 
 // partialPartition decides whether a cut has lasted long enough.
 type partialPartition struct {

@@ -1,7 +1,6 @@
 package probe
 
 import (
-	"slices"
 	"testing"
 	"time"
 )
@@ -62,20 +61,6 @@ func TestOnlyOneLastingCutIsAPartialPartition(t *testing.T) {
 				}
 			}
 		})
-	}
-}
-
-func TestAnOlderBuildDoesNotProveThatANodeRuns(t *testing.T) {
-	older := []View{{Node: "b"}, {Node: "c"}} // also if it has never heard c
-	own := []View{{Node: "a"}, {Node: "c", Dead: true}, {Node: "b"}}
-	d := NewDetector("b", DefaultTiming())
-	d.Heard(start, Packet{Node: "a", Sequence: 1, Views: older})
-	if got := d.cutPair(start, own); got != (pair{}) {
-		t.Errorf("beside an older build: %q, want none", got)
-	}
-	d.Heard(start, Packet{Node: "a", Sequence: 2, Views: append(slices.Clone(older), View{Node: "a"})})
-	if got, want := d.cutPair(start, own), (pair{"b", "c"}); got != want {
-		t.Errorf("beside this build: %q, want %q", got, want)
 	}
 }
 

@@ -42,7 +42,7 @@ type Options struct {
 	Ticked func(late time.Duration)
 	// Resolve returns the address behind a host:port of Peers; nil for what the system says.
 	Resolve func(ctx context.Context, name string) (netip.AddrPort, error)
-	// Sign puts this node's datagrams into envelopes, which builds before them can't read.
+	// Sign puts this node's datagrams into envelopes.
 	Sign bool
 	// KeyOf, if set, asks another node for its Key, and only signed datagrams count. Without it envelopes are opened unchecked.
 	KeyOf  func(ctx context.Context, node string) ([]byte, error)

@@ -11,7 +11,7 @@ import (
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 )
 
-// A node of an older build refuses the stream. The read gets no answer, and the next ones don't ask for a while.
+// A node refuses the stream. The read gets no answer, and the next ones don't ask for a while.
 func TestAnOlderBuildIsSeldomAsked(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

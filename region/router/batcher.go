@@ -11,7 +11,7 @@ import (
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 )
 
-// askAgainAfter is how long a node is not asked after a failure: it is down, or of an older build.
+// askAgainAfter is how long a node is not asked after a failure.
 const askAgainAfter = time.Second
 
 // request is one message to a node, which all reads share that come while the one before is unanswered.

@@ -81,7 +81,7 @@ func (r *Router) Demand(ctx context.Context, d flush.Demand) *Demanded {
 	for other := range r.others() {
 		other.add(a.since, func(q *request) {
 			if n := len(q.GetReads()); n < MaxAsked {
-				q.Reads, q.Followed, a.places = append(q.Reads, read), q.GetFollowed() || d.Watch, append(a.places, place{q, uint32(n)})
+				q.Reads, a.places = append(q.Reads, read), append(a.places, place{q, uint32(n)})
 			}
 		})
 	}
@@ -96,8 +96,7 @@ func (r *Router) FollowForPeer(ctx context.Context, id keyspace.ShardID, generat
 	r.Demand(ctx, flush.Demand{Generation: generation, Shard: int(id), Follow: true, Remote: true})
 }
 
-// sendsFollows reports whether a follow matters to any worker. In an older format all jobs are followed anyway, and a node of an older build
-// would take a follow for a read of all keys.
+// sendsFollows reports whether a follow matters to any worker. In an older format all jobs are followed anyway.
 func (r *Router) sendsFollows() bool {
 	return r.o.TellRegions != nil && r.State(0).Format >= format.Watches
 }

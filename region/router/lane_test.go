@@ -14,16 +14,15 @@ import (
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 )
 
-// laneless is a node whose streams of proposals end with a code. Older builds end them with Unimplemented.
+// laneless is a node whose streams of proposals end at once.
 type laneless struct {
 	regionv1.UnimplementedShardServiceServer
-	code    codes.Code
 	streams atomic.Int32
 }
 
 func (n *laneless) ProposeMany(regionv1.ShardService_ProposeManyServer) error {
 	n.streams.Add(1)
-	return status.Error(n.code, "no stream")
+	return status.Error(codes.InvalidArgument, "no stream")
 }
 
 func (n *laneless) Propose(_ context.Context, in *regionv1.ProposeRequest) (*regionv1.ProposeResponse, error) {
@@ -31,28 +30,26 @@ func (n *laneless) Propose(_ context.Context, in *regionv1.ProposeRequest) (*reg
 }
 
 func TestAProposalFallsBackToAUnaryCallIfItsStreamIsRefused(t *testing.T) {
-	for code, streams := range map[codes.Code]int32{codes.Unimplemented: 1, codes.InvalidArgument: 3} {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	node, server, conns := new(laneless), grpc.NewServer(), NewConns()
+	regionv1.RegisterShardServiceServer(server, node)
+	go server.Serve(l)
+	t.Cleanup(func() { conns.Close(); server.Stop() })
+	conn, err := conns.To("", l.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := new(Router)
+	for shard := range uint32(3) {
+		result, err := r.proposeAt(clock.WithBurst(t.Context(), clock.NewBurst(1)), conn, shard, nil, new(Ambiguity))
+		if err != nil || result.GetIndex() != uint64(shard) {
+			t.Errorf("shard %d answers %v, %v", shard, result, err)
 		}
-		node, server, conns := &laneless{code: code}, grpc.NewServer(), NewConns()
-		regionv1.RegisterShardServiceServer(server, node)
-		go server.Serve(l)
-		t.Cleanup(func() { conns.Close(); server.Stop() })
-		conn, err := conns.To("", l.Addr().String())
-		if err != nil {
-			t.Fatal(err)
-		}
-		r := new(Router)
-		for shard := range uint32(3) {
-			result, err := r.proposeAt(clock.WithBurst(t.Context(), clock.NewBurst(1)), conn, shard, nil, new(Ambiguity))
-			if err != nil || result.GetIndex() != uint64(shard) {
-				t.Errorf("%v: shard %d answers %v, %v", code, shard, result, err)
-			}
-		}
-		if got := node.streams.Load(); got != streams {
-			t.Errorf("%v: %d streams were opened, want %d", code, got, streams)
-		}
+	}
+	if got := node.streams.Load(); got != 3 {
+		t.Errorf("%d streams were opened, want one for each proposal", got)
 	}
 }

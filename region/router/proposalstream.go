@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"sync"
-	"time"
 
 	spb "google.golang.org/genproto/googleapis/rpc/status"
 	"google.golang.org/grpc"
@@ -21,8 +20,6 @@ const (
 	// maxStreamCommand bounds a command in a stream, and maxStreamMessage the commands of one message. A larger command would keep
 	// those of other shards waiting.
 	maxStreamCommand, maxStreamMessage = 32 << 10, 64
-	// olderPause is how long a node of an older build, which has no streams, is not asked for one again.
-	olderPause = time.Minute
 )
 
 // errStreamEnded says that a stream has ended without an answer. The command may have arrived.
@@ -32,7 +29,7 @@ var errStreamEnded = errors.New("the connection to the shard's leader ended with
 // far less than a call for each.
 type proposalStreams struct {
 	mu sync.Mutex
-	to map[*grpc.ClientConn]*proposalStream // nil for a node of an older build
+	to map[*grpc.ClientConn]*proposalStream
 }
 
 // proposalStream is one stream. It ends with its connection at the latest.
@@ -49,7 +46,7 @@ type proposalStream struct {
 	}
 }
 
-// of returns the stream on a connection, or nil if the node has none.
+// of returns the stream on a connection.
 func (ls *proposalStreams) of(conn *grpc.ClientConn, deployment string) *proposalStream {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
@@ -62,38 +59,29 @@ func (ls *proposalStreams) of(conn *grpc.ClientConn, deployment string) *proposa
 		ls.to = map[*grpc.ClientConn]*proposalStream{}
 	}
 	ls.to[conn] = l
-	forget := func() {
+	go func() {
+		defer close(l.ended)
+		l.run(conn, deployment)
 		ls.mu.Lock()
 		defer ls.mu.Unlock()
 		delete(ls.to, conn)
-	}
-	go func() {
-		defer close(l.ended)
-		if status.Code(l.run(conn, deployment)) != codes.Unimplemented {
-			forget()
-			return
-		}
-		ls.mu.Lock()
-		defer ls.mu.Unlock()
-		ls.to[conn] = nil
-		time.AfterFunc(olderPause, forget)
 	}()
 	return l
 }
 
 // run opens the stream, and hands over answers until it ends.
-func (l *proposalStream) run(conn *grpc.ClientConn, deployment string) error {
+func (l *proposalStream) run(conn *grpc.ClientConn, deployment string) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	stream, err := regionv1.NewShardServiceClient(conn).ProposeMany(ctx)
 	if err != nil {
-		return err
+		return
 	}
 	go l.write(ctx, stream, deployment)
 	for {
 		m, err := stream.Recv()
 		if err != nil {
-			return err
+			return
 		}
 		l.mu.Lock()
 		for _, a := range m.GetAnswers() {
@@ -106,7 +94,7 @@ func (l *proposalStream) run(conn *grpc.ClientConn, deployment string) error {
 	}
 }
 
-// write sends what is queued until the stream ends. Recv reports why it has.
+// write sends what is queued until the stream ends.
 func (l *proposalStream) write(ctx context.Context, stream regionv1.ShardService_ProposeManyClient, deployment string) {
 	for {
 		select {
@@ -159,14 +147,9 @@ func (l *proposalStream) propose(ctx context.Context, burst *clock.Burst, shard 
 
 // proposeAt proposes a command at another node: in its stream if the command is small and part of a burst, else in a call of its own.
 func (r *Router) proposeAt(ctx context.Context, there *grpc.ClientConn, shard uint32, command []byte, doubt *Ambiguity) (*regionv1.Result, error) {
-	var l *proposalStream
-	burst := clock.BurstOf(ctx)
-	if burst != nil && len(command) <= maxStreamCommand {
-		l = r.streams.of(there, r.o.Deployment)
-	}
-	if l == nil {
+	if burst := clock.BurstOf(ctx); burst == nil || len(command) > maxStreamCommand {
 		burst.Arrive(nil)
-	} else if result, err := l.propose(ctx, burst, shard, command); !errors.Is(err, errStreamEnded) {
+	} else if result, err := r.streams.of(there, r.o.Deployment).propose(ctx, burst, shard, command); !errors.Is(err, errStreamEnded) {
 		return result, doubt.Record(err)
 	} else {
 		doubt.may = true // a call says best what is wrong with the node

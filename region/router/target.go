@@ -17,7 +17,8 @@ type Target struct{ Deployment, Region, Node, Address string }
 const (
 	// wantedKey carries a Target with a call.
 	wantedKey = "watershed-wanted"
-	// pingMethod is served by nobody. A node that is the wanted one says so in its refusal, by reasonWanted.
+	// pingMethod is served by nobody. A node that is the wanted one says so in its refusal, by reasonWanted,
+	// which spares a caller of the previous release a second question.
 	pingMethod   = "/watershed.Connection/Ping"
 	reasonWanted = "the wanted node"
 )
@@ -29,7 +30,7 @@ func (t Target) encode() string {
 	return strings.Join(lists.Map([]string{t.Deployment, t.Region, t.Node, t.Address}, url.QueryEscape), "/")
 }
 
-// Wanted returns whom a call is for. ok is false if it does not say, as with clients and older builds.
+// Wanted returns whom a call is for. ok is false if it does not say, as with clients.
 func Wanted(header metadata.MD) (t Target, ok bool) {
 	said := header[wantedKey]
 	if len(said) == 0 {

@@ -10,13 +10,11 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
 // redialAfter is how long a connection to another node than the wanted one stays open, and fails all calls. gRPC would connect again
@@ -88,34 +86,18 @@ func (v *verifier) opened(conn net.Conn) net.Conn {
 	return c
 }
 
-// verify asks the other end whether it is the wanted node. A node of an older build ignores that question, and is asked for its names.
+// verify asks the other end whether it is the wanted node.
 func (v *verifier) verify(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, ConnectWithin+2*MaxRoundTrip)
 	defer cancel()
-	var other peer.Peer
-	err := v.client.Invoke(ctx, pingMethod, new(emptypb.Empty), new(emptypb.Empty), grpc.WaitForReady(true), grpc.Peer(&other))
-	switch reason := Detail(err).GetReason(); {
-	case reason == reasonWanted:
-		return nil
-	case reason == ReasonNotReached:
+	err := v.client.Invoke(ctx, pingMethod, new(emptypb.Empty), new(emptypb.Empty), grpc.WaitForReady(true))
+	switch {
+	case Detail(err).GetReason() == ReasonNotReached:
 		return v.noteStale(err)
 	case Temporary(err) || ctx.Err() != nil:
 		return err
-	case v.certified(&other) || v.target == Target{Address: v.target.Address}:
-		return nil
 	}
-	ctx = metadata.AppendToOutgoingContext(ctx, Forwarded, "1")
-	is, err := watershedv1.NewClusterServiceClient(v.client).Topology(ctx, new(watershedv1.TopologyRequest))
-	if status.Code(err) == codes.Unimplemented { // every release has the method
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	if differs := v.target.differs(Target{Deployment: is.GetDeployment(), Region: is.GetRegion(), Node: is.GetNode()}); differs != "" {
-		return v.noteStale(status.Error(codes.Unavailable, "the address leads to "+differs))
-	}
-	return nil
+	return nil // after any other refusal too, which a call explains better: a node checks each call's Target
 }
 
 // certified reports whether the other end's certificate proves all that matters: that it is in the wanted region. Calls then save

@@ -19,21 +19,21 @@ import (
 	"github.com/watershed-db/watershed/region/group"
 )
 
-// namedNode tells its names, and counts the calls of Rebuild.
+// namedNode counts the calls of Rebuild.
 type namedNode struct {
 	watershedv1.UnimplementedClusterServiceServer
 	self  Target
 	calls atomic.Int64
 }
 
-// serveNamed starts a node, which takes nameOfB for the address of node b. An older build does not look at whom a call is for.
-func serveNamed(t *testing.T, self Target, nameOfB string, older bool) *namedNode {
+// serveNamed starts a node, which takes nameOfB for the address of node b.
+func serveNamed(t *testing.T, self Target, nameOfB string) *namedNode {
 	l := listen(t)
 	self.Address = l.Addr().String()
 	n := &namedNode{self: self}
 	server := grpc.NewServer(grpc.InTapHandle(func(ctx context.Context, call *tap.Info) (context.Context, error) {
 		wanted, ok := Wanted(call.Header)
-		if older || !ok {
+		if !ok {
 			return ctx, nil
 		}
 		_, err := wanted.Receive(self, call.FullMethodName, func(address string) string { return map[string]string{nameOfB: "b"}[address] })
@@ -43,10 +43,6 @@ func serveNamed(t *testing.T, self Target, nameOfB string, older bool) *namedNod
 	go server.Serve(l)
 	t.Cleanup(server.Stop)
 	return n
-}
-
-func (n *namedNode) Topology(context.Context, *watershedv1.TopologyRequest) (*watershedv1.TopologyResponse, error) {
-	return &watershedv1.TopologyResponse{Deployment: n.self.Deployment, Region: n.self.Region, Node: n.self.Node}, nil
 }
 
 func (n *namedNode) Rebuild(context.Context, *watershedv1.RebuildRequest) (*watershedv1.RebuildResponse, error) {
@@ -87,17 +83,12 @@ func forward(name net.Listener, leadsTo *atomic.Pointer[namedNode]) {
 func TestCallsReachOnlyTheWantedNode(t *testing.T) {
 	for name, c := range map[string]struct {
 		wanted, found Target
-		older         bool
 	}{
-		"another node":                     {Target{"d", "eu", "b", ""}, Target{"d", "eu", "c", ""}, false},
-		"another node, older":              {Target{"d", "eu", "b", ""}, Target{"d", "eu", "c", ""}, true},
-		"its name in another region":       {Target{"d", "eu", "b", ""}, Target{"d", "us", "b", ""}, false},
-		"its name in another one, older":   {Target{"d", "eu", "b", ""}, Target{"d", "us", "b", ""}, true},
-		"another deployment":               {Target{"d/ ü", "eu", "b", ""}, Target{"d", "eu", "b", ""}, false},
-		"another deployment, older":        {Target{"d", "eu", "b", ""}, Target{"e", "eu", "b", ""}, true},
-		"the witness for a region":         {Target{"d", "us", "b", ""}, Target{"d", "witness", "b", ""}, false},
-		"the witness for a region, older":  {Target{"d", "us", "b", ""}, Target{"d", "witness", "b", ""}, true},
-		"another node of the other region": {Target{"d", "us", "b", ""}, Target{"d", "us", "c", ""}, false},
+		"another node":                     {Target{"d", "eu", "b", ""}, Target{"d", "eu", "c", ""}},
+		"its name in another region":       {Target{"d", "eu", "b", ""}, Target{"d", "us", "b", ""}},
+		"another deployment":               {Target{"d/ ü", "eu", "b", ""}, Target{"d", "eu", "b", ""}},
+		"the witness for a region":         {Target{"d", "us", "b", ""}, Target{"d", "witness", "b", ""}},
+		"another node of the other region": {Target{"d", "us", "b", ""}, Target{"d", "us", "c", ""}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -105,7 +96,7 @@ func TestCallsReachOnlyTheWantedNode(t *testing.T) {
 			defer cancel()
 			dns := listen(t)
 			address := dns.Addr().String()
-			right, wrong := serveNamed(t, c.wanted, address, c.older), serveNamed(t, c.found, address, c.older)
+			right, wrong := serveNamed(t, c.wanted, address), serveNamed(t, c.found, address)
 			var leadsTo atomic.Pointer[namedNode]
 			leadsTo.Store(wrong)
 			go forward(dns, &leadsTo)

@@ -1,24 +1,19 @@
 package service
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	reportv1 "github.com/watershed-db/watershed/proto/watershed/report/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/internal/summary"
-	"github.com/watershed-db/watershed/region/workflow"
 )
 
 // Another region can still answer in time if the first of its nodes that is asked hangs, and the second waits for that one.
@@ -121,7 +116,7 @@ func listed(n *watershedv1.Node, report *reportv1.NodeReport, err error) *report
 	return report
 }
 
-// collectNode asks a node of this region. Of an older build it takes what Topology says.
+// collectNode asks a node of this region.
 func (s *Server) collectNode(ctx context.Context, n *watershedv1.Node, in *reportv1.ReportRequest) (*reportv1.NodeReport, error) {
 	if n.GetId() == s.o.Node {
 		return s.Reporter.report(ctx, in)
@@ -130,15 +125,7 @@ func (s *Server) collectNode(ctx context.Context, n *watershedv1.Node, in *repor
 	if err != nil {
 		return nil, err
 	}
-	report, err := reportv1.NewReportServiceClient(conn).Node(ctx, in)
-	if status.Code(err) != codes.Unimplemented {
-		return report, err
-	}
-	view, err := watershedv1.NewClusterServiceClient(conn).Topology(metadata.AppendToOutgoingContext(ctx, forwarded, s.o.Node), &watershedv1.TopologyRequest{})
-	if err != nil || len(view.GetRegions()) != 1 {
-		return nil, cmp.Or(err, errAnother)
-	}
-	return summary.OfTopology(view.GetNode(), view.GetRegions()[0], "runs an older build, which tells only of its shards"), nil
+	return reportv1.NewReportServiceClient(conn).Node(ctx, in)
 }
 
 func (s *Server) collectRegion(ctx context.Context, r config.Region, in *reportv1.ReportRequest) (*reportv1.RegionReport, error) {
@@ -151,7 +138,7 @@ func (s *Server) collectRegion(ctx context.Context, r config.Region, in *reportv
 			conns = append(conns, conn)
 		}
 	}
-	report, err := askRegion(ctx, conns, in, workflow.HelloOf(s.o.Config, s.o.Region))
+	report, err := askRegion(ctx, conns, in)
 	if err == nil && report.GetRegion().GetName() != r.Name {
 		return nil, errAnother
 	}
@@ -159,30 +146,23 @@ func (s *Server) collectRegion(ctx context.Context, r config.Region, in *reportv
 }
 
 // askRegion returns the first report that a node of another region gives. It asks the next node when one has failed or is slow, and
-// keeps waiting for the slow one. A node of an older build is asked for its summary, after all others.
-func askRegion(ctx context.Context, nodes []grpc.ClientConnInterface, in *reportv1.ReportRequest, hello *peerv1.Hello) (*reportv1.RegionReport, error) {
+// keeps waiting for the slow one.
+func askRegion(ctx context.Context, nodes []grpc.ClientConnInterface, in *reportv1.ReportRequest) (*reportv1.RegionReport, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	type try struct {
-		node   grpc.ClientConnInterface
-		older  bool
 		report *reportv1.RegionReport
 		err    error
 	}
-	waiting := lists.Map(nodes, func(n grpc.ClientConnInterface) try { return try{node: n} })
-	ended := make(chan try, 2*len(nodes))
+	waiting, ended := nodes, make(chan try, len(nodes))
 	err := status.Error(codes.Unavailable, "can't request the region's status: no address of its nodes is known. Check `grpc` under `regions` in this node's configuration file")
 	for running := 0; running > 0 || len(waiting) > 0; {
 		var next <-chan time.Time
 		if len(waiting) > 0 {
 			next = time.After(nextNodeAfter)
-			go func(t try) {
-				if t.older {
-					t.report, t.err = askSummary(ctx, t.node, hello)
-				} else {
-					t.report, t.err = reportv1.NewReportServiceClient(t.node).Region(ctx, in)
-				}
-				ended <- t
+			go func(node grpc.ClientConnInterface) {
+				report, err := reportv1.NewReportServiceClient(node).Region(ctx, in)
+				ended <- try{report, err}
 			}(waiting[0])
 			waiting, running = waiting[1:], running+1
 		}
@@ -192,32 +172,8 @@ func askRegion(ctx context.Context, nodes []grpc.ClientConnInterface, in *report
 			if t.err == nil {
 				return t.report, nil
 			}
-			if status.Code(t.err) == codes.Unimplemented && !t.older {
-				waiting = append(waiting, try{node: t.node, older: true})
-			}
 			err, running = t.err, running-1
 		}
 	}
 	return nil, err
-}
-
-// askSummary makes a region's report of the summary that an older build gives.
-func askSummary(ctx context.Context, node grpc.ClientConnInterface, hello *peerv1.Hello) (*reportv1.RegionReport, error) {
-	answer, err := peerv1.NewPeerServiceClient(node).Summary(ctx, &peerv1.SummaryRequest{Hello: hello})
-	if err != nil {
-		return nil, err
-	}
-	view := &watershedv1.Region{}
-	if err := proto.Unmarshal(answer.GetRegion(), view); err != nil {
-		return nil, err
-	}
-	out := &reportv1.RegionReport{Region: &watershedv1.RegionOverview{Name: view.GetName(), Replication: view.GetPlacement().GetReplication()}}
-	for _, n := range view.GetNodes() {
-		var err error
-		if !n.GetUp() {
-			err = context.DeadlineExceeded
-		}
-		out.Nodes = append(out.Nodes, listed(n, summary.OfTopology(n.GetId(), view, "is known only by its shards, since an older build answers for its region"), err))
-	}
-	return out, nil
 }

@@ -15,9 +15,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 
-	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	reportv1 "github.com/watershed-db/watershed/proto/watershed/report/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -81,7 +79,7 @@ type farNode struct {
 	kind string
 }
 
-func (n farNode) Invoke(ctx context.Context, _ string, _, out any, _ ...grpc.CallOption) (err error) {
+func (n farNode) Invoke(ctx context.Context, _ string, _, out any, _ ...grpc.CallOption) error {
 	switch n.kind {
 	case "down":
 		return status.Error(codes.Unavailable, "refused")
@@ -90,14 +88,6 @@ func (n farNode) Invoke(ctx context.Context, _ string, _, out any, _ ...grpc.Cal
 		return status.FromContextError(ctx.Err()).Err()
 	case "slow": // it waits for one that hangs
 		<-time.After(nodeReportWithin)
-	}
-	if summary, ok := out.(*peerv1.SummaryResponse); ok {
-		summary.Region, err = proto.Marshal(&watershedv1.Region{Name: "old", Nodes: []*watershedv1.Node{{Id: "n0", Up: true}, {Id: "n1"}},
-			Shards: []*watershedv1.Shard{{Leader: "n0", Term: 1}}})
-		return err
-	}
-	if n.kind == "old" {
-		return status.Error(codes.Unimplemented, "unknown service")
 	}
 	out.(*reportv1.RegionReport).Region = &watershedv1.RegionOverview{Name: n.kind}
 	return nil
@@ -109,9 +99,6 @@ func TestARegionReportsThroughAnyOfItsNodes(t *testing.T) {
 		"down down up":    "up after 0s",
 		"hanging slow up": "up after 500ms",
 		"hanging slow":    "slow after 750ms",
-		"old up":          "up after 0s",
-		"old down":        "old after 0s n0 true 1 n1 false 0",
-		"old hanging":     "old after 250ms n0 true 1 n1 false 0",
 		"down hanging":    "does not answer after 1.1s",
 		"down":            "can't be reached after 0s",
 		"":                "can't be reached after 0s",
@@ -124,15 +111,12 @@ func TestARegionReportsThroughAnyOfItsNodes(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), regionReportWithin)
 			defer cancel()
 			began := time.Now()
-			report, err := askRegion(ctx, conns, &reportv1.ReportRequest{}, &peerv1.Hello{})
+			report, err := askRegion(ctx, conns, &reportv1.ReportRequest{})
 			got := report.GetRegion().GetName()
 			if err != nil {
 				got = silence(err)
 			}
 			got += fmt.Sprint(" after ", time.Since(began))
-			for _, n := range report.GetNodes() {
-				got += fmt.Sprint(" ", n.Node.Id, " ", n.Node.Up, len(n.GetStatus().GetShards()))
-			}
 			if got != want {
 				t.Errorf("%s: %s, want %s", nodes, got, want)
 			}

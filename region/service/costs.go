@@ -18,8 +18,7 @@ func (s *overviewService) Costs(ctx context.Context, in *watershedv1.CostsReques
 	name := summary.Clip(in.GetJob())
 	all, err := s.costs.get(ctx, name, func() *watershedv1.CostsResponse {
 		end := lastStep()
-		region, unknown := s.askOwnRegion(&reportv1.ReportRequest{Costs: &watershedv1.CostsRequest{Job: name}, FiguresEndMs: end},
-			func(n *reportv1.NodeReport) bool { return n.GetCosts() != nil })
+		region, unknown := s.askOwnRegion(&reportv1.ReportRequest{Costs: &watershedv1.CostsRequest{Job: name}, FiguresEndMs: end})
 		var parts []*watershedv1.JobCost
 		for _, n := range region.GetNodes() {
 			parts = append(parts, n.GetCosts().GetJobs()...)
@@ -34,15 +33,10 @@ func (s *overviewService) Costs(ctx context.Context, in *watershedv1.CostsReques
 	return &watershedv1.CostsResponse{Region: s.o.Region, Jobs: jobs, Unknown: all.GetUnknown(), EndMs: all.GetEndMs(), StepMs: history.Step}, nil
 }
 
-// askOwnRegion collects the reports of the region's nodes, and names the nodes whose reports lack the part that was asked for.
-func (s *Server) askOwnRegion(in *reportv1.ReportRequest, has func(*reportv1.NodeReport) bool) (_ *reportv1.RegionReport, unknown []string) {
+// askOwnRegion collects the reports of the region's nodes, and names the nodes that have not answered.
+func (s *Server) askOwnRegion(in *reportv1.ReportRequest) (_ *reportv1.RegionReport, unknown []string) {
 	in.Deployment = s.o.Deployment
 	region := s.collectOwnRegion(context.Background(), in) // callers share the result, so none of them may end the work
-	for _, n := range region.GetNodes() {
-		if !has(n) && n.GetNode().GetNote() == "" {
-			n.Node.Note = "runs an older build, which does not tell"
-		}
-	}
 	unknown = summary.Unknown([]*reportv1.RegionReport{region})
 	return region, unknown[:min(len(unknown), summary.Worst)]
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"slices"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -16,14 +15,6 @@ import (
 	"github.com/watershed-db/watershed/region/internal/read"
 	"github.com/watershed-db/watershed/region/router"
 )
-
-// Want implements the service.
-func (s shardService) Want(ctx context.Context, in *regionv1.WantRequest) (*regionv1.WantResponse, error) {
-	_, err := s.unflushed(ctx, &regionv1.UnflushedRequest{Deployment: in.GetDeployment(), Reads: []*regionv1.UnflushedRequest_Read{
-		{Shard: in.GetShard(), Generation: in.GetGeneration(), Sources: in.GetSources(), Offsets: in.GetOffsets()},
-	}})
-	return &regionv1.WantResponse{}, err
-}
 
 // Unflushed implements the service.
 func (s shardService) Unflushed(stream regionv1.ShardService_UnflushedServer) error {
@@ -68,9 +59,6 @@ func (s shardService) unflushed(ctx context.Context, in *regionv1.UnflushedReque
 	}
 	if n := len(in.GetReads()); n > router.MaxAsked {
 		return nil, status.Errorf(codes.InvalidArgument, "internal error: another node sent a batch of %d read requests, and the limit is %d", n, router.MaxAsked)
-	}
-	if in.GetFollowed() && !slices.ContainsFunc(in.GetReads(), (*regionv1.UnflushedRequest_Read).GetWatch) { // an older build names no job
-		s.o.Router.DemandHere(ctx, flush.Demand{Shard: flush.AllShards, Watch: true})
 	}
 	ctx, cancel := context.WithTimeout(ctx, router.AskWithin)
 	defer cancel()

@@ -3,14 +3,11 @@ package service
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/internal/lists"
-	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/router"
 )
 
@@ -67,22 +64,11 @@ func (f findings) refusal(code codes.Code) error {
 	return router.WithReason(code, f.reason, "%s", text)
 }
 
-// cantCall stands in each of findings.uncallable. It must stay, since older builds know them only by it.
-const cantCall = " can't call "
-
 // addUncallable notes why this node can't call a function.
 func (s *Server) addUncallable(f *findings, call string, why error) {
-	f.uncallable = append(f.uncallable, fmt.Sprintf("node %s of region %s%s%s: %v", s.o.Node, s.o.Region, cantCall, call, why))
+	f.uncallable = append(f.uncallable, fmt.Sprintf("node %s of region %s can't call %s: %v", s.o.Node, s.o.Region, call, why))
 	var processor interface{ Starting() bool }
 	if errors.As(why, &processor) && processor.Starting() {
 		f.reason = reasonStarting
 	}
-}
-
-// uncallableThere returns the findings.uncallable of another node. An older build gives only text.
-func uncallableThere(answer *watershedv1.ValidateJobResponse) []string {
-	if answer.GetFindings() != nil {
-		return answer.GetFindings().GetUncallable()
-	}
-	return lists.Filter(slices.Concat(answer.GetProblems(), answer.GetWarnings()), func(said string) bool { return strings.Contains(said, cantCall) })
 }

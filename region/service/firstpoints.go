@@ -39,7 +39,7 @@ func (s peerService) FirstPoints(_ context.Context, in *peerv1.FirstPointsReques
 	return &peerv1.FirstPointsResponse{Points: crdt.AppendFrontier(nil, first)}, nil
 }
 
-// FirstPointsIn asks some regions where this region's sources of a generation began. Regions that run an older build know none.
+// FirstPointsIn asks some regions where this region's sources of a generation began.
 func (s *Server) FirstPointsIn(ctx context.Context, regions []crdt.RegionID, id crdt.GenerationID) (crdt.Frontier, error) {
 	in := &peerv1.FirstPointsRequest{Hello: workflow.HelloOf(s.o.Config, s.o.Region), Generation: id[:]}
 	first := crdt.Frontier{}
@@ -53,7 +53,7 @@ func (s *Server) FirstPointsIn(ctx context.Context, regions []crdt.RegionID, id 
 			maps.Copy(first, points)
 			return err
 		})
-		if err != nil && status.Code(err) != codes.Unimplemented {
+		if err != nil {
 			return nil, fmt.Errorf("region %s has read them before, and has not said from where: %w", region, err)
 		}
 	}

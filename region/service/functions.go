@@ -32,7 +32,7 @@ func (s jobService) missingFunctions(ctx context.Context, name string, j *plan.P
 			return nil
 		}
 		answer, err := there.Validate(ctx, &watershedv1.ValidateJobRequest{FileName: name, File: j.File, Replay: s.replay})
-		if err == nil && len(answer.GetProblems()) == 0 && len(uncallableThere(answer)) == 0 {
+		if err == nil && len(answer.GetProblems()) == 0 && len(answer.GetFindings().GetUncallable()) == 0 {
 			f = findings{problems: f.problems}
 		}
 		return err
@@ -100,7 +100,7 @@ func (s jobService) missingFunctionsElsewhere(ctx context.Context, name string, 
 			f.problems = append(f.problems, fmt.Sprintf("region %s did not report whether it can call the job's functions: %v", others[i].Name, answer.Err))
 		}
 		if len(answer.Value.GetProblems()) > 0 {
-			f.problems = append(f.problems, uncallableThere(answer.Value)...)
+			f.problems = append(f.problems, answer.Value.GetFindings().GetUncallable()...)
 		}
 		if answer.Value.GetFindings().GetStarting() {
 			f.reason = reasonStarting

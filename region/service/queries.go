@@ -16,7 +16,7 @@ import (
 // Queries implements the service.
 func (s *overviewService) Queries(ctx context.Context, _ *watershedv1.QueriesRequest) (*watershedv1.QueriesResponse, error) {
 	all, err := s.queries.get(ctx, "", func() *watershedv1.QueriesResponse {
-		region, unknown := s.askOwnRegion(&reportv1.ReportRequest{Queries: true}, func(n *reportv1.NodeReport) bool { return n.GetQueries() != nil })
+		region, unknown := s.askOwnRegion(&reportv1.ReportRequest{Queries: true})
 		all := &watershedv1.QueriesResponse{Unknown: unknown}
 		for _, n := range region.GetNodes() {
 			all.Queries = append(all.Queries, n.GetQueries().GetQueries()...)

@@ -141,12 +141,11 @@ func (s jobService) stallsElsewhere(ctx context.Context, name string) *watershed
 		})
 		return out, err
 	}) {
-		switch j := answer.Value.GetJob(); {
-		case answer.Err != nil:
+		if answer.Err != nil {
 			warn(all, fmt.Sprintf("stalls can't be detected in %s: %v", others[i].Name, answer.Err))
-		case j.GetGeneration() == nil: // else an older build has shown the whole job
-			addFindings(all, j)
+			continue
 		}
+		addFindings(all, answer.Value.GetJob())
 	}
 	return all
 }

@@ -63,8 +63,6 @@ func askRegions[T any](ctx context.Context, w *Runner, l registry.Lineage, witho
 			return nil, nil, ctx.Err()
 		case l.Rescaling():
 			return nil, nil, refuse("an answer of region %s", name)
-		case status.Code(a.Err) == codes.Unimplemented:
-			return nil, nil, refuse("region %s runs a build that can't switch jobs: upgrade it, and run watershed upgrade", name)
 		case name == w.Region:
 			return nil, nil, refuse("region %s does not answer (%s): switch later", name, status.Convert(a.Err).Message())
 		default:

@@ -60,21 +60,21 @@ func TestASwitchThatCannotBeMadeHoldsNothingAndSaysWhatToDo(t *testing.T) {
 	l.Generations = append(l.Generations, registry.Generation{Number: 2, Name: "j-v2", Rate: registry.Unlimited, Start: crdt.MinTime})
 	enter(&registry.JobBegin{JobApplyTagged: registry.JobApplyTagged{JobApply: application("j-v2", job.LoadJob, file)}, Lineage: l})
 	w.play = func(string, proto.Message) (proto.Message, error) {
-		return nil, status.Error(codes.Unimplemented, "unknown method")
+		return nil, status.Error(codes.Internal, "it fails")
 	}
 	entries := w.registry().Position()
 	for want, in := range map[string]*watershedv1.SwitchRequest{
-		"there is no job x":                        {Name: "x", To: "x-v2"},
-		"watershed job switch j --to j-v2":         {Name: "j-v2", To: "j-v2"},
-		"p is a pipe":                              {Name: "p", To: "p-v2"},
-		`no version "j-v3", only [j-v1 j-v2]`:      {Name: "j", To: "j-v3"},
-		"a switch needs either a generation":       {Name: "j"},
-		"without a generation and a time":          {Name: "j", Undo: true, AfterMs: new(int64(5))},
-		"nothing to undo":                          {Name: "j", Undo: true},
-		"is negative":                              {Name: "j", To: "j-v2", KeepMs: new(int64(-1))},
-		`"a" is not one of the other regions`:      {Name: "j", To: "j-v2", Without: []string{"a"}},
-		`"c" is not one of the other regions`:      {Name: "j", To: "j-v2", Without: []string{"b", "c"}},
-		"region b runs a build that can't switch ": {Name: "j", To: "j-v2"},
+		"there is no job x":                   {Name: "x", To: "x-v2"},
+		"watershed job switch j --to j-v2":    {Name: "j-v2", To: "j-v2"},
+		"p is a pipe":                         {Name: "p", To: "p-v2"},
+		`no version "j-v3", only [j-v1 j-v2]`: {Name: "j", To: "j-v3"},
+		"a switch needs either a generation":  {Name: "j"},
+		"without a generation and a time":     {Name: "j", Undo: true, AfterMs: new(int64(5))},
+		"nothing to undo":                     {Name: "j", Undo: true},
+		"is negative":                         {Name: "j", To: "j-v2", KeepMs: new(int64(-1))},
+		`"a" is not one of the other regions`: {Name: "j", To: "j-v2", Without: []string{"a"}},
+		`"c" is not one of the other regions`: {Name: "j", To: "j-v2", Without: []string{"b", "c"}},
+		"does not answer (it fails)":          {Name: "j", To: "j-v2"},
 	} {
 		if _, err := w.Switch(t.Context(), in); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v: %v\nwant %s", in, err, want)

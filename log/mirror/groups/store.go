@@ -44,7 +44,7 @@ type report struct {
 	Groups  []record  `json:"groups"`
 
 	Untranslated []Status `json:"untranslated,omitempty"`
-	// Decodes says that the writer knows marks in base64, and Encodes that it writes them.
+	// Decodes says that the writer knows marks in base64, which the previous release checks. Encodes says that it writes them.
 	Decodes bool `json:"decodes,omitempty"`
 	Encodes bool `json:"encodes,omitempty"`
 }

@@ -40,8 +40,7 @@ func (c *Config) translates(group string) bool {
 // term is the time for which one mirror translates. It finds sinks and groups, and runs a goroutine for each topic.
 type term struct {
 	*Translator
-	originIsOlder bool // see checkOriginMirror
-	scanFailed    bool // findUntranslated did
+	scanFailed bool // findUntranslated did
 
 	mu       sync.Mutex
 	pairings map[string]pairing  // by topic, as of its last round
@@ -72,13 +71,10 @@ func (m *term) run(ctx context.Context) {
 	m.follow(ctx, running, lists.Map(slices.Collect(maps.Values(m.pairings)), func(p pairing) Sink { return p.Sink })) // the nodes may be down
 	for round := range clock.Rounds(ctx, m.c.Interval) {
 		rescan := round%rescanRounds == 0
-		if rescan {
-			m.checkOriginMirror(ctx)
-		}
 		outputs, err := m.findOutputs(ctx)
 		known := err == nil
 		if known {
-			m.encodes.Store(outputs.Upgraded && !m.originIsOlder)
+			m.encodes.Store(outputs.Upgraded)
 			m.follow(ctx, running, outputs.Sinks)
 			m.keepOnly(outputs.Sinks)
 		}
@@ -95,13 +91,6 @@ func (m *term) run(ctx context.Context) {
 			m.found = time.Now()
 		}
 		m.mu.Unlock()
-	}
-}
-
-// checkOriginMirror finds out whether the origin's mirror knows only plain marks. It would take any other for a consumer's commit.
-func (m *term) checkOriginMirror(ctx context.Context) {
-	if theirs, err := m.theirReport(ctx); err == nil {
-		m.originIsOlder = theirs.Writer != "" && !theirs.Decodes
 	}
 }
 

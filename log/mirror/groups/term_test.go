@@ -38,18 +38,16 @@ func running(t *testing.T, test func(w *world, settle func(groups ...string) ([]
 
 func TestMarksAreInBase64OnceNoMirrorWouldMistakeThem(t *testing.T) {
 	running(t, func(w *world, settle func(...string) ([]Status, error)) {
-		for _, x := range []struct{ upgraded, originDecodes bool }{{false, true}, {true, false}, {true, true}, {true, false}} {
-			w.eu.outputs.Upgraded = x.upgraded
-			value, _ := encode(report{Writer: "in us", Decodes: x.originDecodes})
-			_ = w.us.term.store(w.Context(), reportPartition, value)
+		for _, upgraded := range []bool{false, true} {
+			w.eu.outputs.Upgraded = upgraded
 			if list, err := settle(); err != nil || len(list) != 1 || list[0].State != Current {
-				w.Fatalf("%+v: %+v, %v", x, list, err)
+				w.Fatalf("upgraded %t: %+v, %v", upgraded, list, err)
 			}
 			metadata := w.eu.committed("app")[0].Metadata
 			decoded, err := base64.StdEncoding.DecodeString(metadata)
-			if !x.upgraded || !x.originDecodes {
+			if !upgraded {
 				if !strings.HasPrefix(metadata, "watershed-mirror:us:") {
-					w.Errorf("%+v: an earlier build would take %q for a consumer's", x, metadata)
+					w.Errorf("an earlier build would take %q for a consumer's", metadata)
 				}
 			} else if err != nil || decoded[0] <= 2 { // the versions of Kafka Streams' format
 				w.Errorf("Kafka Streams would not ignore %q: %v", metadata, err)

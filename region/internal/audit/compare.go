@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"golang.org/x/sync/errgroup"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -157,8 +156,5 @@ func mayImprove(p part, x *pair, err error) bool {
 
 // reason returns an error as the reason of a gap.
 func reason(err error) string {
-	if status.Code(err) == codes.Unimplemented {
-		return "a node runs a build without audits"
-	}
 	return status.Convert(err).Message()
 }

@@ -206,7 +206,7 @@ func (w *Watch) follow(ctx context.Context, at target, n *node) {
 		answered, err := w.listen(ctx, at, n)
 		unavailable := status.Code(err) == codes.Unavailable
 		w.record(at, n, node{refuses: !answered && unavailable})
-		if !answered && !unavailable { // as by an older build
+		if !answered && !unavailable { // it has refused
 			next = time.Now().Add(rejectedFor)
 		}
 		clock.Sleep(ctx, time.Until(next))

@@ -27,7 +27,7 @@ func (s *Summary) readiness(r *region) *watershedv1.RegionReadiness {
 	for _, n := range r.nodes {
 		if id := n.GetNode().GetId(); n.GetTrial() == nil {
 			all = append(all, &watershedv1.Obstacle{Check: "region", Level: unknown, Nodes: []string{id},
-				Text: sentence("Node %s has run no readiness checks: it %s", id, cmp.Or(n.GetNode().GetNote(), "runs an older build"))})
+				Text: sentence("Node %s has run no readiness checks: it %s", id, cmp.Or(n.GetNode().GetNote(), "has only just started"))})
 		}
 	}
 	slices.SortStableFunc(all, func(a, b *watershedv1.Obstacle) int {

@@ -28,7 +28,7 @@ func TestARegionIsReadyOnlyIfAllItsNodesHaveTriedAndSucceeded(t *testing.T) {
 		"one node lacks a sink":    {meet(sink, "b2"), "unready", warning, true},
 		"so does one of the owner": {meet(sink, "b1", "b2", "a0"), "unready", warning, true},
 		"the sink is down for all": {meet(sink, "a0", "a1", "a2", "b0", "b1", "b2"), "unready", warning, false},
-		"an older build":           {func(w *world) { w.node("b1").Trial = nil }, unknown, fine, false},
+		"a node has just started":  {func(w *world) { w.node("b1").Trial = nil }, unknown, fine, false},
 		"it is behind":             {func(w *world) { w.node("b1").Status.Links[0].BehindMs = minute }, "unready", fine, false},
 		"it would lack votes":      {func(w *world) { w.node("a1").Status.Shards[0].Lacking = []string{"w"} }, "unready", warning, false},
 		"it is lost":               {func(w *world) { w.silence("b") }, "unready", critical, false},

@@ -36,8 +36,7 @@ type region struct {
 
 // shardReport is the best that a region has said of a shard: what its leader says, if one has answered.
 type shardReport struct {
-	*reportv1.ShardStatus      // nil if nobody has said anything
-	partial               bool // the node has told only what Topology does
+	*reportv1.ShardStatus // nil if nobody has said anything
 }
 
 func newRegion(report *reportv1.RegionReport, shards int) *region {
@@ -82,9 +81,9 @@ func (r *region) add(index int32, n *reportv1.NodeReport) {
 		}
 		switch known := r.shards[id]; {
 		case sh.GetLeads() && sh.GetTerm() >= known.GetTerm():
-			r.shards[id], r.view.Leaders[id] = shardReport{sh, view.GetNote() != ""}, index
+			r.shards[id], r.view.Leaders[id] = shardReport{sh}, index
 		case !known.GetLeads() && sh.GetEpoch() >= known.GetEpoch():
-			r.shards[id] = shardReport{ShardStatus: sh}
+			r.shards[id] = shardReport{sh}
 		}
 	}
 }

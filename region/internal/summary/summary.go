@@ -154,7 +154,7 @@ func (s *Summary) judgeGaps() {
 		if r.view.GetWitness() {
 			continue
 		}
-		untold := r.where(func(sh shardReport) bool { return !sh.GetLeads() || sh.partial })
+		untold := r.where(func(sh shardReport) bool { return !sh.GetLeads() })
 		if len(untold) == 0 {
 			continue
 		}

@@ -191,15 +191,6 @@ var faults = []struct {
 	{"Kafka is gone", func(w *world) { w.node("a0").Status.Kafka = []string{"connection refused"} }, "......", []string{
 		"serving critical Node a0 can't use its Kafka: connection refused.",
 	}},
-	{"a node has an older build", func(w *world) {
-		view := &watershedv1.Region{Shards: []*watershedv1.Shard{{Shard: 2, Leader: "a2", Term: 2, Owner: "a"}, {Shard: 5, Leader: "a2", Term: 2, Owner: "a"}}}
-		w.region("a").Nodes[2] = OfTopology("a2", view, "is old")
-	}, "......", []string{
-		"serving unknown Node a2 is old.",
-		"late unknown Results may be delayed: no status is available for shards 2 and 5 in a.",
-		"decisions unknown A decision may be needed: no status is available for shards 2 and 5 in a.",
-		"changes unknown No node has seen a change in the last hour. The events of node a2 are missing.",
-	}},
 
 	{"a source trails the clock in one region", func(w *world) {
 		w.job("b0").Job.Holder = &watershedv1.WatermarkHolder{Region: "b", Source: "b/rides/3", WatermarkMs: new(int64(now - 7*minute)), SinceMs: now, Why: "it is slow"}

@@ -58,7 +58,7 @@ func (v view) trial(p pod) trial { return v.trials[p.Metadata.UID] }
 // has reports whether a pod's node has run its checks with a version.
 func (v view) has(p pod, x version) bool {
 	t := v.trial(p)
-	return t.err == nil && p.revision() == x.Revision && (t.secrets == x.Secrets || t.old)
+	return t.err == nil && p.revision() == x.Revision && t.secrets == x.Secrets
 }
 
 // judge proceeds unless a changed pod fails against the baseline. All pods are available.
@@ -158,8 +158,8 @@ func (v view) object(b baseline) (_ step, objects bool) {
 	return step{}, false
 }
 
-// blames reports whether a check fails because of the change. If the baseline lacks it, only a changed configuration can be at fault: old
-// builds run few checks, and a target that is added without a restart stops nothing.
+// blames reports whether a check fails because of the change. If the baseline lacks it, only a changed configuration can be at fault: a
+// newer build may run more checks, and a target that is added without a restart stops nothing.
 func (b baseline) blames(p pod, c *reportv1.Check) bool {
 	if c.GetError() == "" {
 		return false

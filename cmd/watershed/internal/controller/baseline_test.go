@@ -17,7 +17,7 @@ type release struct {
 	file    string   // stands for the nodes' configuration
 	adds    []string // checks beside kafka and checkpoints
 	breaks  []string // checks that fail with it
-	old     bool     // its build tells only of kafka
+	fewer   bool     // its build checks only kafka
 	secrets string
 }
 
@@ -53,8 +53,8 @@ func (w *world) trial(r release) trial {
 		return trial{err: errors.New("no response")}
 	}
 	t, all := trial{secrets: w.secrets}, append([]string{"kafka", "checkpoints"}, r.adds...)
-	if r.old {
-		t, all = trial{old: true}, all[:1]
+	if r.fewer {
+		all = all[:1]
 	}
 	for _, what := range all {
 		c := &reportv1.Check{What: what, Optional: strings.HasPrefix(what, "region")}
@@ -182,7 +182,7 @@ func TestWrongSecretsFailTheUpgrade(t *testing.T) {
 }
 
 func TestWhatTheOldPodsNeverTriedHoldsOnlyANewConfiguration(t *testing.T) {
-	released := release{name: "released", file: "a", old: true}
+	released := release{name: "released", file: "a", fewer: true}
 	eachSize(t, released, func(w *world) {
 		w.stops(bad("address", "kafka"), "kafka")
 		w.stops(bad("bucket", "checkpoints"), "checkpoints")

@@ -2,15 +2,14 @@ package controller
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
-	"github.com/watershed-db/watershed/cmd/watershed/internal/rollout"
 	"github.com/watershed-db/watershed/internal/lists"
-	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	reportv1 "github.com/watershed-db/watershed/proto/watershed/report/v1"
 )
 
@@ -18,9 +17,7 @@ import (
 type trial struct {
 	checks  []*reportv1.Check
 	secrets string // their version
-	// old says that the node's build runs no checks. It tells only whether it reaches its brokers.
-	old bool
-	err error // why the node has not told
+	err     error  // why the node has not told
 }
 
 // trials has the nodes of some pods run their checks, and returns the outcomes by the pods' UIDs.
@@ -52,17 +49,8 @@ func (c *Controller) try(ctx context.Context, deployment string, p pod) trial {
 		return trial{err: err}
 	case id != p.Metadata.Name:
 		return trial{err: fmt.Errorf("node %.64s has responded at its address", id)}
-	case report.GetChecks() != nil:
-		return trial{checks: report.GetChecks().GetChecks(), secrets: report.GetChecks().GetSecretsVersion()}
+	case report.GetChecks() == nil:
+		return trial{err: errors.New("its node has run no checks")}
 	}
-	seen, err := regionv1.NewShardServiceClient(conn).Observe(ctx, &regionv1.ObserveRequest{Deployment: deployment})
-	t := trial{old: true, err: err}
-	for _, what := range []string{rollout.Connection, "kafka", "pulsar"} {
-		check := &reportv1.Check{What: what}
-		if seen.GetLacksLog() {
-			check.Error = "the brokers do not respond"
-		}
-		t.checks = append(t.checks, check)
-	}
-	return t
+	return trial{checks: report.GetChecks().GetChecks(), secrets: report.GetChecks().GetSecretsVersion()}
 }

@@ -8,9 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/watershed-db/watershed/failover/drill"
 	"github.com/watershed-db/watershed/failover/workload"
 	"github.com/watershed-db/watershed/proto/client"
@@ -44,10 +41,6 @@ func (p *Player) checkReady(ctx context.Context) error {
 	defer cancel()
 	err = workload.AwaitEvery(within, time.Second, "the drill has not begun (--skip-check overrides this)", func() (bool, error) {
 		answer, err := c.Readiness(ctx)
-		if status.Code(err) == codes.Unimplemented {
-			p.found.Warnings = []string{"the nodes can't tell whether each region could take over"}
-			return true, nil
-		}
 		if err == nil {
 			p.found.Warnings, err = obstacles(answer)
 		}

@@ -133,7 +133,7 @@ func (d *Diff) look(ctx context.Context, c *client.Client) error {
 		if err != nil {
 			return err
 		}
-		for scan.Next() { // an older build sends rows all the same
+		for scan.Next() { // the summary follows the rows
 		}
 		if err := scan.Err(); err != nil {
 			return err

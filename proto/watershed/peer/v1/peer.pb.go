@@ -228,7 +228,7 @@ type PullRequest struct {
 	Registry      uint64                 `protobuf:"varint,5,opt,name=registry,proto3" json:"registry,omitempty"`                                // position of the last registry entry taken (shard 0)
 	RegistryEpoch uint64                 `protobuf:"varint,7,opt,name=registry_epoch,json=registryEpoch,proto3" json:"registry_epoch,omitempty"` // of that entry: two registries that hold it are identical up to it
 	Marks         []byte                 `protobuf:"bytes,6,opt,name=marks,proto3" json:"marks,omitempty"`                                       // crdt/table's Marks of the puller, when they have changed
-	TakesParts    bool                   `protobuf:"varint,8,opt,name=takes_parts,json=takesParts,proto3" json:"takes_parts,omitempty"`          // in the first message: the puller understands PullResponse.more_standings
+	TakesParts    bool                   `protobuf:"varint,8,opt,name=takes_parts,json=takesParts,proto3" json:"takes_parts,omitempty"`          // in the first message, always set: the previous release sends PullResponse.more_standings only then
 	TakesShort    bool                   `protobuf:"varint,9,opt,name=takes_short,json=takesShort,proto3" json:"takes_short,omitempty"`          // in the first message: the puller understands Standing.moves and Entry.ranges
 	// The reply to a Heartbeat: it stands for an empty request on each of these streams of the link. In ascending order.
 	IdleStreams []uint64 `protobuf:"varint,12,rep,packed,name=idle_streams,json=idleStreams,proto3" json:"idle_streams,omitempty"`
@@ -711,7 +711,7 @@ type PullResponse struct {
 	Swept          int64                  `protobuf:"varint,11,opt,name=swept,proto3" json:"swept,omitempty"`                                        // the floor at which it dropped the marks of finished actors
 	MoreStandings  bool                   `protobuf:"varint,12,opt,name=more_standings,json=moreStandings,proto3" json:"more_standings,omitempty"`   // the standings count only together with those of the next message
 	TakesShort     bool                   `protobuf:"varint,13,opt,name=takes_short,json=takesShort,proto3" json:"takes_short,omitempty"`            // in the first message with standings: the peer understands Standing.moves
-	SkipsEchoes    bool                   `protobuf:"varint,15,opt,name=skips_echoes,json=skipsEchoes,proto3" json:"skips_echoes,omitempty"`         // in the same message: the peer does not send back the Advances that came from the puller, whatever the puller reports
+	SkipsEchoes    bool                   `protobuf:"varint,15,opt,name=skips_echoes,json=skipsEchoes,proto3" json:"skips_echoes,omitempty"`         // in the same message, always set: otherwise a puller of the previous release reports every change at once
 	Heartbeat      *Heartbeat             `protobuf:"bytes,14,opt,name=heartbeat,proto3" json:"heartbeat,omitempty"`                                 // if set, nothing else is
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -1390,7 +1390,7 @@ type StateHead struct {
 	Unconfirmed   [][]byte               `protobuf:"bytes,3,rep,name=unconfirmed,proto3" json:"unconfirmed,omitempty"` // sources for which the receiver's point is not known to lie on this history
 	AppliedIndex  uint64                 `protobuf:"varint,4,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
 	Declared      bool                   `protobuf:"varint,5,opt,name=declared,proto3" json:"declared,omitempty"`
-	Why           string                 `protobuf:"bytes,6,opt,name=why,proto3" json:"why,omitempty"`              // the first of those sources is unconfirmed; older builds don't say
+	Why           string                 `protobuf:"bytes,6,opt,name=why,proto3" json:"why,omitempty"`              // the first of those sources is unconfirmed
 	Proving       bool                   `protobuf:"varint,7,opt,name=proving,proto3" json:"proving,omitempty"`     // no proof has failed, and the logs are still being read: ask again
 	Transfer      uint64                 `protobuf:"fixed64,10,opt,name=transfer,proto3" json:"transfer,omitempty"` // if set, the stream ends here, and Transfer has the cells
 	unknownFields protoimpl.UnknownFields
@@ -3609,7 +3609,7 @@ type JoinResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Member        uint32                 `protobuf:"varint,1,opt,name=member,proto3" json:"member,omitempty"`
 	Stands        uint64                 `protobuf:"varint,2,opt,name=stands,proto3" json:"stands,omitempty"` // the first of them that the owner's log is known to hold permanently; 0 if none
-	Epoch         uint64                 `protobuf:"varint,3,opt,name=epoch,proto3" json:"epoch,omitempty"`   // the owner's; 0 from older builds
+	Epoch         uint64                 `protobuf:"varint,3,opt,name=epoch,proto3" json:"epoch,omitempty"`   // the owner's
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3838,7 +3838,7 @@ type HoldLogRequest struct {
 	// The id of the registry entry that opened the case of a record in the log. Hold only that record, and report every
 	// shard's progress in its source.
 	Hear          []byte  `protobuf:"bytes,5,opt,name=hear,proto3" json:"hear,omitempty"`
-	FromShard     *uint32 `protobuf:"varint,6,opt,name=from_shard,json=fromShard,proto3,oneof" json:"from_shard,omitempty"` // asks for a page of shards from this one on; older builds answer for all
+	FromShard     *uint32 `protobuf:"varint,6,opt,name=from_shard,json=fromShard,proto3,oneof" json:"from_shard,omitempty"` // asks for a page of shards from this one on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

@@ -250,130 +250,17 @@ func (x *ChainResponse) GetChain() []byte {
 	return nil
 }
 
-type WantRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Deployment    string                 `protobuf:"bytes,1,opt,name=deployment,proto3" json:"deployment,omitempty"`
-	Shard         uint32                 `protobuf:"varint,2,opt,name=shard,proto3" json:"shard,omitempty"`
-	Generation    []byte                 `protobuf:"bytes,3,opt,name=generation,proto3" json:"generation,omitempty"`
-	Sources       [][]byte               `protobuf:"bytes,4,rep,name=sources,proto3" json:"sources,omitempty"`         // crdt.AppendSource
-	Offsets       []int64                `protobuf:"varint,5,rep,packed,name=offsets,proto3" json:"offsets,omitempty"` // for each source, the offset below which records are wanted
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *WantRequest) Reset() {
-	*x = WantRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[2]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *WantRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*WantRequest) ProtoMessage() {}
-
-func (x *WantRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[2]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use WantRequest.ProtoReflect.Descriptor instead.
-func (*WantRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{2}
-}
-
-func (x *WantRequest) GetDeployment() string {
-	if x != nil {
-		return x.Deployment
-	}
-	return ""
-}
-
-func (x *WantRequest) GetShard() uint32 {
-	if x != nil {
-		return x.Shard
-	}
-	return 0
-}
-
-func (x *WantRequest) GetGeneration() []byte {
-	if x != nil {
-		return x.Generation
-	}
-	return nil
-}
-
-func (x *WantRequest) GetSources() [][]byte {
-	if x != nil {
-		return x.Sources
-	}
-	return nil
-}
-
-func (x *WantRequest) GetOffsets() []int64 {
-	if x != nil {
-		return x.Offsets
-	}
-	return nil
-}
-
-type WantResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *WantResponse) Reset() {
-	*x = WantResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[3]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *WantResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*WantResponse) ProtoMessage() {}
-
-func (x *WantResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[3]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use WantResponse.ProtoReflect.Descriptor instead.
-func (*WantResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{3}
-}
-
 type UnflushedRequest struct {
 	state         protoimpl.MessageState   `protogen:"open.v1"`
 	Deployment    string                   `protobuf:"bytes,1,opt,name=deployment,proto3" json:"deployment,omitempty"`
 	Reads         []*UnflushedRequest_Read `protobuf:"bytes,2,rep,name=reads,proto3" json:"reads,omitempty"`
-	Followed      bool                     `protobuf:"varint,3,opt,name=followed,proto3" json:"followed,omitempty"` // the sender serves watchers or local reads: of any job, unless some of the reads are watches
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *UnflushedRequest) Reset() {
 	*x = UnflushedRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[4]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -385,7 +272,7 @@ func (x *UnflushedRequest) String() string {
 func (*UnflushedRequest) ProtoMessage() {}
 
 func (x *UnflushedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[4]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -398,7 +285,7 @@ func (x *UnflushedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnflushedRequest.ProtoReflect.Descriptor instead.
 func (*UnflushedRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{4}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *UnflushedRequest) GetDeployment() string {
@@ -415,13 +302,6 @@ func (x *UnflushedRequest) GetReads() []*UnflushedRequest_Read {
 	return nil
 }
 
-func (x *UnflushedRequest) GetFollowed() bool {
-	if x != nil {
-		return x.Followed
-	}
-	return false
-}
-
 type UnflushedResponse struct {
 	state         protoimpl.MessageState     `protogen:"open.v1"`
 	Flushes       []*UnflushedResponse_Flush `protobuf:"bytes,1,rep,name=flushes,proto3" json:"flushes,omitempty"`
@@ -431,7 +311,7 @@ type UnflushedResponse struct {
 
 func (x *UnflushedResponse) Reset() {
 	*x = UnflushedResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[5]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -443,7 +323,7 @@ func (x *UnflushedResponse) String() string {
 func (*UnflushedResponse) ProtoMessage() {}
 
 func (x *UnflushedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[5]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -456,7 +336,7 @@ func (x *UnflushedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnflushedResponse.ProtoReflect.Descriptor instead.
 func (*UnflushedResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{5}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *UnflushedResponse) GetFlushes() []*UnflushedResponse_Flush {
@@ -477,7 +357,7 @@ type PointsRequest struct {
 
 func (x *PointsRequest) Reset() {
 	*x = PointsRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[6]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -489,7 +369,7 @@ func (x *PointsRequest) String() string {
 func (*PointsRequest) ProtoMessage() {}
 
 func (x *PointsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[6]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -502,7 +382,7 @@ func (x *PointsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PointsRequest.ProtoReflect.Descriptor instead.
 func (*PointsRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{6}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *PointsRequest) GetDeployment() string {
@@ -534,7 +414,7 @@ type PointsResponse struct {
 	Ahead         [][]byte               `protobuf:"bytes,4,rep,name=ahead,proto3" json:"ahead,omitempty"`                                   // crdt.AppendSource: sources in which another region may be ahead; the difference is to come from that region
 	Idle          [][]byte               `protobuf:"bytes,5,rep,name=idle,proto3" json:"idle,omitempty"`                                     // crdt.AppendSource: sources flagged idle at the shard's points
 	HorizonMs     *int64                 `protobuf:"zigzag64,6,opt,name=horizon_ms,json=horizonMs,proto3,oneof" json:"horizon_ms,omitempty"` // of the generation
-	Format        uint32                 `protobuf:"varint,7,opt,name=format,proto3" json:"format,omitempty"`                                // in force in the shard; 0 from older builds
+	Format        uint32                 `protobuf:"varint,7,opt,name=format,proto3" json:"format,omitempty"`                                // in force in the shard
 	Standing      []byte                 `protobuf:"bytes,8,opt,name=standing,proto3" json:"standing,omitempty"`                             // of a consistent job that is known: cut.Standing.AppendTo
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -542,7 +422,7 @@ type PointsResponse struct {
 
 func (x *PointsResponse) Reset() {
 	*x = PointsResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[7]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -554,7 +434,7 @@ func (x *PointsResponse) String() string {
 func (*PointsResponse) ProtoMessage() {}
 
 func (x *PointsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[7]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -567,7 +447,7 @@ func (x *PointsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PointsResponse.ProtoReflect.Descriptor instead.
 func (*PointsResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{7}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *PointsResponse) GetFrontier() []byte {
@@ -637,7 +517,7 @@ type AdvanceRequest struct {
 
 func (x *AdvanceRequest) Reset() {
 	*x = AdvanceRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[8]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -649,7 +529,7 @@ func (x *AdvanceRequest) String() string {
 func (*AdvanceRequest) ProtoMessage() {}
 
 func (x *AdvanceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[8]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -662,7 +542,7 @@ func (x *AdvanceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceRequest.ProtoReflect.Descriptor instead.
 func (*AdvanceRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{8}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *AdvanceRequest) GetDeployment() string {
@@ -698,7 +578,7 @@ type AdvanceResponse struct {
 
 func (x *AdvanceResponse) Reset() {
 	*x = AdvanceResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[9]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -710,7 +590,7 @@ func (x *AdvanceResponse) String() string {
 func (*AdvanceResponse) ProtoMessage() {}
 
 func (x *AdvanceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[9]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -723,7 +603,7 @@ func (x *AdvanceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceResponse.ProtoReflect.Descriptor instead.
 func (*AdvanceResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{9}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *AdvanceResponse) GetOutcome() Outcome {
@@ -765,7 +645,7 @@ type ProposeRequest struct {
 
 func (x *ProposeRequest) Reset() {
 	*x = ProposeRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[10]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -777,7 +657,7 @@ func (x *ProposeRequest) String() string {
 func (*ProposeRequest) ProtoMessage() {}
 
 func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[10]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -790,7 +670,7 @@ func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeRequest.ProtoReflect.Descriptor instead.
 func (*ProposeRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{10}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ProposeRequest) GetDeployment() string {
@@ -823,7 +703,7 @@ type ProposeResponse struct {
 
 func (x *ProposeResponse) Reset() {
 	*x = ProposeResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[11]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -835,7 +715,7 @@ func (x *ProposeResponse) String() string {
 func (*ProposeResponse) ProtoMessage() {}
 
 func (x *ProposeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[11]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -848,7 +728,7 @@ func (x *ProposeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeResponse.ProtoReflect.Descriptor instead.
 func (*ProposeResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{11}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ProposeResponse) GetResult() *Result {
@@ -869,7 +749,7 @@ type ProposeManyRequest struct {
 
 func (x *ProposeManyRequest) Reset() {
 	*x = ProposeManyRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[12]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -881,7 +761,7 @@ func (x *ProposeManyRequest) String() string {
 func (*ProposeManyRequest) ProtoMessage() {}
 
 func (x *ProposeManyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[12]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -894,7 +774,7 @@ func (x *ProposeManyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeManyRequest.ProtoReflect.Descriptor instead.
 func (*ProposeManyRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{12}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ProposeManyRequest) GetDeployment() string {
@@ -929,7 +809,7 @@ type Proposal struct {
 
 func (x *Proposal) Reset() {
 	*x = Proposal{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[13]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -941,7 +821,7 @@ func (x *Proposal) String() string {
 func (*Proposal) ProtoMessage() {}
 
 func (x *Proposal) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[13]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -954,7 +834,7 @@ func (x *Proposal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Proposal.ProtoReflect.Descriptor instead.
 func (*Proposal) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{13}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Proposal) GetId() uint64 {
@@ -987,7 +867,7 @@ type ProposeManyResponse struct {
 
 func (x *ProposeManyResponse) Reset() {
 	*x = ProposeManyResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[14]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -999,7 +879,7 @@ func (x *ProposeManyResponse) String() string {
 func (*ProposeManyResponse) ProtoMessage() {}
 
 func (x *ProposeManyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[14]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1012,7 +892,7 @@ func (x *ProposeManyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeManyResponse.ProtoReflect.Descriptor instead.
 func (*ProposeManyResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{14}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ProposeManyResponse) GetAnswers() []*ProposalAnswer {
@@ -1033,7 +913,7 @@ type ProposalAnswer struct {
 
 func (x *ProposalAnswer) Reset() {
 	*x = ProposalAnswer{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[15]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1045,7 +925,7 @@ func (x *ProposalAnswer) String() string {
 func (*ProposalAnswer) ProtoMessage() {}
 
 func (x *ProposalAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[15]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1058,7 +938,7 @@ func (x *ProposalAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposalAnswer.ProtoReflect.Descriptor instead.
 func (*ProposalAnswer) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{15}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ProposalAnswer) GetId() uint64 {
@@ -1102,7 +982,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[16]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1114,7 +994,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[16]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1127,7 +1007,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{16}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Result) GetIndex() uint64 {
@@ -1218,7 +1098,7 @@ type ReadRequest struct {
 
 func (x *ReadRequest) Reset() {
 	*x = ReadRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[17]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1230,7 +1110,7 @@ func (x *ReadRequest) String() string {
 func (*ReadRequest) ProtoMessage() {}
 
 func (x *ReadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[17]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1243,7 +1123,7 @@ func (x *ReadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadRequest.ProtoReflect.Descriptor instead.
 func (*ReadRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{17}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ReadRequest) GetDeployment() string {
@@ -1280,7 +1160,7 @@ type ReadResponse struct {
 
 func (x *ReadResponse) Reset() {
 	*x = ReadResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[18]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1292,7 +1172,7 @@ func (x *ReadResponse) String() string {
 func (*ReadResponse) ProtoMessage() {}
 
 func (x *ReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[18]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1305,7 +1185,7 @@ func (x *ReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadResponse.ProtoReflect.Descriptor instead.
 func (*ReadResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{18}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ReadResponse) GetState() *v1.ShardState {
@@ -1352,7 +1232,7 @@ type ReadTableRequest struct {
 
 func (x *ReadTableRequest) Reset() {
 	*x = ReadTableRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[19]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1364,7 +1244,7 @@ func (x *ReadTableRequest) String() string {
 func (*ReadTableRequest) ProtoMessage() {}
 
 func (x *ReadTableRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[19]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1377,7 +1257,7 @@ func (x *ReadTableRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadTableRequest.ProtoReflect.Descriptor instead.
 func (*ReadTableRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{19}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ReadTableRequest) GetDeployment() string {
@@ -1448,7 +1328,7 @@ type ReadTableResponse struct {
 
 func (x *ReadTableResponse) Reset() {
 	*x = ReadTableResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[20]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1460,7 +1340,7 @@ func (x *ReadTableResponse) String() string {
 func (*ReadTableResponse) ProtoMessage() {}
 
 func (x *ReadTableResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[20]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1473,7 +1353,7 @@ func (x *ReadTableResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadTableResponse.ProtoReflect.Descriptor instead.
 func (*ReadTableResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{20}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ReadTableResponse) GetValues() []*v1.TableValue {
@@ -1517,7 +1397,7 @@ type OldRowsRequest struct {
 
 func (x *OldRowsRequest) Reset() {
 	*x = OldRowsRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[21]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1529,7 +1409,7 @@ func (x *OldRowsRequest) String() string {
 func (*OldRowsRequest) ProtoMessage() {}
 
 func (x *OldRowsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[21]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1542,7 +1422,7 @@ func (x *OldRowsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OldRowsRequest.ProtoReflect.Descriptor instead.
 func (*OldRowsRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{21}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *OldRowsRequest) GetDeployment() string {
@@ -1590,7 +1470,7 @@ type OldRowsResponse struct {
 
 func (x *OldRowsResponse) Reset() {
 	*x = OldRowsResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[22]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1602,7 +1482,7 @@ func (x *OldRowsResponse) String() string {
 func (*OldRowsResponse) ProtoMessage() {}
 
 func (x *OldRowsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[22]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1615,7 +1495,7 @@ func (x *OldRowsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OldRowsResponse.ProtoReflect.Descriptor instead.
 func (*OldRowsResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{22}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *OldRowsResponse) GetCurrent() uint64 {
@@ -1646,7 +1526,7 @@ type CopyRequest struct {
 
 func (x *CopyRequest) Reset() {
 	*x = CopyRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[23]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1658,7 +1538,7 @@ func (x *CopyRequest) String() string {
 func (*CopyRequest) ProtoMessage() {}
 
 func (x *CopyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[23]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1671,7 +1551,7 @@ func (x *CopyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyRequest.ProtoReflect.Descriptor instead.
 func (*CopyRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{23}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *CopyRequest) GetDeployment() string {
@@ -1726,7 +1606,7 @@ type CopyResponse struct {
 
 func (x *CopyResponse) Reset() {
 	*x = CopyResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[24]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1738,7 +1618,7 @@ func (x *CopyResponse) String() string {
 func (*CopyResponse) ProtoMessage() {}
 
 func (x *CopyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[24]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1751,7 +1631,7 @@ func (x *CopyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyResponse.ProtoReflect.Descriptor instead.
 func (*CopyResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{24}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *CopyResponse) GetCells() []byte {
@@ -1781,7 +1661,7 @@ type CopyStatus struct {
 
 func (x *CopyStatus) Reset() {
 	*x = CopyStatus{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[25]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1793,7 +1673,7 @@ func (x *CopyStatus) String() string {
 func (*CopyStatus) ProtoMessage() {}
 
 func (x *CopyStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[25]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1806,7 +1686,7 @@ func (x *CopyStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyStatus.ProtoReflect.Descriptor instead.
 func (*CopyStatus) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{25}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *CopyStatus) GetDone() []string {
@@ -1850,7 +1730,7 @@ type StandRequest struct {
 
 func (x *StandRequest) Reset() {
 	*x = StandRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[26]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1862,7 +1742,7 @@ func (x *StandRequest) String() string {
 func (*StandRequest) ProtoMessage() {}
 
 func (x *StandRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[26]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1875,7 +1755,7 @@ func (x *StandRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StandRequest.ProtoReflect.Descriptor instead.
 func (*StandRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{26}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *StandRequest) GetDeployment() string {
@@ -1935,7 +1815,7 @@ type StandResponse struct {
 
 func (x *StandResponse) Reset() {
 	*x = StandResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[27]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1947,7 +1827,7 @@ func (x *StandResponse) String() string {
 func (*StandResponse) ProtoMessage() {}
 
 func (x *StandResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[27]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1960,7 +1840,7 @@ func (x *StandResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StandResponse.ProtoReflect.Descriptor instead.
 func (*StandResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{27}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *StandResponse) GetState() *v1.ShardState {
@@ -2075,7 +1955,7 @@ type RejectedRows struct {
 
 func (x *RejectedRows) Reset() {
 	*x = RejectedRows{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[28]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2087,7 +1967,7 @@ func (x *RejectedRows) String() string {
 func (*RejectedRows) ProtoMessage() {}
 
 func (x *RejectedRows) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[28]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2100,7 +1980,7 @@ func (x *RejectedRows) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RejectedRows.ProtoReflect.Descriptor instead.
 func (*RejectedRows) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{28}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RejectedRows) GetSink() string {
@@ -2150,7 +2030,7 @@ type LeftOutRows struct {
 
 func (x *LeftOutRows) Reset() {
 	*x = LeftOutRows{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[29]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2162,7 +2042,7 @@ func (x *LeftOutRows) String() string {
 func (*LeftOutRows) ProtoMessage() {}
 
 func (x *LeftOutRows) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[29]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2175,7 +2055,7 @@ func (x *LeftOutRows) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeftOutRows.ProtoReflect.Descriptor instead.
 func (*LeftOutRows) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{29}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *LeftOutRows) GetStage() uint32 {
@@ -2208,7 +2088,7 @@ type ObserveRequest struct {
 
 func (x *ObserveRequest) Reset() {
 	*x = ObserveRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[30]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2220,7 +2100,7 @@ func (x *ObserveRequest) String() string {
 func (*ObserveRequest) ProtoMessage() {}
 
 func (x *ObserveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[30]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2233,7 +2113,7 @@ func (x *ObserveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObserveRequest.ProtoReflect.Descriptor instead.
 func (*ObserveRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{30}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ObserveRequest) GetDeployment() string {
@@ -2254,7 +2134,7 @@ type ObserveResponse struct {
 
 func (x *ObserveResponse) Reset() {
 	*x = ObserveResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[31]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2266,7 +2146,7 @@ func (x *ObserveResponse) String() string {
 func (*ObserveResponse) ProtoMessage() {}
 
 func (x *ObserveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[31]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2279,7 +2159,7 @@ func (x *ObserveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObserveResponse.ProtoReflect.Descriptor instead.
 func (*ObserveResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{31}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ObserveResponse) GetGroups() []*GroupView {
@@ -2320,7 +2200,7 @@ type GroupView struct {
 
 func (x *GroupView) Reset() {
 	*x = GroupView{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[32]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2332,7 +2212,7 @@ func (x *GroupView) String() string {
 func (*GroupView) ProtoMessage() {}
 
 func (x *GroupView) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[32]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2345,7 +2225,7 @@ func (x *GroupView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupView.ProtoReflect.Descriptor instead.
 func (*GroupView) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{32}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *GroupView) GetShard() uint32 {
@@ -2414,7 +2294,7 @@ type Seat struct {
 
 func (x *Seat) Reset() {
 	*x = Seat{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[33]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2426,7 +2306,7 @@ func (x *Seat) String() string {
 func (*Seat) ProtoMessage() {}
 
 func (x *Seat) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[33]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2439,7 +2319,7 @@ func (x *Seat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Seat.ProtoReflect.Descriptor instead.
 func (*Seat) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{33}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Seat) GetNode() string {
@@ -2466,7 +2346,7 @@ type CancelStatementRequest struct {
 
 func (x *CancelStatementRequest) Reset() {
 	*x = CancelStatementRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[34]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2478,7 +2358,7 @@ func (x *CancelStatementRequest) String() string {
 func (*CancelStatementRequest) ProtoMessage() {}
 
 func (x *CancelStatementRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[34]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2491,7 +2371,7 @@ func (x *CancelStatementRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelStatementRequest.ProtoReflect.Descriptor instead.
 func (*CancelStatementRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{34}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *CancelStatementRequest) GetDeployment() string {
@@ -2517,7 +2397,7 @@ type CancelStatementResponse struct {
 
 func (x *CancelStatementResponse) Reset() {
 	*x = CancelStatementResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2529,7 +2409,7 @@ func (x *CancelStatementResponse) String() string {
 func (*CancelStatementResponse) ProtoMessage() {}
 
 func (x *CancelStatementResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2542,7 +2422,7 @@ func (x *CancelStatementResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelStatementResponse.ProtoReflect.Descriptor instead.
 func (*CancelStatementResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{35}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *CancelStatementResponse) GetFound() bool {
@@ -2566,7 +2446,7 @@ type AlterRequest struct {
 
 func (x *AlterRequest) Reset() {
 	*x = AlterRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[36]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2578,7 +2458,7 @@ func (x *AlterRequest) String() string {
 func (*AlterRequest) ProtoMessage() {}
 
 func (x *AlterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[36]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2591,7 +2471,7 @@ func (x *AlterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlterRequest.ProtoReflect.Descriptor instead.
 func (*AlterRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{36}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *AlterRequest) GetDeployment() string {
@@ -2644,7 +2524,7 @@ type AlterResponse struct {
 
 func (x *AlterResponse) Reset() {
 	*x = AlterResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[37]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2656,7 +2536,7 @@ func (x *AlterResponse) String() string {
 func (*AlterResponse) ProtoMessage() {}
 
 func (x *AlterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[37]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2669,7 +2549,7 @@ func (x *AlterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlterResponse.ProtoReflect.Descriptor instead.
 func (*AlterResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{37}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{35}
 }
 
 type PlacementRequest struct {
@@ -2684,7 +2564,7 @@ type PlacementRequest struct {
 
 func (x *PlacementRequest) Reset() {
 	*x = PlacementRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[38]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2696,7 +2576,7 @@ func (x *PlacementRequest) String() string {
 func (*PlacementRequest) ProtoMessage() {}
 
 func (x *PlacementRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[38]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2709,7 +2589,7 @@ func (x *PlacementRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementRequest.ProtoReflect.Descriptor instead.
 func (*PlacementRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{38}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *PlacementRequest) GetDeployment() string {
@@ -2745,7 +2625,7 @@ type PlacementResponse struct {
 	Table         []byte                 `protobuf:"bytes,1,opt,name=table,proto3" json:"table,omitempty"`     // placement.Table; empty if the node has none
 	Holds         bool                   `protobuf:"varint,2,opt,name=holds,proto3" json:"holds,omitempty"`    // the node holds data of the region, though it may have no table yet
 	Starts        uint64                 `protobuf:"varint,3,opt,name=starts,proto3" json:"starts,omitempty"`  // the start number that the region has seen for that folder; 0 unless this node leads shard 0
-	Founded       []byte                 `protobuf:"bytes,4,opt,name=founded,proto3" json:"founded,omitempty"` // the founded.json of a node that holds data; empty from older builds
+	Founded       []byte                 `protobuf:"bytes,4,opt,name=founded,proto3" json:"founded,omitempty"` // the founded.json of a node that holds data
 	Awaits        bool                   `protobuf:"varint,5,opt,name=awaits,proto3" json:"awaits,omitempty"`  // the node is empty and waits for an operator; it sets holds so that nobody founds the region with it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2753,7 +2633,7 @@ type PlacementResponse struct {
 
 func (x *PlacementResponse) Reset() {
 	*x = PlacementResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[39]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2765,7 +2645,7 @@ func (x *PlacementResponse) String() string {
 func (*PlacementResponse) ProtoMessage() {}
 
 func (x *PlacementResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[39]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2778,7 +2658,7 @@ func (x *PlacementResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementResponse.ProtoReflect.Descriptor instead.
 func (*PlacementResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{39}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *PlacementResponse) GetTable() []byte {
@@ -2822,16 +2702,16 @@ type WorkerReport struct {
 	Worker         string                 `protobuf:"bytes,2,opt,name=worker,proto3" json:"worker,omitempty"`      // node id
 	Revision       uint64                 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"` // of the assignment it follows
 	Sources        []*SourceReport        `protobuf:"bytes,4,rep,name=sources,proto3" json:"sources,omitempty"`
-	TellsFunctions bool                   `protobuf:"varint,5,opt,name=tells_functions,json=tellsFunctions,proto3" json:"tells_functions,omitempty"` // older builds don't report their functions, and may have any
+	TellsFunctions bool                   `protobuf:"varint,5,opt,name=tells_functions,json=tellsFunctions,proto3" json:"tells_functions,omitempty"` // otherwise the worker may have any function
 	Functions      []*WorkerFunction      `protobuf:"bytes,6,rep,name=functions,proto3" json:"functions,omitempty"`
-	TakesParts     bool                   `protobuf:"varint,7,opt,name=takes_parts,json=takesParts,proto3" json:"takes_parts,omitempty"` // the worker understands Assignment.more
+	TakesParts     bool                   `protobuf:"varint,7,opt,name=takes_parts,json=takesParts,proto3" json:"takes_parts,omitempty"` // always set: a coordinator of the previous release sends parts only then
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *WorkerReport) Reset() {
 	*x = WorkerReport{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[40]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2843,7 +2723,7 @@ func (x *WorkerReport) String() string {
 func (*WorkerReport) ProtoMessage() {}
 
 func (x *WorkerReport) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[40]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2856,7 +2736,7 @@ func (x *WorkerReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerReport.ProtoReflect.Descriptor instead.
 func (*WorkerReport) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{40}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *WorkerReport) GetDeployment() string {
@@ -2919,7 +2799,7 @@ type WorkerFunction struct {
 
 func (x *WorkerFunction) Reset() {
 	*x = WorkerFunction{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[41]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2931,7 +2811,7 @@ func (x *WorkerFunction) String() string {
 func (*WorkerFunction) ProtoMessage() {}
 
 func (x *WorkerFunction) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[41]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2944,7 +2824,7 @@ func (x *WorkerFunction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerFunction.ProtoReflect.Descriptor instead.
 func (*WorkerFunction) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{41}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *WorkerFunction) GetSignature() string {
@@ -2979,7 +2859,7 @@ type SourceReport struct {
 	Answered      int64                  `protobuf:"varint,14,opt,name=answered,proto3" json:"answered,omitempty"`                   // the offset that its function has reached within a long poll
 	Fails         bool                   `protobuf:"varint,15,opt,name=fails,proto3" json:"fails,omitempty"`                         // waits is an error
 	Sight         *Sight                 `protobuf:"bytes,16,opt,name=sight,proto3" json:"sight,omitempty"`                          // unset until a record could be read
-	StopCause     string                 `protobuf:"bytes,17,opt,name=stop_cause,json=stopCause,proto3" json:"stop_cause,omitempty"` // the log.Cause of stopped; "" from older builds
+	StopCause     string                 `protobuf:"bytes,17,opt,name=stop_cause,json=stopCause,proto3" json:"stop_cause,omitempty"` // the log.Cause of stopped
 	Halt          *v1.Halt               `protobuf:"bytes,18,opt,name=halt,proto3" json:"halt,omitempty"`                            // the record at which it waits for an operator
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2987,7 +2867,7 @@ type SourceReport struct {
 
 func (x *SourceReport) Reset() {
 	*x = SourceReport{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[42]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2999,7 +2879,7 @@ func (x *SourceReport) String() string {
 func (*SourceReport) ProtoMessage() {}
 
 func (x *SourceReport) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[42]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3012,7 +2892,7 @@ func (x *SourceReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceReport.ProtoReflect.Descriptor instead.
 func (*SourceReport) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{42}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *SourceReport) GetGeneration() []byte {
@@ -3153,7 +3033,7 @@ type Sight struct {
 
 func (x *Sight) Reset() {
 	*x = Sight{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[43]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3165,7 +3045,7 @@ func (x *Sight) String() string {
 func (*Sight) ProtoMessage() {}
 
 func (x *Sight) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[43]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3178,7 +3058,7 @@ func (x *Sight) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sight.ProtoReflect.Descriptor instead.
 func (*Sight) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{43}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Sight) GetRecords() uint64 {
@@ -3214,7 +3094,7 @@ type Suspicion struct {
 
 func (x *Suspicion) Reset() {
 	*x = Suspicion{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[44]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3226,7 +3106,7 @@ func (x *Suspicion) String() string {
 func (*Suspicion) ProtoMessage() {}
 
 func (x *Suspicion) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[44]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3239,7 +3119,7 @@ func (x *Suspicion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Suspicion.ProtoReflect.Descriptor instead.
 func (*Suspicion) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{44}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Suspicion) GetWhat() string {
@@ -3275,7 +3155,7 @@ type Assignment struct {
 
 func (x *Assignment) Reset() {
 	*x = Assignment{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[45]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3287,7 +3167,7 @@ func (x *Assignment) String() string {
 func (*Assignment) ProtoMessage() {}
 
 func (x *Assignment) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[45]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3300,7 +3180,7 @@ func (x *Assignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assignment.ProtoReflect.Descriptor instead.
 func (*Assignment) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{45}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Assignment) GetRevision() uint64 {
@@ -3350,7 +3230,7 @@ type JobAssignment struct {
 
 func (x *JobAssignment) Reset() {
 	*x = JobAssignment{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[46]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3362,7 +3242,7 @@ func (x *JobAssignment) String() string {
 func (*JobAssignment) ProtoMessage() {}
 
 func (x *JobAssignment) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[46]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3375,7 +3255,7 @@ func (x *JobAssignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobAssignment.ProtoReflect.Descriptor instead.
 func (*JobAssignment) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{46}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *JobAssignment) GetGeneration() []byte {
@@ -3467,7 +3347,7 @@ type Original struct {
 
 func (x *Original) Reset() {
 	*x = Original{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[47]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3479,7 +3359,7 @@ func (x *Original) String() string {
 func (*Original) ProtoMessage() {}
 
 func (x *Original) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[47]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3492,7 +3372,7 @@ func (x *Original) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Original.ProtoReflect.Descriptor instead.
 func (*Original) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{47}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Original) GetGeneration() []byte {
@@ -3526,7 +3406,7 @@ type PinnedVersion struct {
 
 func (x *PinnedVersion) Reset() {
 	*x = PinnedVersion{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[48]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3538,7 +3418,7 @@ func (x *PinnedVersion) String() string {
 func (*PinnedVersion) ProtoMessage() {}
 
 func (x *PinnedVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[48]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3551,7 +3431,7 @@ func (x *PinnedVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PinnedVersion.ProtoReflect.Descriptor instead.
 func (*PinnedVersion) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{48}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *PinnedVersion) GetName() string {
@@ -3587,7 +3467,7 @@ type AssignedSource struct {
 
 func (x *AssignedSource) Reset() {
 	*x = AssignedSource{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[49]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3599,7 +3479,7 @@ func (x *AssignedSource) String() string {
 func (*AssignedSource) ProtoMessage() {}
 
 func (x *AssignedSource) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[49]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3612,7 +3492,7 @@ func (x *AssignedSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssignedSource.ProtoReflect.Descriptor instead.
 func (*AssignedSource) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{49}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *AssignedSource) GetSource() []byte {
@@ -3705,7 +3585,7 @@ type Upstream struct {
 
 func (x *Upstream) Reset() {
 	*x = Upstream{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[50]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3717,7 +3597,7 @@ func (x *Upstream) String() string {
 func (*Upstream) ProtoMessage() {}
 
 func (x *Upstream) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[50]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3730,7 +3610,7 @@ func (x *Upstream) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Upstream.ProtoReflect.Descriptor instead.
 func (*Upstream) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{50}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Upstream) GetPipe() string {
@@ -3775,7 +3655,7 @@ type UploadRequest struct {
 
 func (x *UploadRequest) Reset() {
 	*x = UploadRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[51]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3787,7 +3667,7 @@ func (x *UploadRequest) String() string {
 func (*UploadRequest) ProtoMessage() {}
 
 func (x *UploadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[51]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3800,7 +3680,7 @@ func (x *UploadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadRequest.ProtoReflect.Descriptor instead.
 func (*UploadRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{51}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *UploadRequest) GetDeployment() string {
@@ -3859,7 +3739,7 @@ type UploadResponse struct {
 
 func (x *UploadResponse) Reset() {
 	*x = UploadResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[52]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3871,7 +3751,7 @@ func (x *UploadResponse) String() string {
 func (*UploadResponse) ProtoMessage() {}
 
 func (x *UploadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[52]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3884,7 +3764,7 @@ func (x *UploadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadResponse.ProtoReflect.Descriptor instead.
 func (*UploadResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{52}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *UploadResponse) GetOutcome() UploadOutcome {
@@ -3939,7 +3819,7 @@ type VouchRequest struct {
 
 func (x *VouchRequest) Reset() {
 	*x = VouchRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[53]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3951,7 +3831,7 @@ func (x *VouchRequest) String() string {
 func (*VouchRequest) ProtoMessage() {}
 
 func (x *VouchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[53]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3964,7 +3844,7 @@ func (x *VouchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VouchRequest.ProtoReflect.Descriptor instead.
 func (*VouchRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{53}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *VouchRequest) GetDeployment() string {
@@ -3990,7 +3870,7 @@ type VouchResponse struct {
 
 func (x *VouchResponse) Reset() {
 	*x = VouchResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[54]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4002,7 +3882,7 @@ func (x *VouchResponse) String() string {
 func (*VouchResponse) ProtoMessage() {}
 
 func (x *VouchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[54]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4015,7 +3895,7 @@ func (x *VouchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VouchResponse.ProtoReflect.Descriptor instead.
 func (*VouchResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{54}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *VouchResponse) GetKnown() bool {
@@ -4025,7 +3905,7 @@ func (x *VouchResponse) GetKnown() bool {
 	return false
 }
 
-// Read is a flush.Demand. A build that knows only its keys takes every other one for a read of all keys.
+// Read is a flush.Demand.
 type UnflushedRequest_Read struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Shard         uint32                 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
@@ -4043,7 +3923,7 @@ type UnflushedRequest_Read struct {
 
 func (x *UnflushedRequest_Read) Reset() {
 	*x = UnflushedRequest_Read{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[55]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4055,7 +3935,7 @@ func (x *UnflushedRequest_Read) String() string {
 func (*UnflushedRequest_Read) ProtoMessage() {}
 
 func (x *UnflushedRequest_Read) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[55]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4068,7 +3948,7 @@ func (x *UnflushedRequest_Read) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnflushedRequest_Read.ProtoReflect.Descriptor instead.
 func (*UnflushedRequest_Read) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{4, 0}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{2, 0}
 }
 
 func (x *UnflushedRequest_Read) GetShard() uint32 {
@@ -4146,7 +4026,7 @@ type UnflushedResponse_Flush struct {
 
 func (x *UnflushedResponse_Flush) Reset() {
 	*x = UnflushedResponse_Flush{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[56]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4158,7 +4038,7 @@ func (x *UnflushedResponse_Flush) String() string {
 func (*UnflushedResponse_Flush) ProtoMessage() {}
 
 func (x *UnflushedResponse_Flush) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[56]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4171,7 +4051,7 @@ func (x *UnflushedResponse_Flush) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnflushedResponse_Flush.ProtoReflect.Descriptor instead.
 func (*UnflushedResponse_Flush) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{5, 0}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{3, 0}
 }
 
 func (x *UnflushedResponse_Flush) GetRead() uint32 {
@@ -4207,7 +4087,7 @@ type CopyResponse_End struct {
 
 func (x *CopyResponse_End) Reset() {
 	*x = CopyResponse_End{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[57]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4219,7 +4099,7 @@ func (x *CopyResponse_End) String() string {
 func (*CopyResponse_End) ProtoMessage() {}
 
 func (x *CopyResponse_End) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[57]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4232,7 +4112,7 @@ func (x *CopyResponse_End) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyResponse_End.ProtoReflect.Descriptor instead.
 func (*CopyResponse_End) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{24, 0}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{22, 0}
 }
 
 func (x *CopyResponse_End) GetFrontier() []byte {
@@ -4269,24 +4149,12 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x05index\x18\x03 \x01(\x04R\x05index\";\n" +
 	"\rChainResponse\x12\x14\n" +
 	"\x05known\x18\x01 \x01(\bR\x05known\x12\x14\n" +
-	"\x05chain\x18\x02 \x01(\fR\x05chain\"\x97\x01\n" +
-	"\vWantRequest\x12\x1e\n" +
-	"\n" +
-	"deployment\x18\x01 \x01(\tR\n" +
-	"deployment\x12\x14\n" +
-	"\x05shard\x18\x02 \x01(\rR\x05shard\x12\x1e\n" +
-	"\n" +
-	"generation\x18\x03 \x01(\fR\n" +
-	"generation\x12\x18\n" +
-	"\asources\x18\x04 \x03(\fR\asources\x12\x18\n" +
-	"\aoffsets\x18\x05 \x03(\x03R\aoffsets\"\x0e\n" +
-	"\fWantResponse\"\xfc\x02\n" +
+	"\x05chain\x18\x02 \x01(\fR\x05chain\"\xe6\x02\n" +
 	"\x10UnflushedRequest\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +
 	"deployment\x12@\n" +
-	"\x05reads\x18\x02 \x03(\v2*.watershed.region.v1.UnflushedRequest.ReadR\x05reads\x12\x1a\n" +
-	"\bfollowed\x18\x03 \x01(\bR\bfollowed\x1a\xe9\x01\n" +
+	"\x05reads\x18\x02 \x03(\v2*.watershed.region.v1.UnflushedRequest.ReadR\x05reads\x1a\xe9\x01\n" +
 	"\x04Read\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x1e\n" +
 	"\n" +
@@ -4299,7 +4167,7 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\n" +
 	"all_shards\x18\a \x01(\bR\tallShards\x12\x16\n" +
 	"\x06follow\x18\b \x01(\bR\x06follow\x12\x16\n" +
-	"\x06remote\x18\t \x01(\bR\x06remote\"\xa8\x01\n" +
+	"\x06remote\x18\t \x01(\bR\x06remoteJ\x04\b\x03\x10\x04\"\xa8\x01\n" +
 	"\x11UnflushedResponse\x12F\n" +
 	"\aflushes\x18\x01 \x03(\v2,.watershed.region.v1.UnflushedResponse.FlushR\aflushes\x1aK\n" +
 	"\x05Flush\x12\x12\n" +
@@ -4669,7 +4537,8 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x13UPLOAD_OUTCOME_DONE\x10\x01\x12\x1a\n" +
 	"\x16UPLOAD_OUTCOME_DEPOSED\x10\x02\x12\x19\n" +
 	"\x15UPLOAD_OUTCOME_BEHIND\x10\x03\x12\x19\n" +
-	"\x15UPLOAD_OUTCOME_FAILED\x10\x042\x80\v\n" +
+	"\x15UPLOAD_OUTCOME_FAILED\x10\x042\xb3\n" +
+	"\n" +
 	"\fShardService\x12Q\n" +
 	"\x06Points\x12\".watershed.region.v1.PointsRequest\x1a#.watershed.region.v1.PointsResponse\x12T\n" +
 	"\aAdvance\x12#.watershed.region.v1.AdvanceRequest\x1a$.watershed.region.v1.AdvanceResponse\x12T\n" +
@@ -4682,8 +4551,7 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\aOldRows\x12#.watershed.region.v1.OldRowsRequest\x1a$.watershed.region.v1.OldRowsResponse\x12M\n" +
 	"\x04Copy\x12 .watershed.region.v1.CopyRequest\x1a!.watershed.region.v1.CopyResponse0\x01\x12T\n" +
 	"\aObserve\x12#.watershed.region.v1.ObserveRequest\x1a$.watershed.region.v1.ObserveResponse\x12N\n" +
-	"\x05Alter\x12!.watershed.region.v1.AlterRequest\x1a\".watershed.region.v1.AlterResponse\x12K\n" +
-	"\x04Want\x12 .watershed.region.v1.WantRequest\x1a!.watershed.region.v1.WantResponse\x12^\n" +
+	"\x05Alter\x12!.watershed.region.v1.AlterRequest\x1a\".watershed.region.v1.AlterResponse\x12^\n" +
 	"\tUnflushed\x12%.watershed.region.v1.UnflushedRequest\x1a&.watershed.region.v1.UnflushedResponse(\x010\x01\x12Z\n" +
 	"\tPlacement\x12%.watershed.region.v1.PlacementRequest\x1a&.watershed.region.v1.PlacementResponse\x12l\n" +
 	"\x0fCancelStatement\x12+.watershed.region.v1.CancelStatementRequest\x1a,.watershed.region.v1.CancelStatementResponse2d\n" +
@@ -4706,155 +4574,151 @@ func file_watershed_region_v1_region_proto_rawDescGZIP() []byte {
 }
 
 var file_watershed_region_v1_region_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_watershed_region_v1_region_proto_msgTypes = make([]protoimpl.MessageInfo, 58)
+var file_watershed_region_v1_region_proto_msgTypes = make([]protoimpl.MessageInfo, 56)
 var file_watershed_region_v1_region_proto_goTypes = []any{
 	(Outcome)(0),                    // 0: watershed.region.v1.Outcome
 	(UploadOutcome)(0),              // 1: watershed.region.v1.UploadOutcome
 	(*ChainRequest)(nil),            // 2: watershed.region.v1.ChainRequest
 	(*ChainResponse)(nil),           // 3: watershed.region.v1.ChainResponse
-	(*WantRequest)(nil),             // 4: watershed.region.v1.WantRequest
-	(*WantResponse)(nil),            // 5: watershed.region.v1.WantResponse
-	(*UnflushedRequest)(nil),        // 6: watershed.region.v1.UnflushedRequest
-	(*UnflushedResponse)(nil),       // 7: watershed.region.v1.UnflushedResponse
-	(*PointsRequest)(nil),           // 8: watershed.region.v1.PointsRequest
-	(*PointsResponse)(nil),          // 9: watershed.region.v1.PointsResponse
-	(*AdvanceRequest)(nil),          // 10: watershed.region.v1.AdvanceRequest
-	(*AdvanceResponse)(nil),         // 11: watershed.region.v1.AdvanceResponse
-	(*ProposeRequest)(nil),          // 12: watershed.region.v1.ProposeRequest
-	(*ProposeResponse)(nil),         // 13: watershed.region.v1.ProposeResponse
-	(*ProposeManyRequest)(nil),      // 14: watershed.region.v1.ProposeManyRequest
-	(*Proposal)(nil),                // 15: watershed.region.v1.Proposal
-	(*ProposeManyResponse)(nil),     // 16: watershed.region.v1.ProposeManyResponse
-	(*ProposalAnswer)(nil),          // 17: watershed.region.v1.ProposalAnswer
-	(*Result)(nil),                  // 18: watershed.region.v1.Result
-	(*ReadRequest)(nil),             // 19: watershed.region.v1.ReadRequest
-	(*ReadResponse)(nil),            // 20: watershed.region.v1.ReadResponse
-	(*ReadTableRequest)(nil),        // 21: watershed.region.v1.ReadTableRequest
-	(*ReadTableResponse)(nil),       // 22: watershed.region.v1.ReadTableResponse
-	(*OldRowsRequest)(nil),          // 23: watershed.region.v1.OldRowsRequest
-	(*OldRowsResponse)(nil),         // 24: watershed.region.v1.OldRowsResponse
-	(*CopyRequest)(nil),             // 25: watershed.region.v1.CopyRequest
-	(*CopyResponse)(nil),            // 26: watershed.region.v1.CopyResponse
-	(*CopyStatus)(nil),              // 27: watershed.region.v1.CopyStatus
-	(*StandRequest)(nil),            // 28: watershed.region.v1.StandRequest
-	(*StandResponse)(nil),           // 29: watershed.region.v1.StandResponse
-	(*RejectedRows)(nil),            // 30: watershed.region.v1.RejectedRows
-	(*LeftOutRows)(nil),             // 31: watershed.region.v1.LeftOutRows
-	(*ObserveRequest)(nil),          // 32: watershed.region.v1.ObserveRequest
-	(*ObserveResponse)(nil),         // 33: watershed.region.v1.ObserveResponse
-	(*GroupView)(nil),               // 34: watershed.region.v1.GroupView
-	(*Seat)(nil),                    // 35: watershed.region.v1.Seat
-	(*CancelStatementRequest)(nil),  // 36: watershed.region.v1.CancelStatementRequest
-	(*CancelStatementResponse)(nil), // 37: watershed.region.v1.CancelStatementResponse
-	(*AlterRequest)(nil),            // 38: watershed.region.v1.AlterRequest
-	(*AlterResponse)(nil),           // 39: watershed.region.v1.AlterResponse
-	(*PlacementRequest)(nil),        // 40: watershed.region.v1.PlacementRequest
-	(*PlacementResponse)(nil),       // 41: watershed.region.v1.PlacementResponse
-	(*WorkerReport)(nil),            // 42: watershed.region.v1.WorkerReport
-	(*WorkerFunction)(nil),          // 43: watershed.region.v1.WorkerFunction
-	(*SourceReport)(nil),            // 44: watershed.region.v1.SourceReport
-	(*Sight)(nil),                   // 45: watershed.region.v1.Sight
-	(*Suspicion)(nil),               // 46: watershed.region.v1.Suspicion
-	(*Assignment)(nil),              // 47: watershed.region.v1.Assignment
-	(*JobAssignment)(nil),           // 48: watershed.region.v1.JobAssignment
-	(*Original)(nil),                // 49: watershed.region.v1.Original
-	(*PinnedVersion)(nil),           // 50: watershed.region.v1.PinnedVersion
-	(*AssignedSource)(nil),          // 51: watershed.region.v1.AssignedSource
-	(*Upstream)(nil),                // 52: watershed.region.v1.Upstream
-	(*UploadRequest)(nil),           // 53: watershed.region.v1.UploadRequest
-	(*UploadResponse)(nil),          // 54: watershed.region.v1.UploadResponse
-	(*VouchRequest)(nil),            // 55: watershed.region.v1.VouchRequest
-	(*VouchResponse)(nil),           // 56: watershed.region.v1.VouchResponse
-	(*UnflushedRequest_Read)(nil),   // 57: watershed.region.v1.UnflushedRequest.Read
-	(*UnflushedResponse_Flush)(nil), // 58: watershed.region.v1.UnflushedResponse.Flush
-	(*CopyResponse_End)(nil),        // 59: watershed.region.v1.CopyResponse.End
-	(*v1.ScanRequest)(nil),          // 60: watershed.v1.ScanRequest
-	(*v1.ShardState)(nil),           // 61: watershed.v1.ShardState
-	(*v1.TableValue)(nil),           // 62: watershed.v1.TableValue
-	(*v1.GetValueResponse)(nil),     // 63: watershed.v1.GetValueResponse
-	(*v11.RepairOrder)(nil),         // 64: watershed.peer.v1.RepairOrder
-	(*v1.Stall)(nil),                // 65: watershed.v1.Stall
-	(*v11.Extent)(nil),              // 66: watershed.peer.v1.Extent
-	(*v1.SinkRepair)(nil),           // 67: watershed.v1.SinkRepair
-	(*v1.LeftOut)(nil),              // 68: watershed.v1.LeftOut
-	(*v1.Halt)(nil),                 // 69: watershed.v1.Halt
+	(*UnflushedRequest)(nil),        // 4: watershed.region.v1.UnflushedRequest
+	(*UnflushedResponse)(nil),       // 5: watershed.region.v1.UnflushedResponse
+	(*PointsRequest)(nil),           // 6: watershed.region.v1.PointsRequest
+	(*PointsResponse)(nil),          // 7: watershed.region.v1.PointsResponse
+	(*AdvanceRequest)(nil),          // 8: watershed.region.v1.AdvanceRequest
+	(*AdvanceResponse)(nil),         // 9: watershed.region.v1.AdvanceResponse
+	(*ProposeRequest)(nil),          // 10: watershed.region.v1.ProposeRequest
+	(*ProposeResponse)(nil),         // 11: watershed.region.v1.ProposeResponse
+	(*ProposeManyRequest)(nil),      // 12: watershed.region.v1.ProposeManyRequest
+	(*Proposal)(nil),                // 13: watershed.region.v1.Proposal
+	(*ProposeManyResponse)(nil),     // 14: watershed.region.v1.ProposeManyResponse
+	(*ProposalAnswer)(nil),          // 15: watershed.region.v1.ProposalAnswer
+	(*Result)(nil),                  // 16: watershed.region.v1.Result
+	(*ReadRequest)(nil),             // 17: watershed.region.v1.ReadRequest
+	(*ReadResponse)(nil),            // 18: watershed.region.v1.ReadResponse
+	(*ReadTableRequest)(nil),        // 19: watershed.region.v1.ReadTableRequest
+	(*ReadTableResponse)(nil),       // 20: watershed.region.v1.ReadTableResponse
+	(*OldRowsRequest)(nil),          // 21: watershed.region.v1.OldRowsRequest
+	(*OldRowsResponse)(nil),         // 22: watershed.region.v1.OldRowsResponse
+	(*CopyRequest)(nil),             // 23: watershed.region.v1.CopyRequest
+	(*CopyResponse)(nil),            // 24: watershed.region.v1.CopyResponse
+	(*CopyStatus)(nil),              // 25: watershed.region.v1.CopyStatus
+	(*StandRequest)(nil),            // 26: watershed.region.v1.StandRequest
+	(*StandResponse)(nil),           // 27: watershed.region.v1.StandResponse
+	(*RejectedRows)(nil),            // 28: watershed.region.v1.RejectedRows
+	(*LeftOutRows)(nil),             // 29: watershed.region.v1.LeftOutRows
+	(*ObserveRequest)(nil),          // 30: watershed.region.v1.ObserveRequest
+	(*ObserveResponse)(nil),         // 31: watershed.region.v1.ObserveResponse
+	(*GroupView)(nil),               // 32: watershed.region.v1.GroupView
+	(*Seat)(nil),                    // 33: watershed.region.v1.Seat
+	(*CancelStatementRequest)(nil),  // 34: watershed.region.v1.CancelStatementRequest
+	(*CancelStatementResponse)(nil), // 35: watershed.region.v1.CancelStatementResponse
+	(*AlterRequest)(nil),            // 36: watershed.region.v1.AlterRequest
+	(*AlterResponse)(nil),           // 37: watershed.region.v1.AlterResponse
+	(*PlacementRequest)(nil),        // 38: watershed.region.v1.PlacementRequest
+	(*PlacementResponse)(nil),       // 39: watershed.region.v1.PlacementResponse
+	(*WorkerReport)(nil),            // 40: watershed.region.v1.WorkerReport
+	(*WorkerFunction)(nil),          // 41: watershed.region.v1.WorkerFunction
+	(*SourceReport)(nil),            // 42: watershed.region.v1.SourceReport
+	(*Sight)(nil),                   // 43: watershed.region.v1.Sight
+	(*Suspicion)(nil),               // 44: watershed.region.v1.Suspicion
+	(*Assignment)(nil),              // 45: watershed.region.v1.Assignment
+	(*JobAssignment)(nil),           // 46: watershed.region.v1.JobAssignment
+	(*Original)(nil),                // 47: watershed.region.v1.Original
+	(*PinnedVersion)(nil),           // 48: watershed.region.v1.PinnedVersion
+	(*AssignedSource)(nil),          // 49: watershed.region.v1.AssignedSource
+	(*Upstream)(nil),                // 50: watershed.region.v1.Upstream
+	(*UploadRequest)(nil),           // 51: watershed.region.v1.UploadRequest
+	(*UploadResponse)(nil),          // 52: watershed.region.v1.UploadResponse
+	(*VouchRequest)(nil),            // 53: watershed.region.v1.VouchRequest
+	(*VouchResponse)(nil),           // 54: watershed.region.v1.VouchResponse
+	(*UnflushedRequest_Read)(nil),   // 55: watershed.region.v1.UnflushedRequest.Read
+	(*UnflushedResponse_Flush)(nil), // 56: watershed.region.v1.UnflushedResponse.Flush
+	(*CopyResponse_End)(nil),        // 57: watershed.region.v1.CopyResponse.End
+	(*v1.ScanRequest)(nil),          // 58: watershed.v1.ScanRequest
+	(*v1.ShardState)(nil),           // 59: watershed.v1.ShardState
+	(*v1.TableValue)(nil),           // 60: watershed.v1.TableValue
+	(*v1.GetValueResponse)(nil),     // 61: watershed.v1.GetValueResponse
+	(*v11.RepairOrder)(nil),         // 62: watershed.peer.v1.RepairOrder
+	(*v1.Stall)(nil),                // 63: watershed.v1.Stall
+	(*v11.Extent)(nil),              // 64: watershed.peer.v1.Extent
+	(*v1.SinkRepair)(nil),           // 65: watershed.v1.SinkRepair
+	(*v1.LeftOut)(nil),              // 66: watershed.v1.LeftOut
+	(*v1.Halt)(nil),                 // 67: watershed.v1.Halt
 }
 var file_watershed_region_v1_region_proto_depIdxs = []int32{
-	57, // 0: watershed.region.v1.UnflushedRequest.reads:type_name -> watershed.region.v1.UnflushedRequest.Read
-	58, // 1: watershed.region.v1.UnflushedResponse.flushes:type_name -> watershed.region.v1.UnflushedResponse.Flush
+	55, // 0: watershed.region.v1.UnflushedRequest.reads:type_name -> watershed.region.v1.UnflushedRequest.Read
+	56, // 1: watershed.region.v1.UnflushedResponse.flushes:type_name -> watershed.region.v1.UnflushedResponse.Flush
 	0,  // 2: watershed.region.v1.AdvanceResponse.outcome:type_name -> watershed.region.v1.Outcome
-	18, // 3: watershed.region.v1.ProposeResponse.result:type_name -> watershed.region.v1.Result
-	15, // 4: watershed.region.v1.ProposeManyRequest.proposals:type_name -> watershed.region.v1.Proposal
-	17, // 5: watershed.region.v1.ProposeManyResponse.answers:type_name -> watershed.region.v1.ProposalAnswer
-	18, // 6: watershed.region.v1.ProposalAnswer.result:type_name -> watershed.region.v1.Result
-	18, // 7: watershed.region.v1.Result.each:type_name -> watershed.region.v1.Result
-	60, // 8: watershed.region.v1.ReadRequest.scan:type_name -> watershed.v1.ScanRequest
-	61, // 9: watershed.region.v1.ReadResponse.state:type_name -> watershed.v1.ShardState
-	62, // 10: watershed.region.v1.ReadTableResponse.values:type_name -> watershed.v1.TableValue
-	63, // 11: watershed.region.v1.ReadTableResponse.answer:type_name -> watershed.v1.GetValueResponse
-	59, // 12: watershed.region.v1.CopyResponse.end:type_name -> watershed.region.v1.CopyResponse.End
-	64, // 13: watershed.region.v1.StandRequest.order:type_name -> watershed.peer.v1.RepairOrder
-	61, // 14: watershed.region.v1.StandResponse.state:type_name -> watershed.v1.ShardState
-	65, // 15: watershed.region.v1.StandResponse.stalls:type_name -> watershed.v1.Stall
-	66, // 16: watershed.region.v1.StandResponse.extent:type_name -> watershed.peer.v1.Extent
-	31, // 17: watershed.region.v1.StandResponse.left_out:type_name -> watershed.region.v1.LeftOutRows
-	27, // 18: watershed.region.v1.StandResponse.copy:type_name -> watershed.region.v1.CopyStatus
-	67, // 19: watershed.region.v1.StandResponse.repairs:type_name -> watershed.v1.SinkRepair
-	30, // 20: watershed.region.v1.StandResponse.rejected:type_name -> watershed.region.v1.RejectedRows
-	34, // 21: watershed.region.v1.ObserveResponse.groups:type_name -> watershed.region.v1.GroupView
-	35, // 22: watershed.region.v1.GroupView.seats:type_name -> watershed.region.v1.Seat
-	44, // 23: watershed.region.v1.WorkerReport.sources:type_name -> watershed.region.v1.SourceReport
-	43, // 24: watershed.region.v1.WorkerReport.functions:type_name -> watershed.region.v1.WorkerFunction
-	68, // 25: watershed.region.v1.SourceReport.left_out:type_name -> watershed.v1.LeftOut
-	45, // 26: watershed.region.v1.SourceReport.sight:type_name -> watershed.region.v1.Sight
-	69, // 27: watershed.region.v1.SourceReport.halt:type_name -> watershed.v1.Halt
-	46, // 28: watershed.region.v1.Sight.suspicions:type_name -> watershed.region.v1.Suspicion
-	48, // 29: watershed.region.v1.Assignment.jobs:type_name -> watershed.region.v1.JobAssignment
-	51, // 30: watershed.region.v1.JobAssignment.sources:type_name -> watershed.region.v1.AssignedSource
-	50, // 31: watershed.region.v1.JobAssignment.pinned:type_name -> watershed.region.v1.PinnedVersion
-	49, // 32: watershed.region.v1.JobAssignment.original:type_name -> watershed.region.v1.Original
-	52, // 33: watershed.region.v1.AssignedSource.upstream:type_name -> watershed.region.v1.Upstream
+	16, // 3: watershed.region.v1.ProposeResponse.result:type_name -> watershed.region.v1.Result
+	13, // 4: watershed.region.v1.ProposeManyRequest.proposals:type_name -> watershed.region.v1.Proposal
+	15, // 5: watershed.region.v1.ProposeManyResponse.answers:type_name -> watershed.region.v1.ProposalAnswer
+	16, // 6: watershed.region.v1.ProposalAnswer.result:type_name -> watershed.region.v1.Result
+	16, // 7: watershed.region.v1.Result.each:type_name -> watershed.region.v1.Result
+	58, // 8: watershed.region.v1.ReadRequest.scan:type_name -> watershed.v1.ScanRequest
+	59, // 9: watershed.region.v1.ReadResponse.state:type_name -> watershed.v1.ShardState
+	60, // 10: watershed.region.v1.ReadTableResponse.values:type_name -> watershed.v1.TableValue
+	61, // 11: watershed.region.v1.ReadTableResponse.answer:type_name -> watershed.v1.GetValueResponse
+	57, // 12: watershed.region.v1.CopyResponse.end:type_name -> watershed.region.v1.CopyResponse.End
+	62, // 13: watershed.region.v1.StandRequest.order:type_name -> watershed.peer.v1.RepairOrder
+	59, // 14: watershed.region.v1.StandResponse.state:type_name -> watershed.v1.ShardState
+	63, // 15: watershed.region.v1.StandResponse.stalls:type_name -> watershed.v1.Stall
+	64, // 16: watershed.region.v1.StandResponse.extent:type_name -> watershed.peer.v1.Extent
+	29, // 17: watershed.region.v1.StandResponse.left_out:type_name -> watershed.region.v1.LeftOutRows
+	25, // 18: watershed.region.v1.StandResponse.copy:type_name -> watershed.region.v1.CopyStatus
+	65, // 19: watershed.region.v1.StandResponse.repairs:type_name -> watershed.v1.SinkRepair
+	28, // 20: watershed.region.v1.StandResponse.rejected:type_name -> watershed.region.v1.RejectedRows
+	32, // 21: watershed.region.v1.ObserveResponse.groups:type_name -> watershed.region.v1.GroupView
+	33, // 22: watershed.region.v1.GroupView.seats:type_name -> watershed.region.v1.Seat
+	42, // 23: watershed.region.v1.WorkerReport.sources:type_name -> watershed.region.v1.SourceReport
+	41, // 24: watershed.region.v1.WorkerReport.functions:type_name -> watershed.region.v1.WorkerFunction
+	66, // 25: watershed.region.v1.SourceReport.left_out:type_name -> watershed.v1.LeftOut
+	43, // 26: watershed.region.v1.SourceReport.sight:type_name -> watershed.region.v1.Sight
+	67, // 27: watershed.region.v1.SourceReport.halt:type_name -> watershed.v1.Halt
+	44, // 28: watershed.region.v1.Sight.suspicions:type_name -> watershed.region.v1.Suspicion
+	46, // 29: watershed.region.v1.Assignment.jobs:type_name -> watershed.region.v1.JobAssignment
+	49, // 30: watershed.region.v1.JobAssignment.sources:type_name -> watershed.region.v1.AssignedSource
+	48, // 31: watershed.region.v1.JobAssignment.pinned:type_name -> watershed.region.v1.PinnedVersion
+	47, // 32: watershed.region.v1.JobAssignment.original:type_name -> watershed.region.v1.Original
+	50, // 33: watershed.region.v1.AssignedSource.upstream:type_name -> watershed.region.v1.Upstream
 	1,  // 34: watershed.region.v1.UploadResponse.outcome:type_name -> watershed.region.v1.UploadOutcome
-	8,  // 35: watershed.region.v1.ShardService.Points:input_type -> watershed.region.v1.PointsRequest
-	10, // 36: watershed.region.v1.ShardService.Advance:input_type -> watershed.region.v1.AdvanceRequest
-	12, // 37: watershed.region.v1.ShardService.Propose:input_type -> watershed.region.v1.ProposeRequest
-	14, // 38: watershed.region.v1.ShardService.ProposeMany:input_type -> watershed.region.v1.ProposeManyRequest
-	19, // 39: watershed.region.v1.ShardService.Read:input_type -> watershed.region.v1.ReadRequest
-	21, // 40: watershed.region.v1.ShardService.ReadTable:input_type -> watershed.region.v1.ReadTableRequest
+	6,  // 35: watershed.region.v1.ShardService.Points:input_type -> watershed.region.v1.PointsRequest
+	8,  // 36: watershed.region.v1.ShardService.Advance:input_type -> watershed.region.v1.AdvanceRequest
+	10, // 37: watershed.region.v1.ShardService.Propose:input_type -> watershed.region.v1.ProposeRequest
+	12, // 38: watershed.region.v1.ShardService.ProposeMany:input_type -> watershed.region.v1.ProposeManyRequest
+	17, // 39: watershed.region.v1.ShardService.Read:input_type -> watershed.region.v1.ReadRequest
+	19, // 40: watershed.region.v1.ShardService.ReadTable:input_type -> watershed.region.v1.ReadTableRequest
 	2,  // 41: watershed.region.v1.ShardService.Chain:input_type -> watershed.region.v1.ChainRequest
-	28, // 42: watershed.region.v1.ShardService.Stand:input_type -> watershed.region.v1.StandRequest
-	23, // 43: watershed.region.v1.ShardService.OldRows:input_type -> watershed.region.v1.OldRowsRequest
-	25, // 44: watershed.region.v1.ShardService.Copy:input_type -> watershed.region.v1.CopyRequest
-	32, // 45: watershed.region.v1.ShardService.Observe:input_type -> watershed.region.v1.ObserveRequest
-	38, // 46: watershed.region.v1.ShardService.Alter:input_type -> watershed.region.v1.AlterRequest
-	4,  // 47: watershed.region.v1.ShardService.Want:input_type -> watershed.region.v1.WantRequest
-	6,  // 48: watershed.region.v1.ShardService.Unflushed:input_type -> watershed.region.v1.UnflushedRequest
-	40, // 49: watershed.region.v1.ShardService.Placement:input_type -> watershed.region.v1.PlacementRequest
-	36, // 50: watershed.region.v1.ShardService.CancelStatement:input_type -> watershed.region.v1.CancelStatementRequest
-	42, // 51: watershed.region.v1.CoordinatorService.Work:input_type -> watershed.region.v1.WorkerReport
-	53, // 52: watershed.region.v1.CheckpointService.Upload:input_type -> watershed.region.v1.UploadRequest
-	55, // 53: watershed.region.v1.CheckpointService.Vouch:input_type -> watershed.region.v1.VouchRequest
-	9,  // 54: watershed.region.v1.ShardService.Points:output_type -> watershed.region.v1.PointsResponse
-	11, // 55: watershed.region.v1.ShardService.Advance:output_type -> watershed.region.v1.AdvanceResponse
-	13, // 56: watershed.region.v1.ShardService.Propose:output_type -> watershed.region.v1.ProposeResponse
-	16, // 57: watershed.region.v1.ShardService.ProposeMany:output_type -> watershed.region.v1.ProposeManyResponse
-	20, // 58: watershed.region.v1.ShardService.Read:output_type -> watershed.region.v1.ReadResponse
-	22, // 59: watershed.region.v1.ShardService.ReadTable:output_type -> watershed.region.v1.ReadTableResponse
-	3,  // 60: watershed.region.v1.ShardService.Chain:output_type -> watershed.region.v1.ChainResponse
-	29, // 61: watershed.region.v1.ShardService.Stand:output_type -> watershed.region.v1.StandResponse
-	24, // 62: watershed.region.v1.ShardService.OldRows:output_type -> watershed.region.v1.OldRowsResponse
-	26, // 63: watershed.region.v1.ShardService.Copy:output_type -> watershed.region.v1.CopyResponse
-	33, // 64: watershed.region.v1.ShardService.Observe:output_type -> watershed.region.v1.ObserveResponse
-	39, // 65: watershed.region.v1.ShardService.Alter:output_type -> watershed.region.v1.AlterResponse
-	5,  // 66: watershed.region.v1.ShardService.Want:output_type -> watershed.region.v1.WantResponse
-	7,  // 67: watershed.region.v1.ShardService.Unflushed:output_type -> watershed.region.v1.UnflushedResponse
-	41, // 68: watershed.region.v1.ShardService.Placement:output_type -> watershed.region.v1.PlacementResponse
-	37, // 69: watershed.region.v1.ShardService.CancelStatement:output_type -> watershed.region.v1.CancelStatementResponse
-	47, // 70: watershed.region.v1.CoordinatorService.Work:output_type -> watershed.region.v1.Assignment
-	54, // 71: watershed.region.v1.CheckpointService.Upload:output_type -> watershed.region.v1.UploadResponse
-	56, // 72: watershed.region.v1.CheckpointService.Vouch:output_type -> watershed.region.v1.VouchResponse
-	54, // [54:73] is the sub-list for method output_type
-	35, // [35:54] is the sub-list for method input_type
+	26, // 42: watershed.region.v1.ShardService.Stand:input_type -> watershed.region.v1.StandRequest
+	21, // 43: watershed.region.v1.ShardService.OldRows:input_type -> watershed.region.v1.OldRowsRequest
+	23, // 44: watershed.region.v1.ShardService.Copy:input_type -> watershed.region.v1.CopyRequest
+	30, // 45: watershed.region.v1.ShardService.Observe:input_type -> watershed.region.v1.ObserveRequest
+	36, // 46: watershed.region.v1.ShardService.Alter:input_type -> watershed.region.v1.AlterRequest
+	4,  // 47: watershed.region.v1.ShardService.Unflushed:input_type -> watershed.region.v1.UnflushedRequest
+	38, // 48: watershed.region.v1.ShardService.Placement:input_type -> watershed.region.v1.PlacementRequest
+	34, // 49: watershed.region.v1.ShardService.CancelStatement:input_type -> watershed.region.v1.CancelStatementRequest
+	40, // 50: watershed.region.v1.CoordinatorService.Work:input_type -> watershed.region.v1.WorkerReport
+	51, // 51: watershed.region.v1.CheckpointService.Upload:input_type -> watershed.region.v1.UploadRequest
+	53, // 52: watershed.region.v1.CheckpointService.Vouch:input_type -> watershed.region.v1.VouchRequest
+	7,  // 53: watershed.region.v1.ShardService.Points:output_type -> watershed.region.v1.PointsResponse
+	9,  // 54: watershed.region.v1.ShardService.Advance:output_type -> watershed.region.v1.AdvanceResponse
+	11, // 55: watershed.region.v1.ShardService.Propose:output_type -> watershed.region.v1.ProposeResponse
+	14, // 56: watershed.region.v1.ShardService.ProposeMany:output_type -> watershed.region.v1.ProposeManyResponse
+	18, // 57: watershed.region.v1.ShardService.Read:output_type -> watershed.region.v1.ReadResponse
+	20, // 58: watershed.region.v1.ShardService.ReadTable:output_type -> watershed.region.v1.ReadTableResponse
+	3,  // 59: watershed.region.v1.ShardService.Chain:output_type -> watershed.region.v1.ChainResponse
+	27, // 60: watershed.region.v1.ShardService.Stand:output_type -> watershed.region.v1.StandResponse
+	22, // 61: watershed.region.v1.ShardService.OldRows:output_type -> watershed.region.v1.OldRowsResponse
+	24, // 62: watershed.region.v1.ShardService.Copy:output_type -> watershed.region.v1.CopyResponse
+	31, // 63: watershed.region.v1.ShardService.Observe:output_type -> watershed.region.v1.ObserveResponse
+	37, // 64: watershed.region.v1.ShardService.Alter:output_type -> watershed.region.v1.AlterResponse
+	5,  // 65: watershed.region.v1.ShardService.Unflushed:output_type -> watershed.region.v1.UnflushedResponse
+	39, // 66: watershed.region.v1.ShardService.Placement:output_type -> watershed.region.v1.PlacementResponse
+	35, // 67: watershed.region.v1.ShardService.CancelStatement:output_type -> watershed.region.v1.CancelStatementResponse
+	45, // 68: watershed.region.v1.CoordinatorService.Work:output_type -> watershed.region.v1.Assignment
+	52, // 69: watershed.region.v1.CheckpointService.Upload:output_type -> watershed.region.v1.UploadResponse
+	54, // 70: watershed.region.v1.CheckpointService.Vouch:output_type -> watershed.region.v1.VouchResponse
+	53, // [53:71] is the sub-list for method output_type
+	35, // [35:53] is the sub-list for method input_type
 	35, // [35:35] is the sub-list for extension type_name
 	35, // [35:35] is the sub-list for extension extendee
 	0,  // [0:35] is the sub-list for field type_name
@@ -4865,18 +4729,18 @@ func file_watershed_region_v1_region_proto_init() {
 	if File_watershed_region_v1_region_proto != nil {
 		return
 	}
-	file_watershed_region_v1_region_proto_msgTypes[7].OneofWrappers = []any{}
-	file_watershed_region_v1_region_proto_msgTypes[19].OneofWrappers = []any{}
-	file_watershed_region_v1_region_proto_msgTypes[42].OneofWrappers = []any{}
-	file_watershed_region_v1_region_proto_msgTypes[46].OneofWrappers = []any{}
-	file_watershed_region_v1_region_proto_msgTypes[49].OneofWrappers = []any{}
+	file_watershed_region_v1_region_proto_msgTypes[5].OneofWrappers = []any{}
+	file_watershed_region_v1_region_proto_msgTypes[17].OneofWrappers = []any{}
+	file_watershed_region_v1_region_proto_msgTypes[40].OneofWrappers = []any{}
+	file_watershed_region_v1_region_proto_msgTypes[44].OneofWrappers = []any{}
+	file_watershed_region_v1_region_proto_msgTypes[47].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_region_v1_region_proto_rawDesc), len(file_watershed_region_v1_region_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   58,
+			NumMessages:   56,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

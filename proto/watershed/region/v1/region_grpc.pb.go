@@ -33,7 +33,6 @@ const (
 	ShardService_Copy_FullMethodName            = "/watershed.region.v1.ShardService/Copy"
 	ShardService_Observe_FullMethodName         = "/watershed.region.v1.ShardService/Observe"
 	ShardService_Alter_FullMethodName           = "/watershed.region.v1.ShardService/Alter"
-	ShardService_Want_FullMethodName            = "/watershed.region.v1.ShardService/Want"
 	ShardService_Unflushed_FullMethodName       = "/watershed.region.v1.ShardService/Unflushed"
 	ShardService_Placement_FullMethodName       = "/watershed.region.v1.ShardService/Placement"
 	ShardService_CancelStatement_FullMethodName = "/watershed.region.v1.ShardService/CancelStatement"
@@ -73,8 +72,6 @@ type ShardServiceClient interface {
 	Observe(ctx context.Context, in *ObserveRequest, opts ...grpc.CallOption) (*ObserveResponse, error)
 	// Alter makes one change to a group's membership, or transfers its leadership. Only the leader can.
 	Alter(ctx context.Context, in *AlterRequest, opts ...grpc.CallOption) (*AlterResponse, error)
-	// Want is how builds before Unflushed.Read.sources name records that a caller waits for. Any node answers.
-	Want(ctx context.Context, in *WantRequest, opts ...grpc.CallOption) (*WantResponse, error)
 	// Unflushed tells a node's worker who waits for records that it has not flushed yet. Each request has one response.
 	Unflushed(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[UnflushedRequest, UnflushedResponse], error)
 	// Placement returns the region's placement table as the node has it.
@@ -232,16 +229,6 @@ func (c *shardServiceClient) Alter(ctx context.Context, in *AlterRequest, opts .
 	return out, nil
 }
 
-func (c *shardServiceClient) Want(ctx context.Context, in *WantRequest, opts ...grpc.CallOption) (*WantResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(WantResponse)
-	err := c.cc.Invoke(ctx, ShardService_Want_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
 func (c *shardServiceClient) Unflushed(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[UnflushedRequest, UnflushedResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	stream, err := c.cc.NewStream(ctx, &ShardService_ServiceDesc.Streams[3], ShardService_Unflushed_FullMethodName, cOpts...)
@@ -309,8 +296,6 @@ type ShardServiceServer interface {
 	Observe(context.Context, *ObserveRequest) (*ObserveResponse, error)
 	// Alter makes one change to a group's membership, or transfers its leadership. Only the leader can.
 	Alter(context.Context, *AlterRequest) (*AlterResponse, error)
-	// Want is how builds before Unflushed.Read.sources name records that a caller waits for. Any node answers.
-	Want(context.Context, *WantRequest) (*WantResponse, error)
 	// Unflushed tells a node's worker who waits for records that it has not flushed yet. Each request has one response.
 	Unflushed(grpc.BidiStreamingServer[UnflushedRequest, UnflushedResponse]) error
 	// Placement returns the region's placement table as the node has it.
@@ -362,9 +347,6 @@ func (UnimplementedShardServiceServer) Observe(context.Context, *ObserveRequest)
 }
 func (UnimplementedShardServiceServer) Alter(context.Context, *AlterRequest) (*AlterResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Alter not implemented")
-}
-func (UnimplementedShardServiceServer) Want(context.Context, *WantRequest) (*WantResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method Want not implemented")
 }
 func (UnimplementedShardServiceServer) Unflushed(grpc.BidiStreamingServer[UnflushedRequest, UnflushedResponse]) error {
 	return status.Error(codes.Unimplemented, "method Unflushed not implemented")
@@ -587,24 +569,6 @@ func _ShardService_Alter_Handler(srv interface{}, ctx context.Context, dec func(
 	return interceptor(ctx, in, info, handler)
 }
 
-func _ShardService_Want_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(WantRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(ShardServiceServer).Want(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: ShardService_Want_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(ShardServiceServer).Want(ctx, req.(*WantRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
 func _ShardService_Unflushed_Handler(srv interface{}, stream grpc.ServerStream) error {
 	return srv.(ShardServiceServer).Unflushed(&grpc.GenericServerStream[UnflushedRequest, UnflushedResponse]{ServerStream: stream})
 }
@@ -690,10 +654,6 @@ var ShardService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Alter",
 			Handler:    _ShardService_Alter_Handler,
-		},
-		{
-			MethodName: "Want",
-			Handler:    _ShardService_Want_Handler,
 		},
 		{
 			MethodName: "Placement",

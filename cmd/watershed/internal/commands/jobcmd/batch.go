@@ -79,8 +79,6 @@ func (b batch) check(ctx context.Context, c *client.Client, replayed map[*sqljob
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("validate %s: %w", b.name(), err)
-	case answer.GetResults() == nil: // an older node
-		return slices.Collect(slices.Chunk(b, 1)), nil
 	case answer.GetProblems() != nil:
 		return nil, errors.New(strings.Join(answer.GetProblems(), "\n"))
 	case answer.GetFindings().GetRefusal() != "":

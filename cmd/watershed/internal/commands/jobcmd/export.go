@@ -12,8 +12,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/cli"
 	"github.com/watershed-db/watershed/cmd/watershed/internal/jobfile"
@@ -80,9 +78,7 @@ func checkEmpty(dir string) error {
 // exportOf returns a deployment's files, and its jobs and pipes.
 func exportOf(ctx context.Context, c *client.Client) (export project.Export, running []*watershedv1.Job, _ error) {
 	catalog, err := replays.Catalog(ctx, c, false)
-	if status.Code(err) == codes.Unimplemented {
-		return export, nil, errors.New("the node's version of watershed can't list its SQL: upgrade it")
-	} else if err != nil {
+	if err != nil {
 		return export, nil, err
 	}
 	for _, list := range []func(context.Context) ([]*watershedv1.Job, error){c.ListJobs, c.ListPipes} {

@@ -26,7 +26,6 @@ func deploymentAt(ctx context.Context, c *client.Client) (d guarantee.Deployment
 	case codes.OK:
 		after, err := time.ParseDuration(strings.TrimPrefix(defaults.GetUnreachable(), "partial="))
 		d.Partial, d.PartialAfter = err == nil, after.Milliseconds()
-	case codes.Unimplemented: // such a build always waits
 	case codes.PermissionDenied:
 		d = asInstalled
 	default:

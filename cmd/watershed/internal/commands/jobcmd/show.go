@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/cli"
 	"github.com/watershed-db/watershed/internal/lists"
@@ -57,7 +55,7 @@ func askCosts(ctx context.Context, cmd *cobra.Command, c *client.Client, job str
 	ctx, cancel := context.WithTimeout(ctx, cli.AskWithin)
 	defer cancel()
 	answer, err := c.Costs(ctx, job)
-	if err != nil && status.Code(err) != codes.Unimplemented { // older builds measure none
+	if err != nil {
 		cli.Warn(cmd, "costs", []string{"they are not known: " + err.Error()})
 	}
 	if unknown := answer.GetUnknown(); len(unknown) > 0 {

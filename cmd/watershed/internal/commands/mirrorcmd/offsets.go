@@ -9,7 +9,6 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/status"
@@ -90,9 +89,6 @@ func (n *mirrorNodes) call(ask func(mirrorv1.MirrorServiceClient) error) error {
 		return nil
 	}
 	n.turn.CompareAndSwap(turn, turn+1)
-	if status.Code(err) == codes.Unimplemented {
-		return errors.New("a node runs an older build: upgrade the nodes of both regions")
-	}
 	return errors.New(status.Convert(err).Message())
 }
 

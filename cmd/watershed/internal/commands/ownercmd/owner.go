@@ -17,7 +17,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/cli"
@@ -361,7 +360,7 @@ func (s *shardChoice) movesTo(cmd *cobra.Command, to *string, run func(context.C
 // no flip: that may be the way out of the trouble.
 func checkReady(ctx context.Context, cmd *cobra.Command, c *client.Client, to string) error {
 	answer, err := c.Readiness(ctx)
-	if err != nil && status.Code(err) != codes.Unimplemented {
+	if err != nil {
 		cli.Warn(cmd, to, []string{"it is not known whether it is ready: " + status.Convert(err).Message()})
 	}
 	if why := client.FlipObstacles(answer, to); len(why) > 0 {

@@ -110,7 +110,7 @@ func readInSQL(cmd *cobra.Command, o *cli.Connection, version string, args []str
 		shell.Connect = func(ctx context.Context) (sqlquery.Source, error) {
 			_, err := c.ListTables(ctx)
 			if err == nil {
-				who, _ := watershedv1.NewOverviewServiceClient(answered).Caller(ctx, &watershedv1.CallerRequest{}) // older builds lack it
+				who, _ := watershedv1.NewOverviewServiceClient(answered).Caller(ctx, &watershedv1.CallerRequest{}) // only the prompt shows it
 				shell.User = who.GetName()
 			}
 			return remote.NewLocating(answered, locate), err

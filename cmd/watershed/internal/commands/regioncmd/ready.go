@@ -2,15 +2,12 @@ package regioncmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/cli"
 	"github.com/watershed-db/watershed/internal/lists"
@@ -78,9 +75,7 @@ func newRegionReady() *cobra.Command {
 	}
 	return cli.Calls(cmd, 30*time.Second, func(ctx context.Context, c *client.Client, f output.Format, names []string) error {
 		answer, err := c.Readiness(ctx)
-		if status.Code(err) == codes.Unimplemented {
-			return errors.New("region ready: this node runs an older build that has no readiness check: connect to an upgraded node")
-		} else if err != nil {
+		if err != nil {
 			return fmt.Errorf("region ready: %w", err)
 		}
 		known := lists.Map(answer.GetRegions(), (*watershedv1.RegionReadiness).GetRegion)

@@ -77,7 +77,7 @@ func (g *growth) run(ctx context.Context) error {
 	if err := g.await(ctx, g.lacksNodes); err != nil {
 		return err
 	}
-	if g.region.GetPlacement().GetReplication() != g.want { // otherwise there is nothing to ask, and older builds can't be asked
+	if g.region.GetPlacement().GetReplication() != g.want {
 		if _, err := g.client.Replicate(ctx, g.region.GetName(), g.want); err != nil {
 			return err
 		}
