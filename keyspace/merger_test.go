@@ -20,6 +20,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/crashfs"
+	"github.com/watershed-db/watershed/internal/poll"
 )
 
 // agedWindows is how many windows an aged store has. Each has a file.
@@ -139,10 +140,17 @@ func TestFilesAndTheirLogDoNotGrowWithAge(t *testing.T) {
 	s := must[*Store](t)(Open(o))
 	defer func() { check(t, s.Close()) }()
 	written := uint64(0)
-	await(t, func() bool { // the merger may lag, and it is the writes that wake it
+	write := func() {
 		writeWindow(t, s, int64(written))
 		written++
-		return written >= windows && s.spareFiles() < 2*manyFiles
+	}
+	poll.Down(t, patience, "the windows", func() int64 {
+		write()
+		return windows - int64(written)
+	})
+	poll.Down(t, patience, "the merger", func() int64 {
+		write() // the merger may lag, and it is the writes that wake it
+		return int64(s.spareFiles()) - 2*manyFiles + 1
 	})
 	checkWindows(t, s, written)
 	_, _, err := s.Checkpoint("/checkpoint")

@@ -1,12 +1,13 @@
 package keyspace
 
 import (
+	"fmt"
 	"testing"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/poll"
 )
 
 func TestPurgedSlotsLeaveTheDiskOfAQuietStore(t *testing.T) {
@@ -38,13 +39,7 @@ func TestPurgedSlotsLeaveTheDiskOfAQuietStore(t *testing.T) {
 // awaitBelow waits for compactions, until a measure is below a bound.
 func awaitBelow(t *testing.T, unit string, bound uint64, measure func() uint64) {
 	t.Helper()
-	poll := time.NewTicker(time.Millisecond)
-	defer poll.Stop()
-	for late := time.Now().Add(30 * time.Second); measure() >= bound; <-poll.C {
-		if time.Now().After(late) {
-			t.Fatalf("%d %s are left, want fewer than %d", measure(), unit, bound)
-		}
-	}
+	poll.Down(t, patience, fmt.Sprint("fewer than ", bound, " ", unit), func() int64 { return int64(measure()) - int64(bound) + 1 })
 }
 
 // By itself the database keeps a deletion and the files below it in level 0, as long as few of them overlap.

@@ -3,7 +3,6 @@ package keyspace
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -23,6 +22,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/crashfs"
+	"github.com/watershed-db/watershed/internal/poll"
 )
 
 // both returns a command that adds 1 to slot number i of every copy, and says so in a small value.
@@ -223,20 +223,12 @@ func TestAViewDoesNotWaitForAHungFlush(t *testing.T) {
 	check(t, s.Close())
 }
 
+const patience = 30 * time.Second
+
 // await waits for a condition that other goroutines bring about.
 func await(t *testing.T, cond func() bool) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-	defer cancel()
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	for !cond() {
-		select {
-		case <-ctx.Done():
-			t.Fatal("condition did not come true in 20 s")
-		case <-tick.C:
-		}
-	}
+	poll.Until(t, patience, "a condition", cond)
 }
 
 // A disk that is full or broken makes the store unusable, once and loudly: nothing is tried again.

@@ -54,6 +54,7 @@ var may = map[string][]string{
 	"internal/strict":   {},
 	"internal/leftout":  {},
 	"internal/long":     {},
+	"internal/poll":     {},
 	"internal/redial":   {},
 	"internal/lease":    {},
 	"internal/hang":     {},
@@ -367,7 +368,7 @@ var may = map[string][]string{
 }
 
 // everywhere may be imported by every room: they import nothing themselves.
-var everywhere = []string{"internal/phrases", "internal/special", "internal/locked", "internal/borrowed", "internal/budget", "internal/cache", "internal/income", "internal/beat", "internal/pace", "internal/format", "internal/aggregate", "internal/long", "internal/leftout", "internal/lease", "internal/hang", "internal/clock", "internal/cputime", "internal/durable", "internal/lists", "internal/mutant", "internal/offsets", "internal/prefetch", "internal/stack", "internal/timing", "internal/transaction", "internal/unicode15"}
+var everywhere = []string{"internal/poll", "internal/phrases", "internal/special", "internal/locked", "internal/borrowed", "internal/budget", "internal/cache", "internal/income", "internal/beat", "internal/pace", "internal/format", "internal/aggregate", "internal/long", "internal/leftout", "internal/lease", "internal/hang", "internal/clock", "internal/cputime", "internal/durable", "internal/lists", "internal/mutant", "internal/offsets", "internal/prefetch", "internal/stack", "internal/timing", "internal/transaction", "internal/unicode15"}
 
 // longer lists the files that may pass the bound on lines, each with its reason.
 var longer = map[string]string{}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"net"
 	"os"
@@ -18,8 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/long"
+	"github.com/watershed-db/watershed/internal/poll"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/embedded"
 	"github.com/watershed-db/watershed/log/kafka"
@@ -135,14 +136,12 @@ func (r *region) mirrorTo(t testing.TB, to *region, change func(*Config), topics
 	return m, stop
 }
 
+const patience = 2 * time.Minute
+
 // await polls until a condition holds.
 func await(t testing.TB, what string, holds func() bool) {
 	t.Helper()
-	for end := time.Now().Add(2 * time.Minute); !holds(); {
-		if time.Now().After(end) || !clock.Sleep(t.Context(), 5*time.Millisecond) {
-			t.Fatalf("%s: not in time", what)
-		}
-	}
+	poll.Until(t, patience, what, holds)
 }
 
 // records reads a partition of the origin itself to its end.
@@ -168,9 +167,12 @@ func (r *region) wantCopy(t *testing.T, to *region, p log.Partition) {
 	t.Helper()
 	want, end := r.records(t, p)
 	c := NewCopies(to.Client, r.Region)
-	await(t, fmt.Sprintf("copy of %s up to %d", p, end), func() bool {
+	poll.Down(t, patience, fmt.Sprintf("the copy of %s up to %d", p, end), func() int64 {
 		reach, err := c.Reach(t.Context(), p)
-		return err == nil && reach.Next >= end && reach.End >= end
+		if err != nil {
+			return math.MaxInt64
+		}
+		return end - min(reach.Next, reach.End)
 	})
 	for _, from := range []int{0, len(want) / 2} {
 		pos := log.Position{Partition: p}

@@ -77,7 +77,7 @@ func TestALostRegionsSourcesAreReadFromTheCopyAndNeverIdle(t *testing.T) {
 	defer func() { b.stop() }()
 	own := Assigned{Generation: generation, Origin: "here", File: []byte(jobFile), Sources: b.sources}
 	b.region.take <- []Assigned{own, {Generation: generation, Origin: "there", File: []byte(jobFile), Sources: lost}}
-	b.await("both are worked", func() bool { return b.everywhereAt(100) && b.counted() == 400 })
+	b.awaitAll("both are worked", 100, 400)
 	b.await("the own ones are idle", func() bool { return len(b.region.shards[0].idle) == 2 })
 	b.region.take <- []Assigned{own}
 	b.await("the lost ones are given up", func() bool { return len(b.region.reports) == 2 })

@@ -19,6 +19,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/long"
+	"github.com/watershed-db/watershed/internal/poll"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor"
@@ -219,25 +220,27 @@ type bench struct {
 	configure           func(*Config) // nil, or changes the rest
 }
 
-// await waits until a condition holds, and checks it whenever something may have changed.
+const patience = 30 * time.Second
+
+// await waits until a condition holds.
 func (b *bench) await(what string, ok func() bool) {
 	b.t.Helper()
-	deadline := time.After(30 * time.Second)
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for {
+	poll.Until(b.t, patience, what, func() bool {
 		b.region.mu.Lock()
-		done := ok()
-		b.region.mu.Unlock()
-		if done {
-			return
-		}
-		select {
-		case <-tick.C:
-		case <-deadline:
-			b.t.Fatalf("waited too long until %s", what)
-		}
-	}
+		defer b.region.mu.Unlock()
+		return ok()
+	})
+}
+
+// awaitAll waits until all shards are at an offset in each source, and have counted n records. Each record is progress.
+func (b *bench) awaitAll(what string, offset int64, n uint64) {
+	b.t.Helper()
+	poll.Down(b.t, patience, what, func() int64 {
+		b.region.mu.Lock()
+		defer b.region.mu.Unlock()
+		return int64(n) - int64(b.counted())
+	})
+	b.await(what, func() bool { return b.counted() == n && b.everywhereAt(offset) })
 }
 
 func newBench(t *testing.T, shards int) *bench { return newBenchOf(t, 2, shards) }
@@ -407,9 +410,9 @@ func leaveAShardBehind(t *testing.T, tasks int) {
 	b.region.mu.Lock()
 	b.region.down[1] = false
 	b.region.mu.Unlock()
-	b.await("the shard has caught up", func() bool { return b.everywhereAt(500) && b.counted() == 1000 })
+	b.awaitAll("the shard has caught up", 500, 1000)
 	b.produce(10, event)
-	b.await("it is fed with the others again", func() bool { return b.everywhereAt(505) && b.counted() == 1010 })
+	b.awaitAll("it is fed with the others again", 505, 1010)
 }
 
 // A shard that answers, and takes nothing, as where disks are full, is fed alone until it takes something: it would hold up the others again.
@@ -433,7 +436,7 @@ func TestAShardThatOnlyAnswersStaysBehind(t *testing.T) {
 	b.region.mu.Lock()
 	b.region.deaf[1] = false
 	b.region.mu.Unlock()
-	b.await("it is caught up", func() bool { return b.everywhereAt(500) && b.counted() == 1000 })
+	b.awaitAll("it is caught up", 500, 1000)
 }
 
 // What a shard that is left behind had gathered takes no memory any more, also where nothing else is on its way: the others are read on for.
@@ -482,7 +485,7 @@ func TestAShardThatGoesDownAgainKeepsNoMemory(t *testing.T) {
 	b.produce(1000, many)
 	b.await("the other shards have everything again", b.withoutOne(1000))
 	set(false, false)
-	b.await("the shard has caught up", func() bool { return b.everywhereAt(1000) && b.counted() == 2000 })
+	b.awaitAll("the shard has caught up", 1000, 2000)
 }
 
 // Shards hear which sources are idle, and hear it again, since they forget it when their region was away.
@@ -628,7 +631,7 @@ func TestARegionThatIsFullLosesNothing(t *testing.T) {
 	b.region.mu.Lock()
 	b.region.full = false
 	b.region.mu.Unlock()
-	b.await("everything is there", func() bool { return b.everywhereAt(500) && b.counted() == 1000 })
+	b.awaitAll("everything is there", 500, 1000)
 }
 
 func TestASlowShardIsWaitedForInProportionToTheOthers(t *testing.T) {

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/poll"
 	"github.com/watershed-db/watershed/jepsen/port"
 	"github.com/watershed-db/watershed/keyspace"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
@@ -180,17 +181,7 @@ func (n *fleetNode) Placement(context.Context, *regionv1.PlacementRequest) (*reg
 // await waits until a condition holds.
 func (f *fleet) await(what string, holds func() bool) {
 	f.t.Helper()
-	deadline := time.NewTimer(patience)
-	defer deadline.Stop()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for !holds() {
-		select {
-		case <-deadline.C:
-			f.t.Fatalf("waited %v in vain for %s", patience, what)
-		case <-tick.C:
-		}
-	}
+	poll.Until(f.t, patience, what, holds)
 }
 
 // leader waits for a node that leads a shard, and can prove it.

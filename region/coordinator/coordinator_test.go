@@ -22,6 +22,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/poll"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/log"
@@ -194,12 +195,7 @@ func (f *fixture) apply(extra string) crdt.GenerationID {
 
 func (f *fixture) await(what string, done func() bool) {
 	f.t.Helper()
-	for deadline := time.Now().Add(patience); !done(); {
-		if time.Now().After(deadline) {
-			f.t.Fatalf("never: %s", what)
-		}
-		<-time.After(2 * time.Millisecond)
-	}
+	poll.Until(f.t, patience, what, done)
 }
 
 // sources returns how many sources of a generation every shard has; -1 where they differ or the group is not declared.

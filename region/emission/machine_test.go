@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/budget/budgettest"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/poll"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -299,16 +300,7 @@ func start(m *machine, s *sink) (stop func()) {
 
 func await(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	deadline := time.After(time.Minute)
-	tick := time.NewTicker(2 * time.Millisecond)
-	defer tick.Stop()
-	for !ok() {
-		select {
-		case <-tick.C:
-		case <-deadline:
-			t.Fatalf("waited too long until %s", what)
-		}
-	}
+	poll.Until(t, time.Minute, what, ok)
 }
 
 // settled says that nothing is left to send up to a window end.

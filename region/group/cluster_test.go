@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"go.uber.org/goleak"
 
+	"github.com/watershed-db/watershed/internal/poll"
 	"github.com/watershed-db/watershed/jepsen/port"
 )
 
@@ -179,17 +180,13 @@ func (c *cluster) await(what string, condition func() bool) {
 	awaitCondition(c.t, what, condition)
 }
 
+// awaitApplied waits for as long as a member applies entries, until it has reached an index.
+func (c *cluster) awaitApplied(g *Group, index uint64) {
+	c.t.Helper()
+	poll.Down(c.t, patience, fmt.Sprint("index ", index), func() int64 { return int64(index) - int64(g.applied.get()) })
+}
+
 func awaitCondition(t testing.TB, what string, condition func() bool) {
 	t.Helper()
-	deadline := time.NewTimer(patience)
-	defer deadline.Stop()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for !condition() {
-		select {
-		case <-deadline.C:
-			t.Fatalf("waited %v in vain for %s", patience, what)
-		case <-tick.C:
-		}
-	}
+	poll.Until(t, patience, what, condition)
 }

@@ -286,7 +286,7 @@ func TestALaggingFollowerCatchesUpFromASnapshot(t *testing.T) {
 	n := c.nodes[behind]
 	c.await("the snapshot", func() bool { return n.toy.count("c19") == 1 })
 	last := c.propose("last")
-	c.await("entries after the snapshot", func() bool { return n.group.applied.get() >= last })
+	c.awaitApplied(n.group, last)
 	n.toy.mu.Lock()
 	restored, replayed := n.toy.mu.restored, slices.Clone(n.toy.mu.replayed)
 	n.toy.mu.Unlock()

@@ -93,7 +93,7 @@ func TestAGroupReplicatesWithoutTrunks(t *testing.T) {
 	for i := range 5 {
 		index := c.propose(fmt.Sprint(i))
 		for _, n := range c.nodes {
-			c.await("all to have applied it", func() bool { return n.group.applied.get() >= index })
+			c.awaitApplied(n.group, index)
 		}
 	}
 }

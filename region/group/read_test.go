@@ -33,7 +33,7 @@ func TestDeposedLeaderDoesNotRead(t *testing.T) {
 	configs, listeners := testConfigs(t, 3, nil)
 	for i := range c.nodes {
 		if i != old {
-			c.await("what was written", func() bool { return c.nodes[i].group.applied.get() >= index })
+			c.awaitApplied(c.nodes[i].group, index)
 			c.kill(i)
 			members[i].Address = configs[i].Members[i].Address
 		}

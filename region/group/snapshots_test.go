@@ -56,7 +56,7 @@ func TestTheLogIsRetainedWhileASlowSnapshotIsSent(t *testing.T) {
 		cuts++
 	}
 	last := c.propose("last")
-	c.await("the node that was behind", func() bool { return c.nodes[behind].group.applied.get() >= last })
+	c.awaitApplied(c.nodes[behind].group, last)
 	if cuts < 3 {
 		t.Fatalf("only %d snapshots were made while one was sent", cuts)
 	}

@@ -177,7 +177,7 @@ func TestAFollowerGetsLargeEntriesInBoundedMessages(t *testing.T) {
 	}
 
 	c.start(behind)
-	c.await("the node that was behind", func() bool { return c.nodes[behind].group.applied.get() >= last })
+	c.awaitApplied(c.nodes[behind].group, last)
 	if n := c.nodes[behind].toy.count(strings.Repeat("x", size)); n < entries {
 		t.Errorf("it has applied %d of %d commands", n, entries)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/poll"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -62,15 +63,7 @@ func slow() election.Settings {
 
 func awaitThat(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	for range 6000 {
-		if ok() {
-			return
-		}
-		if !clock.Sleep(t.Context(), 5*time.Millisecond) {
-			break
-		}
-	}
-	t.Fatalf("%s does not happen", what)
+	poll.Until(t, time.Minute, what, ok)
 }
 
 func (w *threeRegions) serves(region crdt.RegionID) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/poll"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -144,7 +145,7 @@ func (w *World) AwaitAlike(j *Job, names ...string) string {
 // AwaitOffset waits until a region stands at an offset of a source, or above.
 func (r *Region) AwaitOffset(j *Job, s crdt.Source, offset int64) {
 	r.World.t.Helper()
-	r.World.Await(fmt.Sprintf("offset %d of %v in %s", offset, s, r.Name), func() bool { return r.Offset(j, s) >= offset })
+	poll.Down(r.World.t, Patience, fmt.Sprintf("offset %d of %v in %s", offset, s, r.Name), func() int64 { return offset - r.Offset(j, s) })
 }
 
 // Offset returns where a region stands in a source, -1 where it does not know it.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/budget"
+	"github.com/watershed-db/watershed/internal/poll"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -204,17 +205,7 @@ func (w *World) Await(what string, condition func() bool) {
 // Await waits until a condition holds.
 func Await(t testing.TB, what string, condition func() bool) {
 	t.Helper()
-	deadline := time.NewTimer(Patience)
-	defer deadline.Stop()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for !condition() {
-		select {
-		case <-deadline.C:
-			t.Fatalf("waited %v in vain for %s", Patience, what)
-		case <-tick.C:
-		}
-	}
+	poll.Until(t, Patience, what, condition)
 }
 
 // Propose has a command applied, once the region leads its shard, and returns the result.

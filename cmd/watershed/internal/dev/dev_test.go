@@ -24,6 +24,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/watershed-db/watershed/internal/long"
+	"github.com/watershed-db/watershed/internal/poll"
 	"github.com/watershed-db/watershed/log/embedded"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/config"
@@ -162,16 +163,7 @@ func start(t *testing.T, o Options) *Deployment {
 
 func await(t *testing.T, what string, done func() bool) {
 	t.Helper()
-	deadline := time.After(20 * time.Second)
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for !done() {
-		select {
-		case <-deadline:
-			t.Fatalf("%s: it does not happen", what)
-		case <-tick.C:
-		}
-	}
+	poll.Until(t, 20*time.Second, what, done)
 }
 
 func listens(address string) bool {

@@ -3,6 +3,8 @@ package transport
 import (
 	"testing"
 	"time"
+
+	"github.com/watershed-db/watershed/internal/poll"
 )
 
 const (
@@ -19,15 +21,5 @@ func must[T any](v T, err error) T {
 
 func awaitCondition(t testing.TB, what string, condition func() bool) {
 	t.Helper()
-	deadline := time.NewTimer(patience)
-	defer deadline.Stop()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for !condition() {
-		select {
-		case <-deadline.C:
-			t.Fatalf("waited %v in vain for %s", patience, what)
-		case <-tick.C:
-		}
-	}
+	poll.Until(t, patience, what, condition)
 }
