@@ -14,6 +14,8 @@ import (
 type VersionReader struct {
 	// Current is the version that AsOf has found, or nil if the row has none yet. It may be a delete.
 	Current *record.Cell
+	// Withheld says that Current is a delete only because it has a value that is not known.
+	Withheld bool
 
 	in       *Scanner
 	table    int  // the input
@@ -35,7 +37,7 @@ func NewVersionReader(in *Scanner) *VersionReader {
 // deleted it. That is crdt.MinTime if there is no slot.
 func (v *VersionReader) AsOf(key []byte, time int64) (since int64) {
 	v.version.Reset()
-	v.key, v.Current = key, nil
+	v.key, v.Current, v.Withheld = key, nil, false
 	s := v.seekVersion(time)
 	if s == nil {
 		if v.logTimed && v.seekVersion(crdt.MaxTime) != nil {
@@ -62,7 +64,8 @@ func (v *VersionReader) AsOf(key []byte, time int64) (since int64) {
 	}
 	if v.Current != nil && !Deletes(v.Current) {
 		v.fillFromOlder(&slots)
-		v.in.Fail(v.in.patchers[v.table].resolveIn(&v.in.Span, key, v.in.End, v.Current))
+		v.Withheld, err = v.in.patchers[v.table].resolveIn(&v.in.Span, key, v.in.End, v.Current)
+		v.in.Fail(err)
 	}
 	s.walkedPast(v.sought)
 	v.in.Fail(slots.Err())

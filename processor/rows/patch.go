@@ -141,9 +141,9 @@ func (p *Patcher) eval(program *expr.Program) crdt.Value {
 }
 
 // resolveIn is Resolve for a row of one of a span's windows, which has a key. A version that is Unknown is withheld, and becomes a delete.
-func (p *Patcher) resolveIn(span *Span, key []byte, end int64, c *record.Cell) error {
+func (p *Patcher) resolveIn(span *Span, key []byte, end int64, c *record.Cell) (withheld bool, _ error) {
 	if c.Patch == nil {
-		return nil
+		return false, nil
 	}
 	certainty, err := p.Resolve(c)
 	switch certainty {
@@ -153,7 +153,7 @@ func (p *Patcher) resolveIn(span *Span, key []byte, end int64, c *record.Cell) e
 		MakeDelete(c)
 		span.Withhold(Withheld{Key: key, End: end, Limit: UnknownValue})
 	}
-	return err
+	return certainty == Unknown, err
 }
 
 // inherit fills the gaps of a version from an earlier one. With onlyOpen, those that are closed stay as they are. A damaged cell is left to

@@ -27,6 +27,8 @@ type Kept struct {
 	Name    []byte
 	Values  []crdt.Value
 	encoded []byte // the same
+	// Withheld marks a table's row with a value that is not known. Its Values are nulls. See Scanner.KeepsWithheld.
+	Withheld bool
 
 	Only Moment // at which it exists like this
 	Was  *Kept  // nil, or what it has replaced

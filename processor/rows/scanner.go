@@ -45,6 +45,8 @@ type Scanner struct {
 	Onward bool
 	// DropsPositions leaves the position out of a record's name, so that the name stays when the record moves.
 	DropsPositions bool
+	// KeepsWithheld gives a table's withheld rows, which are otherwise taken for deleted.
+	KeepsWithheld bool
 
 	// While two states are compared, pages have the records of both. See CompareWith.
 	Moment Moment   // whose records scans give; Always gives all, changed or not
@@ -125,7 +127,7 @@ func (in *Scanner) CompareWith(past Past) {
 	in.prefix = past.Prefix
 	if past.Store != nil && in.Past == nil {
 		in.Past = new(NewScanner(in.stage, past.Store))
-		in.Past.DropsPositions = in.DropsPositions
+		in.Past.DropsPositions, in.Past.KeepsWithheld = in.DropsPositions, in.KeepsWithheld
 		in.Past.recallFrom(past.Before)
 	}
 	in.recallFrom(past.After)

@@ -73,7 +73,7 @@ func (in *Scanner) walk(s *seeker, from crdt.Slot, shared int) bool {
 func (in *Scanner) takeNext(p *Page, input int) bool {
 	found := in.records.Next()
 	if found && in.records.Cell.Patch != nil {
-		in.Fail(in.patchers[input].resolveIn(&in.Span, in.Key, in.End, &in.records.Cell))
+		in.Fail(in.resolve(p, input))
 	}
 	if found && !Deletes(&in.records.Cell) {
 		in.Fail(in.take(p, len(in.body.Kept[input])))
@@ -81,6 +81,21 @@ func (in *Scanner) takeNext(p *Page, input int) bool {
 	in.within.walkedPast(in.records.Slot.Key)
 	in.Fail(in.records.Err())
 	return in.Err == nil && in.within.more()
+}
+
+// resolve completes the version that was read last. If it is withheld, it becomes a delete, and the page may get a record in its place.
+func (in *Scanner) resolve(p *Page, input int) error {
+	cell, values := &in.records.Cell, len(in.body.Kept[input])
+	withheld, err := in.patchers[input].resolveIn(&in.Span, in.Key, in.End, cell)
+	if err != nil || !withheld || !in.KeepsWithheld {
+		return err
+	}
+	cell.Values = crdt.AppendValues(nil, make([]crdt.Value, values)...)
+	if err := in.take(p, values); err != nil {
+		return err
+	}
+	p.Records[len(p.Records)-1].Withheld = true
+	return nil
 }
 
 // name returns that of the slot that was read last.
@@ -159,7 +174,8 @@ func (in *Scanner) date(p *Page, input, first, past int) {
 		switch i, found := slices.BinarySearchFunc(now, k, byName); {
 		case !found:
 			p.Records = append(p.Records, k)
-		case slices.Equal(k.encoded, now[i].encoded) && k.Due == now[i].Due && (k.Stamp == now[i].Stamp || !in.stage.TellsEvents):
+		case slices.Equal(k.encoded, now[i].encoded) && k.Due == now[i].Due && k.Withheld == now[i].Withheld &&
+			(k.Stamp == now[i].Stamp || !in.stage.TellsEvents):
 			now[i].Only = Always
 		default:
 			now[i].Was = new(k)

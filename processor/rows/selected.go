@@ -53,7 +53,7 @@ func (m *Maker) selected(span Span, s Stream, emit func(*Row) error) error {
 		if r.Slot.Time <= max(span.From, span.Horizon) || r.Slot.Time > span.To {
 			continue
 		}
-		if err := patcher.resolveIn(&span, r.Slot.Key, r.Slot.Time, &r.Cell); err != nil {
+		if _, err := patcher.resolveIn(&span, r.Slot.Key, r.Slot.Time, &r.Cell); err != nil {
 			return fmt.Errorf("make rows: %w", err)
 		}
 		if !span.Hidden && b.deleted(&r) {

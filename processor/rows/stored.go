@@ -110,7 +110,7 @@ func (r *storedReader) readSlot() error {
 	case cell.Members != nil:
 		return r.readBundle(name)
 	case r.table:
-		if err := r.patcher.resolveIn(&r.span, r.records.Slot.Key, VersionsTime, cell); err != nil || Deletes(cell) {
+		if _, err := r.patcher.resolveIn(&r.span, r.records.Slot.Key, VersionsTime, cell); err != nil || Deletes(cell) {
 			return err
 		}
 		return r.give(&storedRecord{name: name, values: cell.Values, copies: cell.Copies})

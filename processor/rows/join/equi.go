@@ -15,6 +15,7 @@ import (
 //
 // Invariant: a window has one row for each two of its records, one of each input, that have equal keys and satisfy `on`. A key with a null
 // matches nothing. A pair is named after its two records, so an update of their values changes the row and keeps its key.
+// A table's withheld row gives no row, and neither do the records that it may be the only partner of.
 // In a job from before format 18, a key with more than MaxPairs may have no rows at all (format17_pairs.go).
 //
 // Example: an inner join of the tables l and r by id, which selects (l.n, r.n).
@@ -42,6 +43,7 @@ import (
 type equiJoin struct{ legJoin }
 
 func newEquiJoin(p *pairer) *equiJoin {
+	p.in.KeepsWithheld = p.join.Type != plan.Inner && p.join.Type != plan.Semi
 	j := &equiJoin{legJoin{pairer: p}}
 	j.addLeg(leg{input: 0, low: -2 * rows.Far, high: 2 * rows.Far, Rule: pairing.RuleOf(p.join.Type, 0)})
 	j.addLeg(leg{input: 1, low: -2 * rows.Far, high: 2 * rows.Far, Rule: pairing.RuleOf(p.join.Type, 1).WithoutPairs()})

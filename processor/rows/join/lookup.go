@@ -56,7 +56,7 @@ func (j *lookupJoin) all() {
 			if run[i].Time < since {
 				since = j.asOf(j.versions, run[i].Time)
 			}
-			j.giveLookup(&run[i], j.versions.Current)
+			j.giveLookup(&run[i], j.versions)
 		}
 	}
 }
@@ -64,17 +64,20 @@ func (j *lookupJoin) all() {
 // asOf is that of a VersionReader for the present key. One with a null has no version.
 func (j *lookupJoin) asOf(v *rows.VersionReader, time int64) (since int64) {
 	if j.null {
-		v.Current = nil
+		v.Current, v.Withheld = nil, false
 		return crdt.MinTime
 	}
 	return v.AsOf(j.in.Key, time)
 }
 
-// giveLookup makes the row of a record with a version, which may be nil.
-func (j *lookupJoin) giveLookup(k *rows.Kept, version *record.Cell) {
+// giveLookup makes the row of a record with the version that a reader has found. If that is withheld, so is the row.
+func (j *lookupJoin) giveLookup(k *rows.Kept, found *rows.VersionReader) {
+	if found.Withheld {
+		return
+	}
 	copy(j.side(j.events), k.Values)
 	rule := pairing.RuleOf(j.join.Type, 0)
-	switch met := j.meetsVersion(version); {
+	switch met := j.meetsVersion(found.Current); {
 	case met && rule.Pairs:
 		j.out.Row.Key = append(j.out.OpenKey(), k.Name...) // a correction then replaces the row
 		j.give(k, nil)

@@ -73,14 +73,14 @@ func (j *lookupJoin) lookUpTwice(run []rows.Kept) {
 			if k.Time < pastSince {
 				pastSince = j.pastAsOf(k.Time)
 			}
-			if k.Only == rows.Always && sameVersions(j.past.Current, j.versions.Current) {
+			if k.Only == rows.Always && j.past.Withheld == j.versions.Withheld && sameVersions(j.past.Current, j.versions.Current) {
 				continue
 			}
-			j.giveLookup(old, j.past.Current)
+			j.giveLookup(old, j.past)
 		}
 		if k.At(rows.After) != nil {
 			j.tell(rows.After)
-			j.giveLookup(k, j.versions.Current)
+			j.giveLookup(k, j.versions)
 		}
 		j.settle()
 	}

@@ -99,6 +99,9 @@ func (j *pairer) parted(input int, own, partner *rows.Kept) bool {
 
 // pairWith makes the row of a record of an input, whose values the pair has, with a partner. It reports whether they meet.
 func (j *pairer) pairWith(input int, own, partner *rows.Kept) bool {
+	if own.Withheld || partner.Withheld { // they may meet, so neither is a single
+		return true
+	}
 	copy(j.side(1-input), partner.Values)
 	if j.parted(input, own, partner) || !j.meets() {
 		return false
@@ -114,6 +117,9 @@ func (j *pairer) pairWith(input int, own, partner *rows.Kept) bool {
 
 // alone makes the single of a record.
 func (j *pairer) alone(input int, of *rows.Kept) {
+	if of.Withheld {
+		return
+	}
 	copy(j.side(input), of.Values)
 	clear(j.side(1 - input))
 	j.out.Row.Key = append(j.out.OpenKey(), of.Name...)

@@ -76,8 +76,7 @@ func (j *legJoin) touchedOf(l *leg, run []rows.Kept) []rows.Kept {
 		if partner == nil {
 			return false
 		}
-		copy(j.side(1-l.input), partner.Values)
-		ok, err := j.fits()
+		ok, err := j.fitsPartner(1-l.input, partner)
 		return ok || err != nil // the search tells of that
 	}
 	j.has = append(j.has[:0], make([]bool, len(run))...)
@@ -141,6 +140,15 @@ func (j *legJoin) singlesAt(m rows.Moment, l *leg, run []rows.Kept, list []bool)
 	return list
 }
 
+// fitsPartner puts a record of an input into the pair, and is fits. A withheld one may fit any record.
+func (j *legJoin) fitsPartner(input int, partner *rows.Kept) (bool, error) {
+	if partner.Withheld {
+		return true, nil
+	}
+	copy(j.side(input), partner.Values)
+	return j.fits()
+}
+
 // search notes which records of a run have any partner, and returns how many `on` has rejected. It gives up after more than limit.
 func (j *legJoin) search(l *leg, run []rows.Kept, limit int) (rejected int) {
 	left := len(run)
@@ -149,8 +157,7 @@ func (j *legJoin) search(l *leg, run []rows.Kept, limit int) (rejected int) {
 	j.meet(l, run, j.probeAny, func(i int, partners []rows.Kept) bool {
 		copy(j.side(l.input), run[i].Values)
 		err := j.meeting.Meet(i, len(partners), func(k int) (bool, error) {
-			copy(j.side(1-l.input), partners[k].Values)
-			fits, err := j.fits()
+			fits, err := j.fitsPartner(1-l.input, &partners[k])
 			if err != nil && tells {
 				j.out.LeaveOut(fmt.Errorf("join.on: %w", err))
 			}
