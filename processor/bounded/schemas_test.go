@@ -63,7 +63,7 @@ func TestARunWarnsOfEachKindOfDoubtOnce(t *testing.T) {
 key: [k], aggregates: {n: 'sum(n - ($envelope.before.n ?? 0))'}}]}`))
 	name := filepath.Join(t.TempDir(), "f")
 	if err == nil {
-		err = os.WriteFile(name, []byte(`{"op":"u","before":{"k":1,"n":1},"after":{"k":1,"n":2}}`+strings.Repeat("\n"+`{"op":"u","after":{"k":1,"n":3}}`, 3)), 0o600)
+		err = os.WriteFile(name, []byte(`{"op":"u","before":{"k":1,"n":1},"after":{"k":1,"n":2}}`+strings.Repeat("\n"+`{"op":"u","before":{"k":2,"n":2},"after":{"k":1,"n":3}}`, 3)), 0o600)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -75,7 +75,7 @@ key: [k], aggregates: {n: 'sum(n - ($envelope.before.n ?? 0))'}}]}`))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := r.Warnings(); len(got) != 1 || !strings.HasPrefix(got[0], name+" line 2 and 2 more: an update has no before") || len(r.LeftOut()) > 0 {
+	if got := r.Warnings(); len(got) != 1 || !strings.HasPrefix(got[0], name+" line 2 and 2 more: an update moves a row") || len(r.LeftOut()) > 0 {
 		t.Errorf("got %q", got)
 	}
 }

@@ -31,6 +31,13 @@ func FitsCoarser(n int64, unit string) bool {
 	return n != 0 && InRange(n/1000)
 }
 
+// LooksLikeNanos reports whether a number is a time from 1980 to 2261 in nanoseconds. In microseconds it would be one from the year
+// 11969 to 293,000, which spares the two that databases use for "never": the year 10000, and the last of PostgreSQL.
+func LooksLikeNanos(n int64) bool {
+	const from1980, until2261 = 315_532_800e9, 9_183_110_400e9
+	return from1980 <= n && n < until2261
+}
+
 // IsFarDate reports whether a date's number counts days beyond the years 1 to 9999. Kafka Connect's dates have 32 bits, and Debezium
 // writes infinity as one of them. A midnight in milliseconds is taken for that.
 func IsFarDate(n int64) bool {

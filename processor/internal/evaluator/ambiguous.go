@@ -75,6 +75,9 @@ func (k *Evaluator) checkUnit(u plan.FieldUnit) error {
 		return fmt.Errorf("%s is a number whose unit of time is ambiguous: %s", name, declare)
 	case u.Declared && u.Unit == "ms" && !times.InRange(n) && times.InRange(n/1000):
 		return fmt.Errorf("%s is too large for milliseconds, the unit that the job declares: %s", name, declare)
+	case u.Unit == "us" && times.LooksLikeNanos(n):
+		return fmt.Errorf("%s is too large for microseconds, the unit that the job reads: for nanoseconds, set %s", name,
+			k.input.SourceMap.Either("the unit ns", "time.unit = 'ns'"))
 	}
 	return nil
 }

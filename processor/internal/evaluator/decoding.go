@@ -19,7 +19,7 @@ func (k *Evaluator) see(r *log.Record, l *Result) error {
 	if err := k.checkChange(r.Value); err != nil {
 		return err
 	}
-	k.view.DoubtChange(k.input, k.row, r.Value)
+	l.Objection = k.view.DoubtChange(k.input, k.row, r.Value)
 	return nil
 }
 

@@ -153,7 +153,9 @@ func (k *Evaluator) evaluate(r *log.Record, l *Result) {
 	if k.input.FiltersRepeats || k.input.Truncates() {
 		k.locate(r, l)
 	}
-	if k.input.Halts && (l.Decision.Outcome == crdt.Invalid || l.Decision.Outcome == crdt.Implausible) {
+	if l.Decision.Outcome == crdt.Filtered {
+		l.Objection = ""
+	} else if k.input.Halts && (l.Decision.Outcome == crdt.Invalid || l.Decision.Outcome == crdt.Implausible) {
 		l.Objection = l.Decision.Reason
 	}
 	if k.row.Remark != nil || l.Remark != nil {

@@ -76,10 +76,10 @@ type seenChange struct {
 }
 
 // DoubtChange says in a row what the job may get wrong about the change that was just read into it, if the record has an envelope.
-// in is the job's input, behind whose fields a table's view reads more.
-func (v *View) DoubtChange(in *plan.Input, row *decode.Row, value []byte) {
+// in is the job's input, behind whose fields a table's view reads more. An objection says why a total is surely wrong if the change counts.
+func (v *View) DoubtChange(in *plan.Input, row *decode.Row, value []byte) (objection string) {
 	if v.input.Envelope == plan.NoEnvelope {
-		return
+		return ""
 	}
 	c := seenChange{view: v, input: in, row: row}
 	why := cmp.Or(c.doubtDecimals(), c.doubtCutTimes())
@@ -93,6 +93,10 @@ func (v *View) DoubtChange(in *plan.Input, row *decode.Row, value []byte) {
 	if why != "" {
 		c.row.Doubt(why)
 	}
+	if why == noBefore && in.Undoes && v.last.old.named != nil {
+		return why
+	}
+	return ""
 }
 
 // doubtCutTimes finds a time whose schema gives it microseconds that the job does not keep.

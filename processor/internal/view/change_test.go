@@ -129,6 +129,9 @@ func TestChangesThatASumDoesNotFollowAreDoubted(t *testing.T) {
 				if v := r.Take(int32(id), fmt.Sprintf(`{"op":%q,"before":%s,"after":%s}`, c[0], c[1], c[2])); v.Reason != c[3] {
 					t.Errorf("%s, format %d, %s: %+v", r.Job.Inputs[0].Format, format, c, v)
 				}
+				if stops := r.Last.Objection != ""; stops != (c[3] == view.NoBefore || c[0] == "t") {
+					t.Errorf("%s, format %d, %s: the partition stops: %t", r.Job.Inputs[0].Format, format, c, stops)
+				}
 			}
 		}
 	}
