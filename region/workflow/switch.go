@@ -249,13 +249,19 @@ func (w *Runner) check(ctx context.Context, l registry.Lineage, h registry.Hold,
 	return d, err
 }
 
-// checkTear refuses a switch that loses or repeats rows around its boundary, or warns of it.
+// checkTear refuses a switch that loses or repeats rows, or warns of it.
 func checkTear(d *switching.Decision, l registry.Lineage, h registry.Hold, force bool) error {
+	accepted := force || l.Undo == registry.Segment{After: h.After, Generation: h.To}
+	if d.Collision != "" && !accepted {
+		return router.WithReason(codes.FailedPrecondition, ReasonNeedsForce, "%s. --force switches anyway", d.Collision)
+	} else if d.Collision != "" {
+		d.Warnings = append(d.Warnings, d.Collision)
+	}
 	if d.Tear == "" {
 		return nil
 	}
 	tear := d.Tear + ": rows around the boundary can be repeated, or missed"
-	if !force && h.After != switching.Earliest && l.Undo != (registry.Segment{After: h.After, Generation: h.To}) {
+	if !accepted && h.After != switching.Earliest {
 		return router.WithReason(codes.FailedPrecondition, ReasonNeedsForce,
 			"%s; --at earliest moves that to the oldest windows that the job holds, and --force switches anyway", tear)
 	}

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/sharing"
@@ -39,7 +38,7 @@ func (v View) decideByOffset(d Decision, h registry.Hold, now int64) (Decision, 
 	if !v.undoes(h) {
 		d.Lineage.Undo = v.undoTo(old)
 	}
-	d.Warnings = cutoverWarnings(old, to, h)
+	d.Warnings, d.Collision = cutoverWarnings(old, to, h), collision(old.Job, to.Job)
 	v.replace(&d.Lineage, to, []*Generation{old}, now+h.Keep)
 	return d, checkSize(d.Lineage)
 }
@@ -79,10 +78,6 @@ func cutoverWarnings(old, to *Generation, h registry.Hold) (list []string) {
 	if old.Rate == 0 && to.KeepUntil != 0 && h.After == registry.NextWindow {
 		list = append(list, fmt.Sprintf("%s is paused, and may have yet to read records from before the cutover: watershed job resume %[1]s", old.Label()))
 	}
-	if was, is := renumbered(old.Job, to.Job); was != "" && !sharing.OnlyAppends(to.Job) {
-		list = append(list, fmt.Sprintf("topic %s takes the place of %s among the job's sources: a record with the partition, offset and event time of an earlier one "+
-			"gets the same row id, and replaces that row in a sink. To avoid that, list new topics last", is, was))
-	}
 	if to.Start > old.Start && to.Job.Start.Kind == plan.Earliest {
 		list = append(list, fmt.Sprintf("%s filters out records with an event time before %s, also those that arrive later: to keep them, replay the job without --from",
 			to.Label(), timeText(to.Start)))
@@ -99,6 +94,16 @@ func namesAlike(old, next *plan.Plan) bool {
 		}
 	}
 	return slices.Equal(old.Last().Key, next.Last().Key)
+}
+
+// collision returns the Collision of a cutover.
+func collision(old, next *plan.Plan) string {
+	was, is := renumbered(old, next)
+	if was == "" || sharing.OnlyAppends(next) {
+		return ""
+	}
+	return fmt.Sprintf("topic %s takes the place of %s among the job's sources: a record with the partition, offset and event time of an earlier one "+
+		"gets the same row id, and replaces that row in a sink. To avoid that, keep %[2]s in its place, and list new topics last", is, was)
 }
 
 // renumbered returns two topics whose rows are named alike in two generations, or nothing.
@@ -118,15 +123,6 @@ func byRecord(a, b *Generation) bool {
 		return s.Selection() != nil && (s.Join() == nil || s.Join().Kind == plan.Lookup)
 	}
 	return (a.Job.Last().Stateless || b.Job.Last().Stateless) && lists.All(slices.Concat(a.Job.Stages, b.Job.Stages), looksUp)
-}
-
-// whyNotByOffset warns of a switch of such generations by time.
-func whyNotByOffset(old, to *Generation) string {
-	why := "its row ids contain no offsets"
-	if plan.SwitchesByOffset(old.Job, to.Job) {
-		why = fmt.Sprintf("format %d is not in force in every region (watershed upgrade)", format.Cutovers)
-	}
-	return "the job switches by event time instead of by offset, since " + why + ": a later record with a time before the boundary can be missed"
 }
 
 // owesRecords reports whether a replaced generation has to read on to a cutover.

@@ -57,6 +57,21 @@ func TestAnUndoCorrectsTheRowsSinceTheCutoverUnlessTheyWereAppended(t *testing.T
 	}
 }
 
+func TestACutoverTellsOfRowsThatAnotherTopicWouldOverwrite(t *testing.T) {
+	const union = "sources: [{topic: %s, format: json, time: ts}, {topic: %s, format: json, time: ts}], select: {v: v}"
+	for _, c := range []struct {
+		first, second string
+		collides      bool
+	}{{"in", "new", false}, {"new", "in", true}} {
+		v := projections(t, ", form: rows")
+		v.Generations[0].Job = parseFile(t, "sources: [{topic: in, format: json, time: ts}], select: {v: v}")
+		v.Generations[1].Job = parseFile(t, fmt.Sprintf(union, c.first, c.second))
+		if d := v.byOffset(t, v2, registry.NextWindow); (d.Collision != "") != c.collides {
+			t.Errorf("%+v: %q", c, d.Collision)
+		}
+	}
+}
+
 func TestACorrectionAlsoTakesTheLaterRecordsOfEarlierWindows(t *testing.T) {
 	a := projections(t, ", form: rows").byOffset(t, v2, Earliest).Lineage.Assignment()
 	if len(a.Cutovers) != 1 || a.Timeline.Serves(v1) || a.Cutovers[0].Before.Last() != (registry.Segment{After: 25 * second, Generation: v2}) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -25,6 +26,7 @@ type Decision struct {
 	Correction bool             // closed windows change hands
 	Warnings   []string
 	Tear       string // why rows around the boundary are lost or doubled; "" if none are
+	Collision  string // why new rows can overwrite old ones in a sink, and how to avoid that; "" if none can
 }
 
 // Done reports whether a job already is as a hold asks. It is false if only a View can tell.
@@ -292,6 +294,8 @@ func mismatch(old, to *Generation, after int64) string {
 		return fmt.Sprintf("the windows of %s and %s share no boundary", old.Label(), to.Label())
 	case old.placesLateRecordsUnlike(to):
 		return "out_of_orderness has changed, which decides the slices of a select's late records"
+	case byRecord(old, to) && !plan.SwitchesByOffset(old.Job, to.Job):
+		return "the job switches by event time instead of by offset, since its row ids contain no offsets"
 	}
 	return ""
 }
@@ -309,8 +313,9 @@ func (v View) warnings(to *Generation, h registry.Hold, after int64) (list []str
 	if old != to && after != crdt.MinTime && old.Rate == 0 && !old.Retired && old.Final < old.floor(after) {
 		list = append(list, fmt.Sprintf("%s is paused, and its windows up to the boundary may still get records: watershed job resume %[1]s", old.Label()))
 	}
-	if old != to && after != crdt.MinTime && !h.ByOffset && byRecord(old, to) {
-		list = append(list, whyNotByOffset(old, to))
+	if old != to && after != crdt.MinTime && !h.ByOffset && plan.SwitchesByOffset(old.Job, to.Job) {
+		list = append(list, fmt.Sprintf("the job switches by event time instead of by offset, since format %d is not in force in every region "+
+			"(watershed upgrade): a later record with a time before the boundary can be missed", format.Cutovers))
 	}
 	if old != to && !old.gridless() && !to.gridless() && after != crdt.MinTime && old.floor(old.Closed) < after && to.Closed >= after {
 		list = append(list, fmt.Sprintf("%s has not closed all its windows up to the boundary: if it is stuck, switch again with an earlier --at",

@@ -51,6 +51,15 @@ func TestASwitchOfStagesOrSelectsSaysWhatItCannotKeep(t *testing.T) {
 	}
 }
 
+func TestASwitchOfASelectWhoseRowsHaveNoOffsetsTears(t *testing.T) {
+	j := parseFile(t, `stages: {a: {sources: [{topic: in, format: json, time: ts, key: [k]}], select: {v: v}}}, sources: [{stage: a}], select: {v: v}`)
+	v := replayed(t, tens, tens, 35*second)
+	v.Generations[0].Job, v.Generations[1].Job = j, j
+	if d, err := v.Decide(registry.Hold{To: v2, After: registry.NextWindow}, now); err != nil || !strings.Contains(d.Tear, "no offsets") {
+		t.Errorf("the tear is %q: %v", d.Tear, err)
+	}
+}
+
 func TestALastStageIsUnfedUntilItHasWhatWasReadWhenTheSwitchBegan(t *testing.T) {
 	began := replayed(t, tens, tens, 35*second)
 	began.Generations[1].Due = 50 * second
