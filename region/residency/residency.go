@@ -5,6 +5,7 @@ package residency
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -74,8 +75,8 @@ func (r Rules) CheckTopics(p *plan.Plan) error { return p.CheckResidency(r.regio
 // CheckSinks returns why the region must not send to one of some sinks of a job. For a global job it reads no topic that must stay, so
 // the rows of such a job may go anywhere.
 func (r Rules) CheckSinks(p *plan.Plan, to []sinks.Sink) error {
-	topic, stays := lists.Find(p.ReadTopics(), r.topics.Keeps)
-	if !stays || !p.Scope.Regional || !p.Scope.RunsIn(r.region) {
+	topic, stays := r.keptTopic(p)
+	if !stays {
 		return nil
 	}
 	for _, sink := range to {
@@ -86,6 +87,34 @@ func (r Rules) CheckSinks(p *plan.Plan, to []sinks.Sink) error {
 		}
 	}
 	return nil
+}
+
+// CheckLocated returns why a job may not begin to send to a target: its rows must stay, and it is not known where that is. The targets
+// of the job that runs already, which may be nil, only have their Doubts.
+func (r Rules) CheckLocated(p, running *plan.Plan) error {
+	topic, stays := r.keptTopic(p)
+	if !stays {
+		return nil
+	}
+	for _, target := range p.Targets() {
+		if r.regionOf(target) != "" {
+			continue
+		}
+		if running != nil && slices.Contains(running.Targets(), target) {
+			if _, stayed := r.keptTopic(running); stayed {
+				continue
+			}
+		}
+		return fmt.Errorf("data residency: topic %s must stay in %s, and it is not known where the target %s is. If it is in %[2]s, give it `region: %[2]s` "+
+			"under targets in the files of that region's nodes", topic, r.region, target)
+	}
+	return nil
+}
+
+// keptTopic returns a topic that must stay, and that the region reads for a regional job.
+func (r Rules) keptTopic(p *plan.Plan) (topic string, ok bool) {
+	topic, ok = lists.Find(p.ReadTopics(), r.topics.Keeps)
+	return topic, ok && p.Scope.Regional && p.Scope.RunsIn(r.region)
 }
 
 // Check returns why the region must not run all of a job.

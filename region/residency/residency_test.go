@@ -54,6 +54,25 @@ func TestRowsOfATopicThatMustStayGoToNoTargetElsewhere(t *testing.T) {
 	}
 }
 
+func TestRowsOfATopicThatMustStayBeginToGoOnlyToALocatedTarget(t *testing.T) {
+	unlocated, local := planOf(t, regional, "webhook: {target: lake}"), planOf(t, regional, "files: {target: own}")
+	for name, c := range map[string]struct {
+		job, running *plan.Plan
+		stays        string
+		refused      bool
+	}{
+		"a new job":              {unlocated, nil, "orders", true},
+		"a new sink":             {unlocated, local, "orders", true},
+		"a sink that runs":       {unlocated, unlocated, "orders", false},
+		"a target in the region": {local, nil, "orders", false},
+		"a topic that may leave": {unlocated, nil, "customers", false},
+	} {
+		if err := rulesIn("eu", c.stays).CheckLocated(c.job, c.running); (err != nil) != c.refused {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
 func TestTargetsThatMayBeElsewhereAreDoubted(t *testing.T) {
 	var regions []Rules
 	for _, name := range []string{"eu", "us"} {

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -60,13 +61,14 @@ func (s jobService) checkScope(j *plan.Plan, common uint32, regions []*watershed
 	return s.checkMove(live, j)
 }
 
-// checkTargets refuses a regional job that would send what must stay to a target elsewhere, and warns of other targets that may be
-// elsewhere. It also says what crosses regions. A region that has not answered refuses to send, later.
+// checkTargets refuses a regional job that would send what must stay to a target that is not known to be in its region, and warns of
+// other such targets. It also says what crosses regions. A region that has not answered refuses to send, later.
 func (s jobService) checkTargets(j *plan.Plan, regions []*watershedv1.Region) (crossing, warnings []string, err error) {
 	if !j.Scope.Regional || j.Targets() == nil {
 		return j.Crossing(), nil, nil
 	}
 	var all []residency.Rules
+	live, _ := s.liveJobs(j.Name)
 	for _, r := range regions {
 		rules := residency.OfRegion(r)
 		if r.GetName() == s.o.Region {
@@ -75,7 +77,7 @@ func (s jobService) checkTargets(j *plan.Plan, regions []*watershedv1.Region) (c
 		if r.GetWitness() {
 			continue
 		}
-		if err := rules.CheckSinks(j, j.Emit.Sinks); err != nil {
+		if err := cmp.Or(rules.CheckSinks(j, j.Emit.Sinks), rules.CheckLocated(j, live)); err != nil {
 			return nil, nil, err
 		}
 		all = append(all, rules)

@@ -21,7 +21,7 @@ func (b *builder) adviseOnResidency(o Options) {
 			for _, kind := range sinks.Kinds {
 				for _, t := range n.config.Targets[kind.Name] {
 					if t.Settings.Region() == "" {
-						b.note("%s keeps topics, and it is not known where the target %s:%s is, so rows of these topics may leave through it: set its region",
+						b.note("%s keeps topics, and it is not known where the target %s:%s is, so no new job may send rows of these topics there: set its region",
 							r.Name, kind.Name, t.Name)
 					}
 				}
