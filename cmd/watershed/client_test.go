@@ -209,7 +209,7 @@ func TestValidateChecksJobFilesWithoutAnEndpoint(t *testing.T) {
 	dir := files(t, map[string]string{
 		"ok.yaml": editsJob, "bad.yaml": strings.Replace(editsJob, "format", "fromat", 1),
 		"csv.yaml":    strings.Replace(strings.Replace(editsJob, "json", "csv", 1), "user.name", "user", 1),
-		"global.yaml": strings.Replace(editsJob, "{tumbling: 1s}", "{global: true}\nemit: {sinks: [{kafka: {topic: out}}]}", 1),
+		"global.yaml": strings.Replace(editsJob, "{tumbling: 1s}", "{global: true}\nemit: {sinks: [{kafka: {topic: out, form: append}}]}", 1),
 	})
 	t.Chdir(dir)
 	out, stderr, code := watershed(t, "job", "validate", "ok.yaml")
@@ -218,7 +218,7 @@ func TestValidateChecksJobFilesWithoutAnEndpoint(t *testing.T) {
 		t.Errorf("status %d, %s%s", code, out, stderr)
 	}
 	out, stderr, code = watershed(t, "job", "validate", "global.yaml", "--output", "table")
-	if code != 0 || !bytes.HasPrefix(out, []byte("global.yaml: ok\n  sink kafka:out: updating")) || !strings.HasPrefix(stderr, "watershed: warning: global.yaml: emit.sinks get no rows of a global window") {
+	if code != 0 || !bytes.HasPrefix(out, []byte("global.yaml: ok\n  sink kafka:out: updating")) || !strings.HasPrefix(stderr, "watershed: warning: global.yaml: topic out has the form append") {
 		t.Errorf("status %d, %s%s", code, out, stderr)
 	}
 	out, stderr, code = watershed(t, "job", "validate", "ok.yaml", "bad.yaml", "csv.yaml", "--output", "table")

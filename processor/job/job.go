@@ -89,7 +89,8 @@ type Job struct {
 	saysDelay      []int // the same, for out_of_orderness
 	saysLateness   bool
 	foldAt         position
-	unfit          strict.ErrorList // for RequireNames
+	windowAt       position
+	unfit          strict.ErrorList // for RequireFit
 	json           rows.JSON
 	columns        []RowColumn // as in rows.Maker
 	keys           plan.Keys
@@ -141,7 +142,7 @@ func (j *Job) InAnyOrder() *Job {
 func (j *Job) Warnings() []string {
 	ofRecords := slices.Concat(lists.Map(j.Stages(), (*Job).recordWarnings)...)
 	return slices.Concat(j.Last().returning(), ofRecords, j.Last().triggerWarnings(), j.Last().nameWarnings(),
-		j.Last().plainKeyWarnings(), j.Last().zoneWarnings(), j.Last().idleRetention, j.Last().CorrectionWarnings())
+		j.Last().plainKeyWarnings(), j.Last().idleRetention, j.Last().CorrectionWarnings())
 }
 
 // RequireTopics checks what a job needs when its sources are topics: a CSV source must declare its columns, since a

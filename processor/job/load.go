@@ -38,7 +38,7 @@ func (j *Job) reviewed(filename string) *plan.Plan {
 		Consistency:  j.consistencyWarnings(p),
 		Loop:         j.Loop(),
 		Unsaid:       j.RequireTopics(filename),
-		Unfit:        j.RequireNames(filename),
+		Unfit:        j.RequireFit(filename),
 	}
 	return p
 }

@@ -89,10 +89,6 @@ func (j *Job) recordWarnings() (list []string) {
 		if in.Staged {
 			continue
 		}
-		if in.Encoding != nil && in.Encoding.Type == nil {
-			list = append(list, fmt.Sprintf("%s has no schema of its own, so a field that producers rename or remove becomes null, as in JSON: "+
-				"with %s and %s such records are invalid, and the job's fields are checked", in.Label, in.SourceMap.Say("schema: FILE"), in.SourceMap.Say("framing: confluent")))
-		}
 		const newJob = "that needs a new job, and format 7 in every region (watershed upgrade)"
 		if countsOnly(in) && !in.CountsItems {
 			list = append(list, fmt.Sprintf("%s: every record is invalid, since no expression reads the elements of %s: to count them, %s",

@@ -112,14 +112,16 @@ func TestAChangedFileKeepsTheTopicsOfItsRunningJob(t *testing.T) {
 		pins                  []Pinned
 		before, changed, want string
 	}{
-		"rows of the owner":       {ofFormat19, file(minuteJob, "out"), file(totalsJob, "out"), "[]"},
-		"a second topic":          {ofFormat19, file(minuteJob, "out"), file(minuteJob, "out}}, {kafka: {topic: new"), "[][]"},
-		"another topic":           {ofFormat19, file(minuteJob, "out"), file(minuteJob, "new"), "[every-region upsert]"},
-		"a writer that is named":  {ofFormat19, file(minuteJob, "out"), file(minuteJob, "out, from: every-region"), "[every-region]"},
-		"a form that is named":    {ofFormat19, file(minuteJob, "out"), file(minuteJob, "out, form: upsert"), "[every-region upsert]"},
-		"appended corrections":    {ofFormat19, file(minuteJob, "out, form: append"), file(minuteJob, "out, form: append"), "[append wait]"},
-		"appends that gain a key": {Announced(), file(filterJob, "out"), file(minuteJob, "out"), "[append every-region reject wait]"},
-		"upserts that lose it":    {Announced(), file(minuteJob, "out"), file(changeJob, "out"), "keep their form upsert"},
+		"rows of the owner":         {ofFormat19, file(minuteJob, "out"), file(totalsJob, "out"), "[]"},
+		"a second topic":            {ofFormat19, file(minuteJob, "out"), file(minuteJob, "out}}, {kafka: {topic: new"), "[][]"},
+		"a second topic of upserts": {ofFormat19, file(minuteJob, "out"), file(minuteJob, "out}}, {kafka: {topic: new, form: upsert"), "only the owner region writes topic out"},
+		"the same, as asked for":    {ofFormat19, file(minuteJob, "out"), file(minuteJob, "out, from: every-region}}, {kafka: {topic: new, form: upsert"), "[every-region][every-region upsert]"},
+		"another topic":             {ofFormat19, file(minuteJob, "out"), file(minuteJob, "new"), "[every-region upsert]"},
+		"a writer that is named":    {ofFormat19, file(minuteJob, "out"), file(minuteJob, "out, from: every-region"), "[every-region]"},
+		"a form that is named":      {ofFormat19, file(minuteJob, "out"), file(minuteJob, "out, form: upsert"), "[every-region upsert]"},
+		"appended corrections":      {ofFormat19, file(minuteJob, "out, form: append"), file(minuteJob, "out, form: append"), "[append wait]"},
+		"appends that gain a key":   {Announced(), file(filterJob, "out"), file(minuteJob, "out"), "[append every-region reject wait]"},
+		"upserts that lose it":      {Announced(), file(minuteJob, "out"), file(changeJob, "out"), "keep their form upsert"},
 	} {
 		anew := storedAt(t, c.changed, Announced())
 		changed, _ := LoadJob("a.yaml", []byte(c.changed))

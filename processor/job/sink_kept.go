@@ -41,9 +41,8 @@ func KeepTopics(filename string, changed, running *plan.Plan) (*plan.Plan, error
 			keep(topic, "corrections", correctionsOf(was), correctionsOf(is))
 		}
 	}
-	choosesWriter := func(item *yaml.Node) bool {
-		topic := memberOf(item, KafkaKind)
-		return memberOf(topic, "from") != nil || sinkOption(topic, "form") == "upsert" || sinkOption(topic, "corrections") == "reject"
+	if err := checkWriter(changed, running, emit); err != nil {
+		return nil, err
 	}
 	if !running.Emit.FromEveryRegion(KafkaKind) && !slices.ContainsFunc(items, choosesWriter) {
 		keep(emit, "from", fromOwner, writerOf(changed))
@@ -62,6 +61,39 @@ func KeepTopics(filename string, changed, running *plan.Plan) (*plan.Plan, error
 			strings.Join(written, " and "), err)
 	}
 	return kept, nil
+}
+
+func namesWriter(item *yaml.Node) bool { return memberOf(memberOf(item, KafkaKind), "from") != nil }
+
+// choosesWriter reports whether a sink says which regions write the job's topics, or needs all of them to.
+func choosesWriter(item *yaml.Node) bool {
+	topic := memberOf(item, KafkaKind)
+	return namesWriter(item) || sinkOption(topic, "form") == "upsert" || sinkOption(topic, "corrections") == "reject"
+}
+
+// checkWriter fails if a new flat topic would make every region write a topic that only the owner writes. A translation of SQL has
+// emit.from for the sake of such a topic, so there that is no sign of what the author wants.
+func checkWriter(changed, running *plan.Plan, emit *yaml.Node) error {
+	items, shared, fromSQL := memberOf(emit, "sinks").Content, sharedTopics(changed, running), changed.SourceMap() != nil
+	if writerOf(running) != fromOwner || writerOf(changed) == fromOwner || slices.ContainsFunc(items, namesWriter) || (!fromSQL && memberOf(emit, "from") != nil) {
+		return nil
+	}
+	var kept, added string
+	for i, s := range changed.Emit.Sinks {
+		switch t := sinks.TraitsOf(s); {
+		case shared[i] != nil && choosesWriter(items[i]):
+			return nil
+		case shared[i] != nil:
+			kept = t.Topic
+		case choosesWriter(items[i]) || (fromSQL && s.Kind() == KafkaKind && t.Flat != nil):
+			added = t.Topic
+		}
+	}
+	if added == "" {
+		return nil
+	}
+	return fmt.Errorf("only the owner region writes topic %s, and with topic %s every region would: give the new topic a job of its own, or set %s on the first",
+		kept, added, changed.SourceMap().Either("from: every-region", "kafka.from = 'every-region'"))
 }
 
 // KeptTopics returns a warning for each topic that a job writes otherwise than a new job with the same file would.

@@ -10,20 +10,24 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 )
 
-// RequireNames checks that the job's sinks can take its names, and tell them apart. filename is for the messages. The error is a
-// strict.ErrorList. Parse does not check this, since jobs with such names may be running.
-func (j *Job) RequireNames(filename string) error {
-	errs := slices.Clone(j.unfit)
+// RequireFit checks what a new job must satisfy besides Parse: RequireWholeWindows, and that its sinks can take its names and tell them
+// apart. filename is for the messages. The error is a strict.ErrorList. Parse does not check this, since such jobs may be running.
+func (j *Job) RequireFit(filename string) error {
+	return j.errorOf(filename, slices.Concat(j.unfit, j.splitWindows()))
+}
+
+// errorOf returns some mistakes of a file as an error, or nil. It changes them.
+func (j *Job) errorOf(filename string, errs strict.ErrorList) error {
 	for i := range errs {
 		errs[i].File = filename
 	}
-	if errs == nil {
+	if len(errs) == 0 {
 		return nil
 	}
 	return j.sourceMap().Errors(errs)
 }
 
-// unfit notes a name for RequireNames.
+// unfit notes a name for RequireFit.
 func (p *parser) unfit(n *yaml.Node, expected, format string, args ...any) {
 	p.job.unfit = append(p.job.unfit, p.Mistake(n, expected, format, args...))
 }

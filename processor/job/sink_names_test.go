@@ -28,7 +28,7 @@ func TestNamesThatATargetCannotTakeAreRefusedAndStillParse(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := fmt.Sprint(j.RequireNames("f.yaml")); !strings.Contains(got, c[2]) {
+		if got := fmt.Sprint(j.RequireFit("f.yaml")); !strings.Contains(got, c[2]) {
 			t.Errorf("%s to %s: %s, want %s", c[0], c[1], got, c[2])
 		}
 	}

@@ -37,7 +37,8 @@ func (p *parser) settleWindow(n *yaml.Node, m map[string]strict.Pair) {
 	}
 	j.inherits = (!w.Given() || j.Window.Kind == keyspace.Global) && p.keepsWindows()
 	j.onlySlices = !w.Given() && (!j.inherits || slices.ContainsFunc(j.timedFeeders(), (*Job).passesSlices))
-	p.settleTrigger(w)
+	p.settleTrigger(w, memberOf(m["emit"].Value, "sinks"))
+	j.windowAt = position{cmp.Or(w.Value, n).Line, cmp.Or(w.Value, n).Column}
 }
 
 // impliedWindow returns the window that the stage has if the file names none, or the zero Window. If there is one, why is "" where the file
@@ -136,14 +137,16 @@ func sameWindows(a, b keyspace.Window) bool {
 	return a == b
 }
 
-// settleTrigger makes a global stage pass its changes on, unless it is a job of its own with aggregates.
-func (p *parser) settleTrigger(window strict.Pair) {
+// settleTrigger makes a global stage pass its changes on, unless it is a job of its own with aggregates that only queries read. sinks may be nil.
+func (p *parser) settleTrigger(window strict.Pair, sinks *yaml.Node) {
 	j := p.job
 	alone := p.stage.last && !j.revises() && !p.stage.selects
 	if j.Trigger.Count != 0 && (!alone || plan.HasUnique(j.Inputs)) {
 		p.Fail(memberOf(window.Value, "count"), "every, such as {global: true, every: 10s}", "window.count is only for a job without stages, select, join or unique, and without a ttl")
 	}
-	if j.Window.Kind == keyspace.Global && !alone && !j.Trigger.Set() {
+	// Replicas of all builds must agree on whether a stored job has a trigger.
+	sends := sinks != nil && len(sinks.Content) > 0 && j.versions.has(plan.FilePin)
+	if j.Window.Kind == keyspace.Global && (!alone || sends) && !j.Trigger.Set() {
 		j.Trigger.Every, j.prompted = plan.DefaultEvery, true
 	}
 }

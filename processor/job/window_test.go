@@ -74,7 +74,7 @@ func TestEmittingSessionsAndGlobalWindowsPinsAVersionOrWarns(t *testing.T) {
 		{"{session: 1m}", sinks, "sink.session", ""},
 		{"{global: true}", "", "", ""},
 		{"{global: true}", "side_outputs: {filtered: {topic: rest}}", "sink.filtered", ""},
-		{"{global: true}", sinks, "", "emit.sinks get no rows"},
+		{"{global: true}", sinks, "sink.global", ""},
 		{"{global: true, every: 1s}", sinks, "sink.global", ""},
 		{"{global: true, count: 5}", sinks, "sink.global", ""},
 		{"{global: true, count: 5}", "", "sink.global", "the job has no emit.sinks"},

@@ -5,12 +5,17 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
 )
 
-// zoneWarnings tells of each stage whose local windows end within the windows that it reads. A row can't be split between two of them.
-func (j *Job) zoneWarnings() []string {
-	var warnings []string
+// RequireWholeWindows checks that no stage's local windows end within the windows that it reads, since a row can't be split between two
+// of them. filename is for the messages. The error is a strict.ErrorList. Parse does not check this, since such jobs may be running.
+func (j *Job) RequireWholeWindows(filename string) error {
+	return j.errorOf(filename, j.splitWindows())
+}
+
+func (j *Job) splitWindows() (errs strict.ErrorList) {
 	passed := make([]keyspace.Window, len(j.Stages())) // by stage: of the latest on the way to it that aggregates
 	for _, s := range j.Stages() {
 		var inner keyspace.Window
@@ -22,12 +27,14 @@ func (j *Job) zoneWarnings() []string {
 			continue
 		}
 		if inner.Size > 0 && inner.Kind == keyspace.Tumbling && s.Window.Zone != nil && endsWithin(s.Window, inner) {
-			warnings = append(warnings, fmt.Sprintf("the windows in %s end within those of the stage before, so some events count in a "+
-				"neighbouring window: give that stage windows that end with them, such as of 15 minutes", s.Window.Zone))
+			errs = append(errs, strict.Error{Line: s.windowAt.line, Column: s.windowAt.column,
+				What: fmt.Sprintf("the windows in %s end within the windows of %s that they read, so some events would count in a neighbouring window",
+					s.Window.Zone, strict.FormatDuration(inner.Size)),
+				Expected: "earlier windows that end with them, such as of 15 minutes"})
 		}
 		passed[s.number] = s.Window
 	}
-	return warnings
+	return errs
 }
 
 // endsWithin reports whether an outer window ends where no inner one does. It tries each month of a fixed year, to meet summer time.

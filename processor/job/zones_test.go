@@ -5,10 +5,10 @@ import (
 	"testing"
 )
 
-func TestLocalDaysThatSplitTheWindowsBeforeAreWarnedOf(t *testing.T) {
+func TestLocalDaysThatSplitTheWindowsBeforeAreRefused(t *testing.T) {
 	for _, c := range []struct {
 		inner, zone string
-		warns       bool
+		refused     bool
 	}{
 		{"1h", "Asia/Kathmandu", true},
 		{"15m", "Asia/Kathmandu", false},
@@ -26,8 +26,10 @@ window: {tumbling: 1d, zone: `+c.zone+`}`))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := strings.Join(j.Warnings(), "\n"); strings.Contains(got, c.zone) != c.warns {
-			t.Errorf("%+v: the warnings are %q", c, got)
+		for _, err := range []error{j.RequireWholeWindows("j.yaml"), j.RequireFit("j.yaml")} {
+			if (err != nil) != c.refused || (c.refused && !strings.HasPrefix(err.Error(), "j.yaml:7:9: the windows in "+c.zone)) {
+				t.Errorf("%+v: %v", c, err)
+			}
 		}
 	}
 }

@@ -11,5 +11,5 @@ type Review struct {
 	Consistency []string // further warnings, for whoever validates or applies the job
 	Loop        string   // why the job would read its own rows without end, or ""
 	Unsaid      error    // what the file must say to run in a region, and does not
-	Unfit       error    // the names that its sinks can't take
+	Unfit       error    // what a new job is refused for, and a running one is warned of
 }

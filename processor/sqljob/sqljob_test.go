@@ -95,7 +95,7 @@ func TestMistakesPointAtTheSQLAndSayWhatToWrite(t *testing.T) {
 			}
 			_, j, err := parse("x.sql", text)
 			if err == nil {
-				err = cmp.Or(j.RequireNames("x.sql"), j.RequireTopics("x.sql"))
+				err = cmp.Or(j.RequireFit("x.sql"), j.RequireTopics("x.sql"))
 			}
 			if err == nil {
 				t.Errorf("%s is taken", line)

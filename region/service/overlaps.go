@@ -1,12 +1,13 @@
 package service
 
 import (
+	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/sharing"
@@ -44,14 +45,16 @@ func (s jobService) neighbours(name string) (same *plan.Plan, others []*plan.Pla
 	return same, others
 }
 
-// checkSinks returns what is wrong with the names and targets of a job's sinks. What the job already runs with is a warning, so that its
+// checkSinks returns a job's misfits, and what is wrong with the targets of its sinks. What the job already runs with is a warning, so that its
 // file can be applied again.
 func (s jobService) checkSinks(file string, j *plan.Plan) (problems, warnings []string) {
 	live, others := s.neighbours(j.Name)
-	if err := j.Review.Unfit; err != nil && live != nil && live.Review.Unfit != nil {
-		warnings = strings.Split(err.Error(), "\n")
-	} else if err != nil {
-		problems = strings.Split(err.Error(), "\n")
+	for _, e := range misfitsOf(j) {
+		if live != nil && slices.ContainsFunc(misfitsOf(live), func(known strict.Error) bool { return known.Expected == e.Expected }) {
+			warnings = append(warnings, e.Error())
+		} else {
+			problems = append(problems, e.Error())
+		}
 	}
 	for i := 0; live != nil && i < len(j.Emit.Sinks); i++ {
 		sink := j.Emit.Sinks[i]
@@ -74,6 +77,12 @@ func (s jobService) checkSinks(file string, j *plan.Plan) (problems, warnings []
 		}
 	}
 	return problems, append(warnings, orderWarnings(j, others)...)
+}
+
+// misfitsOf lists what a job may have only if it runs with that already.
+func misfitsOf(j *plan.Plan) strict.ErrorList {
+	list, _ := errors.AsType[strict.ErrorList](j.Review.Unfit)
+	return list
 }
 
 // writesTwice names two sinks of a job that reach one target under different names, or returns "". The parser finds those with one name.

@@ -43,7 +43,7 @@ func open(text string) (files []*sqljob.File, jobs []*job.Job, _ error) {
 	for _, f := range files {
 		j, err := f.ParseEither()
 		if err == nil {
-			err = cmp.Or(j.RequireNames("x.sql"), j.RequireTopics("x.sql"))
+			err = cmp.Or(j.RequireFit("x.sql"), j.RequireTopics("x.sql"))
 		}
 		if err != nil {
 			return nil, nil, err

@@ -192,7 +192,7 @@ func (k registered) checkHere(f *sqljob.File) validation {
 	}
 	v := validation{File: f.Name, file: f, Valid: true, Problems: []string{}, Warnings: orEmpty(slices.Concat(j.Warnings(), j.ConsistencyWarnings(), f.Warnings))}
 	v.describe(j)
-	if err := errors.Join(j.RequireTopics(f.Name), j.RequireNames(f.Name)); err != nil {
+	if err := errors.Join(j.RequireTopics(f.Name), j.RequireFit(f.Name)); err != nil {
 		v = invalid(f.Name, err)
 	}
 	v.named = k.named(j.Name)

@@ -302,6 +302,9 @@ func (o *runOptions) setJob(cfg *bounded.Config, file *sqljob.File) (flat []sqlj
 	if err != nil {
 		return nil, err
 	}
+	if err := cfg.Job.RequireWholeWindows(file.Name); err != nil {
+		return nil, err
+	}
 	flat = file.Columns
 	if !cfg.Job.Needs().Shards {
 		cfg.Job = cfg.Job.OverFiles()
