@@ -101,6 +101,7 @@ const (
 	Skips     = 20 // an operator may skip the records at which a partition stops
 	Withheld  = 20 // a stage knows which of its input's windows have withheld rows, and a leader notes those of its shard
 	ItemOrder = 20 // jobs have the functions nulls_last and json_spaced
+	Unchecked = 20 // a job names the regions that have yet to check the topics of its tables
 	Filling   = 20 // an outbox knows which of its topics lack the rows from before they were added
 )
 

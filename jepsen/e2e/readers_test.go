@@ -47,4 +47,11 @@ func TestNoReaderKeepsTheOldDefinitionOfAView(t *testing.T) {
 
 	s.run("CREATE OR REPLACE SOURCE events (k TEXT, n INT) WITH (format = 'json', topic = 'others')")
 	s.awaits("SELECT n FROM total", "100\n")
+
+	// So does a view that is deleted and created anew.
+	d.inJob(east, "delete", "sums")
+	changed = file("sums", "CREATE "+fmt.Sprintf(sums, 100))
+	job("apply", changed).refused(t, 1, "would keep its old definition: total")
+	d.inJob(east, "apply", changed, file("total", total), "--replace")
+	s.awaits("SELECT n IS NULL FROM total", "t\n")
 }

@@ -166,7 +166,7 @@ var may = map[string][]string{
 	"region/trace":    {"crdt", "internal/redial", "log", "processor/outcome"},
 	"region/upkeep":   {"processor/plan", "crdt", "crdt/table", "region/peer", "region/internal/state/outbox", "region/internal/state/registry", "region/shard", "region/internal/state/tables"},
 	"region/emission": {"processor/rowid", "processor/meter", "region/internal/state/registry", "processor/rows", "region/internal/repair", "region/internal/supervisor", "internal/sinks", "processor/plan", "region/internal/backlog", "region/internal/backpressure", "region/internal/stall", "crdt", "failover/election", "keyspace", "processor/emit", "processor/job", "region/internal/state/outbox", "region/shard"},
-	"region/coordinator": {"region/internal/overload", "processor/inherit", "internal/sinks", "region/internal/switching", "internal/strict", "region/internal/sharing", "processor/plan", "region/internal/stall", "crdt", "keyspace", "log", "processor/job", "proto", "region/internal/state/registry",
+	"region/coordinator": {"region/internal/ways", "region/internal/overload", "processor/inherit", "internal/sinks", "region/internal/switching", "internal/strict", "region/internal/sharing", "processor/plan", "region/internal/stall", "crdt", "keyspace", "log", "processor/job", "proto", "region/internal/state/registry",
 		"region/shard"},
 	"processor/inherit":         {"processor/sourcemap", "crdt", "internal/recordformat", "internal/strict", "keyspace", "processor/decimal", "processor/expr", "processor/plan", "processor/record", "processor/rows"},
 	"region/internal/ways":      {"crdt", "keyspace", "processor/inherit", "processor/plan", "region/internal/state/registry", "region/internal/switching", "region/shard"},

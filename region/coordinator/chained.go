@@ -179,9 +179,14 @@ func (w writers) rankWarnings(j *plan.Plan) (warnings []string) {
 	return slices.Compact(warnings)
 }
 
-// pipeWarnings tells of pipes that bring a job the same rows in several named regions. They mark no duplicates, since a row's home region
+// pipeWarnings tells a running job of its pipedTwice.
+func (w writers) pipeWarnings(j *plan.Plan) []string {
+	return slices.Compact(lists.Map(w.pipedTwice(j), func(m miscount) string { return m.text }))
+}
+
+// pipedTwice lists the pipes that bring a job the same rows in several named regions. They mark no duplicates, since a row's home region
 // may not be among theirs.
-func (w writers) pipeWarnings(j *plan.Plan) (warnings []string) {
+func (w writers) pipedTwice(j *plan.Plan) (list []miscount) {
 	if !j.Needs().Shards {
 		return nil
 	}
@@ -196,11 +201,12 @@ func (w writers) pipeWarnings(j *plan.Plan) (warnings []string) {
 			continue
 		}
 		for _, writer := range w.sendingTo(pipe.Sources()[0].Topic) {
-			warnings = append(warnings, fmt.Sprintf("pipe %s forwards all rows of job %s in each of %s, and this job counts them once for each of these regions: "+
-				"give its source unique, or give the pipe one region or no list of regions (docs/reference/chains.md)", pipe.Name, writer.Name, pipe.Scope.Where()))
+			list = append(list, miscount{j.Name, pipe.Forwards(), fmt.Sprintf("pipe %s forwards all rows of job %s in each of %s, so job %s takes each row once "+
+				"for each of these regions: give its source unique, or give the pipe one region or no list of regions (docs/reference/chains.md)",
+				pipe.Name, writer.Name, pipe.Scope.Where(), j.Name)})
 		}
 	}
-	return slices.Compact(warnings)
+	return list
 }
 
 // WrittenEverywhere reports whether a job writes all its rows to a topic in every region, directly or through pipes. st is shard 0.

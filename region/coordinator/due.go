@@ -25,7 +25,7 @@ func (c *Coordinator) Due(ctx context.Context) (list []stall.Observation) {
 			continue
 		}
 		if len(state.Registry().Decided(g.ID)) == 0 {
-			list = slices.Concat(list, c.warnings.undescribed(g), c.forbidden(g))
+			list = slices.Concat(list, c.warnings.undescribed(g), c.warnings.unbegun(g), c.forbidden(g))
 		}
 		for _, origin := range g.Origins() {
 			for at := range g.Sources(origin) {

@@ -25,8 +25,13 @@ func (c *Coordinator) forbidden(g *shard.Generation) []stall.Observation {
 	if err == nil {
 		return nil
 	}
+	return unread(g, err.Error())
+}
+
+// unread returns a job of which the region reads nothing as due.
+func unread(g *shard.Generation, why string) []stall.Observation {
 	work := stall.Work{Generation: g.ID, Kind: stall.Source, Subject: g.Plan.Sources()[0].Topic}
-	return []stall.Observation{{Part: stall.Part{Work: work}, Due: stall.Endless, What: "it is not read", Cause: err.Error(), Fails: true}}
+	return []stall.Observation{{Part: stall.Part{Work: work}, Due: stall.Endless, What: "it is not read", Cause: why, Fails: true}}
 }
 
 // assignable reports whether workers get an entry's sources. They go by the entry, so it must have the scope that the shards go by.

@@ -200,6 +200,14 @@ func (c *Coordinator) decideJob(ctx context.Context, reg *registry.Registry, g *
 		c.decideNoSources(ctx, reg, g)
 		return nil
 	}
+	lost, err := c.lostRows(ctx, reg, g)
+	if err != nil {
+		return err
+	}
+	if c.warnings.setLostRows(id, lost); lost != "" {
+		c.warnings.add(id, lost)
+		return nil
+	}
 	decided, whole := liveSources(reg, id), true
 	var missing []crdt.Source
 	for _, in := range inputs {
@@ -351,6 +359,9 @@ func (c *Coordinator) checkInLog(parent context.Context, j *plan.Plan, before []
 				return nil, err
 			}
 		}
+	}
+	if err := c.checkCopyTopics(j, known); err != nil {
+		return nil, err
 	}
 	if c.o.Clusters != nil {
 		if err := c.o.Clusters.CheckClusters(ctx); err != nil {

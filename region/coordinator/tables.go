@@ -2,9 +2,11 @@ package coordinator
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -45,7 +47,7 @@ func missingOriginal(in *job.Input, known map[string]log.Topic) string {
 func (c *Coordinator) tendCopies(ctx context.Context, g *shard.Generation, known map[string]log.Topic) (warnings []string) {
 	state := c.o.Shards.State(0)
 	for _, in := range g.Plan.Sources() {
-		if in.CopyOf != "" && !slices.ContainsFunc(pipesOf(state), func(p livePipe) bool { return p.to == in.Topic }) {
+		if in.CopyOf != "" && !isCopied(state, in.Topic) {
 			warnings = append(warnings, fmt.Sprintf("no pipe copies topic %s to %s, so the table does not change: apply the job again", in.CopyOf, in.Topic))
 		}
 	}
@@ -61,18 +63,42 @@ func (c *Coordinator) tendCopies(ctx context.Context, g *shard.Generation, known
 			return []string{fmt.Sprintf("%v: in %s, create it with %d partitions, cleanup.policy=delete and retention.ms=-1", err, c.o.Region, from.Partitions)}
 		}
 	}
-	if to.Retention > 0 {
-		warnings = append(warnings, fmt.Sprintf("topic %s keeps records for %s in %s, counted from when they were first written: a copy needs retention.ms=-1",
-			name, strict.FormatDuration(to.Retention), c.o.Region))
-	}
-	if to.LogAppendTime {
-		warnings = append(warnings, fmt.Sprintf("topic %s replaces the timestamps of the records in %s: a copy needs message.timestamp.type=CreateTime", name, c.o.Region))
-	}
+	warnings = append(warnings, unfitCopy(name, to, c.o.Region)...)
 	if from.Compacted && from.DeleteRetention > 0 && c.oldestUnread(ctx, g, of) < time.Now().UnixMilli()-from.DeleteRetention {
 		warnings = append(warnings, fmt.Sprintf("the pipe is more than delete.retention.ms (%s) behind topic %s in %s: it may miss deletes, and their rows then stay",
 			strict.FormatDuration(from.DeleteRetention), of, c.o.Region))
 	}
 	return warnings
+}
+
+// unfitCopy says why a topic would not hold the records of another one as they are.
+func unfitCopy(name string, t log.Topic, where crdt.RegionID) (why []string) {
+	if t.Retention > 0 {
+		why = append(why, fmt.Sprintf("topic %s keeps records for %s in %s, counted from when they were first written: a copy needs retention.ms=-1",
+			name, strict.FormatDuration(t.Retention), where))
+	}
+	if t.LogAppendTime {
+		why = append(why, fmt.Sprintf("topic %s replaces the timestamps of the records in %s: a copy needs message.timestamp.type=CreateTime", name, where))
+	}
+	return why
+}
+
+// checkCopyTopics fails if a job would begin a copy in a topic that exists, and is unfit for that. A copy that is under way has its warning.
+func (c *Coordinator) checkCopyTopics(j *plan.Plan, known map[string]log.Topic) error {
+	for _, in := range j.Sources() {
+		if in.CopyOf == "" || isCopied(c.o.Shards.State(0), in.Topic) {
+			continue
+		}
+		if why := unfitCopy(in.Topic, known[in.Topic], c.o.Region); why != nil {
+			return errors.New(strings.Join(why, "; "))
+		}
+	}
+	return nil
+}
+
+// isCopied reports whether a pipe writes a topic. state is shard 0.
+func isCopied(state *shard.State, topic string) bool {
+	return slices.ContainsFunc(pipesOf(state), func(p livePipe) bool { return p.to == topic })
 }
 
 // oldestUnread returns the least timestamp of the next records of a topic's partitions from which a generation has taken any. It leaves out

@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -83,6 +84,22 @@ func TestACompactedTopicIsReadThroughACopyThatTheRegionMakes(t *testing.T) {
 	f.await("a warning of the lag", warned(pipe, "it may miss deletes"))
 	f.logs.set("all-users", log.Topic{Partitions: 3, Retention: 1000})
 	f.await("a warning of the retention", warned(pipe, "a copy needs retention.ms=-1"))
+}
+
+func TestACopyBeginsInNoTopicThatLosesOrChangesRecords(t *testing.T) {
+	f := newFixture(t)
+	f.logs.set("users", log.Topic{Partitions: 1, Compacted: true})
+	j := tableJob(t, "topic: users, copy: all-users, envelope: upsert, key: [id]")
+	for want, topic := range map[string]log.Topic{
+		"<nil>":           {Partitions: 1},
+		"retention.ms=-1": {Partitions: 1, Retention: 1000},
+		"CreateTime":      {Partitions: 1, LogAppendTime: true},
+	} {
+		f.logs.set("all-users", topic)
+		if _, err := f.c.Check(t.Context(), j); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %s", err, want)
+		}
+	}
 }
 
 func TestAJobIsWarnedIfItTakesAnotherJobsRowsForEvents(t *testing.T) {

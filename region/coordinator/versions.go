@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -11,10 +12,10 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// miscount is a job that adds up the versions of another job's rows, as if each were an event.
+// miscount is a job that takes a row of another job more than once from a topic: each version of it, or each region's copy.
 type miscount struct {
-	reader, writer, topic string
-	remedy                string
+	reader, topic string
+	text          string // with the remedy
 }
 
 // checkVersions refuses a file that makes a job miscount, whether it is the reader, the writer or a pipe between them. A job that does
@@ -34,8 +35,7 @@ func newMiscount(running []*plan.Plan, j *plan.Plan) error {
 	known := miscounts(running)
 	for _, m := range miscounts(append(lists.Filter(running, func(p *plan.Plan) bool { return p.Name != j.Name }), j)) {
 		if !slices.ContainsFunc(known, func(k miscount) bool { return k.reader == m.reader && k.topic == m.topic }) {
-			return fmt.Errorf("job %s would count each version of a row of job %s as one more event of topic %s: read that topic as a table, with %s (docs/reference/chains.md)",
-				m.reader, m.writer, m.topic, m.remedy)
+			return errors.New(m.text)
 		}
 	}
 	return nil
@@ -53,7 +53,9 @@ func miscounts(jobs []*plan.Plan) (list []miscount) {
 			}
 		}
 	}
+	all := writers{jobs: lists.Filter(jobs, func(j *plan.Plan) bool { return !j.Needs().Owner })}
 	for _, j := range jobs {
+		list = append(list, all.pipedTwice(j)...)
 		for _, in := range j.Sources() {
 			stage, _ := j.ReaderOf(in.Index)
 			if in.Table || in.Unique != nil || in.UniqueRows || !j.Needs().Shards || !addsUp(stage) {
@@ -61,8 +63,9 @@ func miscounts(jobs []*plan.Plan) (list []miscount) {
 			}
 			for _, topic := range piped.pipedInto(in.Topic) {
 				if c, ok := changing[topic]; ok {
-					list = append(list, miscount{j.Name, c.writer, topic,
-						in.SourceMap.Either("table: true and envelope: "+c.envelope, "a PRIMARY KEY and envelope = '"+c.envelope+"'")})
+					list = append(list, miscount{j.Name, topic, fmt.Sprintf("job %s would count each version of a row of job %s as one more event of topic %s: "+
+						"read that topic as a table, with %s (docs/reference/chains.md)", j.Name, c.writer, topic,
+						in.SourceMap.Either("table: true and envelope: "+c.envelope, "a PRIMARY KEY and envelope = '"+c.envelope+"'"))})
 				}
 			}
 		}

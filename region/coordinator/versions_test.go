@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-func TestAJobThatAddsUpVersionsOfRowsIsRejectedInAnyOrder(t *testing.T) {
+func TestAJobThatAddsUpVersionsOrCopiesOfRowsIsRejectedInAnyOrder(t *testing.T) {
 	load := func(file string) *plan.Plan {
 		p, err := job.Load("job.yaml", []byte(file), job.Announced())
 		if err != nil {
@@ -25,17 +25,25 @@ func TestAJobThatAddsUpVersionsOfRowsIsRejectedInAnyOrder(t *testing.T) {
 	}
 	const global, minutes = "{global: true, every: 1s}", "{tumbling: 1m}"
 	sums := reader("topic: out, aggregates: {n: sum(n)}")
-	pipe, err := job.LoadPipe("pipe.yaml", []byte("{name: pipe, from: {topic: out, format: json}, select: {n: n}, to: {topic: piped}}"))
-	if err != nil {
-		t.Fatal(err)
+	pipe := func(scope string) *plan.Plan {
+		p, err := job.LoadPipe("pipe.yaml", []byte("{name: pipe, from: {topic: out, format: json}, select: {n: n}, to: {topic: piped}"+scope+"}"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return p
 	}
+	const inTwo = ", scope: region, regions: [a, b]"
+	counts := reader("topic: piped, aggregates: {n: count()}")
 	for name, c := range map[string]struct {
 		jobs     []*plan.Plan
 		rejected bool
 	}{
 		"a sum of upserts":       {[]*plan.Plan{writer(global, "upsert"), sums}, true},
 		"a sum of changing rows": {[]*plan.Plan{writer(global, "rows"), sums}, true},
-		"a sum behind a pipe":    {[]*plan.Plan{writer(global, "upsert"), pipe, reader("topic: piped, aggregates: {n: count()}")}, true},
+		"a sum behind a pipe":    {[]*plan.Plan{writer(global, "upsert"), pipe(""), counts}, true},
+		"a pipe in two regions":  {[]*plan.Plan{writer(minutes, "append"), pipe(inTwo), counts}, true},
+		"a pipe in all regions":  {[]*plan.Plan{writer(minutes, "append"), pipe(""), counts}, false},
+		"unique rows of a pipe":  {[]*plan.Plan{writer(minutes, "append"), pipe(inTwo), reader("topic: piped, unique: n, aggregates: {n: count()}")}, false},
 		"a sum after a select": {[]*plan.Plan{writer(global, "upsert"), load(`{name: reader, window: {tumbling: 1h}, sources: [{stage: in, aggregates: {n: sum(n)}}],
 			stages: {in: {sources: [{topic: out, format: json, time: ts}], select: {n: n}}}}`)}, true},
 		"closed windows":   {[]*plan.Plan{writer(minutes, "rows"), sums}, false},

@@ -23,13 +23,14 @@ type warningLog struct {
 	logged        *clock.LogLimiter
 
 	undecided map[crdt.GenerationID][]string // about records that crash their processors
+	lostRows  map[crdt.GenerationID]string   // see Coordinator.lostRows
 }
 
 func (n *warningLog) clear() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.of, n.describeError, n.logged = map[crdt.GenerationID][]string{}, "", &clock.LogLimiter{Lines: math.MaxInt}
-	n.undecided = nil
+	n.undecided, n.lostRows = nil, map[crdt.GenerationID]string{}
 }
 
 // set replaces the warnings of a generation.

@@ -61,7 +61,7 @@ func (s jobService) batchOfRequest(name string, files []*watershedv1.JobFile) (b
 	})}, nil
 }
 
-// introduce tells each member of those before it. It returns how many generations the batch would begin.
+// introduce tells each member of the others. It returns how many generations the batch would begin.
 func (b batch) introduce(ctx context.Context) (int, error) {
 	var plans []*plan.Plan
 	var replayed []string
@@ -83,6 +83,10 @@ func (b batch) introduce(ctx context.Context) (int, error) {
 		if m.service.replay && !b.isReplaying(j.Name) { // else it goes on with that replay, or takes its place
 			begins[j.Name] = true
 		}
+	}
+	together := lists.Map(plans, func(p *plan.Plan) string { return p.Name })
+	for _, m := range b.members {
+		m.service.together = together
 	}
 	for _, p := range plans {
 		if _, runs := b.o.Router.State(0).Registry().Serving(p.Name); !runs {

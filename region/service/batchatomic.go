@@ -21,9 +21,9 @@ import (
 func (b batch) enterAtomically(ctx context.Context) (entered bool, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, phaseWithin)
 	defer cancel()
-	copies := slices.ContainsFunc(b.members, func(m *batchMember) bool { return m.beginning.upstream != "" })
+	inLineage := slices.ContainsFunc(b.members, func(m *batchMember) bool { return m.beginning.inLineage() })
 	expected := b.members[0].service.expected
-	if !copies && expected == nil && b.Workflows.CommonFormat(ctx) < format.Completion { // either has needed a later format
+	if !inLineage && expected == nil && b.Workflows.CommonFormat(ctx) < format.Completion { // either has needed a later format
 		return false, nil
 	}
 	plans, notes, err := b.withAdmittedCopies(ctx)
@@ -32,11 +32,12 @@ func (b batch) enterAtomically(ctx context.Context) (entered bool, _ error) {
 	}
 	command := b.Workflows.NewBatch(ctx, plans)
 	for i := range command.Jobs {
-		m, ok := lists.Find(b.members, func(m *batchMember) bool { return m.plan.Name == command.Jobs[i].Name && m.beginning.upstream != "" })
+		m, ok := lists.Find(b.members, func(m *batchMember) bool { return m.plan.Name == command.Jobs[i].Name && m.beginning.inLineage() })
 		if ok && !command.Fits() {
-			return false, status.Errorf(codes.InvalidArgument, "%sjob %s copies a view, and so many jobs can't be applied together with it: apply it separately", nothingApplied, m.plan.Name)
+			return false, status.Errorf(codes.InvalidArgument, "%sjob %s copies a view or has tables in a region that does not answer, "+
+				"and so many jobs can't be applied together with it: apply it separately", nothingApplied, m.plan.Name)
 		} else if ok {
-			command.Jobs[i].CopyFrom(m.beginning.first, m.beginning.inheritance)
+			m.beginning.enter(&command.Jobs[i])
 		}
 	}
 	var proposed registry.Command = command
@@ -69,10 +70,10 @@ func (b batch) enterAtomically(ctx context.Context) (entered bool, _ error) {
 }
 
 // applyWithCopies applies an admitted job and the pipes that copy its topics atomically. It returns nil if it needs no such pipe
-// and has neither an upstream nor a condition, or if it can't do so.
+// and has neither a beginning nor a condition for the catalog, or if it can't do so.
 func (s jobService) applyWithCopies(ctx context.Context, j *plan.Plan, found findings) (*watershedv1.ApplyJobResponse, error) {
 	plans := s.withCopies(nil, j)
-	if len(plans) == 1 && found.beginning.upstream == "" && s.expected == nil {
+	if len(plans) == 1 && !found.beginning.inLineage() && s.expected == nil {
 		return nil, nil
 	}
 	fresh := lists.Filter(plans, func(p *plan.Plan) bool {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -52,13 +53,17 @@ func readersOf(st *shard.State, job string) []registry.Lineage {
 	})
 }
 
-// leftBehind returns the readers that would keep a view's old definition after a switch to a file.
+// leftBehind returns the readers that would keep a view's old definition once a file serves.
 func leftBehind(st *shard.State, to *plan.Plan, together []string) (jobs []string) {
-	next := project.ViewOf(to.Name, to.SourceMap().Text())
-	if serving := viewOf(st, to.Name); serving == nil || serving.HasDefinitionOf(next) {
+	readers := readersOf(st, to.Name)
+	if readers == nil {
 		return nil
 	}
-	for _, l := range readersOf(st, to.Name) {
+	next := project.ViewOf(to.Name, to.SourceMap().Text())
+	if serving := viewOf(st, to.Name); serving != nil && serving.HasDefinitionOf(next) {
+		return nil
+	}
+	for _, l := range readers {
 		follows := func(part registry.Generation) bool {
 			g := st.Generation(part.ID)
 			if g == nil {
@@ -75,22 +80,42 @@ func leftBehind(st *shard.State, to *plan.Plan, together []string) (jobs []strin
 	return jobs
 }
 
-// checkReaders refuses a switch to a file that would leave readers behind. It names only those that the caller may see.
+// checkReaders refuses a switch to a file that would leave readers behind.
 func (s *Server) checkReaders(ctx context.Context, to *plan.Plan, in *watershedv1.SwitchRequest) error {
 	behind := leftBehind(s.o.Router.State(0), to, in.GetTogether())
 	if behind == nil || in.GetForce() {
 		return nil
 	}
-	names := behind
-	if g := s.grantsOf(ctx); g != nil {
-		names = lists.Filter(behind, g.seesJob)
-	}
-	if hidden := len(behind) - len(names); hidden > 0 {
-		names = append(names, fmt.Sprintf("%d that you may not see", hidden))
-	}
 	return router.WithReason(codes.FailedPrecondition, workflow.ReasonNeedsForce, "views that read %s would keep its old definition: %s. Give their files to the same "+
 		"`watershed job apply --replace`, which `watershed job export` can write, or replay them with the new definition first. --force switches anyway",
-		to.Name, strings.Join(names, ", "))
+		to.Name, s.visibleJobs(ctx, behind))
+}
+
+// checkFormerReaders refuses a new job while others read a deleted view of its name, and would keep that one's definition. It is
+// no part of a file's validation, since `job apply --replace` validates all files before it replaces the readers.
+func (s jobService) checkFormerReaders(ctx context.Context, j *plan.Plan) error {
+	st := s.o.Router.State(0)
+	if _, runs := st.Registry().Serving(j.Name); runs || s.pipes {
+		return nil
+	}
+	behind := leftBehind(st, j, s.together)
+	if behind == nil {
+		return nil
+	}
+	return status.Errorf(codes.FailedPrecondition, "views that read the deleted job %s would keep its old definition: %s. Give their files to the same "+
+		"`watershed job apply --replace`, delete them first, or choose another name", j.Name, s.visibleJobs(ctx, behind))
+}
+
+// visibleJobs names those of some jobs that the caller may see, and counts the others.
+func (s *Server) visibleJobs(ctx context.Context, jobs []string) string {
+	names := jobs
+	if g := s.grantsOf(ctx); g != nil {
+		names = lists.Filter(jobs, g.seesJob)
+	}
+	if hidden := len(jobs) - len(names); hidden > 0 {
+		names = append(names, fmt.Sprintf("%d that you may not see", hidden))
+	}
+	return strings.Join(names, ", ")
 }
 
 // checkReadersOf is checkReaders for the generation that a request names. The switch itself refuses one that does not exist.

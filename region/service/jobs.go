@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -39,6 +40,7 @@ type jobService struct {
 	replay bool         // files are checked as those of a new generation
 	before []*plan.Plan // files are checked as if these were applied
 
+	together              []string // the jobs of all files of its batch
 	replayed              []string // the jobs that are replaced before the file is applied
 	acceptsMissingHistory bool
 	expected              []registry.Expected // the condition on which files are applied
@@ -218,7 +220,10 @@ func (s jobService) admit(ctx context.Context, name string, file []byte) (*plan.
 	if err := s.begin(ctx, j, &found); err != nil {
 		return nil, found, err
 	}
-	return j, found, cmp.Or(s.checkApplied(j), found.beginning.refusal)
+	if err := cmp.Or(s.checkApplied(j), s.checkFormerReaders(ctx, j), found.beginning.refusal); err != nil {
+		return j, found, err
+	}
+	return j, found, s.acceptHistory(ctx, j.Name)
 }
 
 func (s jobService) apply(ctx context.Context, name string, file []byte) (*watershedv1.ApplyJobResponse, error) {
@@ -429,6 +434,7 @@ func (s *Server) describe(ref jobRef, states []*shard.State, stands map[keyspace
 			ofFile = lists.Filter(ofFile, func(w string) bool { return !slices.Contains(advice, w) })
 		}
 		warnOfFile(out, ofFile...)
+		warnOfFile(out, lists.Map(misfitsOf(g.Plan), func(e strict.Error) string { return e.What })...)
 		warnOfFile(out, sharedTargetWarnings(g, states)...)
 		warn(out, historyWarnings(states[0], g)...)
 		out.Outage = s.outageOf(states[0], g)

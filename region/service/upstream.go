@@ -39,10 +39,22 @@ type beginning struct {
 	upstream    string              // the job that it copies, or ""
 	first       registry.Generation // with CopyOf and Start
 	inheritance registry.Inheritance
-	copied      []string // the topics of the inputs that it copies
-	missing     string   // says which history neither that copy nor Kafka has
-	refusal     error    // unless the caller accepts that
+	copied      []string        // the topics of the inputs that it copies
+	missing     string          // says which history neither that copy nor Kafka has
+	unchecked   []crdt.RegionID // as in registry.Lineage
+	refusal     error           // unless the caller accepts that
 	warnings    []string
+}
+
+// inLineage reports whether the job needs a Lineage to begin like this.
+func (b beginning) inLineage() bool { return b.upstream != "" || b.unchecked != nil }
+
+// enter puts the beginning into the command that begins the job.
+func (b beginning) enter(c *registry.JobBegin) {
+	if b.upstream != "" {
+		c.CopyFrom(b.first, b.inheritance)
+	}
+	c.Lineage.Unchecked = b.unchecked
 }
 
 // begin decides the beginning of a valid job, unless that runs already, and adds its warnings to what was found.
@@ -63,7 +75,8 @@ func (s jobService) begin(ctx context.Context, j *plan.Plan, found *findings) er
 			upstreams = append(upstreams, reg.LineageOf(e))
 		}
 	}
-	if upstreams == nil && !slices.ContainsFunc(j.UserSources(), func(in plan.Input) bool { return in.Halts }) {
+	hasTables := slices.ContainsFunc(j.UserSources(), func(in plan.Input) bool { return in.Halts })
+	if upstreams == nil && !hasTables {
 		return nil
 	}
 	c := ways.Change{State: s.o.Router.State(0), Job: j, Start: j.FirstWindow(j.Start.Resolve(time.Now().UnixMilli()))}
@@ -77,6 +90,9 @@ func (s jobService) begin(ctx context.Context, j *plan.Plan, found *findings) er
 	if b.copied == nil && b.missing == "" {
 		b.missing = c.MissingRows()
 	}
+	if hasTables && c.Silent != nil && !s.acceptsMissingHistory && s.Workflows.CommonFormat(ctx) >= format.Unchecked {
+		b.unchecked = slices.Sorted(slices.Values(c.Silent))
+	}
 	if upstreams == nil && c.Silent != nil {
 		b.warnings = append(b.warnings, unknownStarts(c.Silent))
 	}
@@ -89,6 +105,18 @@ func (s jobService) begin(ctx context.Context, j *plan.Plan, found *findings) er
 	found.beginning = b
 	found.warnings = append(found.warnings, b.warnings...)
 	return nil
+}
+
+// acceptHistory lets the regions begin a running job whose tables they have found incomplete, if the caller accepts that.
+func (s jobService) acceptHistory(ctx context.Context, name string) error {
+	if l, _ := s.o.Router.State(0).Registry().Lineage(name); !s.acceptsMissingHistory || l.Unchecked == nil {
+		return nil
+	}
+	_, err := s.Workflows.EditLineage(ctx, name, func(l *registry.Lineage, _ *registry.Generation) error {
+		l.Unchecked = nil
+		return nil
+	})
+	return err
 }
 
 // refuse returns the error for a beginning that lacks history.

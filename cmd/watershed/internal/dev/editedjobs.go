@@ -124,7 +124,7 @@ func (d *Deployment) replayJob(ctx context.Context, f jobFile) error {
 	if err := follower.Await(ctx, replays.Of(answer)); err != nil {
 		return err
 	}
-	in := &watershedv1.SwitchRequest{Name: f.job.Name, To: answer.GetGeneration(), AfterMs: new(int64(crdt.MinTime)), KeepMs: new(int64)}
+	in := &watershedv1.SwitchRequest{Name: f.job.Name, To: answer.GetGeneration(), AfterMs: new(int64(crdt.MinTime)), KeepMs: new(int64), Together: f.together}
 	how := "its rows are corrected"
 	switched, err := d.switchJob(ctx, c, in)
 	if status.Code(err) == codes.FailedPrecondition {

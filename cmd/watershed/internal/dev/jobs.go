@@ -18,6 +18,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sqljob"
 	"github.com/watershed-db/watershed/processor/sqljob/project"
 	"github.com/watershed-db/watershed/proto/client"
@@ -27,10 +28,11 @@ import (
 // jobFile is a checked job file.
 type jobFile struct {
 	*sqljob.File
-	given string // the file or directory that it is from
-	unit  project.Unit
-	job   *job.Job
-	pipe  bool // it was given as a pipe, and goes to that service
+	given    string // the file or directory that it is from
+	unit     project.Unit
+	job      *job.Job
+	pipe     bool     // it was given as a pipe, and goes to that service
+	together []string // the jobs of that file or directory, which are applied one after the other
 }
 
 // readJobs reads and checks the files of pipes and jobs, so that nothing starts if one is wrong. Pipes come first: a job that does not
@@ -62,8 +64,9 @@ func readJob(name string, scripts sqljob.Directives, pipe bool) (jobs []jobFile,
 	if err = cmp.Or(err, mistakes); err != nil {
 		return nil, slices.Concat(lists.Map(p.Files, func(f project.File) []byte { return f.Text })...), err
 	}
+	together := lists.Map(files, func(f *sqljob.File) string { return f.Job })
 	for _, f := range files {
-		own := jobFile{File: f, given: name, unit: units[f.Name], pipe: pipe}
+		own := jobFile{File: f, given: name, unit: units[f.Name], pipe: pipe, together: together}
 		if f.Several {
 			own.pipe = f.Pipe
 		}
@@ -200,7 +203,7 @@ func (d *Deployment) tryApply(ctx context.Context, f jobFile, anew bool) error {
 			return nil
 		}
 		if anew && needsReplay(err) {
-			if err = d.deleteAt(ctx, addresses[try%len(addresses)], f); err == nil {
+			if err = d.deleteWithReaders(ctx, addresses[try%len(addresses)], f); err == nil {
 				d.event("%s has changed: the %s %s is replaced", f.Name, f.job.Kind(), f.job.Name)
 				continue
 			}
@@ -226,6 +229,20 @@ func (d *Deployment) applyAt(ctx context.Context, address string, f jobFile) (*w
 		return watershedv1.NewPipeServiceClient(conn).Apply(ctx, in)
 	}
 	return watershedv1.NewJobServiceClient(conn).Apply(ctx, in)
+}
+
+// deleteWithReaders deletes a job, and those that read it and have yet to be applied. They would keep its old definition.
+func (d *Deployment) deleteWithReaders(ctx context.Context, address string, f jobFile) error {
+	own := slices.IndexFunc(d.jobs, func(other jobFile) bool { return other.job.Name == f.job.Name })
+	for _, later := range slices.Backward(d.jobs[own+1:]) {
+		if !slices.Contains(sourcemap.Of(later.Text).Upstreams(), f.job.Name) {
+			continue
+		}
+		if err := d.deleteAt(ctx, address, later); err != nil {
+			return err
+		}
+	}
+	return d.deleteAt(ctx, address, f)
 }
 
 func (d *Deployment) deleteAt(ctx context.Context, address string, f jobFile) error {

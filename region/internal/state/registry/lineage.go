@@ -42,6 +42,9 @@ type Lineage struct {
 	EpochLift uint64
 	// Upstream is the generation of another job that the first one is a CopyOf, for as long as that is needed.
 	Upstream crdt.GenerationID
+	// Unchecked are the regions that did not tell where their topics begin when the job was applied, in order. Each checks that its
+	// tables are whole before it begins the first generation.
+	Unchecked []crdt.RegionID
 }
 
 // Generation is a generation's part in its job's Lineage.
@@ -174,8 +177,15 @@ func (l Lineage) check() error {
 	return cmp.Or(l.checkRescale(), l.checkUpstream())
 }
 
+// uncheckedVersion is the first byte of a Lineage with Unchecked regions. The encoding of the rest follows them.
+const uncheckedVersion = 6
+
 // AppendTo appends the encoding.
 func (l Lineage) AppendTo(b []byte) []byte {
+	if l.Unchecked != nil {
+		b = AppendRegions(append(b, uncheckedVersion), l.Unchecked)
+		l.Unchecked = nil
+	}
 	version := l.version()
 	b = l.appendFields(append(b, version))
 	if version >= historyVersion {
@@ -226,7 +236,20 @@ func (l Lineage) appendFields(b []byte) []byte {
 }
 
 // Lineage decodes what AppendTo wrote. It shares no bytes with the buffer.
-func (r *Reader) Lineage() (l Lineage) {
+func (r *Reader) Lineage() Lineage {
+	var unchecked []crdt.RegionID
+	if len(r.B) > 0 && r.B[0] == uncheckedVersion {
+		r.Byte()
+		if unchecked = r.Regions(); len(unchecked) == 0 {
+			r.Fail("an empty list of unchecked regions")
+		}
+	}
+	l := r.checkedLineage()
+	l.Unchecked = unchecked
+	return l
+}
+
+func (r *Reader) checkedLineage() (l Lineage) {
 	if len(r.B) == 0 || r.B[0] < historyVersion || r.B[0] > upstreamVersion {
 		r.RecordVersion()
 		return r.lineageFields()
