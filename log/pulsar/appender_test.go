@@ -1,3 +1,5 @@
+//go:build !nopulsar
+
 package pulsar
 
 import (
