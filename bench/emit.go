@@ -17,6 +17,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/sinks"
 	broker "github.com/watershed-db/watershed/jepsen/kafka"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -123,7 +124,7 @@ func compareProducers(ctx context.Context, address string, j *job.Job, n, rounds
 		return err
 	}
 	defer client.Close()
-	outlet, err := openTopic(ctx, client, emit.Spec{Deployment: region, Stage: j.Stage(), Epoch: 1, Sinks: []job.Sink{job.KafkaSink{Topic: name}}})
+	outlet, err := openTopic(ctx, client, emit.Spec{Deployment: region, Stage: j.Stage(), Epoch: 1, Sinks: []sinks.Sink{sinks.KafkaSink{Topic: name}}})
 	if err != nil {
 		return err
 	}

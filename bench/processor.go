@@ -20,6 +20,7 @@ import (
 	"github.com/watershed-db/watershed/failover/workload"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/remote"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
@@ -199,7 +200,7 @@ func stolenTime() time.Duration {
 // caller asks the function as a worker does for one input: through processor/remote, one poll at a time.
 type caller struct {
 	functions *remote.Processor
-	process   *job.Process
+	process   *plan.Process
 	asked     *sheet.Sheet
 	records   [][3]crdt.Value // of a full poll
 }

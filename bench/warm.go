@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -38,7 +39,7 @@ func warmBroker(ctx context.Context, address string, j *job.Job, take time.Durat
 	var group errgroup.Group
 	for shard := range uint32(writers) {
 		group.Go(func() error {
-			o, err := openTopic(ctx, client, emit.Spec{Deployment: name, Stage: j.Stage(), Shard: shard, Epoch: 1, Sinks: []job.Sink{job.KafkaSink{Topic: name}}})
+			o, err := openTopic(ctx, client, emit.Spec{Deployment: name, Stage: j.Stage(), Shard: shard, Epoch: 1, Sinks: []sinks.Sink{sinks.KafkaSink{Topic: name}}})
 			if err != nil {
 				return err
 			}

@@ -5,7 +5,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/fold"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/folding"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/replica"
@@ -16,7 +16,7 @@ type Folds interface {
 	fold.Caller
 	fold.CrashIsolator
 	// CheckFold returns why a job's fold can't be called, or nil.
-	CheckFold(ctx context.Context, f *job.Fold) error
+	CheckFold(ctx context.Context, f *plan.Fold) error
 }
 
 // newFolding returns the runner of a shard's folds, which works while this node leads the shard.

@@ -22,8 +22,8 @@ import (
 	"github.com/watershed-db/watershed/internal/objects"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/meter"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/topicscan"
 	reportv1 "github.com/watershed-db/watershed/proto/watershed/report/v1"
 	"github.com/watershed-db/watershed/region/carrier"
@@ -84,7 +84,7 @@ type Parts struct {
 	// Topics reads them for queries of sources; without it the node answers none.
 	Topics topicscan.Topics
 	// Functions returns why the parts can't call a job's function, or nil; without it no job has one.
-	Functions func(context.Context, *job.Process) error
+	Functions func(context.Context, *plan.Process) error
 	// Folds calls the folds of jobs; without it no job has one.
 	Folds Folds
 	// DeadLetters takes the events that folds refuse; without it they are only counted.

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -124,7 +124,7 @@ func TestAReplayBeginsOnceAndOnlyIfEveryRegionCanRunIt(t *testing.T) {
 	t.Parallel()
 	regions := newClustersWith(t, 1, 1, func(o *Options) {
 		o.Config.Limits.Jobs = 3
-		o.Parts.Functions = func(_ context.Context, f *job.Process) error {
+		o.Parts.Functions = func(_ context.Context, f *plan.Process) error {
 			if o.Config.Region == "a" && f.Version > 1 {
 				return errors.New("it has version 1")
 			}

@@ -10,9 +10,9 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/emission"
 	"github.com/watershed-db/watershed/region/folding"
@@ -117,9 +117,9 @@ func (s taggingOpener) complete(ctx context.Context, spec *emit.Spec) error {
 		return err
 	}
 	tag, _ := r.Tag(spec.Generation)
-	id, outlet := spec.Generation, job.OutletOf(spec.Sinks[0])
+	id, outlet := spec.Generation, sinks.OutletOf(spec.Sinks[0])
 	if spec.Tag == folding.RefusalsTag {
-		outlet = job.RefusalsOutlet
+		outlet = plan.RefusalsOutlet
 	}
 	if sink, shared := r.LineageOf(registry.Entry{Generation: id}).Sink(id, outlet); shared {
 		began, _ := r.Tag(sink.Began) // its entry precedes that of id

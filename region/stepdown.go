@@ -9,7 +9,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/absence"
 	"github.com/watershed-db/watershed/region/internal/autoflip"
 	"github.com/watershed-db/watershed/region/internal/stall"
@@ -113,7 +112,7 @@ func (s *sender) Look() (stepdown.Shard, bool) {
 			shard.Unread = append(shard.Unread, g.ID)
 		}
 		for _, sink := range g.Plan.Emit.Sinks {
-			if outlet := job.OutletOf(sink); g.OwnerWrites(outlet) {
+			if outlet := sinks.OutletOf(sink); g.OwnerWrites(outlet) {
 				shard.Outlets[stepdown.Outlet{Generation: g.ID, Name: outlet}] = g.Name
 			}
 		}

@@ -3,8 +3,8 @@ package region
 import (
 	"context"
 
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/residency"
 )
 
@@ -17,7 +17,7 @@ func (n *Node) rules() residency.Rules {
 }
 
 // checkSink returns why the parts can't write to a sink, as far as they know without calling anybody.
-func (p Parts) checkSink(sink job.Sink) error {
+func (p Parts) checkSink(sink sinks.Sink) error {
 	if c, ok := p.Sinks.(emit.Checker); ok {
 		return c.Check(sink)
 	}
@@ -41,7 +41,7 @@ func (p Parts) trySink(ctx context.Context, spec emit.Spec) error {
 }
 
 // placeOf returns where a sink's target is, or "" if the parts don't know.
-func (p Parts) placeOf(sink job.Sink) string {
+func (p Parts) placeOf(sink sinks.Sink) string {
 	if l, ok := p.Sinks.(emit.Locator); ok {
 		return l.Place(sink)
 	}

@@ -9,10 +9,10 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/expr"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/outcome"
 	"github.com/watershed-db/watershed/processor/times"
 )
@@ -30,7 +30,7 @@ func (a *diagnostics) advice(v outcome.Decision, record []byte) string {
 	if e, ok := errors.AsType[*decode.SyntaxError](a.fieldStats.Cause); ok {
 		return a.syntaxAdvice(e, record)
 	}
-	csv := a.input.Format == job.CSV
+	csv := a.input.Format == recordformat.CSV
 	cast := a.input.SourceMap.Either("float(x)", "CAST(x AS DOUBLE)") + ", where the text spells a number"
 	switch e := a.fieldStats.Cause.(type) {
 	case *outcome.TimeError:
@@ -63,7 +63,7 @@ func (a *diagnostics) syntaxAdvice(e *decode.SyntaxError, record []byte) string 
 	case e.Flaw == decode.NoObject && len(record) > 0 && record[0] == 0: // the error tells of the header
 	case e.Flaw == decode.NoObject && e.At == 0 && a.counts.timed == 0: // and no record before it was an object
 		return a.say("format: csv") + ", if the file has columns"
-	case e.Flaw == decode.NoUTF8 && a.input.Format == job.CSV:
+	case e.Flaw == decode.NoUTF8 && a.input.Format == recordformat.CSV:
 		return a.say("csv: {encoding: windows-1252}") + ", or what the file is written in"
 	case e.Flaw == decode.StrayQuote:
 		return a.say("csv: {quotes: loose}")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
 
@@ -98,7 +99,7 @@ func TestRankingsGoByTheOrderOfARecordsElements(t *testing.T) {
 // twice gives two rows for each record: its number, and then one less.
 type twice struct{}
 
-func (twice) Call(_ context.Context, _ *job.Process, asked *sheet.Sheet) (*sheet.Answer, error) {
+func (twice) Call(_ context.Context, _ *plan.Process, asked *sheet.Sheet) (*sheet.Answer, error) {
 	out := sheet.New([]sheet.Field{{Name: "n", Type: sheet.Int}})
 	for i := range asked.Rows {
 		out.Append([]crdt.Value{asked.Value(i, 0)})

@@ -7,7 +7,7 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/batcher"
 	"github.com/watershed-db/watershed/processor/input"
-	plans "github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // errNoTime is the error of a job with now() and no value for it. The machine's clock would give other rows each time.
@@ -27,12 +27,12 @@ func (r *Run) readClock() error {
 		if !r.sources[i].Clock {
 			continue
 		}
-		source := crdt.Source{Input: uint16(i), Region: DefaultRegion, Topic: plans.ClockTopic}
+		source := crdt.Source{Input: uint16(i), Region: DefaultRegion, Topic: plan.ClockTopic}
 		feed := batcher.New(r.cfg.Job.Plan(), crdt.GenerationID{}, source.Region, 1)
 		if _, err := feed.Add(source, input.DeclaredLayout(&r.sources[i]), []crdt.Point{crdt.FirstPoint(source, 0)}); err != nil {
 			return err
 		}
-		tick := log.Record{Key: []byte(source.Region), Value: plans.Tick(r.cfg.now()), Timestamp: r.cfg.now()}
+		tick := log.Record{Key: []byte(source.Region), Value: plan.Tick(r.cfg.now()), Timestamp: r.cfg.now()}
 		reader, err := feed.Reader(source)
 		if err != nil {
 			return err

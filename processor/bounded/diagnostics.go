@@ -11,9 +11,10 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/file"
+	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/internal/fieldstats"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/outcome"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // LeftOut counts events that are missing from the rows for one reason. Filtered events don't count: the job asks for that.
@@ -57,7 +58,7 @@ const maxReasons = 20
 
 // diagnostics records, for one source of a file, what is missing from the rows and what looks wrong in them.
 type diagnostics struct {
-	input      *job.Input
+	input      *plan.Input
 	file       string
 	left       []*LeftOut
 	fieldStats *fieldstats.Stats
@@ -74,7 +75,7 @@ type diagnostics struct {
 	}
 }
 
-func newDiagnostics(in *job.Input, name string, fieldStats *fieldstats.Stats) *diagnostics {
+func newDiagnostics(in *plan.Input, name string, fieldStats *fieldstats.Stats) *diagnostics {
 	return &diagnostics{input: in, file: name, fieldStats: fieldStats, latest: crdt.MinTime, mixed: make([]string, in.Aggregates)}
 }
 
@@ -105,7 +106,7 @@ func (a *diagnostics) take(rec *log.Record, v outcome.Decision, lines func() fil
 		return a.left[l.index]
 	}
 	kind := v.Outcome.String() + " " + kindOf(v.Reason)
-	if e, ok := a.fieldStats.Cause.(*job.EvalError); ok && v.Outcome == crdt.Invalid {
+	if e, ok := a.fieldStats.Cause.(*expr.EvalError); ok && v.Outcome == crdt.Invalid {
 		kind += e.Place // places differ only in their numbers
 	}
 	i := slices.IndexFunc(a.left, func(l *LeftOut) bool { return l.kind == kind })

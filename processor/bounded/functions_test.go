@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
 
@@ -30,7 +31,7 @@ window: {global: true}
 // even gives half of even numbers. It refuses 13, and has no answer for the number in `deadly`.
 type even struct{ deadly int64 }
 
-func (e even) Call(_ context.Context, p *job.Process, asked *sheet.Sheet) (*sheet.Answer, error) {
+func (e even) Call(_ context.Context, p *plan.Process, asked *sheet.Sheet) (*sheet.Answer, error) {
 	halves := sheet.New([]sheet.Field{{Name: "half", Type: sheet.Int}})
 	rows := make([]uint32, asked.Rows)
 	var refusals []sheet.Refusal

@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/bounded/internal/spill"
 	"github.com/watershed-db/watershed/processor/job"
-	plans "github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/relay"
 	"github.com/watershed-db/watershed/processor/rows"
 )
@@ -16,7 +16,7 @@ import (
 // graph takes the rows of each stage to those that read it, one stage after the other.
 type graph struct {
 	*Run
-	plan   *plans.Plan
+	plan   *plan.Plan
 	stages []*job.Job
 	stores []*spill.Store // by stage; nil where the run's rows don't need it
 }
@@ -52,7 +52,7 @@ func (r *Run) fill(ctx context.Context) (job.Stream, error) {
 // open makes the stores of a stage, and of all that its rows are made of.
 func (g *graph) open(last int) {
 	limits := g.budget.limits
-	if !lists.All(g.plan.Stages, (*plans.Stage).Chained) { // any number of them may be filled at once
+	if !lists.All(g.plan.Stages, (*plan.Stage).Chained) { // any number of them may be filled at once
 		limits.Held = max(limits.Held/len(g.stages), 1)
 	}
 	g.stores = make([]*spill.Store, len(g.stages))
@@ -89,7 +89,7 @@ func (g *graph) deal(ctx context.Context, from job.Stream) error {
 // relay gives the rows of a stage to all that read it.
 func (g *graph) relay(ctx context.Context, number int, slots job.Stream) error {
 	from := g.stages[number]
-	edges := lists.Filter(g.plan.Readers(number), func(e plans.Edge) bool { return g.stores[e.To] != nil })
+	edges := lists.Filter(g.plan.Readers(number), func(e plan.Edge) bool { return g.stores[e.To] != nil })
 	relays := lists.Map(edges, g.newRelay)
 	drain := func() error {
 		for i, e := range edges {
@@ -122,7 +122,7 @@ func (g *graph) relay(ctx context.Context, number int, slots job.Stream) error {
 	return drain()
 }
 
-func (g *graph) newRelay(e plans.Edge) *relay.Relay {
+func (g *graph) newRelay(e plan.Edge) *relay.Relay {
 	relay := relay.New(g.plan, e, 0, 1)
 	relay.MaxSession = g.plan.MaxSession
 	relay.OnlyAdds()

@@ -9,8 +9,10 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/log/file"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // DefaultRegion is the region of an input that does not name one.
@@ -53,20 +55,20 @@ type part struct {
 	Input
 	number  int // position among the inputs given, from 0
 	sources []crdt.Source
-	format  job.Format
+	format  recordformat.Format
 	// diagnostics has an entry for each source, once the file is read.
 	diagnostics []*diagnostics
 }
 
-// plan numbers the partitions of each region's topics in the order given, and assigns each the sources that read it.
-func plan(j *job.Job, inputs []Input) ([]part, error) {
+// partsOf numbers the partitions of each region's topics in the order given, and assigns each the sources that read it.
+func partsOf(j *job.Job, inputs []Input) ([]part, error) {
 	type topic struct {
 		region crdt.RegionID
 		name   string
 	}
 	partitions := make(map[topic]int32)
 	sources := j.Sources()
-	fed := lists.Map(sources, func(in job.Input) bool { return in.Clock || in.Tallies }) // the rows need neither
+	fed := lists.Map(sources, func(in plan.Input) bool { return in.Clock || in.Tallies }) // the rows need neither
 	stdin := false
 	parts := make([]part, 0, len(inputs))
 	for n, in := range inputs {
@@ -80,7 +82,7 @@ func plan(j *job.Job, inputs []Input) ([]part, error) {
 		t := topic{in.Region, in.Topic}
 		p := part{Input: in, number: n}
 		for i := range sources {
-			talliesTable := sources[i].Tallies && sources[i].Envelope == job.DebeziumWithDeletes && j.Stage().IsLast()
+			talliesTable := sources[i].Tallies && sources[i].Envelope == plan.DebeziumWithDeletes && j.Stage().IsLast()
 			if sources[i].Clock || talliesTable || (sources[i].Topic != in.Topic && sources[i].CopyOf != in.Topic) {
 				continue
 			}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/file"
@@ -26,7 +27,7 @@ import (
 	"github.com/watershed-db/watershed/processor/input"
 	"github.com/watershed-db/watershed/processor/internal/evaluator"
 	"github.com/watershed-db/watershed/processor/job"
-	plans "github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
@@ -41,7 +42,7 @@ type Config struct {
 	// AnyOrder holds back the watermark until the end, so that no event is late.
 	AnyOrder bool
 	// Open opens an input's file for sources over one topic. Default: OpenFile.
-	Open func(Input, []*job.Input) (File, error)
+	Open func(Input, []*plan.Input) (File, error)
 	// Shard takes the Advances. Default: a new Memory, which spills if Memory is set.
 	Shard Shard
 	// Memory bounds the heap of the whole process, in bytes; 0 means no bound. The run moves its state to temporary files, and fails with
@@ -86,16 +87,16 @@ type openFile struct {
 func (o *openFile) Shape() *decode.Shape { return o.shape }
 
 // OpenFile opens an input's file, or standard input, for the sources that read its topic.
-func OpenFile(in Input, sources []*job.Input) (File, error) { return openWithin(in, sources, 0) }
+func OpenFile(in Input, sources []*plan.Input) (File, error) { return openWithin(in, sources, 0) }
 
 // openWithin is OpenFile with a bound on the window of a zstd file.
-func openWithin(in Input, sources []*job.Input, window int) (File, error) {
+func openWithin(in Input, sources []*plan.Input, window int) (File, error) {
 	if e := sources[0].Encoding; e != nil {
 		return openDump(in.File, e)
 	}
 	o := new(openFile)
 	options := file.Options{Format: file.JSON, MaxRecord: decode.MaxRecord, MaxWindow: window}
-	if sources[0].Format == job.CSV {
+	if sources[0].Format == recordformat.CSV {
 		known := input.KnownOfFile(sources)
 		var err error
 		options.Encoding, err = decode.Encoding(known.Dialect.Encoding)
@@ -138,8 +139,8 @@ type Stats struct {
 // Run is one run of a job. Its methods are safe for concurrent use.
 type Run struct {
 	cfg        Config
-	sources    []job.Input // of all stages
-	declared   []job.Input // the same, as the file has them
+	sources    []plan.Input // of all stages
+	declared   []plan.Input // the same, as the file has them
 	parts      []part
 	processors int
 	spare      chan struct{} // a token for each core that no file uses
@@ -164,10 +165,10 @@ func New(cfg Config) (*Run, error) {
 	if cfg.AnyOrder {
 		cfg.Job = cfg.Job.InAnyOrder()
 	}
-	if cfg.now() == log.NoTimestamp && slices.ContainsFunc(declared, func(in job.Input) bool { return in.Clock }) {
+	if cfg.now() == log.NoTimestamp && slices.ContainsFunc(declared, func(in plan.Input) bool { return in.Clock }) {
 		return nil, errNoTime
 	}
-	parts, err := plan(cfg.Job, cfg.Inputs)
+	parts, err := partsOf(cfg.Job, cfg.Inputs)
 	if err == nil {
 		err = checkFunctions(&cfg)
 	}
@@ -182,7 +183,7 @@ func New(cfg Config) (*Run, error) {
 	}
 	files := max(min(r.processors, len(parts)), 1) // that are open at once
 	if r.cfg.Open == nil {
-		r.cfg.Open = func(in Input, sources []*job.Input) (File, error) {
+		r.cfg.Open = func(in Input, sources []*plan.Input) (File, error) {
 			return openWithin(in, sources, r.budget.window(files))
 		}
 	}
@@ -267,11 +268,11 @@ func (r *Run) Warnings() []string {
 		}
 		seen[a.input.Index] = true
 	}
-	if p := r.cfg.Job.Plan(); p.Start.Kind == plans.Latest && p.Last().Start.Kind == plans.Earliest {
+	if p := r.cfg.Job.Plan(); p.Start.Kind == plan.Latest && p.Last().Start.Kind == plan.Earliest {
 		out = append(out, "start is latest, which means nothing for files: all events were taken")
 	}
-	if slices.ContainsFunc(r.cfg.Job.Sources(), func(in job.Input) bool {
-		return in.Startup.Transient() || (in.Startup.Mode == plans.FromTimestamp && r.cfg.RecordTime == log.NoTimestamp)
+	if slices.ContainsFunc(r.cfg.Job.Sources(), func(in plan.Input) bool {
+		return in.Startup.Transient() || (in.Startup.Mode == plan.FromTimestamp && r.cfg.RecordTime == log.NoTimestamp)
 	}) {
 		out = append(out, "a source's startup means nothing for files: all its records were taken")
 	}
@@ -323,7 +324,7 @@ func (r *Run) readPart(ctx context.Context, p *part) (err error) {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	inputs := lists.Map(p.sources, func(s crdt.Source) *job.Input { return &r.sources[s.Input] })
+	inputs := lists.Map(p.sources, func(s crdt.Source) *plan.Input { return &r.sources[s.Input] })
 	f, err := r.cfg.Open(p.Input, inputs)
 	if err != nil {
 		return err
@@ -345,7 +346,7 @@ func (r *Run) readPart(ctx context.Context, p *part) (err error) {
 		decimals = shape.Dialect.Decimals
 	}
 	least, size := 1, usualChunk
-	if slices.ContainsFunc(inputs, func(in *job.Input) bool { return in.Process != nil }) {
+	if slices.ContainsFunc(inputs, func(in *plan.Input) bool { return in.Process != nil }) {
 		least, size = 2, functionChunk // one decodes while another waits for its answer
 	}
 	if err := t.readAll(ctx, f, least, size, decimals); err != nil {

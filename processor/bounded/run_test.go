@@ -18,6 +18,7 @@ import (
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/input"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -123,7 +124,7 @@ func config(t testing.TB, parts ...[][]byte) Config {
 		cfg.Inputs = append(cfg.Inputs, Input{DefaultRegion, "rides", fmt.Sprint(i)})
 	}
 	cfg.Inputs[0].Region = "other"
-	cfg.Open = func(in Input, _ []*job.Input) (File, error) {
+	cfg.Open = func(in Input, _ []*plan.Input) (File, error) {
 		var i int
 		if _, err := fmt.Sscan(in.File, &i); err != nil {
 			return nil, err
@@ -154,7 +155,7 @@ func TestTheFirstErrorInOrderIsTold(t *testing.T) {
 	cfg := config(t, rideLines(10, 1), rideLines(5000, 2), rideLines(10, 3))
 	broken, late := errors.New("file breaks off"), errors.New("another breaks off")
 	open, opened := cfg.Open, 0
-	cfg.Open = func(in Input, f []*job.Input) (File, error) {
+	cfg.Open = func(in Input, f []*plan.Input) (File, error) {
 		file, err := open(in, f)
 		if err != nil {
 			return nil, err
@@ -203,7 +204,7 @@ window: {global: true}
 		Inputs: []Input{{DefaultRegion, "pickups", "f.csv"}}, RecordTime: log.NoTimestamp,
 	}
 	for header, want := range map[string]error{"at,n": nil, "n,at": nil, "x,at,n": nil, "at,x": decode.ErrColumns, "at,\"n": decode.ErrMalformed} {
-		cfg.Open = func(_ Input, in []*job.Input) (File, error) {
+		cfg.Open = func(_ Input, in []*plan.Input) (File, error) {
 			shape, err := decode.Recognize([]byte(header), input.KnownOfFile(in))
 			if err != nil {
 				return nil, fmt.Errorf("f.csv: %w", err)

@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/dump"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // dumpFile is a file of Avro or Protobuf records.
@@ -18,7 +18,7 @@ type dumpFile struct{ *dump.Reader }
 // Shape implements File.
 func (dumpFile) Shape() *decode.Shape { return nil }
 
-func openDump(name string, e *job.Encoding) (File, error) {
+func openDump(name string, e *plan.Encoding) (File, error) {
 	r, err := dump.Open(name, e.Format, e.Schema, e.Type)
 	if err != nil {
 		return nil, openError(name, err)
@@ -36,7 +36,7 @@ func writerOf(f File) *schema.Type {
 
 // lookUp fetches the schemas that records name. If that fails, so does the run, since it can't tell what these records
 // hold.
-func (t *partitionFolder) lookUp(ctx context.Context, in *job.Input, records []log.Record) error {
+func (t *partitionFolder) lookUp(ctx context.Context, in *plan.Input, records []log.Record) error {
 	if t.writer != nil || !in.NeedsRegistry() {
 		return nil
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 const bestCountries = `
@@ -46,7 +47,7 @@ func configOver(t *testing.T, j *job.Job, files ...string) Config {
 		}
 		cfg.Inputs = append(cfg.Inputs, in)
 	}
-	cfg.Open = func(in Input, _ []*job.Input) (File, error) {
+	cfg.Open = func(in Input, _ []*plan.Input) (File, error) {
 		return &lines{lines: bytes.Split(bytes.TrimSpace([]byte(in.File)), []byte("\n"))}, nil
 	}
 	return cfg

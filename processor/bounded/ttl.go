@@ -5,12 +5,12 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
-	plans "github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // living returns the slots that a region would hold in the end: its time then stands at the greatest watermark.
-func (r *Run) living(p *plans.Plan, all job.Stream) job.Stream {
+func (r *Run) living(p *plan.Plan, all job.Stream) job.Stream {
 	if p.TTL == 0 || p.Freezes() { // the rows of a run are those of a sink
 		return all
 	}
@@ -28,7 +28,7 @@ func (r *Run) living(p *plans.Plan, all job.Stream) job.Stream {
 
 type unexpired struct {
 	job.Stream
-	plan    *plans.Plan
+	plan    *plan.Plan
 	horizon int64
 }
 

@@ -53,7 +53,7 @@ type Spec struct {
 	// the cursor, whichever region owns the shard now. A Watched one can also commit that cursor again.
 	Epoch uint64
 	// Sinks are the job's sinks that share the outlet: one, or all Kafka topics.
-	Sinks []job.Sink
+	Sinks []sinks.Sink
 	// SharedTarget says that only the owner writes the target, although the job names every region; see plan.Plan.FallsBackToOwner.
 	// Other regions may not know that yet, so Open fences their outlets too, and they then get ErrTaken.
 	SharedTarget bool

@@ -61,7 +61,7 @@ func (s *Spec) AppendShard(b []byte, row *job.Row) []byte {
 
 // EveryRegion reports whether every region writes the outlet's rows, and not only the owner.
 func (s Spec) EveryRegion() bool {
-	return !s.SharedTarget && s.Stage.Plan.Emit.FromEveryRegion(job.OutletOf(s.Sinks[0]))
+	return !s.SharedTarget && s.Stage.Plan.Emit.FromEveryRegion(sinks.OutletOf(s.Sinks[0]))
 }
 
 // Exclusive reports whether no other region may write these rows to the same target. Regions number the revisions of a later stage

@@ -14,13 +14,13 @@ import (
 
 // Checker is an Opener that can tell, without calling anybody, that this node can't write to a sink.
 type Checker interface {
-	Check(sink job.Sink) error
+	Check(sink sinks.Sink) error
 }
 
 // Locator is an Opener whose targets may have several names.
 type Locator interface {
 	// Place returns where a sink's database, folder or bucket is, or "". It calls nobody.
-	Place(sink job.Sink) string
+	Place(sink sinks.Sink) string
 }
 
 // Fitter is an Opener whose targets take the rows of some jobs only.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/special"
@@ -41,8 +42,8 @@ type Flat struct {
 }
 
 // NewFlat returns the writers of a sink's keys and values. key is nil if records have none.
-func NewFlat(stage *plan.Stage, s job.KafkaSink) (key, value *Flat, err error) {
-	value = &Flat{sink: s.Flat, stage: stage, format: cmp.Or(s.Format, job.JSON).String(), times: s.Flat.Times, declared: s.Flat.Values()}
+func NewFlat(stage *plan.Stage, s sinks.KafkaSink) (key, value *Flat, err error) {
+	value = &Flat{sink: s.Flat, stage: stage, format: cmp.Or(s.Format, recordformat.JSON).String(), times: s.Flat.Times, declared: s.Flat.Values()}
 	value.unquoted = s.Flat.Documents
 	if c := s.Flat.Timestamp; c != nil {
 		value.timestamp = MemberOf(stage, c.From)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
@@ -32,7 +33,7 @@ emit:
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, flat, err := NewFlat(pinned.Last(), pinned.Emit.Sinks[0].(job.KafkaSink))
+	_, flat, err := NewFlat(pinned.Last(), pinned.Emit.Sinks[0].(sinks.KafkaSink))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,7 +14,7 @@ type Member func(*job.Row) crdt.Value
 
 // MemberOf returns the reader of a value, a member of the key or a bound, which the stage's rows must have.
 func MemberOf(stage *plan.Stage, name string) Member {
-	if i := slices.IndexFunc(stage.ValueColumns(), func(c job.RowColumn) bool { return c.Name == name }); i >= 0 {
+	if i := slices.IndexFunc(stage.ValueColumns(), func(c plan.RowColumn) bool { return c.Name == name }); i >= 0 {
 		return func(row *job.Row) crdt.Value { return valueOf(row, i) }
 	}
 	if i := slices.Index(stage.Key, name); i >= 0 {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/schema"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/special"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -25,15 +26,15 @@ import (
 // Consumers and registries keep these schemas, and outlets read their own rows back: a change must stay compatible with what was written.
 type Rows struct {
 	Schema       *schema.Schema // its first type is that of rows
-	keys, values []job.RowColumn
+	keys, values []plan.RowColumn
 	staged       bool // rows have the fields shard and sweep
 }
 
 // branches holds the kinds, besides null, that a column's values can have.
-var branches = map[job.RowType][]schema.Kind{
-	job.RowBool: {schema.Bool}, job.RowInt: {schema.Long}, job.RowFloat: {schema.Double}, job.RowText: {schema.String},
-	job.RowNumber: {schema.Long, schema.Double}, job.RowAny: anyKinds,
-	job.RowDecimal: {schema.Bytes}, job.RowList: {schema.String}, job.RowTime: {schema.Long},
+var branches = map[plan.RowType][]schema.Kind{
+	plan.RowBool: {schema.Bool}, plan.RowInt: {schema.Long}, plan.RowFloat: {schema.Double}, plan.RowText: {schema.String},
+	plan.RowNumber: {schema.Long, schema.Double}, plan.RowAny: anyKinds,
+	plan.RowDecimal: {schema.Bytes}, plan.RowList: {schema.String}, plan.RowTime: {schema.Long},
 }
 
 // anyKinds are in the order of the fields of Protobuf's message Value.
@@ -87,7 +88,7 @@ func valueOf(row *job.Row, i int) crdt.Value {
 }
 
 // fit converts a non-null value to its column's form, and returns the index of its kind among the column's kinds.
-func fit(c job.RowColumn, v crdt.Value) (crdt.Value, int, error) {
+func fit(c plan.RowColumn, v crdt.Value) (crdt.Value, int, error) {
 	form := formIn(c, v)
 	kind := schema.String
 	switch form.Kind() {
@@ -109,23 +110,23 @@ func fit(c job.RowColumn, v crdt.Value) (crdt.Value, int, error) {
 
 // formIn returns a value as a column has it: a time as milliseconds, a list as JSON, and a number that the column has no kind for as
 // the nearest float.
-func formIn(c job.RowColumn, v crdt.Value) crdt.Value {
+func formIn(c plan.RowColumn, v crdt.Value) crdt.Value {
 	switch kind := v.Kind(); {
-	case kind == crdt.KindText && c.Type == job.RowTime:
+	case kind == crdt.KindText && c.Type == plan.RowTime:
 		if micros, ok := MicrosOf(v); ok {
 			return crdt.Int(millisOf(micros))
 		}
-	case kind == crdt.KindText && c.Type == job.RowFloat:
+	case kind == crdt.KindText && c.Type == plan.RowFloat:
 		if f, ok := special.Number(v.Text()); ok {
 			return crdt.Float(f)
 		}
 	case kind == crdt.KindList:
 		return crdt.Text(string(v.AppendJSON(nil)))
-	case kind == crdt.KindDecimal && c.Type == job.RowDecimal && v.Scale() == c.Scale:
+	case kind == crdt.KindDecimal && c.Type == plan.RowDecimal && v.Scale() == c.Scale:
 		return v
-	case kind == crdt.KindDecimal && c.Type != job.RowFloat && v.Canonical().Kind() == crdt.KindInt:
+	case kind == crdt.KindDecimal && c.Type != plan.RowFloat && v.Canonical().Kind() == crdt.KindInt:
 		return v.Canonical()
-	case kind == crdt.KindDecimal, kind == crdt.KindBig, kind == crdt.KindInt && c.Type == job.RowFloat:
+	case kind == crdt.KindDecimal, kind == crdt.KindBig, kind == crdt.KindInt && c.Type == plan.RowFloat:
 		return crdt.Float(v.NearestFloat())
 	}
 	return v
@@ -135,18 +136,18 @@ func formIn(c job.RowColumn, v crdt.Value) crdt.Value {
 // ids stay different.
 func (r *Rows) keyOf(row *job.Row, i int) crdt.Value {
 	v := row.KeyValues[i]
-	if v.Kind() == crdt.KindDecimal && r.keys[i].Type == job.RowAny && v.Canonical().Kind() == crdt.KindDecimal {
+	if v.Kind() == crdt.KindDecimal && r.keys[i].Type == plan.RowAny && v.Canonical().Kind() == crdt.KindDecimal {
 		return crdt.Text(string(v.AppendJSON(nil)))
 	}
 	return v
 }
 
 // avroBranch returns the type of a column's values of one kind.
-func avroBranch(c job.RowColumn, k schema.Kind) string {
+func avroBranch(c plan.RowColumn, k schema.Kind) string {
 	switch c.Type {
-	case job.RowDecimal:
+	case plan.RowDecimal:
 		return fmt.Sprintf(`{"type":"bytes","logicalType":"decimal","precision":%d,"scale":%d}`, precisionOf(c.Scale), c.Scale)
-	case job.RowTime:
+	case plan.RowTime:
 		return avroTime
 	}
 	return strconv.Quote((&schema.Type{Kind: k}).String())
@@ -155,13 +156,13 @@ func avroBranch(c job.RowColumn, k schema.Kind) string {
 const avroTime = `{"type":"long","logicalType":"timestamp-millis"}`
 
 func (r *Rows) avroSchema() string {
-	fields := func(columns []job.RowColumn) (out []string) {
+	fields := func(columns []plan.RowColumn) (out []string) {
 		for _, c := range columns {
 			union := `"null"`
 			for _, k := range branches[c.Type] {
 				union += "," + avroBranch(c, k)
 			}
-			out = append(out, fmt.Sprintf(`{"name":%q,"type":[%s],"default":null}`, job.SchemaName(c.Name), union))
+			out = append(out, fmt.Sprintf(`{"name":%q,"type":[%s],"default":null}`, sinks.SchemaName(c.Name), union))
 		}
 		return out
 	}
@@ -194,7 +195,7 @@ func (r *Rows) appendAvro(b []byte, row *job.Row) (_ []byte, err error) {
 	return append(b, byte(protowire.EncodeBool(row.Complete && !row.Hidden)), byte(protowire.EncodeBool(row.Hidden))), err
 }
 
-func appendUnion(b []byte, c job.RowColumn, v crdt.Value) ([]byte, error) {
+func appendUnion(b []byte, c plan.RowColumn, v crdt.Value) ([]byte, error) {
 	if v.IsNull() {
 		return append(b, 0), nil
 	}
@@ -217,9 +218,9 @@ func appendUnion(b []byte, c job.RowColumn, v crdt.Value) ([]byte, error) {
 // firstValue is the field number of a row's first aggregate. Lower numbers are for the fields that every row has.
 const firstValue = 10
 
-var protobufTypes = map[job.RowType]string{
-	job.RowBool: "optional bool", job.RowInt: "optional int64", job.RowFloat: "optional double", job.RowText: "optional string",
-	job.RowDecimal: ".confluent.type.Decimal", job.RowList: "optional string", job.RowTime: ".google.protobuf.Timestamp",
+var protobufTypes = map[plan.RowType]string{
+	plan.RowBool: "optional bool", plan.RowInt: "optional int64", plan.RowFloat: "optional double", plan.RowText: "optional string",
+	plan.RowDecimal: ".confluent.type.Decimal", plan.RowList: "optional string", plan.RowTime: ".google.protobuf.Timestamp",
 }
 
 // decimalOptions is where Confluent's converters look for the precision and the scale of a field.
@@ -227,14 +228,14 @@ const decimalOptions = ` [(confluent.field_meta) = {params: [{key: "precision", 
 
 func (r *Rows) protobufSchema() string {
 	var imports string
-	fields := func(columns []job.RowColumn, first int) (out string) {
+	fields := func(columns []plan.RowColumn, first int) (out string) {
 		for i, c := range columns {
 			var options string
-			if c.Type == job.RowDecimal {
+			if c.Type == plan.RowDecimal {
 				options = fmt.Sprintf(decimalOptions, precisionOf(c.Scale), c.Scale)
 				imports = "import \"confluent/meta.proto\";\nimport \"confluent/type/decimal.proto\";\n"
 			}
-			out += fmt.Sprintf("  %s %s = %d%s;\n", cmp.Or(protobufTypes[c.Type], ".watershed.Value"), job.SchemaName(c.Name), first+i, options)
+			out += fmt.Sprintf("  %s %s = %d%s;\n", cmp.Or(protobufTypes[c.Type], ".watershed.Value"), sinks.SchemaName(c.Name), first+i, options)
 		}
 		return out
 	}
@@ -289,7 +290,7 @@ func (r *Rows) appendProtobuf(b []byte, row *job.Row) (_ []byte, err error) {
 	return b, err
 }
 
-func appendColumn(b []byte, number int, c job.RowColumn, v crdt.Value) ([]byte, error) {
+func appendColumn(b []byte, number int, c plan.RowColumn, v crdt.Value) ([]byte, error) {
 	if v.IsNull() {
 		return b, nil
 	}
@@ -299,16 +300,16 @@ func appendColumn(b []byte, number int, c job.RowColumn, v crdt.Value) ([]byte, 
 	switch {
 	case err != nil:
 		return b, err
-	case c.Type == job.RowDecimal:
+	case c.Type == plan.RowDecimal:
 		return appendMessage(b, number, appendConfluentDecimal(space[:0], v)), nil
-	case c.Type == job.RowTime && !times.InRange(v.Int()):
+	case c.Type == plan.RowTime && !times.InRange(v.Int()):
 		return b, fmt.Errorf("column %s holds %.40s, and a Timestamp of Protobuf has only the years 1 to 9999", c.Name, given.Text())
-	case c.Type == job.RowTime:
+	case c.Type == plan.RowTime:
 		return appendMessage(b, number, appendTimestamp(space[:0], v.Int())), nil
 	case len(branches[c.Type]) == 1:
 		return appendField(b, number, v), nil
 	}
-	_, kind, _ := fit(job.RowColumn{Type: job.RowAny}, v) // it holds everything
+	_, kind, _ := fit(plan.RowColumn{Type: plan.RowAny}, v) // it holds everything
 	return appendMessage(b, number, appendField(space[:0], kind+1, v)), nil
 }
 

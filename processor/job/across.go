@@ -44,13 +44,13 @@ func (j *Job) mayBeLopsided() bool {
 
 // limitedPairs reports whether the stage is a join that has a limit on a key's pairs before format.WholeJoins.
 func (j *Job) limitedPairs() bool {
-	isTable := func(in Input) bool { return in.TableRules > 1 }
+	isTable := func(in plan.Input) bool { return in.TableRules > 1 }
 	return j.join() != nil && j.join().Kind != plan.Lookup && !j.hasOver() && !slices.ContainsFunc(j.Inputs, isTable)
 }
 
 // picksRecords reports whether the stage's aggregates only choose among records, and all in one way, as those of a ranking do.
 func (j *Job) picksRecords() bool {
-	return len(j.Aggregates) > 0 && lists.All(j.Aggregates, func(a Aggregate) bool {
+	return len(j.Aggregates) > 0 && lists.All(j.Aggregates, func(a plan.Aggregate) bool {
 		spec := a.Op.Spec()
 		return a.Op == j.Aggregates[0].Op && (spec.Picks != aggregate.NoRecord || spec.Takes.Ranks())
 	})
@@ -61,7 +61,7 @@ func (j *Job) givesEvents() bool {
 	if j.selects == nil && !j.picksRecords() {
 		return false
 	}
-	return j.isFedEvents() || slices.ContainsFunc(j.Inputs, func(in Input) bool { return !in.Staged && in.Envelope != plan.JobRows && in.Distinct == nil })
+	return j.isFedEvents() || slices.ContainsFunc(j.Inputs, func(in plan.Input) bool { return !in.Staged && in.Envelope != plan.JobRows && in.Distinct == nil })
 }
 
 func (j *Job) isFedEvents() bool {
@@ -72,10 +72,10 @@ func (j *Job) ordersByEvent() bool { return j.byEvent }
 
 // showsEventOrder works out byEvent.
 func (j *Job) showsEventOrder() bool {
-	if slices.ContainsFunc(j.Inputs, func(in Input) bool { return in.Staged && slices.Contains(in.Fields, Field{Name: plan.Order}) }) {
+	if slices.ContainsFunc(j.Inputs, func(in plan.Input) bool { return in.Staged && slices.Contains(in.Fields, plan.Field{Name: plan.Order}) }) {
 		return true
 	}
-	ordered := slices.ContainsFunc(j.Aggregates, func(a Aggregate) bool { return a.Op.Spec().Picks != aggregate.NoRecord || a.Op == crdt.OpCollect })
+	ordered := slices.ContainsFunc(j.Aggregates, func(a plan.Aggregate) bool { return a.Op.Spec().Picks != aggregate.NoRecord || a.Op == crdt.OpCollect })
 	passesOn := j.hasEvents && slices.ContainsFunc(j.readers(), (*Job).ordersByEvent)
 	return j.isFedEvents() && (ordered || passesOn || j.hasOver() || j.sortsByEvent())
 }

@@ -54,18 +54,18 @@ func (p *parser) aggregates(n *yaml.Node, what string, s *scope, input int) {
 }
 
 // aggregate reads an aggregate: a call, or a call with a condition.
-func (p *parser) aggregate(n *yaml.Node, what string, s *scope) (Aggregate, bool) {
+func (p *parser) aggregate(n *yaml.Node, what string, s *scope) (plan.Aggregate, bool) {
 	if n.Kind != yaml.MappingNode {
 		return p.aggregateCall(n, what, s)
 	}
 	if !p.job.versions.has("aggregate_where") {
 		p.Fail(n, newerFormat, "%s: an aggregate with of and where is not supported by the versions that the job has pinned", what)
-		return Aggregate{}, false
+		return plan.Aggregate{}, false
 	}
 	m := p.Fields(n, what, "of", "where")
 	of, ok := p.Need(n, m, what, "of", "an aggregate such as sum(fare)")
 	if !ok {
-		return Aggregate{}, false
+		return plan.Aggregate{}, false
 	}
 	a, ok := p.aggregateCall(of, what+".of", s)
 	where, given := p.Need(n, m, what, "where", `a condition such as "fare > 100"`)
@@ -80,17 +80,17 @@ func (p *parser) aggregate(n *yaml.Node, what string, s *scope) (Aggregate, bool
 }
 
 // aggregateCall reads one call of an aggregate.
-func (p *parser) aggregateCall(n *yaml.Node, what string, s *scope) (Aggregate, bool) {
+func (p *parser) aggregateCall(n *yaml.Node, what string, s *scope) (plan.Aggregate, bool) {
 	parsed, ok := p.syntax(n, what)
 	if !ok {
-		return Aggregate{}, false
+		return plan.Aggregate{}, false
 	}
 	c, problem := readCall(parsed, what)
 	if problem != nil {
 		p.report(n, *problem)
-		return Aggregate{}, false
+		return plan.Aggregate{}, false
 	}
-	a, spec := Aggregate{Op: c.op, Param: c.param}, c.op.Spec()
+	a, spec := plan.Aggregate{Op: c.op, Param: c.param}, c.op.Spec()
 	pin := Pinned{spec.Pin(), p.job.versions.of(spec.Pin())}
 	if pin.Version == 0 {
 		p.report(n, expr.Problem{At: parsed.At(), What: fmt.Sprintf("aggregate %s is not supported by the versions that the job has pinned", c.op), Expected: newerFormat})
@@ -115,7 +115,7 @@ func (p *parser) aggregateCall(n *yaml.Node, what string, s *scope) (Aggregate, 
 }
 
 // ordered returns the argument of an aggregate that compares it by size, or nil for nil.
-func ordered(arg *Program, s *scope, pin Pinned) *Program {
+func ordered(arg *expr.Program, s *scope, pin Pinned) *expr.Program {
 	if arg == nil || expr.Tree(arg).Op == expr.Row {
 		return arg
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // noteAlternatives gathers the names of the fields that an expression takes the first of. That is how a job follows a renamed field.
-func (p *parser) noteAlternatives(prog *Program) {
+func (p *parser) noteAlternatives(prog *expr.Program) {
 	expr.Tree(prog).Has(func(n *expr.Node) bool {
 		if n.Op != expr.Coalesce {
 			return false

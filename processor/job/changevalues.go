@@ -25,7 +25,7 @@ func (j *Job) noteChangeValues() {
 }
 
 // noteUnits finds the units in which the stage reads an input's times, and the times that lose their microseconds.
-func (j *Job) noteUnits(in *Input) {
+func (j *Job) noteUnits(in *plan.Input) {
 	dates := map[*expr.Node]bool{} // the DATE columns of stored jobs
 	j.hasPart(func(n *expr.Node) bool {
 		if isCall(n, "truncate_time") && n.Args[1].Value.Text() == "day" {
@@ -39,7 +39,7 @@ func (j *Job) noteUnits(in *Input) {
 			return false
 		}
 		name := strings.TrimPrefix(n.Args[0].Name, in.As+".")
-		field := slices.IndexFunc(in.Fields, func(f Field) bool { return f.Name == name })
+		field := slices.IndexFunc(in.Fields, func(f plan.Field) bool { return f.Name == name })
 		if field < 0 || field == in.Time.Field { // the event time has its own unit, and milliseconds in any case
 			return false
 		}

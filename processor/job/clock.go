@@ -70,7 +70,7 @@ func (p *parser) settleExpiries(root *yaml.Node) {
 	if len(p.Errs) > 0 || !slices.ContainsFunc(stages, (*Job).expires) {
 		return
 	}
-	if !slices.ContainsFunc(p.job.Sources(), func(in Input) bool { return in.Clock }) {
+	if !slices.ContainsFunc(p.job.Sources(), func(in plan.Input) bool { return in.Clock }) {
 		p.Fail(root, "a source with clock: true, or a ttl in its place", "a stage has expire, but the job does not read the clock")
 	}
 	byEventTime := p.job.ttl > 0 || slices.ContainsFunc(stages, func(s *Job) bool { return s.Window.Kind != keyspace.Global })

@@ -10,6 +10,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -18,24 +19,24 @@ import (
 const newerFormat = "format 8 in every region (watershed upgrade)"
 
 var (
-	plainTypes  = plan.TypeNames[Text:Decimal] // those without parameters
+	plainTypes  = plan.TypeNames[plan.Text:plan.Decimal] // those without parameters
 	decimalType = regexp.MustCompile(`^decimal\(\s*(?:(\d{1,4})\s*,\s*)?(\d{1,4})\s*\)$`)
 )
 
-func typeNamed(name string) Type { return Type(1 + slices.Index(plainTypes, name)) }
+func typeNamed(name string) plan.Type { return plan.Type(1 + slices.Index(plainTypes, name)) }
 
 // columns reads the declared types of a source's fields. Those of CSV are all the names that its expressions may use.
-func (p *parser) columns(c strict.Pair, what string, in *Input, s *scope) {
+func (p *parser) columns(c strict.Pair, what string, in *plan.Input, s *scope) {
 	if !c.Given() {
 		return
 	}
-	nested := in.Format != CSV && in.Format != 0
+	nested := in.Format != recordformat.CSV && in.Format != 0
 	if nested && !p.job.versions.has("columns") {
 		p.Fail(c.Key, "columns with "+p.sourceMap.Say("format: csv")+" only, or "+newerFormat, "%s has columns, which the format %s does not support", what, in.Format)
 		return
 	}
 	joinDecimals(c.Value)
-	s.columns, s.types = make(map[string]Column), make(map[string]expr.Type)
+	s.columns, s.types = make(map[string]plan.Column), make(map[string]expr.Type)
 	for i, member := range p.Pairs(c.Value, what+".columns", "names and types such as {city: text, fare: float}") {
 		if i == MaxColumns {
 			p.Fail(member.Key, "", "more than %d columns", MaxColumns)
@@ -44,21 +45,21 @@ func (p *parser) columns(c strict.Pair, what string, in *Input, s *scope) {
 		column := p.nestedColumn(member, what, 0)
 		if n := column.Nested; n != nil && !nested {
 			p.Fail(member.Value, "json, avro or protobuf", "csv has no nested fields")
-		} else if n != nil && column.Name == allHeaders && (n.Form != plan.MapForm || n.Parts[0].Type != Text) {
+		} else if n != nil && column.Name == allHeaders && (n.Form != plan.MapForm || n.Parts[0].Type != plan.Text) {
 			p.Fail(member.Value, "a map of strings", "%s has another type", allHeaders)
 		}
 		if nested && (slices.Contains(strings.Split(column.Name, "."), "") || ownOf(column.Name) != 0) {
 			p.Fail(member.Key, "a field of the record's value, such as fare or user.id", "%s.columns has %q", what, strict.Shorten(column.Name))
 		}
-		if column.Type != Untyped {
+		if column.Type != plan.Untyped {
 			in.Columns = append(in.Columns, column)
 		}
-		in.Typed = in.Typed || nested || column.Type == Decimal
+		in.Typed = in.Typed || nested || column.Type == plan.Decimal
 		s.columns[column.Name], s.types[column.Name], s.names = column, declaredType(column.Type), append(s.names, column.Name)
 	}
 	s.typed = in.Typed
 	if nested {
-		slices.SortFunc(in.Columns, func(a, b Column) int { return strings.Compare(a.Name, b.Name) }) // their order means nothing
+		slices.SortFunc(in.Columns, func(a, b plan.Column) int { return strings.Compare(a.Name, b.Name) }) // their order means nothing
 	}
 	if len(s.names) == 0 {
 		s.types = nil // names can't be checked
@@ -79,10 +80,10 @@ func joinDecimals(n *yaml.Node) {
 }
 
 // column reads a name and its type. The type is Untyped if it is wrong.
-func (p *parser) column(member strict.Pair, what string) Column {
-	c, n := Column{Name: member.Key.Value}, member.Value
+func (p *parser) column(member strict.Pair, what string) plan.Column {
+	c, n := plan.Column{Name: member.Key.Value}, member.Value
 	its, decimals := "the type of column "+strict.Shorten(c.Name), p.job.versions.has("columns")
-	if !strings.HasPrefix(n.Value, Decimal.String()) {
+	if !strings.HasPrefix(n.Value, plan.Decimal.String()) {
 		allowed := plainTypes
 		if decimals {
 			allowed = append(slices.Clip(allowed), "decimal(p,s)")
@@ -111,49 +112,49 @@ func (p *parser) column(member strict.Pair, what string) Column {
 	case c.Precision > plan.NarrowDigits && !p.job.versions.has(plan.WideColumnsPin):
 		p.Fail(n, "a newer format in force (watershed upgrade)", "%s has more than %d digits", its, plan.NarrowDigits)
 	default:
-		c.Type = Decimal
+		c.Type = plan.Decimal
 	}
 	return c
 }
 
 // decimalTexts reads how a source writes decimals as texts.
-func (p *parser) decimalTexts(m strict.Pair, what string, in *Input) {
+func (p *parser) decimalTexts(m strict.Pair, what string, in *plan.Input) {
 	in.Decimals = plan.DecimalTexts(p.choice(m, what+".decimals", string(plan.AsDigits), string(plan.AsBase64)))
 	switch {
-	case in.Decimals != "" && in.Format == CSV:
+	case in.Decimals != "" && in.Format == recordformat.CSV:
 		p.Fail(m.Key, "decimals with "+p.sourceMap.Say("format: json")+", avro or protobuf only", "%s.decimals is not supported for a csv source", what)
-	case in.Decimals == plan.AsBase64 && len(p.Errs) == 0 && !slices.ContainsFunc(in.Columns, func(c Column) bool { return c.Type == Decimal }):
+	case in.Decimals == plan.AsBase64 && len(p.Errs) == 0 && !slices.ContainsFunc(in.Columns, func(c plan.Column) bool { return c.Type == plan.Decimal }):
 		p.Fail(m.Value, "the scales of the table's decimals, such as "+p.sourceMap.Either("columns: {price: decimal(2)}", "price DECIMAL(12,2)"), "%s.decimals is base64, which has no scale", what)
 	}
 }
 
 // column returns the declared column of a field, or the zero Column. Both rows in an envelope have the source's columns.
-func (s *scope) column(name string) Column {
+func (s *scope) column(name string) plan.Column {
 	if c, ok := s.columns[name]; ok || s.input == nil || !plan.HasImages(s.input.Envelope) {
 		return c
 	}
-	for _, image := range []Image{Before, After} {
+	for _, image := range []plan.Image{plan.Before, plan.After} {
 		if field, ok := strings.CutPrefix(name, plan.EnvelopePrefix+string(image)+"."); ok {
 			return s.columns[field]
 		}
 	}
-	return Column{}
+	return plan.Column{}
 }
 
 // columnType is typeOf for a field that may have a declared column.
-func columnType(in *Input, f Field) (t expr.Type, problem string) {
+func columnType(in *plan.Input, f plan.Field) (t expr.Type, problem string) {
 	if f.Nested != nil {
 		return nestedType(in, f)
 	}
 	t, problem = typeOf(in, f)
-	if problem != "" || f.Type == Untyped {
+	if problem != "" || f.Type == plan.Untyped {
 		return t, problem
 	}
 	takes := declaredType(f.Type) &^ expr.Null
-	if f.Type == Decimal {
+	if f.Type == plan.Decimal {
 		takes |= expr.Text
 	}
-	if f.Type == Boolean && in.DatabaseTypes && plan.HasImages(in.Envelope) {
+	if f.Type == plan.Boolean && in.DatabaseTypes && plan.HasImages(in.Envelope) {
 		takes |= expr.Number
 	}
 	if t&takes == 0 {

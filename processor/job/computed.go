@@ -6,6 +6,7 @@ import (
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -47,7 +48,7 @@ func (j *Job) computablePairs() *plan.Computed {
 // computablePlaces is computable for a select that explodes a global ranking. A key and a place name each of its rows.
 func (j *Job) computablePlaces(first *Job) *plan.Computed {
 	in := &j.Inputs[0]
-	ranking, ok := lists.Find(first.Aggregates, func(a Aggregate) bool { return a.Name == in.Explode })
+	ranking, ok := lists.Find(first.Aggregates, func(a plan.Aggregate) bool { return a.Name == in.Explode })
 	if !ok || ranking.Op.Spec().Parameter != aggregate.LengthTies || ranking.Param.Ties() || first.Window.Kind != keyspace.Global {
 		return nil
 	}
@@ -58,8 +59,8 @@ func (j *Job) computablePlaces(first *Job) *plan.Computed {
 }
 
 // keyedBy reports whether an input's key is just some fields.
-func keyedBy(in *Input, names []string) bool {
-	return slices.EqualFunc(in.Key, names, func(p *Program, name string) bool {
+func keyedBy(in *plan.Input, names []string) bool {
+	return slices.EqualFunc(in.Key, names, func(p *expr.Program, name string) bool {
 		f, bare := p.Bare()
 		return bare && !in.Fields[f].Item && in.Fields[f].Name == name
 	})

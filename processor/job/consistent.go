@@ -55,7 +55,7 @@ func (p *parser) checkConsistentStage(n *yaml.Node, m map[string]strict.Pair) {
 	}
 	const byTime = "its rows depend on a watermark, and not on a cut"
 	at := cmp.Or(m["join"].Key, m["over"].Key, m["window"].Key, n)
-	switch join, clock := j.join(), slices.IndexFunc(j.Inputs, func(in Input) bool { return in.Clock }); {
+	switch join, clock := j.join(), slices.IndexFunc(j.Inputs, func(in plan.Input) bool { return in.Clock }); {
 	case clock >= 0:
 		p.notConsistent(p.stage.sources[clock].node, "now()", "rows would change between two cuts")
 	case join != nil && join.Over != nil && !join.Over.Sorted():
@@ -87,7 +87,7 @@ func (p *parser) settleConsistency(m strict.Pair) {
 		}
 		for i := range s.Inputs {
 			in := &s.Inputs[i]
-			in.ByCommit = in.Tallies || (in.Table && in.Envelope == Debezium && plan.TimedByLog(in))
+			in.ByCommit = in.Tallies || (in.Table && in.Envelope == plan.Debezium && plan.TimedByLog(in))
 			if in.FiltersRepeats && (!in.ByCommit || in.Bound > 0) {
 				p.Fail(m.Key, "the table without a time of its own", "a job with transactions takes the changes of %s at the times of their commits", in.Topic)
 			}

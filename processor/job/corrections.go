@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -124,33 +125,33 @@ func filtersByPeak(pin string) func(*Job) bool {
 }
 
 func notesMatter(j *Job) bool {
-	return j.Pipe == nil && slices.ContainsFunc(j.Inputs, func(in Input) bool { return in.NotesMatter() })
+	return j.Pipe == nil && slices.ContainsFunc(j.Inputs, func(in plan.Input) bool { return in.NotesMatter() })
 }
 
 var databaseTypes = builtinRow{plan.DatabaseTypesPin, 1, format.TableCopies}
 
 // mayBeOfDatabase reports whether an input's records or their keys may have a schema, or are changes.
-func mayBeOfDatabase(in Input) bool {
+func mayBeOfDatabase(in plan.Input) bool {
 	return in.Connect || in.Encoding != nil || in.KeyFormat != 0 || plan.HasImages(in.Envelope) || in.Envelope == plan.Upsert
 }
 
 func readsQuotedJSON(j *Job) bool {
-	return slices.ContainsFunc(j.Inputs, func(in Input) bool {
+	return slices.ContainsFunc(j.Inputs, func(in plan.Input) bool {
 		return plan.HasImages(in.Envelope) && in.Reading.As.Value == "" &&
-			slices.ContainsFunc(in.Fields, func(f Field) bool { return Column{Nested: f.Nested}.HasPart(Column.IsJSON) })
+			slices.ContainsFunc(in.Fields, func(f plan.Field) bool { return plan.Column{Nested: f.Nested}.HasPart(plan.Column.IsJSON) })
 	})
 }
 
-func hasTimeInDigits(in Input) bool {
+func hasTimeInDigits(in plan.Input) bool {
 	return in.Time.Layout != "" && strings.Trim(in.Time.Layout, "0123456789") == ""
 }
 
 func readsRowsOfAJob(j *Job) bool {
-	return slices.ContainsFunc(j.Inputs, func(in Input) bool { return in.Envelope == plan.JobRows })
+	return slices.ContainsFunc(j.Inputs, func(in plan.Input) bool { return in.Envelope == plan.JobRows })
 }
 
 func readsCSVIntegers(j *Job) bool {
-	return slices.ContainsFunc(j.Inputs, func(in Input) bool {
-		return in.Format == CSV && slices.ContainsFunc(in.Fields, func(f Field) bool { return f.Type == Integer })
+	return slices.ContainsFunc(j.Inputs, func(in plan.Input) bool {
+		return in.Format == recordformat.CSV && slices.ContainsFunc(in.Fields, func(f plan.Field) bool { return f.Type == plan.Integer })
 	})
 }

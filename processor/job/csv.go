@@ -8,7 +8,9 @@ import (
 	"golang.org/x/text/encoding/htmlindex"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 const (
@@ -17,14 +19,14 @@ const (
 )
 
 // csv reads how a source writes its records.
-func (p *parser) csv(m map[string]strict.Pair, what string, in *Input) {
+func (p *parser) csv(m map[string]strict.Pair, what string, in *plan.Input) {
 	in.CSV.Skip = -1
 	c := m["csv"]
 	if !c.Given() {
 		return
 	}
 	what += ".csv"
-	if in.Format != CSV && in.Format != 0 {
+	if in.Format != recordformat.CSV && in.Format != 0 {
 		p.Fail(c.Key, "csv with "+p.sourceMap.Say("format: csv")+" only", "%s is not supported for a %s source", what, in.Format)
 		return
 	}
@@ -84,7 +86,7 @@ func (p *parser) character(m strict.Pair, what, expected string) byte {
 	return 0
 }
 
-func (p *parser) nulls(m strict.Pair, what string, o *CSVOptions) {
+func (p *parser) nulls(m strict.Pair, what string, o *plan.CSVOptions) {
 	if !m.Given() {
 		return
 	}

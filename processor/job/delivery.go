@@ -20,7 +20,7 @@ const idlePin = "idle_after_delay"
 
 // hasLongDelay reports whether idlePin can affect the stage, also once an idle_after is removed from its file.
 func (j *Job) hasLongDelay() bool {
-	return slices.ContainsFunc(j.Inputs, func(in Input) bool {
+	return slices.ContainsFunc(j.Inputs, func(in plan.Input) bool {
 		return in.Bound > defaultIdleAfter || ((in.Table || in.ProcessingTime) && in.Bound > min(tableIdleAfter, arrivalIdleAfter))
 	})
 }
@@ -50,7 +50,7 @@ func (j *Job) hidesOpenWindows() bool {
 }
 
 // early reads whether a sink gets rows that are not final. Sinks that share an outlet get the same rows.
-func (p *parser) early(m strict.Pair, at *yaml.Node, what string, s Sink) {
+func (p *parser) early(m strict.Pair, at *yaml.Node, what string, s sinks.Sink) {
 	j, traits, outlet := p.job, sinks.TraitsOf(s), sinks.OutletOf(s)
 	early := m.Given() && isTrue(m.Value)
 	switch {
@@ -99,7 +99,7 @@ func (p *parser) eventTimeOf(from *Job, at *yaml.Node, what string) bool {
 
 // readsByEventTime reports whether the stage puts the rows of a global one into windows.
 func (j *Job) readsByEventTime() bool {
-	return slices.ContainsFunc(j.Inputs, func(in Input) bool { return in.ByEventTime })
+	return slices.ContainsFunc(j.Inputs, func(in plan.Input) bool { return in.ByEventTime })
 }
 
 // timedFeeders is feeders, with a select of events in place of each stage that is read by event time.
@@ -114,7 +114,7 @@ func (j *Job) timedFeeders() []*Job {
 
 // appendsStatelessRows reports whether the job's rows are made of one record each, and only get appended to topics.
 func (j *Job) appendsStatelessRows() bool {
-	isAppend := func(s Sink) bool {
+	isAppend := func(s sinks.Sink) bool {
 		t := sinks.TraitsOf(s)
 		return t.Topic != "" && t.Flat != nil && !t.Flat.Upsert
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // distinct reads the fields by which a source of a window join drops duplicates.
-func (p *parser) distinct(m map[string]strict.Pair, what string, s *scope) (fields []*Program) {
+func (p *parser) distinct(m map[string]strict.Pair, what string, s *scope) (fields []*expr.Program) {
 	list := m["distinct"]
 	if !list.Given() {
 		return nil
@@ -52,7 +52,7 @@ func (p *parser) distinctStage(m map[string]strict.Pair, what string) string {
 
 func hasDistinctStage(name string) func(*Job) bool {
 	return func(stage *Job) bool {
-		return slices.ContainsFunc(stage.Inputs, func(in Input) bool { return in.DistinctStage == name })
+		return slices.ContainsFunc(stage.Inputs, func(in plan.Input) bool { return in.DistinctStage == name })
 	}
 }
 
@@ -68,7 +68,7 @@ func (p *parser) checkDistinct() {
 			p.Fail(at, "unique; or a stage with these fields as its key", "distinct is only for the sources of a join with a tumbling window")
 			continue
 		}
-		listed := lists.Map(in.Distinct, func(field *Program) string { return expr.Tree(field).Name })
+		listed := lists.Map(in.Distinct, func(field *expr.Program) string { return expr.Tree(field).Name })
 		for _, read := range slices.Concat(in.Key, j.selects.Kept[i]) {
 			if f, ok := lists.Find(expr.Tree(read).Fields(), func(f *expr.Node) bool { return !slices.Contains(listed, f.Name) }); ok {
 				p.Fail(at, "all fields that key, on and select read", "distinct lacks the field %s, in which duplicates may differ", f.Name)

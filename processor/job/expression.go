@@ -12,22 +12,6 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// Program is a compiled expression. It is immutable and safe for concurrent use. Its Eval computes it over a record's values
-// (Input.Fields) or a row's (key members, aggregates, derived values).
-type Program = expr.Program
-
-// EvalError says why an expression has no value for a record.
-type EvalError = expr.EvalError
-
-// ErrEval is wrapped by every error of Program.Eval.
-var ErrEval = expr.ErrEval
-
-// MaxListItems bounds the numbers and texts in all `in` lists of a file that don't count towards an expression's own limits.
-const MaxListItems = expr.MaxListItems
-
-// SpellsDecimal reports whether a text is a number as Debezium writes one with decimal.handling.mode=string: 9.90 or -5, but not 007, +5 or 1e3.
-func SpellsDecimal(s string) bool { return expr.SpellsDecimal(s) }
-
 // checker returns what checks the expressions of a job with these versions.
 func (v versions) checker() expr.Checker {
 	return expr.Checker{Version: v.of("expression"), HasFunction: func(name string) bool { return v.has("function." + name) }, IsAggregate: isAggregate,
@@ -36,7 +20,7 @@ func (v versions) checker() expr.Checker {
 
 // expression compiles the text of a scalar; its values must be of a type in want (or null). It returns nil when it has
 // reported an error.
-func (p *parser) expression(n *yaml.Node, what string, s *scope, want expr.Type) *Program {
+func (p *parser) expression(n *yaml.Node, what string, s *scope, want expr.Type) *expr.Program {
 	if parsed, ok := p.syntax(n, what); ok {
 		return p.check(n, parsed, s, expr.Use{Where: what, Want: want})
 	}
@@ -44,7 +28,7 @@ func (p *parser) expression(n *yaml.Node, what string, s *scope, want expr.Type)
 }
 
 // decision compiles a where or a key as expression does, but null does not propagate: the record is invalid.
-func (p *parser) decision(n *yaml.Node, what string, s *scope, want expr.Type) *Program {
+func (p *parser) decision(n *yaml.Node, what string, s *scope, want expr.Type) *expr.Program {
 	if parsed, ok := p.syntax(n, what); ok {
 		return p.check(n, parsed, s, expr.Use{Where: what, Want: want, NullFails: true})
 	}
@@ -65,7 +49,7 @@ func (p *parser) syntax(n *yaml.Node, what string) (expr.Parsed, bool) {
 }
 
 // check compiles an expression in the text of n over a scope, and notes the fields that it computes with.
-func (p *parser) check(n *yaml.Node, parsed expr.Parsed, s *scope, use expr.Use) *Program {
+func (p *parser) check(n *yaml.Node, parsed expr.Parsed, s *scope, use expr.Use) *expr.Program {
 	use.Scope = p.scopeAt(n, s)
 	prog, problems := p.expressions.Check(parsed, use)
 	if problems != nil {
@@ -99,7 +83,7 @@ func (p *parser) report(n *yaml.Node, problems ...expr.Problem) {
 }
 
 // field compiles a field that is named plainly: in key lists and in time.
-func (p *parser) field(n *yaml.Node, name string, s *scope) *Program {
+func (p *parser) field(n *yaml.Node, name string, s *scope) *expr.Program {
 	path := []string{name}
 	if s.nested {
 		path = strings.Split(name, ".")

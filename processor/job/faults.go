@@ -22,7 +22,7 @@ func (j *Job) sqlNumbers() bool { return j.sqlNulls && j.versions.of("nulls") > 
 
 // hasPart reports whether any part of the stage's expressions matches.
 func (j *Job) hasPart(matches func(*expr.Node) bool) bool {
-	all := []*Program{j.Having}
+	all := []*expr.Program{j.Having}
 	for _, in := range j.Inputs {
 		all = append(append(all, in.Where, in.Unique), in.Key...)
 	}
@@ -42,7 +42,7 @@ func (j *Job) hasPart(matches func(*expr.Node) bool) bool {
 	if j.Pipe != nil {
 		all = append(all, j.Pipe.Select...)
 	}
-	return slices.ContainsFunc(all, func(p *Program) bool { return p != nil && expr.Tree(p).Has(matches) })
+	return slices.ContainsFunc(all, func(p *expr.Program) bool { return p != nil && expr.Tree(p).Has(matches) })
 }
 
 func inSQL(matches func(*expr.Node) bool) func(*Job) bool {
@@ -63,28 +63,28 @@ func usesQuotient(j *Job) bool { return j.hasPart((*expr.Node).UsesQuotient) }
 const totalsPin = "totals"
 
 func computesWithSums(j *Job) bool {
-	reads := func(p *Program) bool { return p != nil && expr.Tree(p).Has(j.namesSum) }
-	derives := slices.ContainsFunc(j.Derived, func(d Derived) bool { return reads(d.Program) })
+	reads := func(p *expr.Program) bool { return p != nil && expr.Tree(p).Has(j.namesSum) }
+	derives := slices.ContainsFunc(j.Derived, func(d plan.Derived) bool { return reads(d.Program) })
 	return !j.sqlNulls && (derives || reads(j.Having) || (j.number > 0 && j.hasPart(j.namesSum)))
 }
 
 // namesSum reports whether a part is a field that has the name of one of the job's sums.
 func (j *Job) namesSum(n *expr.Node) bool {
 	return n.Op == expr.Field && slices.ContainsFunc(j.Stages(), func(s *Job) bool {
-		return slices.ContainsFunc(s.Aggregates, func(a Aggregate) bool { return a.Op == crdt.OpSum && a.Name == n.Name })
+		return slices.ContainsFunc(s.Aggregates, func(a plan.Aggregate) bool { return a.Op == crdt.OpSum && a.Name == n.Name })
 	})
 }
 
 func hasCompositeID(j *Job) bool {
-	return slices.ContainsFunc(j.Inputs, func(in Input) bool { return in.Unique != nil && expr.Tree(in.Unique).Op == expr.Row })
+	return slices.ContainsFunc(j.Inputs, func(in plan.Input) bool { return in.Unique != nil && expr.Tree(in.Unique).Op == expr.Row })
 }
 
 func computesNumbers(j *Job) bool {
 	if !j.sqlNulls || !j.Needs().Queries {
 		return false
 	}
-	untyped := func(c RowColumn) bool {
-		return c.Type == RowNumber && !slices.ContainsFunc(j.Aggregates, func(a Aggregate) bool { return a.Name == c.Name })
+	untyped := func(c plan.RowColumn) bool {
+		return c.Type == plan.RowNumber && !slices.ContainsFunc(j.Aggregates, func(a plan.Aggregate) bool { return a.Name == c.Name })
 	}
 	ranked := func(n *expr.Node) bool { return isCall(n, "int") && n.Args[0].Op == expr.Index }
 	return slices.ContainsFunc(slices.Concat(j.KeyColumns(), j.ValueColumns()), untyped) || (j.wiring.IsFed() && j.hasPart(ranked))
@@ -104,7 +104,7 @@ func cutsMicros(j *Job) bool {
 		if !isCall(n, "timestamp") || n.Args[0].Op != expr.Field || (len(n.Args) > 1 && slices.Contains([]string{"s", "ms"}, n.Args[1].Value.Text())) {
 			return false
 		}
-		return !j.Needs().Time || !slices.ContainsFunc(j.Inputs, func(in Input) bool {
+		return !j.Needs().Time || !slices.ContainsFunc(j.Inputs, func(in plan.Input) bool {
 			return !in.Staged && in.Time.Field >= 0 && in.Fields[in.Time.Field].Name == strings.TrimPrefix(n.Args[0].Name, in.As+".")
 		})
 	})
@@ -140,7 +140,7 @@ func cutsSeconds(n *expr.Node) bool {
 
 func roundsToEven(j *Job) bool {
 	numeric := func(n *expr.Node) bool {
-		average := func(a Aggregate) bool { return a.Op == crdt.OpAvg && a.Name == n.Name }
+		average := func(a plan.Aggregate) bool { return a.Op == crdt.OpAvg && a.Name == n.Name }
 		return isCall(n, "millis") ||
 			(n.Op == expr.Field && slices.ContainsFunc(j.Stages(), func(s *Job) bool { return slices.ContainsFunc(s.Aggregates, average) }))
 	}

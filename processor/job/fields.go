@@ -8,6 +8,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -30,18 +31,18 @@ func (v versions) readingMembers() []string {
 }
 
 // reading reads where a source's fields are. It takes from m what has another meaning here than for Avro or for a table.
-func (p *parser) reading(m map[string]strict.Pair, what string, in *Input) {
+func (p *parser) reading(m map[string]strict.Pair, what string, in *plan.Input) {
 	if !p.job.versions.has(plan.FieldsPin) {
 		return
 	}
 	r := &in.Reading
-	if in.Format == JSON {
+	if in.Format == recordformat.JSON {
 		r.Framed = p.choice(m["framing"], what+".framing", "confluent") != ""
 		delete(m, "framing")
 	} else {
 		p.without(m, "a source that is not JSON", p.sourceMap.Say("format: json"), "whole")
 	}
-	if in.Format == CSV {
+	if in.Format == recordformat.CSV {
 		p.without(m, "a csv source", "json, avro or protobuf", "mistyped", "key_fields", "read_as")
 	}
 	if w := m["whole"]; w.Given() {
@@ -62,7 +63,7 @@ func (p *parser) reading(m map[string]strict.Pair, what string, in *Input) {
 }
 
 // keyFields reads which fields come from the record's key, and how that is written.
-func (p *parser) keyFields(n *yaml.Node, format strict.Pair, what string, in *Input) {
+func (p *parser) keyFields(n *yaml.Node, format strict.Pair, what string, in *plan.Input) {
 	const expected = "fields and their names in the record's key, such as {id: id} or {id: $key}"
 	r := &in.Reading
 	formats := []string{"text", "int", "json", "avro", "protobuf"}
@@ -83,7 +84,7 @@ func (p *parser) keyFields(n *yaml.Node, format strict.Pair, what string, in *In
 		case slices.Contains(strings.Split(from, "."), ""):
 			p.Fail(member.Value, expected, "%q is not a field name", strict.Shorten(from))
 		default:
-			in.KeyFormat = Format(slices.Index(formatNames, name))
+			in.KeyFormat = recordformat.Format(slices.Index(formatNames, name))
 		}
 		r.FromKey = append(r.FromKey, plan.KeyField{Name: member.Key.Value, From: from})
 	}
@@ -94,9 +95,9 @@ func (p *parser) keyFields(n *yaml.Node, format strict.Pair, what string, in *In
 }
 
 // nestedColumn is column for a type that may be nested. depth counts the types around it.
-func (p *parser) nestedColumn(member strict.Pair, what string, depth int) Column {
+func (p *parser) nestedColumn(member strict.Pair, what string, depth int) plan.Column {
 	n := member.Value
-	c := Column{Name: member.Key.Value, Type: plan.Structured, Nested: &plan.Nested{Form: plan.Form(n.Value)}}
+	c := plan.Column{Name: member.Key.Value, Type: plan.Structured, Nested: &plan.Nested{Form: plan.Form(n.Value)}}
 	forms := []string{string(plan.RowForm), string(plan.ArrayForm), string(plan.MapForm)}
 	var clocks []string
 	if depth > 0 {
@@ -115,7 +116,7 @@ func (p *parser) nestedColumn(member strict.Pair, what string, depth int) Column
 	case ofDatabases && slices.Contains(plan.DatabaseForms, c.Nested.Form):
 		return c
 	case ofDatabases && depth > 0 && n.Value == "smallint":
-		return Column{Name: c.Name, Type: Integer, Precision: plan.SmallDigits}
+		return plan.Column{Name: c.Name, Type: plan.Integer, Precision: plan.SmallDigits}
 	case n.Kind != yaml.MappingNode:
 		return p.column(member, what)
 	}
@@ -139,16 +140,16 @@ func (p *parser) nestedColumn(member strict.Pair, what string, depth int) Column
 				c.Nested.Parts = append(c.Nested.Parts, p.nestedColumn(part, what, depth+1))
 			}
 		default:
-			c.Nested.Parts = []Column{p.nestedColumn(inner, what, depth+1)}
+			c.Nested.Parts = []plan.Column{p.nestedColumn(inner, what, depth+1)}
 		}
 	}
 	return c
 }
 
 // nestedType is columnType for a column that is Structured.
-func nestedType(in *Input, f Field) (t expr.Type, problem string) {
+func nestedType(in *plan.Input, f plan.Field) (t expr.Type, problem string) {
 	if e := in.Encoding; e != nil && e.Type != nil && f.Own == 0 {
-		path := in.Path(f, After)
+		path := in.Path(f, plan.After)
 		if _, found, _ := e.Type.Find(path); found < len(path) {
 			_, problem = typeOf(in, f)
 		}
@@ -171,8 +172,8 @@ func (p *parser) isComputed(n *yaml.Node) bool {
 }
 
 // computedTime reads an event time that an expression gives.
-func (p *parser) computedTime(n *yaml.Node, what string, s *scope) Time {
-	t := Time{Reader: p.job.versions.of("time")}
+func (p *parser) computedTime(n *yaml.Node, what string, s *scope) plan.Time {
+	t := plan.Time{Reader: p.job.versions.of("time")}
 	m := p.Fields(n, what, "of", "unit", "layout", "zone")
 	p.timeForm(m, what, &t)
 	of := p.expression(m["of"].Value, what+".of", s, expr.Number|expr.Text)
@@ -181,7 +182,7 @@ func (p *parser) computedTime(n *yaml.Node, what string, s *scope) Time {
 	}
 	s.input.Reading.Time = of
 	t.Field = len(s.fields)
-	s.fields = append(s.fields, Field{Name: "(computed)", Own: plan.OwnComputed})
+	s.fields = append(s.fields, plan.Field{Name: "(computed)", Own: plan.OwnComputed})
 	return t
 }
 

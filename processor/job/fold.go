@@ -11,9 +11,6 @@ import (
 )
 
 const (
-	// FoldSlot is the length in ms of the slots in which events wait.
-	FoldSlot = plan.FoldSlot
-
 	defaultFoldEvery     = 1000
 	defaultFoldPast      = 30 * 24 * 3600 * 1000
 	defaultFoldRetention = 3600 * 1000
@@ -26,12 +23,12 @@ var foldRowMembers = []string{"time", "key", "number", "epoch", "generation"}
 
 // fold reads the fold of a job, instead of its window.
 func (p *parser) fold(m map[string]strict.Pair) {
-	f := &Fold{Every: defaultFoldEvery, ForgetAfter: plan.Forever}
+	f := &plan.Fold{Every: defaultFoldEvery, ForgetAfter: plan.Forever}
 	j := p.job
 	j.foldAt = position{m["fold"].Key.Line, m["fold"].Key.Column}
 	j.Fold, j.Window, j.Retention = f, plan.FoldWindow(), defaultFoldRetention
 	p.without(m, "a job with a fold", "either a fold, or a window with aggregates", "window", "allowed_lateness", "max_session", "derive", "having", "stages", "join", "over", "select")
-	p.duration(&j.Retention, m["retention"], "retention", FoldSlot)
+	p.duration(&j.Retention, m["retention"], "retention", plan.FoldSlot)
 	n := m["fold"].Value
 	fields := p.Fields(n, "fold", "call", "version", "gives", "every", "forget_after")
 	if n.Kind != yaml.MappingNode {
@@ -71,9 +68,6 @@ func (p *parser) foldEmit(emit strict.Pair) {
 	}
 }
 
-// RefusalsOutlet names the outlet that tells side_outputs.invalid what a fold has refused.
-const RefusalsOutlet = plan.RefusalsOutlet
-
 // FoldOutlets returns the names of all outlets of a job with a fold.
 func (j *Job) FoldOutlets() []string { return j.bare().FoldOutlets() }
 
@@ -103,7 +97,7 @@ func (p *parser) events(n *yaml.Node, m map[string]strict.Pair, what string, s *
 	}
 	e := plan.Event{Input: input, Takes: p.takes(t, m["with"], what, s)}
 	for _, c := range e.Takes {
-		i := slices.IndexFunc(f.Takes, func(x Column) bool { return x.Name == c.Name })
+		i := slices.IndexFunc(f.Takes, func(x plan.Column) bool { return x.Name == c.Name })
 		if i < 0 {
 			i, f.Takes = len(f.Takes), append(f.Takes, c.Column)
 		}

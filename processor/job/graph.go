@@ -14,11 +14,11 @@ import (
 )
 
 // Sources returns the sources of all stages that are topics, in the order of the file. A crdt.Source's Input is an index into it.
-func (j *Job) Sources() []Input {
+func (j *Job) Sources() []plan.Input {
 	if j.chain == nil {
 		return j.Inputs
 	}
-	var topics []Input
+	var topics []plan.Input
 	for _, s := range j.Stages() {
 		topics = plan.AppendTopics(topics, s.Inputs)
 	}
@@ -26,7 +26,7 @@ func (j *Job) Sources() []Input {
 }
 
 func (j *Job) readsTopics() bool {
-	return slices.ContainsFunc(j.Inputs, func(in Input) bool { return !in.Staged })
+	return slices.ContainsFunc(j.Inputs, func(in plan.Input) bool { return !in.Staged })
 }
 
 // feeders returns the stages that this one reads, one for each edge.
@@ -56,7 +56,7 @@ func (j *Job) upstream() []*Job {
 
 // readsEvents reports whether the stage reads a topic that is no table.
 func (j *Job) readsEvents() bool {
-	return slices.ContainsFunc(j.Inputs, func(in Input) bool { return !in.Staged && !in.Table })
+	return slices.ContainsFunc(j.Inputs, func(in plan.Input) bool { return !in.Staged && !in.Table })
 }
 
 // lag returns how far the time of one of the stage's rows may lie before the window that has it. Selects keep the slices of an interval

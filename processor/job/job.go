@@ -32,26 +32,26 @@ const (
 // Job is a checked job file. It is immutable and safe for concurrent use. Durations are milliseconds.
 type Job struct {
 	Name   string
-	File   []byte  // as it was parsed
-	Inputs []Input // the stage's sources, in order; see Sources
+	File   []byte       // as it was parsed
+	Inputs []plan.Input // the stage's sources, in order; see Sources
 
-	Fold *Fold // nil without; with one, Window says where its events wait, and there are no Aggregates
+	Fold *plan.Fold // nil without; with one, Window says where its events wait, and there are no Aggregates
 
 	Window     keyspace.Window
-	Trigger    Trigger // of a global window
-	Lateness   int64   // allowed_lateness
-	Retention  int64   // never below a Lateness that the file names
-	MaxSession int64   // see plan.Plan
+	Trigger    plan.Trigger // of a global window
+	Lateness   int64        // allowed_lateness
+	Retention  int64        // never below a Lateness that the file names
+	MaxSession int64        // see plan.Plan
 
-	KeyNames   []string    // members of a row's key, in declared order
-	Aggregates []Aggregate // of all inputs, in the order of the file; the columns of a Cell
-	Derived    []Derived   // in order; each may use the key's members, the aggregates, and those before it
-	Having     *Program    // nil without; over keys, aggregates and derived values, as derive
+	KeyNames   []string         // members of a row's key, in declared order
+	Aggregates []plan.Aggregate // of all inputs, in the order of the file; the columns of a Cell
+	Derived    []plan.Derived   // in order; each may use the key's members, the aggregates, and those before it
+	Having     *expr.Program    // nil without; over keys, aggregates and derived values, as derive
 
-	Emit        Emit
-	SideOutputs SideOutputs
+	Emit        plan.Emit
+	SideOutputs plan.SideOutputs
 
-	Pipe *Pipe // nil, unless the file is that of a pipe
+	Pipe *plan.Pipe // nil, unless the file is that of a pipe
 
 	// A Job is one stage. chain has all of them, and is nil if there is no other; number is this one's index.
 	chain      []*Job
@@ -92,7 +92,7 @@ type Job struct {
 	windowAt       position
 	unfit          strict.ErrorList // for RequireFit
 	json           rows.JSON
-	columns        []RowColumn // as in rows.Maker
+	columns        []plan.RowColumn // as in rows.Maker
 	keys           plan.Keys
 	versions       versions
 	ttl, freeze    int64    // as in plan.Plan
@@ -110,21 +110,7 @@ type Job struct {
 	longExpressions    bool // one has more than expr.MaxBytes
 }
 
-// Format is how records are encoded.
-type Format = recordformat.Format
-
-// The formats.
-const (
-	JSON     = recordformat.JSON
-	CSV      = recordformat.CSV
-	Avro     = recordformat.Avro
-	Protobuf = recordformat.Protobuf
-)
-
 var formatNames = recordformat.Names
-
-// Emit says how rows leave a job.
-type Emit = plan.Emit
 
 // InAnyOrder returns the job with sources whose watermark does not move until they end.
 func (j *Job) InAnyOrder() *Job {
@@ -156,7 +142,7 @@ func (j *Job) RequireTopics(filename string) error {
 	}
 	for _, s := range j.Stages() {
 		for i, in := range s.Inputs {
-			if at := s.sourcesAt[i]; in.Format == CSV && in.Columns == nil {
+			if at := s.sourcesAt[i]; in.Format == recordformat.CSV && in.Columns == nil {
 				errs = append(errs, strict.Error{File: filename, Line: at.line, Column: at.column,
 					What:     "the source " + in.Topic + " is csv from a topic, which has no header line",
 					Expected: `columns, such as columns: {"Date/Time": text, Lat: float}`})

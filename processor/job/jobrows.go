@@ -22,13 +22,13 @@ func (j *Job) settleJobRows() {
 }
 
 // isOneRegionsRows reports whether an input is a table of another job's rows, each of which comes from only one region's topic.
-func (j *Job) isOneRegionsRows(in Input) bool {
+func (j *Job) isOneRegionsRows(in plan.Input) bool {
 	return in.RegionalRows || (in.Envelope == plan.JobRows && j.where.Regional)
 }
 
 func readsOneRegionsRows(j *Job) bool { return slices.ContainsFunc(j.Inputs, j.isOneRegionsRows) }
 
 // mergesUpserts reports whether an input keeps one current row of all regions' upserts. A temporal join keeps each by its time.
-func (j *Job) mergesUpserts(in Input) bool {
+func (j *Job) mergesUpserts(in plan.Input) bool {
 	return in.Envelope == plan.Upsert && plan.HasOwnTimes(&in) && !j.where.Regional && (j.join() == nil || j.join().Kind != plan.Lookup)
 }

@@ -31,7 +31,7 @@ func (j *Job) join() *plan.Join {
 }
 
 // alias reads the name of a source in its join.
-func (p *parser) alias(n *yaml.Node, m map[string]strict.Pair, what string, in *Input) {
+func (p *parser) alias(n *yaml.Node, m map[string]strict.Pair, what string, in *plan.Input) {
 	const expected = "a short name of letters, digits and _, such as o"
 	if !p.stage.joins || p.stage.over {
 		p.without(m, "a source outside a join", "join beside sources, or no as", "as")
@@ -45,7 +45,7 @@ func (p *parser) alias(n *yaml.Node, m map[string]strict.Pair, what string, in *
 	case !ok:
 	case !argumentName.MatchString(name):
 		p.Fail(as, expected, "%s.as is %q", what, strict.Shorten(name))
-	case slices.ContainsFunc(p.job.Inputs, func(other Input) bool { return other.As == name }):
+	case slices.ContainsFunc(p.job.Inputs, func(other plan.Input) bool { return other.As == name }):
 		p.Fail(as, "a different name for each source", "%s.as is %s, which is also the name of the first source", what, name)
 	default:
 		in.As = name
@@ -125,7 +125,7 @@ func (p *parser) interval(m map[string]strict.Pair, what string, join *plan.Join
 	if len(p.Errs) == before && join.Low > join.High {
 		p.Fail(n, expected, "%s.between ends before it begins", what)
 	}
-	if slices.ContainsFunc(p.job.Inputs, func(in Input) bool { return in.Table }) {
+	if slices.ContainsFunc(p.job.Inputs, func(in plan.Input) bool { return in.Table }) {
 		p.Fail(m["between"].Key, "lookup, which reads a table as of a record's time", "%s.between needs two event streams, but a source is a table", what)
 	}
 	if p.job.readsGlobal() {
@@ -187,9 +187,9 @@ func (p *parser) pairs(m map[string]strict.Pair, values *yaml.Node, b *plan.Sele
 	}
 	p.names, p.expressions = names, checker
 	read()
-	pair.keepSpecials(slices.Concat(b.Join.Values, b.Join.Range.Programs(), []*Program{b.Join.On}))
-	b.Kept = [][]*Program{pair.sides[0].kept, pair.sides[1].kept}
-	for _, value := range append([]*Program{b.Join.On}, b.Join.Values...) {
+	pair.keepSpecials(slices.Concat(b.Join.Values, b.Join.Range.Programs(), []*expr.Program{b.Join.On}))
+	b.Kept = [][]*expr.Program{pair.sides[0].kept, pair.sides[1].kept}
+	for _, value := range append([]*expr.Program{b.Join.On}, b.Join.Values...) {
 		pair.noteComputed(value)
 	}
 }
@@ -204,7 +204,7 @@ type pairScope struct {
 type side struct {
 	name  string
 	scope *scope
-	kept  []*Program // each is one field
+	kept  []*expr.Program // each is one field
 }
 
 // keep returns the slot in a pair of one side's field.
@@ -214,7 +214,7 @@ func (s *pairScope) keep(i int, path []string, field expr.Binding) int {
 
 // keep returns the place of a field among those that are kept.
 func (s *side) keep(path []string, field expr.Binding) int {
-	slot := slices.IndexFunc(s.kept, func(p *Program) bool { return expr.Tree(p).Slot == field.Slot })
+	slot := slices.IndexFunc(s.kept, func(p *expr.Program) bool { return expr.Tree(p).Slot == field.Slot })
 	if slot < 0 {
 		prog, _ := expr.Named(path, expr.Scope{Record: s.scope.record, Field: func([]string) (expr.Binding, string) { return field, "" }})
 		slot, s.kept = len(s.kept), append(s.kept, prog)
@@ -259,9 +259,9 @@ func (s *pairScope) timeOf(path []string) (slot int, ok bool) {
 func (s *pairScope) raw() bool { return s.sides[0].scope.raw() || s.sides[1].scope.raw() }
 
 // keepSpecials lets the sides keep the special values of the fields that some expressions only copy. Each of those may be nil.
-func (s *pairScope) keepSpecials(programs []*Program) {
+func (s *pairScope) keepSpecials(programs []*expr.Program) {
 	onlyCopied := map[int]bool{} // by slot of the pair
-	for _, p := range lists.Filter(programs, func(p *Program) bool { return p != nil }) {
+	for _, p := range lists.Filter(programs, func(p *expr.Program) bool { return p != nil }) {
 		copied := expr.Tree(p).CopiedFields()
 		for _, f := range expr.Tree(p).Fields() {
 			slots := []int{f.Slot}
@@ -284,7 +284,7 @@ func (s *pairScope) keepSpecials(programs []*Program) {
 }
 
 // noteComputed marks the fields that an expression over a pair computes with, as check does for a record. p may be nil.
-func (s *pairScope) noteComputed(p *Program) {
+func (s *pairScope) noteComputed(p *expr.Program) {
 	if p == nil {
 		return
 	}

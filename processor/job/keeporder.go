@@ -29,7 +29,7 @@ func (p *parser) keepOrder(m strict.Pair) {
 		members = members[:len(members)-1]
 	}
 	names := slices.Concat(j.valueNames(), members)
-	readsTopics := slices.ContainsFunc(j.Inputs, func(in Input) bool { return !in.Staged })
+	readsTopics := slices.ContainsFunc(j.Inputs, func(in plan.Input) bool { return !in.Staged })
 	expected := "a list of selected values: " + strings.Join(names, ", ")
 	j.order = new(plan.KeptOrder)
 	for _, item := range p.Items(m.Value, plan.OrderPin, expected) {
@@ -50,7 +50,7 @@ func (p *parser) keepOrder(m strict.Pair) {
 // their ends instead, and the rows of a ranking by their places.
 func (j *Job) sortsByEvent() bool {
 	hasOwnOrder := func(s *Job) bool {
-		ranks := func(a Aggregate) bool { return a.Op.Spec().Gives == aggregate.List }
+		ranks := func(a plan.Aggregate) bool { return a.Op.Spec().Gives == aggregate.List }
 		return s.Window.Kind == keyspace.Session || slices.ContainsFunc(s.Aggregates, ranks)
 	}
 	byRecord := j.selects != nil || j.Window.Kind == keyspace.Global

@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/long"
+	"github.com/watershed-db/watershed/processor/expr"
 )
 
 func ids(n int, format string) string {
@@ -45,7 +46,7 @@ func TestALongListIsReadAndPinned(t *testing.T) {
 func TestOnlyListsAreFreeOfAnExpressionsLimits(t *testing.T) {
 	long.Test(t, "it parses expressions of half a megabyte")
 	for where, want := range map[string]string{
-		"id in " + ids(MaxListItems+2000, "%d"):               "100000 numbers and texts",
+		"id in " + ids(expr.MaxListItems+2000, "%d"):          "100000 numbers and texts",
 		strings.Repeat("(", 500_000) + "id in [1]":            "at most 64000",
 		"id in [" + strings.Repeat("-", 500_000) + "1]":       "at most 64000",
 		"id in " + strings.Repeat("[", 500_000):               "at most 64000",

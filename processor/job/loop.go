@@ -3,6 +3,9 @@ package job
 import (
 	"fmt"
 	"slices"
+
+	"github.com/watershed-db/watershed/internal/recordformat"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // Loop explains why a job that reads its own rows can't run: they would be counted again, and produce rows without end. It
@@ -20,8 +23,8 @@ func (j *Job) Loop() string {
 }
 
 // counts reports whether a row of the job is a record that an input takes, for all that the file says.
-func (j *Job) counts(in *Input) bool {
-	if in.Format != JSON || in.Where != nil || j.Fold != nil {
+func (j *Job) counts(in *plan.Input) bool {
+	if in.Format != recordformat.JSON || in.Where != nil || j.Fold != nil {
 		return false
 	}
 	members := append(j.valueNames(), "window_start", "window_end")

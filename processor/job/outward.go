@@ -77,18 +77,18 @@ func (j *Job) publicKey() []string {
 }
 
 // publicKeyColumns describes those.
-func (j *Job) publicKeyColumns() []RowColumn {
+func (j *Job) publicKeyColumns() []plan.RowColumn {
 	columns := j.KeyColumns()
 	if !j.hidesMembers() {
 		return columns
 	}
 	shown := j.shownMembers()
-	columns = lists.Filter(columns, func(c RowColumn) bool { return slices.Contains(shown, c.Name) })
-	return append(columns, RowColumn{Name: plan.RowMember, Type: RowText})
+	columns = lists.Filter(columns, func(c plan.RowColumn) bool { return slices.Contains(shown, c.Name) })
+	return append(columns, plan.RowColumn{Name: plan.RowMember, Type: plan.RowText})
 }
 
-func sinkColumnsOf(columns []RowColumn) []sinks.Column {
-	return lists.Map(columns, func(c RowColumn) sinks.Column {
+func sinkColumnsOf(columns []plan.RowColumn) []sinks.Column {
+	return lists.Map(columns, func(c plan.RowColumn) sinks.Column {
 		return sinks.Column{Name: c.Name, Type: c.Type.String(), Scale: c.Scale}
 	})
 }

@@ -57,7 +57,7 @@ func (p *parser) over(stage map[string]strict.Pair, values *yaml.Node, b *plan.S
 	}
 	names.frames = over.Frames
 	b.Join.Values, b.Gives = p.selected(values, s)
-	b.Kept = [][]*Program{names.kept}
+	b.Kept = [][]*expr.Program{names.kept}
 	names.noteComputed(b.Join)
 	if over.Forgets() && p.job.Window.Kind != keyspace.Global && !p.job.readsGlobal() {
 		b.Join.Kind = plan.Interval
@@ -278,7 +278,7 @@ func (s *overScope) noteComputed(join *plan.Join) {
 }
 
 // computeWith marks the fields that an expression reads, also through a frame that passes them on.
-func (s *overScope) computeWith(p *Program) {
+func (s *overScope) computeWith(p *expr.Program) {
 	for _, f := range expr.Tree(p).Fields() {
 		if f.Slot >= s.first {
 			s.scope.compute(expr.Tree(s.kept[f.Slot-s.first]).Slot)

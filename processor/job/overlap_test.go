@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/watershed-db/watershed/internal/sinks"
 )
 
 func TestTwoJobsThatWriteToOnePlaceAreDetected(t *testing.T) {
 	places := map[string]string{"db/t": "h:5432/d", "env:D/t": "h:5432/d", "lake/a/b": "/data", "pond/b": "/data/a"}
-	place := func(s Sink) string { return places[s.Target()] }
+	place := func(s sinks.Sink) string { return places[s.Target()] }
 	const table = "{postgres: {target: db, table: t}}"
 	for _, c := range []struct{ mine, theirs, topic, want string }{
 		{table, table, "in", "sure: emit.sinks[0] and job j both write to table t: each replaces"},
@@ -66,7 +68,7 @@ func TestTwoJobsMayShareATopicUnlessRowsAreDoubledOrReplaced(t *testing.T) {
 		{file("a", "k", "rows"), file("b", "k", "rows"), "replaces"},
 		{file("a", "k", "rows"), file("a", "other", "rows"), ""},
 	} {
-		o := c.mine.Overlaps(c.theirs, func(Sink) string { return "" })[0]
+		o := c.mine.Overlaps(c.theirs, func(sinks.Sink) string { return "" })[0]
 		if o.Replaces != (c.harm != "") || !strings.Contains(o.Text, c.harm) {
 			t.Errorf("%s\nbeside\n%s\n%+v, want %q", c.mine.File, c.theirs.File, o, c.harm)
 		}

@@ -214,8 +214,8 @@ func (p *parser) rowScope() *scope {
 }
 
 // keepType narrows the member that was added last to the type of its column, where numbers are SQL's.
-func (p *parser) keepType(s *scope, c RowColumn) {
-	if !p.expressions.SQLNumbers || c.Type == RowAny || (c.Type == RowText && s.digits) { // such a text may count as a number
+func (p *parser) keepType(s *scope, c plan.RowColumn) {
+	if !p.expressions.SQLNumbers || c.Type == plan.RowAny || (c.Type == plan.RowText && s.digits) { // such a text may count as a number
 		return
 	}
 	slot := len(s.names) - 1
@@ -239,7 +239,7 @@ func (p *parser) derive(m map[string]strict.Pair) {
 			claimed := p.claim(member.Key, "derived value", name, memberName)
 			prog := p.expression(member.Value, p.stage.prefix+"derive."+name, s, expr.Any|expr.List)
 			if claimed {
-				p.job.Derived = append(p.job.Derived, Derived{Name: name, Program: prog})
+				p.job.Derived = append(p.job.Derived, plan.Derived{Name: name, Program: prog})
 				if prog == nil {
 					s.add(name, expr.Any|expr.List, nil)
 				} else {
@@ -258,7 +258,7 @@ func (p *parser) derive(m map[string]strict.Pair) {
 
 // keyNumbers is plan.KeyNumbers for a key that may have errors.
 func (p *parser) keyNumbers(i int) (expr.Numbers, int) {
-	var members []*Program
+	var members []*expr.Program
 	for _, in := range p.job.Inputs {
 		if i >= len(in.Key) || in.Key[i] == nil {
 			return 0, 0
@@ -286,7 +286,7 @@ func (p *parser) untypedKey(i int) *crdt.Notation {
 }
 
 // untypedResult is untypedKey for an aggregate that keeps texts as they are.
-func (p *parser) untypedResult(a Aggregate) *crdt.Notation {
+func (p *parser) untypedResult(a plan.Aggregate) *crdt.Notation {
 	if spec := a.Op.Spec(); a.Arg == nil || spec.Takes == aggregate.Ordered || spec.Gives != aggregate.OneOfInput {
 		return nil
 	}

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/recordformat"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -65,25 +67,25 @@ func TestTheSampleJobParsesToItsSettings(t *testing.T) {
 		j.Window != (keyspace.Window{Kind: keyspace.Tumbling, Size: 30_000}) {
 		t.Errorf("%+v", j)
 	}
-	if !reflect.DeepEqual(j.Emit, Emit{EveryRegion: true, Partial: true, PartialAfter: 5000, Sinks: []Sink{KafkaSink{Topic: "surge"}}}) {
+	if !reflect.DeepEqual(j.Emit, plan.Emit{EveryRegion: true, Partial: true, PartialAfter: 5000, Sinks: []sinks.Sink{sinks.KafkaSink{Topic: "surge"}}}) {
 		t.Errorf("emit: %+v", j.Emit)
 	}
-	if j.SideOutputs != (SideOutputs{Late: "surge-late", Implausible: "surge-implausible", Invalid: "surge-invalid"}) {
+	if j.SideOutputs != (plan.SideOutputs{Late: "surge-late", Implausible: "surge-implausible", Invalid: "surge-invalid"}) {
 		t.Errorf("side outputs: %+v", j.SideOutputs)
 	}
 	a, b := j.Inputs[0], j.Inputs[1]
-	if a.Topic != "ride-requests" || a.Format != JSON || a.Bound != 5000 || a.MaxFuture != 60_000 || a.IdleAfter != 20_000 ||
+	if a.Topic != "ride-requests" || a.Format != recordformat.JSON || a.Bound != 5000 || a.MaxFuture != 60_000 || a.IdleAfter != 20_000 ||
 		a.FirstAggregate != 0 || a.Aggregates != 2 || a.Where.String() != "fare > 0" {
 		t.Errorf("%+v", a)
 	}
-	if want := []Field{{Name: "ts"}, {Name: "fare", Number: true}, {Name: "lat", Number: true}, {Name: "lon", Number: true}}; !reflect.DeepEqual(a.Fields, want) {
+	if want := []plan.Field{{Name: "ts"}, {Name: "fare", Number: true}, {Name: "lat", Number: true}, {Name: "lon", Number: true}}; !reflect.DeepEqual(a.Fields, want) {
 		t.Errorf("fields: %v", a.Fields)
 	}
-	if a.Time != (Time{Field: 0, Unit: "ms", Reader: 2}) || !reflect.DeepEqual(a.KeyFields, []int{2, 3}) {
+	if a.Time != (plan.Time{Field: 0, Unit: "ms", Reader: 2}) || !reflect.DeepEqual(a.KeyFields, []int{2, 3}) {
 		t.Errorf("%+v %v", a.Time, a.KeyFields)
 	}
-	if b.MaxFuture != NoMaxFuture || b.IdleAfter != 30_000 || b.Bound != 0 || b.FirstAggregate != 2 || b.Aggregates != 1 ||
-		b.Time != (Time{Field: 0, Layout: "2006-01-02 15:04:05", Reader: 2}) || b.Fields[0].Name != "at.ts" || b.Where != nil {
+	if b.MaxFuture != plan.NoMaxFuture || b.IdleAfter != 30_000 || b.Bound != 0 || b.FirstAggregate != 2 || b.Aggregates != 1 ||
+		b.Time != (plan.Time{Field: 0, Layout: "2006-01-02 15:04:05", Reader: 2}) || b.Fields[0].Name != "at.ts" || b.Where != nil {
 		t.Errorf("%+v", b)
 	}
 	ops := []crdt.Op{crdt.OpRecords, crdt.OpSum, crdt.OpDistinct}
@@ -106,10 +108,10 @@ func TestAMinimalJobGetsTheDefaults(t *testing.T) {
 	j := mustParse(t, minimal)
 	in := j.Inputs[0]
 	if j.Lateness != 0 || j.Retention != plan.Forever || j.MaxSession != longestSession || in.Bound != 0 ||
-		in.MaxFuture != NoMaxFuture || !in.CapsWatermark || in.IdleAfter != 30_000 || j.Having != nil || j.Emit.Partial || j.Emit.EveryRegion {
+		in.MaxFuture != plan.NoMaxFuture || !in.CapsWatermark || in.IdleAfter != 30_000 || j.Having != nil || j.Emit.Partial || j.Emit.EveryRegion {
 		t.Errorf("%+v", j)
 	}
-	if in.Time != (Time{Reader: 2}) || in.Fields[0].Name != "ts" || j.KeyNames[0] != "who" {
+	if in.Time != (plan.Time{Reader: 2}) || in.Fields[0].Name != "ts" || j.KeyNames[0] != "who" {
 		t.Errorf("%+v", in)
 	}
 }
@@ -140,10 +142,10 @@ window: {global: true}
 func TestACSVSourceHasTypedColumnsAndNeedsThemForATopic(t *testing.T) {
 	j := mustParse(t, csvJob)
 	in := j.Inputs[0]
-	if in.Format != CSV || len(in.Columns) != 5 || in.Columns[3] != (Column{Name: "ok", Type: Boolean}) {
+	if in.Format != recordformat.CSV || len(in.Columns) != 5 || in.Columns[3] != (plan.Column{Name: "ok", Type: plan.Boolean}) {
 		t.Errorf("%+v", in)
 	}
-	if want := []Field{{Name: "Date/Time", Type: Text, Number: false}, {Name: "who", Type: Text, Number: false}, {Name: "fare", Type: Float, Number: true}}; !reflect.DeepEqual(in.Fields, want) {
+	if want := []plan.Field{{Name: "Date/Time", Type: plan.Text, Number: false}, {Name: "who", Type: plan.Text, Number: false}, {Name: "fare", Type: plan.Float, Number: true}}; !reflect.DeepEqual(in.Fields, want) {
 		t.Errorf("%+v", in.Fields)
 	}
 	if err := j.RequireTopics("job.yaml"); err != nil {

@@ -72,7 +72,7 @@ func (p *parser) pipe(root *yaml.Node) {
 		return
 	}
 	j := p.job
-	j.Pipe, j.Window.Kind = new(Pipe), keyspace.Global
+	j.Pipe, j.Window.Kind = new(plan.Pipe), keyspace.Global
 	p.name(root, m, "the pipe")
 	p.regionScope(m)
 	p.stage.selects = m["select"].Given()
@@ -81,7 +81,7 @@ func (p *parser) pipe(root *yaml.Node) {
 	}
 	p.nullRules(m["nulls"])
 	j.Pipe.Resume = p.choice(m["lost_cursor"], "lost_cursor", "wait", "resume") == "resume"
-	in := Input{MaxFuture: NoMaxFuture, MaxPast: NoMaxFuture, IdleAfter: defaultIdleAfter}
+	in := plan.Input{MaxFuture: plan.NoMaxFuture, MaxPast: plan.NoMaxFuture, IdleAfter: defaultIdleAfter}
 	if p.flag(m["copy"], "copy") {
 		p.copyingPipe(root, m, in)
 		return
@@ -112,12 +112,12 @@ func (p *parser) pipe(root *yaml.Node) {
 		in.Fields[i].Number = s.numbers[i]
 	}
 	in.LargeRows = j.versions.has(plan.LargeRowsPin)
-	j.Inputs = []Input{in}
+	j.Inputs = []plan.Input{in}
 	j.settleAlternatives(p.alternatives)
 }
 
 // from reads what a pipe reads. It returns what expressions can name: unknown, where from says nothing.
-func (p *parser) from(n *yaml.Node, in *Input, unknown *scope) *scope {
+func (p *parser) from(n *yaml.Node, in *plan.Input, unknown *scope) *scope {
 	known := append([]string{"topic", "format", "csv", "columns", "idle_after", "where"}, p.job.versions.those("not_null")...)
 	if more := p.job.versions.readingMembers(); more != nil && p.stage.selects {
 		known = slices.Concat(known, more, []string{"key_format", "framing"})
@@ -169,14 +169,14 @@ func (p *parser) takesID(process *yaml.Node) {
 			continue
 		}
 		p.ids = append(p.ids, name)
-		if typ.Value != Text.String() {
+		if typ.Value != plan.Text.String() {
 			p.Fail(typ, "text", "%s is taken as %s", recordID, strict.Shorten(typ.Value))
 		}
 	}
 }
 
 // kept reads keep.
-func (p *parser) kept(n *yaml.Node, s *scope, in *Input) {
+func (p *parser) kept(n *yaml.Node, s *scope, in *plan.Input) {
 	const expected = "a list of the record's fields such as [ts, card]"
 	for i, item := range p.Items(n, "keep", expected) {
 		if i == MaxFields {
@@ -200,7 +200,7 @@ func (p *parser) kept(n *yaml.Node, s *scope, in *Input) {
 		switch {
 		case slices.Contains(path, "") || len(name) > expr.MaxFieldName:
 			p.Fail(item, "the name of a field", "%q is not a field name", strict.Shorten(name))
-		case in.Process != nil && slices.ContainsFunc(in.Process.Gives, func(c Column) bool { return c.Name == path[0] }):
+		case in.Process != nil && slices.ContainsFunc(in.Process.Gives, func(c plan.Column) bool { return c.Name == path[0] }):
 			p.Fail(item, "each name of a row once", "keep has %q, and the function gives %s", strict.Shorten(name), path[0])
 		case !addKept(&p.job.Pipe.Keep, path, field):
 			p.Fail(item, "each field once", "keep already has %q, or a field that contains it or is nested in it", strict.Shorten(name))
@@ -209,10 +209,10 @@ func (p *parser) kept(n *yaml.Node, s *scope, in *Input) {
 }
 
 // addKept adds a field to a list. It returns false if the list has that field, one around it, or one inside it.
-func addKept(list *[]Kept, path []string, field int) bool {
-	i := slices.IndexFunc(*list, func(k Kept) bool { return k.Name == path[0] })
+func addKept(list *[]plan.Kept, path []string, field int) bool {
+	i := slices.IndexFunc(*list, func(k plan.Kept) bool { return k.Name == path[0] })
 	if i < 0 {
-		i, *list = len(*list), append(*list, Kept{Name: path[0], Field: field})
+		i, *list = len(*list), append(*list, plan.Kept{Name: path[0], Field: field})
 	} else if len(path) == 1 || (*list)[i].Members == nil {
 		return false
 	}
@@ -234,14 +234,14 @@ func (j *Job) OverFiles() *Job {
 		return nil
 	}
 	in := j.Inputs[0]
-	in.Time = Time{Field: slices.IndexFunc(in.Fields, func(f Field) bool { return f.Own == OwnTimestamp }), Unit: "ms", Reader: j.versions.of("time"), Shared: true}
+	in.Time = plan.Time{Field: slices.IndexFunc(in.Fields, func(f plan.Field) bool { return f.Own == plan.OwnTimestamp }), Unit: "ms", Reader: j.versions.of("time"), Shared: true}
 	if in.Time.Field < 0 {
 		in.Time.Field, in.Time.Shared = len(in.Fields), false
-		in.Fields = append(slices.Clip(in.Fields), Field{Name: "$timestamp", Own: OwnTimestamp})
+		in.Fields = append(slices.Clip(in.Fields), plan.Field{Name: "$timestamp", Own: plan.OwnTimestamp})
 	}
 	c := *j
-	c.Pipe, c.Inputs, c.KeyNames = nil, []Input{in}, []string{plan.RowMember}
-	c.selects = &plan.Select{Window: j.Window, Kept: [][]*Program{j.Pipe.Select}, Gives: j.Pipe.Gives}
+	c.Pipe, c.Inputs, c.KeyNames = nil, []plan.Input{in}, []string{plan.RowMember}
+	c.selects = &plan.Select{Window: j.Window, Kept: [][]*expr.Program{j.Pipe.Select}, Gives: j.Pipe.Gives}
 	c.prepareRows()
 	return &c
 }

@@ -65,7 +65,7 @@ func (j *Job) Schema() *crdt.Schema {
 }
 
 // KeyColumns describes Row.KeyValues.
-func (j *Job) KeyColumns() []RowColumn { return j.stage().KeyColumns() }
+func (j *Job) KeyColumns() []plan.RowColumn { return j.stage().KeyColumns() }
 
 // ValueColumns describes Row.Values.
-func (j *Job) ValueColumns() []RowColumn { return j.stage().Body.Columns() }
+func (j *Job) ValueColumns() []plan.RowColumn { return j.stage().Body.Columns() }

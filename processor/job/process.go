@@ -28,7 +28,7 @@ const (
 )
 
 // process reads a source's function. It returns what key and aggregates can name: the record's fields alone where there is none.
-func (p *parser) process(m strict.Pair, what string, s *scope, in *Input) *scope {
+func (p *parser) process(m strict.Pair, what string, s *scope, in *plan.Input) *scope {
 	if !m.Given() {
 		return s
 	}
@@ -37,7 +37,7 @@ func (p *parser) process(m strict.Pair, what string, s *scope, in *Input) *scope
 	if n.Kind != yaml.MappingNode {
 		return s
 	}
-	f := &Process{Recorded: p.job.Pipe != nil}
+	f := &plan.Process{Recorded: p.job.Pipe != nil}
 	in.Process = f
 	f.Processor, f.Function, f.Version = p.call(n, fields, what, callExpected)
 	if t, ok := p.Need(n, fields, what, "takes", takesExpected); ok {
@@ -52,7 +52,7 @@ func (p *parser) process(m strict.Pair, what string, s *scope, in *Input) *scope
 }
 
 // takes reads a function's parameters, and what they get.
-func (p *parser) takes(n *yaml.Node, with strict.Pair, what string, s *scope) (out []Taken) {
+func (p *parser) takes(n *yaml.Node, with strict.Pair, what string, s *scope) (out []plan.Taken) {
 	given := make(map[string]strict.Pair)
 	var expressions []strict.Pair
 	if with.Given() {
@@ -62,7 +62,7 @@ func (p *parser) takes(n *yaml.Node, with strict.Pair, what string, s *scope) (o
 		given[member.Key.Value] = member
 	}
 	for _, c := range p.typed(n, what+".takes", takesExpected) {
-		out = append(out, Taken{Column: c.Column, Program: p.argument(c, given[c.Name], what, s)})
+		out = append(out, plan.Taken{Column: c.Column, Program: p.argument(c, given[c.Name], what, s)})
 		delete(given, c.Name)
 	}
 	for _, member := range expressions {
@@ -75,7 +75,7 @@ func (p *parser) takes(n *yaml.Node, with strict.Pair, what string, s *scope) (o
 
 // declared is a name with its type, and its position.
 type declared struct {
-	Column
+	plan.Column
 	at strict.Pair
 }
 
@@ -93,7 +93,7 @@ func (p *parser) typed(n *yaml.Node, what, expected string) []declared {
 			continue
 		}
 		if t, ok := p.Choice(member.Value, "the type of "+strict.Shorten(name), plainTypes...); ok {
-			out = append(out, declared{Column{Name: name, Type: typeNamed(t)}, member})
+			out = append(out, declared{plan.Column{Name: name, Type: typeNamed(t)}, member})
 		}
 	}
 	if n.Kind == yaml.MappingNode && len(n.Content) == 0 {
@@ -103,14 +103,14 @@ func (p *parser) typed(n *yaml.Node, what, expected string) []declared {
 }
 
 // argument compiles what a function's parameter gets: an expression, or the field of its name, as the declared type.
-func (p *parser) argument(c declared, expression strict.Pair, what string, s *scope) *Program {
+func (p *parser) argument(c declared, expression strict.Pair, what string, s *scope) *expr.Program {
 	if slices.Contains(p.ids, c.at.Key) {
 		return plan.RecordID
 	}
-	var prog *Program
+	var prog *expr.Program
 	if expression.Given() {
 		want := expr.Any
-		if c.Type == Boolean {
+		if c.Type == plan.Boolean {
 			want = expr.Bool
 		}
 		prog = p.expression(expression.Value, what+".with."+c.Name, s, want)
@@ -120,19 +120,19 @@ func (p *parser) argument(c declared, expression strict.Pair, what string, s *sc
 	if prog == nil {
 		return nil
 	}
-	if c.Type == Boolean {
+	if c.Type == plan.Boolean {
 		return expr.AsBool(prog, what+".takes."+c.Name)
 	}
-	return expr.As(prog, map[Type]string{Text: "string", Integer: "int", Float: "float"}[c.Type], what+".takes."+c.Name)
+	return expr.As(prog, map[plan.Type]string{plan.Text: "string", plan.Integer: "int", plan.Float: "float"}[c.Type], what+".takes."+c.Name)
 }
 
 // behind returns the scope of what comes after a function: its fields hide those of the record that have their names.
-func (s *scope) behind(gives []Column) *scope {
+func (s *scope) behind(gives []plan.Column) *scope {
 	after := &scope{what: s.what, record: true, nested: s.nested, notation: s.notation, slots: make(map[string]int), before: s, digits: s.digits, typed: s.typed,
-		columns: make(map[string]Column), given: len(gives)}
+		columns: make(map[string]plan.Column), given: len(gives)}
 	for i, c := range gives {
 		after.slots[c.Name], after.columns[c.Name] = i, c
-		after.fields = append(after.fields, Field{Name: c.Name, Type: c.Type})
+		after.fields = append(after.fields, plan.Field{Name: c.Name, Type: c.Type})
 	}
 	return after
 }
@@ -158,7 +158,7 @@ func (s *scope) keep(path []string, exact bool) (slot int, t expr.Type, problem 
 }
 
 // close tells the function's source what key and aggregates read.
-func (s *scope) close(f *Process) {
+func (s *scope) close(f *plan.Process) {
 	f.Fields, f.Record = s.fields, s.kept
 	for slot := range s.numbers {
 		if slot >= s.given {

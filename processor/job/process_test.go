@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 const zonesJob = `name: zones
@@ -25,7 +26,7 @@ sources:
 window: {tumbling: 1m}
 `
 
-func fieldNames(fields []Field) string {
+func fieldNames(fields []plan.Field) string {
 	var names []string
 	for _, f := range fields {
 		names = append(names, f.Name)

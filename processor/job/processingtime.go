@@ -8,7 +8,7 @@ import (
 )
 
 // processingTime reads whether a source's time is that of arrival. It follows the source's time.
-func (p *parser) processingTime(m strict.Pair, what string, s *scope, in *Input) {
+func (p *parser) processingTime(m strict.Pair, what string, s *scope, in *plan.Input) {
 	if !m.Given() {
 		return
 	}
@@ -17,13 +17,13 @@ func (p *parser) processingTime(m strict.Pair, what string, s *scope, in *Input)
 	}
 	in.SaysProcessingTime = true
 	in.ProcessingTime = isTrue(m.Value)
-	if in.ProcessingTime && len(p.Errs) == 0 && s.fields[in.Time.Field].Own != OwnTimestamp {
+	if in.ProcessingTime && len(p.Errs) == 0 && s.fields[in.Time.Field].Own != plan.OwnTimestamp {
 		p.Fail(m.Key, "$timestamp as the source's time", "%s is true, but the source has an event time", what)
 	}
 }
 
 // defaultsToProcessingTime reports whether an input's time is the log's timestamp, and serves only to order its records.
-func (j *Job) defaultsToProcessingTime(in Input) bool {
+func (j *Job) defaultsToProcessingTime(in plan.Input) bool {
 	rows := j.Last().properties
 	return rows.UsesOrder && !rows.UsesEventTime && plan.TimedByLog(&in) && !in.Table && in.Bound == 0 && !in.SaysProcessingTime
 }

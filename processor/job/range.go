@@ -69,7 +69,7 @@ func (p *parser) canSort(at *yaml.Node, what string, join *plan.Join) bool {
 }
 
 // rangeOperand reads an expression over one source, and returns which one that is.
-func (p *parser) rangeOperand(n *yaml.Node, what string, s *scope, pair *pairScope) (_ *Program, input int) {
+func (p *parser) rangeOperand(n *yaml.Node, what string, s *scope, pair *pairScope) (_ *expr.Program, input int) {
 	program := p.expression(n, what, s, expr.Number|expr.Text)
 	if len(p.Errs) > 0 {
 		return nil, 0

@@ -10,7 +10,7 @@ import (
 )
 
 // readAs reads in which engine's way a source takes its records.
-func (p *parser) readAs(member strict.Pair, what string, in *Input) {
+func (p *parser) readAs(member strict.Pair, what string, in *plan.Input) {
 	if !p.job.versions.has(plan.ReadAsPin) {
 		p.Fail(member.Key, "a newer format in force (watershed upgrade)", "%s is not supported by the versions that the job has pinned", what)
 		return
@@ -19,7 +19,7 @@ func (p *parser) readAs(member strict.Pair, what string, in *Input) {
 		p.Fail(member.Key, p.sourceMap.Say("mistyped: convert"), "%s already defines which values are null", what)
 	}
 	m := p.Fields(member.Value, what, "value", "key", "instants", "types", "minus_zero", "missing")
-	if in.Format != JSON {
+	if in.Format != recordformat.JSON {
 		p.without(m, "a source that is not JSON", p.sourceMap.Say("format: json"), "value", "missing")
 	}
 	as := &in.Reading.As

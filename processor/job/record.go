@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
+	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -40,7 +41,7 @@ func (v versions) members() (names []string) {
 }
 
 // pinRecord turns on what the job's versions have for an input whose aggregates are read.
-func (p *parser) pinRecord(in *Input) {
+func (p *parser) pinRecord(in *plan.Input) {
 	v, aggregates := p.job.versions, p.job.Aggregates[in.FirstAggregate:]
 	in.CountsItems = v.of("explode") > 1 && countsOnly(in)
 	in.FollowsNotes = v.has("notes") && in.NotesMatter()
@@ -48,37 +49,37 @@ func (p *parser) pinRecord(in *Input) {
 	in.FollowsSweeps = v.has("sweeps") && in.Envelope == plan.JobRows
 	in.PlainRows = v.has("plain_rows") && in.Envelope == plan.JobRows
 	in.OrdersRows = v.has("row_order") && needsRowOrder(in, aggregates)
-	in.Connect = v.has("connect") && (in.Format == JSON || in.Encoding != nil && in.Encoding.JSON) &&
-		(in.Envelope != NoEnvelope || slices.ContainsFunc(in.Fields, func(f Field) bool { return strings.HasPrefix(f.Name, "payload.") }))
+	in.Connect = v.has("connect") && (in.Format == recordformat.JSON || in.Encoding != nil && in.Encoding.JSON) &&
+		(in.Envelope != plan.NoEnvelope || slices.ContainsFunc(in.Fields, func(f plan.Field) bool { return strings.HasPrefix(f.Name, "payload.") }))
 	in.KeepsDecimals = in.Encoding != nil && v.of("format."+in.Format.String()) > 2 || in.Connect && v.of("connect") > 1
 	in.DatabaseTypes = in.DatabaseTypes && mayBeOfDatabase(*in)
 	in.KeepsMicros = v.has("function.timestamp_us") || v.has("function.micros") || v.has("function.fit_time")
-	in.Undoes = plan.HasImages(in.Envelope) && in.Process == nil && slices.ContainsFunc(aggregates, func(a Aggregate) bool {
+	in.Undoes = plan.HasImages(in.Envelope) && in.Process == nil && slices.ContainsFunc(aggregates, func(a plan.Aggregate) bool {
 		return a.Op.Spec().Additive && (readsChange(a.Arg) || readsChange(a.Where))
 	})
 }
 
 // readsChange reports whether an expression, which may be nil, reads the row before a change or the kind of change.
-func readsChange(p *Program) bool {
+func readsChange(p *expr.Program) bool {
 	return p != nil && slices.ContainsFunc(expr.Tree(p).Fields(), func(f *expr.Node) bool {
-		return len(f.Path) > 1 && f.Path[0]+"." == plan.EnvelopePrefix && (f.Path[1] == string(Before) || f.Path[1] == OpPath[0])
+		return len(f.Path) > 1 && f.Path[0]+"." == plan.EnvelopePrefix && (f.Path[1] == string(plan.Before) || f.Path[1] == plan.OpPath[0])
 	})
 }
 
 // countsOnly reports whether the input has an array of whose elements nothing is read.
-func countsOnly(in *Input) bool {
-	return in.Explode != "" && !slices.ContainsFunc(in.Fields, func(f Field) bool { return f.Item })
+func countsOnly(in *plan.Input) bool {
+	return in.Explode != "" && !slices.ContainsFunc(in.Fields, func(f plan.Field) bool { return f.Item })
 }
 
 // needsRowOrder reports whether a first or last of the input may get several rows of one record.
-func needsRowOrder(in *Input, aggregates []Aggregate) bool {
-	return (in.Explode != "" || in.Process != nil) && slices.ContainsFunc(aggregates, func(a Aggregate) bool { return a.Op.Spec().Picks != aggregate.NoRecord })
+func needsRowOrder(in *plan.Input, aggregates []plan.Aggregate) bool {
+	return (in.Explode != "" || in.Process != nil) && slices.ContainsFunc(aggregates, func(a plan.Aggregate) bool { return a.Op.Spec().Picks != aggregate.NoRecord })
 }
 
 // readsDigits reports whether the job has a source whose texts may be Debezium's decimals.
 func (j *Job) readsDigits() bool {
 	return j.versions.of("envelope") > 1 && slices.ContainsFunc(j.upstream(), func(s *Job) bool {
-		return slices.ContainsFunc(s.Inputs, func(in Input) bool { return plan.HasImages(in.Envelope) })
+		return slices.ContainsFunc(s.Inputs, func(in plan.Input) bool { return plan.HasImages(in.Envelope) })
 	})
 }
 
@@ -109,10 +110,10 @@ func (j *Job) recordWarnings() (list []string) {
 }
 
 // unwrap reads envelope and explode, before anything names a field.
-func (p *parser) unwrap(m map[string]strict.Pair, what string, in *Input, s *scope) {
+func (p *parser) unwrap(m map[string]strict.Pair, what string, in *plan.Input, s *scope) {
 	s.input, s.owns = in, p.job.versions.has("record")
 	for _, name := range []string{"envelope", "explode"} {
-		if m[name].Given() && in.Format == CSV && !p.isComputed(m[name].Value) && !(name == "envelope" && p.isPlainTable(m)) {
+		if m[name].Given() && in.Format == recordformat.CSV && !p.isComputed(m[name].Value) && !(name == "envelope" && p.isPlainTable(m)) {
 			p.Fail(m[name].Key, name+" with "+p.sourceMap.Say("format: json")+", avro or protobuf only", "%s.%s is not supported for a csv source", what, name)
 			return
 		}
@@ -135,17 +136,17 @@ func (p *parser) unwrap(m map[string]strict.Pair, what string, in *Input, s *sco
 		}
 		name, _ := p.Choice(e.Value, what+".envelope", names...)
 		if name == plan.OldRowsEnvelope {
-			name = plan.EnvelopeNames[DebeziumWithDeletes]
+			name = plan.EnvelopeNames[plan.DebeziumWithDeletes]
 			in.OldRows = true
 		}
 		if name == regionalRows {
 			name = plan.EnvelopeNames[plan.JobRows]
 			in.RegionalRows = true
 		}
-		in.Envelope = Envelope(max(0, slices.Index(plan.EnvelopeNames, name)))
-		in.SpelledTombstones = in.Format == JSON && p.job.versions.of("envelope") > 1
+		in.Envelope = plan.Envelope(max(0, slices.Index(plan.EnvelopeNames, name)))
+		in.SpelledTombstones = in.Format == recordformat.JSON && p.job.versions.of("envelope") > 1
 		s.digits = plan.HasImages(in.Envelope) && p.job.versions.of("envelope") > 1
-		if _, problem := typeOf(in, Field{Name: plan.EnvelopePrefix + OpPath[0]}); problem != "" && plan.HasImages(in.Envelope) {
+		if _, problem := typeOf(in, plan.Field{Name: plan.EnvelopePrefix + plan.OpPath[0]}); problem != "" && plan.HasImages(in.Envelope) {
 			p.Fail(e.Value, "the schema of the whole envelope", "%s.envelope: %s", what, problem)
 		}
 	}
@@ -155,7 +156,7 @@ func (p *parser) unwrap(m map[string]strict.Pair, what string, in *Input, s *sco
 	}
 	if p.isComputed(e.Value) { // computedItems reads it, once the time is known
 		in.Explode = plan.ItemField
-		s.fields = append(s.fields, Field{Name: plan.ItemField, Own: plan.OwnComputed, Item: true})
+		s.fields = append(s.fields, plan.Field{Name: plan.ItemField, Own: plan.OwnComputed, Item: true})
 		return
 	}
 	const expected = "the name of a field that holds an array"
@@ -163,7 +164,7 @@ func (p *parser) unwrap(m map[string]strict.Pair, what string, in *Input, s *sco
 	if !ok {
 		return
 	}
-	array := Field{Name: name, Array: true}
+	array := plan.Field{Name: name, Array: true}
 	if slices.Contains(strings.Split(name, "."), "") || len(name) > expr.MaxFieldName || ownOf(name) != 0 {
 		p.Fail(e.Value, expected, "%s.explode is %q", what, strict.Shorten(name))
 		return
@@ -184,16 +185,16 @@ func (s *scope) ownType(path []string) (t expr.Type, problem string, ok bool) {
 	if _, column := s.columns[name]; !s.owns || own == 0 || column {
 		return 0, "", false
 	}
-	if own == OwnHeader && strings.HasPrefix(name, HeaderPrefix+crdt.HeaderPrefix) {
+	if own == plan.OwnHeader && strings.HasPrefix(name, plan.HeaderPrefix+crdt.HeaderPrefix) {
 		return 0, fmt.Sprintf("%s: headers that begin with %s differ between a log and its copies, so no job reads them", name, crdt.HeaderPrefix), true
 	}
 	return expr.Any, "", true
 }
 
 // describe returns the field of a name in a record.
-func (s *scope) describe(name string, own bool) Field {
+func (s *scope) describe(name string, own bool) plan.Field {
 	c := s.column(name)
-	f := Field{Name: name, Type: c.Type, Precision: c.Precision, Scale: c.Scale, Nested: c.Nested}
+	f := plan.Field{Name: name, Type: c.Type, Precision: c.Precision, Scale: c.Scale, Nested: c.Nested}
 	if own {
 		f.Own = ownOf(name)
 	} else if name == allHeaders && c.Nested != nil {
@@ -206,11 +207,11 @@ func (s *scope) describe(name string, own bool) Field {
 	return f
 }
 
-var ownNames = map[string]Own{"$timestamp": OwnTimestamp, "$key": OwnKey, "$partition": OwnPartition, "$offset": OwnOffset}
+var ownNames = map[string]plan.Own{"$timestamp": plan.OwnTimestamp, "$key": plan.OwnKey, "$partition": plan.OwnPartition, "$offset": plan.OwnOffset}
 
-func ownOf(name string) Own {
-	if strings.HasPrefix(name, HeaderPrefix) {
-		return OwnHeader
+func ownOf(name string) plan.Own {
+	if strings.HasPrefix(name, plan.HeaderPrefix) {
+		return plan.OwnHeader
 	}
 	return ownNames[name]
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/aggregate"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // shortRanking is the length up to which the usual limit leaves 64 KiB for each place.
@@ -11,9 +12,9 @@ const shortRanking = 16
 
 // needsRoom reports whether an aggregate is a long ranking whose places become rows of their own, so that no sink has to take the whole
 // list. Ties could fill any room.
-func (j *Job) needsRoom(a Aggregate) bool {
+func (j *Job) needsRoom(a plan.Aggregate) bool {
 	explodes := func(s *Job) bool {
-		return slices.ContainsFunc(s.Inputs, func(in Input) bool { return in.Staged && in.Explode == a.Name })
+		return slices.ContainsFunc(s.Inputs, func(in plan.Input) bool { return in.Staged && in.Explode == a.Name })
 	}
 	long := a.Op.Spec().Parameter == aggregate.LengthTies && a.Param.Length() > shortRanking && !a.Param.Ties()
 	return long && slices.ContainsFunc(j.Stages(), explodes)

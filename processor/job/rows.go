@@ -41,7 +41,7 @@ func (j *Job) Maker() *rows.Maker {
 	if j.Window.Kind == keyspace.Global && slices.ContainsFunc(j.Stages(), (*Job).readsByEventTime) { // only the plan knows which rows have times
 		return rows.NewMaker(j.Stage())
 	}
-	if slices.ContainsFunc(j.Inputs, func(in Input) bool { return in.Patches }) {
+	if slices.ContainsFunc(j.Inputs, func(in plan.Input) bool { return in.Patches }) {
 		return rows.NewMaker(j.Stage())
 	}
 	return &rows.Maker{Windows: *j.windows(), Inputs: j.Inputs, Slots: j.keys, Keys: len(j.KeyNames), Columns: j.columns,
@@ -114,8 +114,8 @@ var rowMembers = []string{"window_start", "window_end", "key", "revision", "comp
 // valueNames returns the names of a row's values: the aggregates, then the derived values, or those of them that it shows.
 func (j *Job) valueNames() []string {
 	if j.selects != nil {
-		return lists.Map(j.selects.Gives, func(c RowColumn) string { return c.Name })
+		return lists.Map(j.selects.Gives, func(c plan.RowColumn) string { return c.Name })
 	}
-	all := append(lists.Map(j.Aggregates, func(a Aggregate) string { return a.Name }), lists.Map(j.Derived, func(d Derived) string { return d.Name })...)
+	all := append(lists.Map(j.Aggregates, func(a plan.Aggregate) string { return a.Name }), lists.Map(j.Derived, func(d plan.Derived) string { return d.Name })...)
 	return plan.Shown(j.show, all)
 }

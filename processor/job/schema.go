@@ -11,9 +11,11 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/expr"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // NeedsRegistry reports whether the job reads or writes records that name their schemas.
@@ -108,14 +110,14 @@ func (p *parser) schemaTexts(m strict.Pair) {
 
 // checkSchemasUsed refuses the member `schemas` in a job that pins no format with schemas: older builds would take such a job, and fail on it.
 func (p *parser) checkSchemasUsed(m strict.Pair) {
-	if m.Given() && len(p.Errs) == 0 && !slices.ContainsFunc(p.job.Sources(), func(in Input) bool { return in.Encoding != nil }) {
+	if m.Given() && len(p.Errs) == 0 && !slices.ContainsFunc(p.job.Sources(), func(in plan.Input) bool { return in.Encoding != nil }) {
 		p.Fail(m.Key, "schemas with a source of avro or protobuf only", "no source reads schemas")
 	}
 }
 
 // encoding reads what a source says about Avro or Protobuf.
-func (p *parser) encoding(m map[string]strict.Pair, what string, in *Input) {
-	if in.Format != Avro && in.Format != Protobuf {
+func (p *parser) encoding(m map[string]strict.Pair, what string, in *plan.Input) {
+	if in.Format != recordformat.Avro && in.Format != recordformat.Protobuf {
 		for _, name := range []string{"schema", "message", "framing", "unframed"} {
 			if m[name].Given() && in.Format != 0 {
 				p.Fail(m[name].Key, name+" with "+p.sourceMap.Say("format: avro")+" or protobuf only", "%s.%s is not supported for a %s source", what, name, in.Format)
@@ -123,9 +125,9 @@ func (p *parser) encoding(m map[string]strict.Pair, what string, in *Input) {
 		}
 		return
 	}
-	e := &Encoding{Format: schema.Avro, Confluent: !m["schema"].Given(), First: p.job.versions.of("format."+in.Format.String()) == 1}
+	e := &plan.Encoding{Format: schema.Avro, Confluent: !m["schema"].Given(), First: p.job.versions.of("format."+in.Format.String()) == 1}
 	in.Encoding = e
-	if in.Format == Protobuf {
+	if in.Format == recordformat.Protobuf {
 		e.Format = schema.Protobuf
 	}
 	if f := m["framing"]; f.Given() {
@@ -143,7 +145,7 @@ func (p *parser) encoding(m map[string]strict.Pair, what string, in *Input) {
 	}
 	message, at := "", m["schema"].Value
 	if n := m["message"]; n.Given() {
-		if message, _ = p.Text(n.Value, what+".message", "the name of a message"); in.Format != Protobuf || at == nil {
+		if message, _ = p.Text(n.Value, what+".message", "the name of a message"); in.Format != recordformat.Protobuf || at == nil {
 			p.Fail(n.Key, "message with "+p.sourceMap.Say("format: protobuf")+" and a schema only", "%s has a message", what)
 			return
 		}
@@ -164,7 +166,7 @@ func (p *parser) encoding(m map[string]strict.Pair, what string, in *Input) {
 }
 
 // schema reads the files that a source names.
-func (p *parser) schema(n *yaml.Node, what string, e *Encoding) *schema.Schema {
+func (p *parser) schema(n *yaml.Node, what string, e *plan.Encoding) *schema.Schema {
 	const expected = "a file next to the job file, such as order.avsc, or a list of files that ends with the records' schema"
 	names := []*yaml.Node{n}
 	if n.Kind == yaml.SequenceNode && len(n.Content) > 0 {
@@ -200,11 +202,11 @@ func (p *parser) schema(n *yaml.Node, what string, e *Encoding) *schema.Schema {
 }
 
 // typeOf returns what the job's schema says of a field's values, or what is wrong with the field.
-func typeOf(in *Input, f Field) (t expr.Type, problem string) {
+func typeOf(in *plan.Input, f plan.Field) (t expr.Type, problem string) {
 	if in == nil || in.Encoding == nil || in.Encoding.Type == nil || f.Own != 0 || f.OfKey || in.Reading.InKey(f.Name) != "" {
 		return expr.Any, ""
 	}
-	path := in.Path(f, After)
+	path := in.Path(f, plan.After)
 	types, found, names := in.Encoding.Type.Find(path)
 	if found < len(path) {
 		at := strings.Join(slices.DeleteFunc(slices.Clone(path[:found]), func(s string) bool { return s == schema.Each }), ".")
@@ -276,7 +278,7 @@ func valuesOf(t *schema.Type) expr.Type {
 }
 
 // checkUnit asks for the unit of event times that the schema has as plain numbers.
-func (p *parser) checkUnit(n *yaml.Node, what string, in *Input, s *scope) {
+func (p *parser) checkUnit(n *yaml.Node, what string, in *plan.Input, s *scope) {
 	if in.Time.Field < 0 || in.Time.Unit != "" || in.Encoding == nil || in.Encoding.Type == nil {
 		return
 	}
@@ -285,7 +287,7 @@ func (p *parser) checkUnit(n *yaml.Node, what string, in *Input, s *scope) {
 		return
 	}
 	hasUnit := func(t *schema.Type) bool { return t.Logical.Instant() || t.Logical.Unit().From == schema.Epoch }
-	if types, _, _ := in.Encoding.Type.Find(in.Path(f, After)); !slices.ContainsFunc(types, hasUnit) {
+	if types, _, _ := in.Encoding.Type.Find(in.Path(f, plan.After)); !slices.ContainsFunc(types, hasUnit) {
 		p.Fail(n, fmt.Sprintf("{field: %s, unit: ms}, or s, us, ns", f.Name), "%s: in the schema %s is %s, which has no unit", what, f.Name, types[len(types)-1])
 	}
 }

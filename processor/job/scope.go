@@ -13,19 +13,19 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-func declaredType(t Type) expr.Type {
+func declaredType(t plan.Type) expr.Type {
 	switch t {
-	case Text:
+	case plan.Text:
 		return expr.Text | expr.Null
-	case Integer, Float, Decimal:
+	case plan.Integer, plan.Float, plan.Decimal:
 		return expr.Number | expr.Null
-	case Boolean:
+	case plan.Boolean:
 		return expr.Bool | expr.Null
 	}
 	return expr.Any
 }
 
-func resultType(a Aggregate) expr.Type {
+func resultType(a plan.Aggregate) expr.Type {
 	switch a.Op.Spec().Gives {
 	case aggregate.Count:
 		return expr.Number
@@ -50,14 +50,14 @@ type scope struct {
 	texts    map[string]*crdt.Notation // of a row: members whose texts come from columns without a type
 	exact    map[int]expr.Binding      // of a row, by slot: the Numbers, Scale and Time of its members
 	notation *crdt.Notation            // of a CSV record: how its numbers are written
-	columns  map[string]Column         // declared ones
+	columns  map[string]plan.Column    // declared ones
 	typed    bool                      // a field that is named plainly has the type of its column
 	names    []string                  // all of types, in order
 	unknown  bool                      // any name will do: what names there are could not be read
 	slots    map[string]int
-	fields   []Field
+	fields   []plan.Field
 	numbers  map[int]bool // fields that are computed with or compared
-	input    *Input       // of a record
+	input    *plan.Input  // of a record
 	owns     bool         // $key and the like are the record's own
 	digits   bool         // texts may be Debezium's decimals
 	again    map[int]bool // fields that are named more than once
@@ -114,7 +114,7 @@ func (s *scope) untyped(path []string) *crdt.Notation {
 	if !s.record {
 		return s.texts[name]
 	}
-	if s.columns[name].Type != Untyped {
+	if s.columns[name].Type != plan.Untyped {
 		return nil
 	}
 	return s.notation
@@ -129,14 +129,14 @@ func (s *scope) compute(slot int) {
 }
 
 // computeWith marks all fields that an expression reads.
-func (s *scope) computeWith(p *Program) {
+func (s *scope) computeWith(p *expr.Program) {
 	for _, f := range expr.Tree(p).Fields() {
 		s.compute(f.Slot)
 	}
 }
 
 // required returns the slots of the record's fields that expressions can't do without, in order.
-func (s *scope) required(programs []*Program) (slots []int) {
+func (s *scope) required(programs []*expr.Program) (slots []int) {
 	for _, p := range programs {
 		if slot, ok := p.Bare(); ok && slot < len(s.fields) && s.fields[slot].Name == "null" { // the word alone reads that field
 			slots = append(slots, slot)
@@ -165,8 +165,8 @@ func (s *scope) binder(exact bool) func(path []string) (expr.Binding, string) {
 			return b, problem
 		}
 		c := s.column(strings.Join(path, "."))
-		numbers := map[Type]expr.Numbers{Integer: expr.Integers, Float: expr.Floats, Decimal: expr.Decimals}[c.Type]
-		return expr.Binding{Slot: slot, Type: t, Numbers: numbers, Scale: c.Scale, Texts: s.untyped(path), Declared: s.typed && c.Type != Untyped}, problem
+		numbers := map[plan.Type]expr.Numbers{plan.Integer: expr.Integers, plan.Float: expr.Floats, plan.Decimal: expr.Decimals}[c.Type]
+		return expr.Binding{Slot: slot, Type: t, Numbers: numbers, Scale: c.Scale, Texts: s.untyped(path), Declared: s.typed && c.Type != plan.Untyped}, problem
 	}
 }
 
@@ -214,7 +214,7 @@ func (s *scope) field(path []string, exact bool) (slot int, t expr.Type, problem
 		}
 	}
 	f := s.describe(name, own)
-	f.Exact = exact && !own && f.Type == Untyped
+	f.Exact = exact && !own && f.Type == plan.Untyped
 	slot, ok := s.slots[slotName(f)]
 	if !ok {
 		if len(s.fields) >= MaxFields {
@@ -230,7 +230,7 @@ func (s *scope) field(path []string, exact bool) (slot int, t expr.Type, problem
 }
 
 // slotName tells a field that is read from its digits from the same one read plainly, and a field of the key from one of the value.
-func slotName(f Field) string {
+func slotName(f plan.Field) string {
 	name := f.Name
 	if f.Exact {
 		name = "\xff" + name // no name is like it, since names are UTF-8

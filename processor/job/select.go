@@ -29,13 +29,13 @@ func (p *parser) selection(n *yaml.Node, m map[string]strict.Pair) {
 	case p.stage.joins:
 		p.join(m["join"], values, b)
 	case ok && len(sources) == 1:
-		b.Kept = make([][]*Program, 1)
+		b.Kept = make([][]*expr.Program, 1)
 		b.Kept[0], b.Gives = p.selected(values, sources[0].after)
 	}
 }
 
 // selected reads the members of select.
-func (p *parser) selected(n *yaml.Node, s *scope) (values []*Program, columns []RowColumn) {
+func (p *parser) selected(n *yaml.Node, s *scope) (values []*expr.Program, columns []plan.RowColumn) {
 	what := p.stage.prefix + "select"
 	if n.Kind == yaml.MappingNode && len(n.Content) == 0 && p.job.Pipe != nil {
 		p.Fail(n, selectExpected, "%s is empty", what)
@@ -70,14 +70,14 @@ func (p *parser) hiddenStage(at *yaml.Node) {
 	p.stage.last, p.stage.selects = true, true
 	s, _ := p.addEdge(joined.number, 0)
 	s.digits = false // it only copies
-	column := func(name string) *Program {
+	column := func(name string) *expr.Program {
 		prog, _ := expr.Named([]string{name}, s.forExpressions())
 		return prog
 	}
 	keys := joined.KeyNames[:len(joined.KeyNames)-1]
-	p.addInput(at, Input{Staged: true, MaxFuture: NoMaxFuture, MaxPast: NoMaxFuture, Key: lists.Map(keys, column), Keyless: len(keys) == 0}, s, s)
+	p.addInput(at, plan.Input{Staged: true, MaxFuture: plan.NoMaxFuture, MaxPast: plan.NoMaxFuture, Key: lists.Map(keys, column), Keyless: len(keys) == 0}, s, s)
 	j := p.job
-	j.KeyNames, j.selects = joined.KeyNames, &plan.Select{Kept: [][]*Program{lists.Map(joined.valueNames(), column)}, Gives: joined.selects.Gives}
+	j.KeyNames, j.selects = joined.KeyNames, &plan.Select{Kept: [][]*expr.Program{lists.Map(joined.valueNames(), column)}, Gives: joined.selects.Gives}
 	j.Window = p.passedWindow(joined)
 	j.inherits = true
 	j.Trigger = joined.Trigger

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 const showing = `name: a
@@ -17,7 +18,7 @@ derive: {mean: total / n}
 func TestShowChoosesAndOrdersTheValuesOfRows(t *testing.T) {
 	for show, want := range map[string]string{"[mean, n]": "[mean n]", "[]": "[]"} {
 		j := mustParse(t, showing+"show: "+show)
-		if got := fmt.Sprint(lists.Map(j.ValueColumns(), func(c RowColumn) string { return c.Name })); got != want {
+		if got := fmt.Sprint(lists.Map(j.ValueColumns(), func(c plan.RowColumn) string { return c.Name })); got != want {
 			t.Errorf("show: %s gives the columns %s", show, got)
 		}
 		if meaning, _ := j.Diff(mustParse(t, showing)); fmt.Sprint(meaning) != "[show]" {

@@ -6,9 +6,6 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// SideOutputs are topics for what is not counted.
-type SideOutputs = plan.SideOutputs
-
 func (p *parser) sideOutputs(n *yaml.Node) {
 	m := p.Fields(n, "side_outputs", "filtered", "late", "implausible", "invalid")
 	topic := func(name string) string {
@@ -18,5 +15,5 @@ func (p *parser) sideOutputs(n *yaml.Node) {
 		}
 		return p.writtenTopic(s.Value, p.Fields(s.Value, what, "topic"), what)
 	}
-	p.job.SideOutputs = SideOutputs{Filtered: topic("filtered"), Late: topic("late"), Implausible: topic("implausible"), Invalid: topic("invalid")}
+	p.job.SideOutputs = plan.SideOutputs{Filtered: topic("filtered"), Late: topic("late"), Implausible: topic("implausible"), Invalid: topic("invalid")}
 }

@@ -17,7 +17,7 @@ func (p *parser) withDefaults(item sinkItem) sinkItem {
 	case item.kind.OnlyForm != "" && memberOf(item.fields.Value, "form") == nil:
 		return item.with("form", item.kind.OnlyForm)
 	case !p.job.hasRows():
-	case item.kind.Name == KafkaKind:
+	case item.kind.Name == sinks.KafkaKind:
 		return p.withForm(item)
 	case item.kind.Name == sinks.FilesKind:
 		return p.withInterval(item)

@@ -21,8 +21,8 @@ const (
 
 // rulesOf describes who writes each sink, and how.
 func rulesOf(p *plan.Plan) string {
-	return strings.Join(lists.Map(p.Emit.Sinks, func(s Sink) string {
-		t, outlet := sinks.TraitsOf(s), OutletOf(s)
+	return strings.Join(lists.Map(p.Emit.Sinks, func(s sinks.Sink) string {
+		t, outlet := sinks.TraitsOf(s), sinks.OutletOf(s)
 		rules := map[string]bool{"every-region": p.Emit.FromEveryRegion(outlet), "upsert": t.Flat != nil && t.Flat.Upsert, "append": sinks.Appends(s),
 			"reject": t.Once, "wait": p.Emit.Waits || p.DeliveryOf(outlet).Waits}
 		return fmt.Sprint(lists.Filter(lists.SortedKeys(rules), func(name string) bool { return rules[name] }))
@@ -77,7 +77,7 @@ func TestAStoredJobKeepsTheDefaultsThatItBeganWith(t *testing.T) {
 func TestTheDefaultsOfAStoredJobNeedNoLaterFormat(t *testing.T) {
 	for inForce, sink := range map[uint32]string{1: "", 14: ", form: append", 17: ", form: append"} {
 		p := storedAt(t, minuteJob+"emit: {sinks: [{kafka: {topic: out"+sink+"}}]}", BuiltinsAt(inForce))
-		if needs := formatOf(BuiltinsOf(p)); needs > inForce || p.Parallelism != 0 || p.Emit.FromEveryRegion(KafkaKind) {
+		if needs := formatOf(BuiltinsOf(p)); needs > inForce || p.Parallelism != 0 || p.Emit.FromEveryRegion(sinks.KafkaKind) {
 			t.Errorf("a job of format %d needs format %d, and has %s on %d shards", inForce, needs, rulesOf(p), p.Parallelism)
 		}
 	}

@@ -35,7 +35,7 @@ func KeepTopics(filename string, changed, running *plan.Plan) (*plan.Plan, error
 		}
 	}
 	for _, i := range lists.SortedKeys(shared) {
-		topic, was, is := memberOf(items[i], KafkaKind), shared[i], changed.Emit.Sinks[i]
+		topic, was, is := memberOf(items[i], sinks.KafkaKind), shared[i], changed.Emit.Sinks[i]
 		keep(topic, "form", formOf(was), formOf(is))
 		if formOf(was) == "append" && (formOf(is) == "append" || sinkOption(topic, "form") == "append") {
 			keep(topic, "corrections", correctionsOf(was), correctionsOf(is))
@@ -44,7 +44,7 @@ func KeepTopics(filename string, changed, running *plan.Plan) (*plan.Plan, error
 	if err := checkWriter(changed, running, emit); err != nil {
 		return nil, err
 	}
-	if !running.Emit.FromEveryRegion(KafkaKind) && !slices.ContainsFunc(items, choosesWriter) {
+	if !running.Emit.FromEveryRegion(sinks.KafkaKind) && !slices.ContainsFunc(items, choosesWriter) {
 		keep(emit, "from", fromOwner, writerOf(changed))
 	}
 	if written == nil {
@@ -63,11 +63,13 @@ func KeepTopics(filename string, changed, running *plan.Plan) (*plan.Plan, error
 	return kept, nil
 }
 
-func namesWriter(item *yaml.Node) bool { return memberOf(memberOf(item, KafkaKind), "from") != nil }
+func namesWriter(item *yaml.Node) bool {
+	return memberOf(memberOf(item, sinks.KafkaKind), "from") != nil
+}
 
 // choosesWriter reports whether a sink says which regions write the job's topics, or needs all of them to.
 func choosesWriter(item *yaml.Node) bool {
-	topic := memberOf(item, KafkaKind)
+	topic := memberOf(item, sinks.KafkaKind)
 	return namesWriter(item) || sinkOption(topic, "form") == "upsert" || sinkOption(topic, "corrections") == "reject"
 }
 
@@ -85,7 +87,7 @@ func checkWriter(changed, running *plan.Plan, emit *yaml.Node) error {
 			return nil
 		case shared[i] != nil:
 			kept = t.Topic
-		case choosesWriter(items[i]) || (fromSQL && s.Kind() == KafkaKind && t.Flat != nil):
+		case choosesWriter(items[i]) || (fromSQL && s.Kind() == sinks.KafkaKind && t.Flat != nil):
 			added = t.Topic
 		}
 	}
@@ -110,18 +112,18 @@ func KeptTopics(kept, anew *plan.Plan) (warnings []string) {
 }
 
 // sharedTopics returns the Kafka sinks of the other plan that write the same topics as some of p's, by the positions of those.
-func sharedTopics(p, other *plan.Plan) map[int]Sink {
-	shared := map[int]Sink{}
+func sharedTopics(p, other *plan.Plan) map[int]sinks.Sink {
+	shared := map[int]sinks.Sink{}
 	for i, s := range p.Emit.Sinks {
-		same := func(o Sink) bool { return o.Kind() == KafkaKind && o.Target() == s.Target() }
-		if twin, ok := lists.Find(other.Emit.Sinks, same); ok && s.Kind() == KafkaKind {
+		same := func(o sinks.Sink) bool { return o.Kind() == sinks.KafkaKind && o.Target() == s.Target() }
+		if twin, ok := lists.Find(other.Emit.Sinks, same); ok && s.Kind() == sinks.KafkaKind {
 			shared[i] = twin
 		}
 	}
 	return shared
 }
 
-func formOf(s Sink) string {
+func formOf(s sinks.Sink) string {
 	switch flat := sinks.TraitsOf(s).Flat; {
 	case flat == nil:
 		return sinks.RowsForm
@@ -132,7 +134,7 @@ func formOf(s Sink) string {
 }
 
 // correctionsOf is "" for a sink that does not append.
-func correctionsOf(s Sink) string {
+func correctionsOf(s sinks.Sink) string {
 	switch {
 	case !sinks.Appends(s):
 		return ""
@@ -143,13 +145,13 @@ func correctionsOf(s Sink) string {
 }
 
 func writerOf(p *plan.Plan) string {
-	if p.Emit.FromEveryRegion(KafkaKind) {
+	if p.Emit.FromEveryRegion(sinks.KafkaKind) {
 		return fromEveryRegion
 	}
 	return fromOwner
 }
 
-func optionsOf(p *plan.Plan, s Sink) string {
+func optionsOf(p *plan.Plan, s sinks.Sink) string {
 	if corrections := correctionsOf(s); corrections != "" {
 		return fmt.Sprintf("form append, corrections %s and from %s", corrections, writerOf(p))
 	}

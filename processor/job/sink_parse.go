@@ -70,7 +70,7 @@ func (p *parser) sinks(n *yaml.Node, saysFrom bool) {
 		}
 		items = append(items, p.sinkItems(item, fmt.Sprintf("emit.sinks[%d]", i))...)
 	}
-	p.topicWriters(lists.Filter(items, func(i sinkItem) bool { return i.kind.Name == KafkaKind }), saysFrom)
+	p.topicWriters(lists.Filter(items, func(i sinkItem) bool { return i.kind.Name == sinks.KafkaKind }), saysFrom)
 	for _, item := range items {
 		p.sink(item)
 	}
@@ -112,7 +112,7 @@ func (p *parser) sink(item sinkItem) {
 }
 
 // parseSink reads a sink with the parser of its kind. It returns nil if the job can't have it.
-func (p *parser) parseSink(item sinkItem) Sink {
+func (p *parser) parseSink(item sinkItem) sinks.Sink {
 	j, n, what := p.job.forSinks(), item.node, item.what
 	j.Columns, j.EveryRegion = p.sinkColumns, p.fromEveryRegion(item)
 	bound, hides := lists.Find(p.job.valueNames(), plan.IsBound)
@@ -122,9 +122,9 @@ func (p *parser) parseSink(item sinkItem) Sink {
 		p.Fail(n, "another name for it, or a sink with a form", "%s is computed here, and sinks get the %[1]s of each row's own window", bound)
 	case len(s.Target()) > maxTarget:
 		p.Fail(n, fmt.Sprintf("at most %d bytes", maxTarget), "the target of %s has a name of %d bytes", what, len(s.Target()))
-	case !item.kind.SharesOutlet && slices.Contains(p.job.Emit.Outlets(), OutletOf(s)):
-		p.Fail(n, "each target once", "%s writes to %s, as an earlier sink does", what, OutletOf(s))
-	case slices.ContainsFunc(p.job.Emit.Sinks, func(other Sink) bool { return other.Kind() == s.Kind() && other.Target() == s.Target() }):
+	case !item.kind.SharesOutlet && slices.Contains(p.job.Emit.Outlets(), sinks.OutletOf(s)):
+		p.Fail(n, "each target once", "%s writes to %s, as an earlier sink does", what, sinks.OutletOf(s))
+	case slices.ContainsFunc(p.job.Emit.Sinks, func(other sinks.Sink) bool { return other.Kind() == s.Kind() && other.Target() == s.Target() }):
 		p.unfit(n, "each topic once", "%s writes to topic %s, as an earlier sink does, so it would get every row twice", what, s.Target())
 		return s // a job that runs so must still load
 	default:
@@ -144,7 +144,7 @@ var boundsOf = map[keyspace.WindowKind][][]string{
 // forSinks returns what a kind of sink may know of the job, without Columns and EveryRegion.
 func (j *Job) forSinks() *sinks.Job {
 	s := &sinks.Job{Name: j.Name, Keys: j.publicKey(), Values: j.valueNames(), Members: rowMembers, Staged: j.revises(),
-		Sources: lists.Map(j.Sources(), func(in Input) string { return in.Topic }), Versions: j.versions, Delivers: j.delivers()}
+		Sources: lists.Map(j.Sources(), func(in plan.Input) string { return in.Topic }), Versions: j.versions, Delivers: j.delivers()}
 	s.Selects = len(j.Inputs) > 0 && len(j.KeyNames) > len(j.Inputs[0].Key)
 	s.Expires = j.ttl > 0
 	s.TextJSON = j.outward.JSONColumns == sinks.JSONAsText
@@ -156,7 +156,7 @@ func (j *Job) forSinks() *sinks.Job {
 		s.Members = slices.Concat(rowMembers, stagedMembers)
 	}
 	if j.Fold != nil {
-		s.Values, s.Members = lists.Map(j.Fold.Gives, func(c Column) string { return c.Name }), foldRowMembers
+		s.Values, s.Members = lists.Map(j.Fold.Gives, func(c plan.Column) string { return c.Name }), foldRowMembers
 	}
 	return s
 }

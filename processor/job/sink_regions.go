@@ -9,7 +9,7 @@ import (
 // This file reads which regions write a sink, and whether it waits for a region that is unreachable.
 
 // sinkRulesPin is pinned by a job in which a sink says either, or has the form rows.
-const sinkRulesPin = SinkPin + "rules"
+const sinkRulesPin = sinks.PinPrefix + "rules"
 
 // The values of from.
 const (
@@ -22,10 +22,10 @@ func (p *parser) topicWriters(topics []sinkItem, jobSaysFrom bool) {
 	j := p.job
 	switch first, said := lists.Find(topics, func(i sinkItem) bool { return i.from.Given() }); {
 	case said:
-		plan.ChooseFrom(&j.Emit, KafkaKind, p.fromEveryRegion(first))
+		plan.ChooseFrom(&j.Emit, sinks.KafkaKind, p.fromEveryRegion(first))
 	case len(topics) == 0 || jobSaysFrom || j.where.Regional || j.Fold != nil:
 	default:
-		plan.ChooseFrom(&j.Emit, KafkaKind, true)
+		plan.ChooseFrom(&j.Emit, sinks.KafkaKind, true)
 		j.hasSinkRules = true
 	}
 }
@@ -35,33 +35,33 @@ func (p *parser) fromEveryRegion(item sinkItem) bool {
 	switch {
 	case item.from.Given():
 		return item.from.Value.Value == fromEveryRegion
-	case item.kind.Name == KafkaKind:
-		return p.job.Emit.FromEveryRegion(KafkaKind)
+	case item.kind.Name == sinks.KafkaKind:
+		return p.job.Emit.FromEveryRegion(sinks.KafkaKind)
 	}
 	return p.job.Emit.EveryRegion
 }
 
 // appendsToTable reports whether a sink appends to a target that regions share, unlike a topic.
-func appendsToTable(s Sink) bool { return sinks.Appends(s) && sinks.TraitsOf(s).Topic == "" }
+func appendsToTable(s sinks.Sink) bool { return sinks.Appends(s) && sinks.TraitsOf(s).Topic == "" }
 
 // sinkWriters reads a sink's from.
-func (p *parser) sinkWriters(item sinkItem, s Sink) {
+func (p *parser) sinkWriters(item sinkItem, s sinks.Sink) {
 	j, what, at := p.job, item.path("from"), item.from.Value
 	switch from := p.choice(item.from, what, fromOwner, fromEveryRegion); {
 	case from == "" && appendsToTable(s) && !j.where.Regional: // whatever emit.from says for the sake of topics
-		plan.ChooseFrom(&j.Emit, OutletOf(s), false)
+		plan.ChooseFrom(&j.Emit, sinks.OutletOf(s), false)
 	case from == "":
 	case from == fromOwner && j.where.Regional:
 		p.Fail(at, "no from", "%s is owner, but each region emits its own rows of a regional job", what)
 	case from == fromEveryRegion && j.Fold != nil:
 		p.Fail(at, fromOwner, "%s is every-region, but the rows of a fold are emitted only by the owner region", what)
-	case !plan.ChooseFrom(&j.Emit, OutletOf(s), from == fromEveryRegion):
+	case !plan.ChooseFrom(&j.Emit, sinks.OutletOf(s), from == fromEveryRegion):
 		p.Fail(at, "the same from in all of them, or a job for each", "the job's %s sinks differ in from, and are written in one transaction", s.Kind())
 	}
 }
 
 // sinkWaits reads a sink's unreachable. The default yields to emit.unreachable.
-func (p *parser) sinkWaits(item sinkItem, s Sink) {
+func (p *parser) sinkWaits(item sinkItem, s sinks.Sink) {
 	const wait = "wait"
 	e, what := &p.job.Emit, item.path("unreachable")
 	byDefault := sinks.Appends(s) && !e.Partial && !e.Waits
@@ -69,6 +69,6 @@ func (p *parser) sinkWaits(item sinkItem, s Sink) {
 	case said && p.job.Fold != nil:
 		p.Fail(item.unreachable.Key, "emit.unreachable", "%s is set, but all sinks of a fold get the same rows", what)
 	case said || byDefault:
-		plan.ChooseWaiting(e, OutletOf(s))
+		plan.ChooseWaiting(e, sinks.OutletOf(s))
 	}
 }

@@ -18,7 +18,7 @@ const frequenciesPin = "sorted_frequencies"
 // needsSorting reports whether a change would cost the stage all its rows without sorted slots, and only that change with them.
 // A window bounds that cost by itself. A distinct has it even if rows only grow, since its set is read whole.
 func (j *Job) needsSorting() bool {
-	takesBack := func(a Aggregate) bool { return a.Op.Spec().Subtracts || a.Op.Spec().Sorts }
+	takesBack := func(a plan.Aggregate) bool { return a.Op.Spec().Subtracts || a.Op.Spec().Sorts }
 	if !j.wiring.IsFed() || j.Window.Kind != keyspace.Global || !lists.All(j.Aggregates, takesBack) {
 		return false
 	}
@@ -26,15 +26,15 @@ func (j *Job) needsSorting() bool {
 	if j.hasSketch() {
 		return !grows && j.versions.has(sketchesPin)
 	}
-	return slices.ContainsFunc(j.Aggregates, func(a Aggregate) bool { return a.Op == crdt.OpDistinct || (a.Op.Spec().Sorts && !grows) })
+	return slices.ContainsFunc(j.Aggregates, func(a plan.Aggregate) bool { return a.Op == crdt.OpDistinct || (a.Op.Spec().Sorts && !grows) })
 }
 
 func (j *Job) sortsTopK() bool {
-	return slices.ContainsFunc(j.Aggregates, func(a Aggregate) bool { return a.Op == crdt.OpTopK }) && j.needsSorting()
+	return slices.ContainsFunc(j.Aggregates, func(a plan.Aggregate) bool { return a.Op == crdt.OpTopK }) && j.needsSorting()
 }
 
 func (j *Job) hasSketch() bool {
-	return slices.ContainsFunc(j.Aggregates, func(a Aggregate) bool { return a.Op == crdt.OpApproxDistinct })
+	return slices.ContainsFunc(j.Aggregates, func(a plan.Aggregate) bool { return a.Op == crdt.OpApproxDistinct })
 }
 
 // readsGrowingRows reports whether the stage's input normally only gains rows. A rare withdrawal, as when two duplicates

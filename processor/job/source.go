@@ -7,6 +7,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -87,7 +88,7 @@ func (p *parser) source(n *yaml.Node, what string, index int) {
 	if n.Kind != yaml.MappingNode {
 		return
 	}
-	in := Input{Index: index, MaxPast: NoMaxFuture, IdleAfter: defaultIdleAfter}
+	in := plan.Input{Index: index, MaxPast: plan.NoMaxFuture, IdleAfter: defaultIdleAfter}
 	in.Topic = p.topic(n, m, what)
 	s := p.recordScope(n, m, what, &in)
 	p.unwrap(m, what, &in, s)
@@ -129,7 +130,7 @@ func (p *parser) source(n *yaml.Node, what string, index int) {
 }
 
 // sourceKey reads the key of a source, which some may lack.
-func (p *parser) sourceKey(n *yaml.Node, m map[string]strict.Pair, what string, s *scope, in *Input) {
+func (p *parser) sourceKey(n *yaml.Node, m map[string]strict.Pair, what string, s *scope, in *plan.Input) {
 	if k := m["key"]; p.mayLackKey(in) && (!k.Given() || k.Value.Kind != yaml.ScalarNode && len(k.Value.Content) == 0) {
 		p.noKey(n, what, in)
 	} else if k, ok := p.Need(n, m, what, "key", keyExpected); ok {
@@ -140,7 +141,7 @@ func (p *parser) sourceKey(n *yaml.Node, m map[string]strict.Pair, what string, 
 }
 
 // sourceValues reads what the stage takes of each record, if the source says that.
-func (p *parser) sourceValues(n *yaml.Node, m map[string]strict.Pair, what string, s *scope, in *Input) {
+func (p *parser) sourceValues(n *yaml.Node, m map[string]strict.Pair, what string, s *scope, in *plan.Input) {
 	in.FirstAggregate = len(p.job.Aggregates)
 	switch a := m["aggregates"]; {
 	case p.job.Fold != nil:
@@ -159,7 +160,7 @@ func (p *parser) sourceValues(n *yaml.Node, m map[string]strict.Pair, what strin
 }
 
 // addInput adds a source to its stage. record is the scope of its records, and after that behind its function, if it has one.
-func (p *parser) addInput(n *yaml.Node, in Input, record, after *scope) {
+func (p *parser) addInput(n *yaml.Node, in plan.Input, record, after *scope) {
 	p.job.Inputs, p.job.sourcesAt[in.Index] = append(p.job.Inputs, in), position{n.Line, n.Column}
 	p.stage.sources = append(p.stage.sources, sourceState{n, record, after})
 }
@@ -184,22 +185,22 @@ func (p *parser) closeInputs() {
 }
 
 // recordScope reads format and columns: what the source's expressions can name.
-func (p *parser) recordScope(n *yaml.Node, m map[string]strict.Pair, what string, in *Input) *scope {
+func (p *parser) recordScope(n *yaml.Node, m map[string]strict.Pair, what string, in *plan.Input) *scope {
 	in.SourceMap = p.sourceMap
 	in.Label = p.sourceMap.Name(what)
 	s := &scope{what: "the record", record: true, slots: make(map[string]int), again: make(map[int]bool)}
 	formats := p.job.versions.formats()
 	if f, ok := p.Need(n, m, what, "format", strings.Join(formats, " | ")); ok {
 		if name, ok := p.Choice(f, what+".format", formats...); ok {
-			in.Format = Format(slices.Index(formatNames, name))
+			in.Format = recordformat.Format(slices.Index(formatNames, name))
 		}
-		s.nested = in.Format != CSV
+		s.nested = in.Format != recordformat.CSV
 	}
 	in.DatabaseTypes = p.job.versions.has(plan.DatabaseTypesPin)
 	p.reading(m, what, in)
 	p.encoding(m, what, in)
 	p.csv(m, what, in)
-	if in.Format == CSV {
+	if in.Format == recordformat.CSV {
 		notation := in.CSV.Notation()
 		s.notation, in.Decoder = &notation, p.job.versions.of("format.csv")
 	}
@@ -211,12 +212,12 @@ func (p *parser) recordScope(n *yaml.Node, m map[string]strict.Pair, what string
 const keyExpected = `a list of fields such as [channel], or names and expressions such as {cell: "geohash(lat, lon, 6)"}`
 
 // mayLackKey reports whether a source may do without a key.
-func (p *parser) mayLackKey(in *Input) bool {
+func (p *parser) mayLackKey(in *plan.Input) bool {
 	return p.job.Fold == nil && p.job.versions.has("no_key") && (!in.Table || in.Envelope == plan.JobRows)
 }
 
 // noKey notes that a source has no key. The first source must have none either.
-func (p *parser) noKey(n *yaml.Node, what string, in *Input) {
+func (p *parser) noKey(n *yaml.Node, what string, in *plan.Input) {
 	in.Keyless = true
 	if len(p.job.KeyNames) > 0 {
 		p.Fail(n, "the key of the first source: "+strings.Join(p.job.KeyNames, ", "), "%s has no key", what)
@@ -224,10 +225,10 @@ func (p *parser) noKey(n *yaml.Node, what string, in *Input) {
 }
 
 // key reads the key of a source and puts it in the order of the first source's.
-func (p *parser) key(n *yaml.Node, what string, s *scope, in *Input) {
+func (p *parser) key(n *yaml.Node, what string, s *scope, in *plan.Input) {
 	var names []string
 	var nodes []*yaml.Node
-	add := func(at *yaml.Node, name string, prog *Program) {
+	add := func(at *yaml.Node, name string, prog *expr.Program) {
 		if prog == nil {
 			return
 		}
@@ -271,7 +272,7 @@ func (p *parser) key(n *yaml.Node, what string, s *scope, in *Input) {
 }
 
 // agreeOnKey makes the first source's key names the job's, and orders those of every other source like them.
-func (p *parser) agreeOnKey(n *yaml.Node, what string, names []string, nodes []*yaml.Node, in *Input) {
+func (p *parser) agreeOnKey(n *yaml.Node, what string, names []string, nodes []*yaml.Node, in *plan.Input) {
 	if in.Index == 0 {
 		for i, name := range names {
 			if p.claim(nodes[i], "key", name, nil) {
@@ -287,7 +288,7 @@ func (p *parser) agreeOnKey(n *yaml.Node, what string, names []string, nodes []*
 	if len(want) == 0 {
 		return // what is wrong with the first source's key is told already
 	}
-	ordered := make([]*Program, len(want))
+	ordered := make([]*expr.Program, len(want))
 	found := 0
 	for i, w := range want {
 		for k, name := range names {

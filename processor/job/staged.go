@@ -42,30 +42,30 @@ func (p *parser) columnsOf(j *Job) (c columnScope) {
 		column := j.ValueColumns()[i]
 		c.add(column.Name, typed(b, column))
 	}
-	c.add(plan.WindowStart, typed(expr.Binding{}, RowColumn{Type: RowTime}))
-	c.add(plan.WindowEnd, typed(expr.Binding{}, RowColumn{Type: RowTime}))
+	c.add(plan.WindowStart, typed(expr.Binding{}, plan.RowColumn{Type: plan.RowTime}))
+	c.add(plan.WindowEnd, typed(expr.Binding{}, plan.RowColumn{Type: plan.RowTime}))
 	return c
 }
 
 // valueBindings returns what the expressions of a stage tell of its values.
 func (p *parser) valueBindings(j *Job) []expr.Binding {
-	gives := func(p *Program) expr.Binding { return expr.Tree(p).Gives() }
+	gives := func(p *expr.Program) expr.Binding { return expr.Tree(p).Gives() }
 	if p.stage.unites {
 		return unionBindings(j.selects)
 	}
 	if j.selects != nil {
 		return lists.Map(j.selects.Values(), gives)
 	}
-	all := lists.Map(j.Aggregates, func(a Aggregate) expr.Binding {
+	all := lists.Map(j.Aggregates, func(a plan.Aggregate) expr.Binding {
 		b := expr.Binding{Type: resultType(a), Texts: p.untypedResult(a), Shape: resultShape(a)}
 		b.Numbers, b.Scale = plan.ResultNumbers(a)
 		return b
 	})
-	return plan.Shown(j.show, append(all, lists.Map(j.Derived, func(d Derived) expr.Binding { return gives(d.Program) })...))
+	return plan.Shown(j.show, append(all, lists.Map(j.Derived, func(d plan.Derived) expr.Binding { return gives(d.Program) })...))
 }
 
 // resultShape returns what is known of the items of an aggregate's result, or nil.
-func resultShape(a Aggregate) *expr.Shape {
+func resultShape(a plan.Aggregate) *expr.Shape {
 	if a.Arg == nil {
 		return nil
 	}
@@ -76,29 +76,29 @@ func resultShape(a Aggregate) *expr.Shape {
 	case gives != aggregate.List:
 		return nil
 	case a.Op == crdt.OpTopK: // a value and its count
-		pair := expr.Shape{Items: []expr.Binding{arg, typed(expr.Binding{}, RowColumn{Type: RowInt})}}
+		pair := expr.Shape{Items: []expr.Binding{arg, typed(expr.Binding{}, plan.RowColumn{Type: plan.RowInt})}}
 		arg = expr.Binding{Type: expr.List, Shape: &pair, Declared: true}
 	}
 	return &expr.Shape{Each: &arg}
 }
 
 // typed narrows a binding to the type of its column.
-func typed(b expr.Binding, c RowColumn) expr.Binding {
-	b.Declared, b.Time = true, c.Type == RowTime
+func typed(b expr.Binding, c plan.RowColumn) expr.Binding {
+	b.Declared, b.Time = true, c.Type == plan.RowTime
 	switch c.Type {
-	case RowBool:
+	case plan.RowBool:
 		b.Type = expr.Bool
-	case RowInt:
+	case plan.RowInt:
 		b.Type, b.Numbers = expr.Number, expr.Integers
-	case RowFloat:
+	case plan.RowFloat:
 		b.Type, b.Numbers = expr.Number, expr.Floats
-	case RowDecimal:
+	case plan.RowDecimal:
 		b.Type, b.Numbers, b.Scale = expr.Number, expr.Decimals, c.Scale
-	case RowNumber:
+	case plan.RowNumber:
 		b.Type = expr.Number
-	case RowText, RowTime:
+	case plan.RowText, plan.RowTime:
 		b.Type = expr.Text
-	case RowList:
+	case plan.RowList:
 		b.Type = expr.List
 	}
 	b.Type |= expr.Null
@@ -115,19 +115,19 @@ func (c *columnScope) bind(path []string, _ bool) (b expr.Binding, problem strin
 	case c.unknown:
 		return unknownBinding(), ""
 	case i < 0 && name == plan.Order && c.ordered:
-		return typed(expr.Binding{Slot: c.slot(Field{Name: name})}, RowColumn{Type: RowText}), ""
+		return typed(expr.Binding{Slot: c.slot(plan.Field{Name: name})}, plan.RowColumn{Type: plan.RowText}), ""
 	case i < 0 && name == plan.Rank:
 		return b, plan.Rank + " numbers the items of a list, and the source has no explode"
 	case i < 0:
 		return b, fmt.Sprintf("unknown name %q%s", strict.Shorten(name), strict.DidYouMean(name, c.names))
 	}
 	b = c.bindings[i]
-	b.Slot = c.slot(Field{Name: name, Item: name == c.exploded})
+	b.Slot = c.slot(plan.Field{Name: name, Item: name == c.exploded})
 	return b, ""
 }
 
 // slot returns the place of a field among those that are used.
-func (c *columnScope) slot(f Field) int {
+func (c *columnScope) slot(f plan.Field) int {
 	if !slices.Contains(c.scope.fields, f) {
 		c.scope.fields = append(c.scope.fields, f)
 	}
@@ -156,9 +156,9 @@ func (p *parser) explodeColumn(n *yaml.Node, what string, c *columnScope) string
 		if shape := c.bindings[i].Shape; shape != nil && shape.Each != nil {
 			item = *shape.Each
 		}
-		c.slot(Field{Name: name, Array: true})
+		c.slot(plan.Field{Name: name, Array: true})
 		c.bindings, c.exploded = slices.Concat(c.bindings[:i], []expr.Binding{item}, c.bindings[i+1:]), name
-		c.add(plan.Rank, typed(expr.Binding{}, RowColumn{Type: RowInt}))
+		c.add(plan.Rank, typed(expr.Binding{}, plan.RowColumn{Type: plan.RowInt}))
 		return name
 	}
 	c.unknown = true

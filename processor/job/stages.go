@@ -107,7 +107,7 @@ func (p *parser) readStage(n *yaml.Node, m map[string]strict.Pair) {
 	if p.stage.selects {
 		p.without(m, "a stage with select or join", "where in a source, on in a join, or a later stage", "derive", "having", "show")
 		p.selection(n, m)
-	} else if i := slices.IndexFunc(p.job.Inputs, func(in Input) bool { return in.Table }); i >= 0 && memberOf(p.stage.sources[i].node, "aggregates") == nil {
+	} else if i := slices.IndexFunc(p.job.Inputs, func(in plan.Input) bool { return in.Table }); i >= 0 && memberOf(p.stage.sources[i].node, "aggregates") == nil {
 		p.Need(n, m, p.stage.what, "select", "the columns of the table that rows have, such as {balance: balance}")
 	}
 	p.closeInputs()
@@ -183,7 +183,7 @@ func IsRowMember(name string) bool {
 
 // stagedSource reads a source that is, or must be, an earlier stage.
 func (p *parser) stagedSource(n *yaml.Node, what string, index int) {
-	in := Input{Index: index, Staged: true, MaxFuture: NoMaxFuture, MaxPast: NoMaxFuture}
+	in := plan.Input{Index: index, Staged: true, MaxFuture: plan.NoMaxFuture, MaxPast: plan.NoMaxFuture}
 	known := []string{"stage", "explode", "where", "key", "aggregates"}
 	if p.job.versions.has("stage_time") {
 		known = append(known, "time")
@@ -235,7 +235,7 @@ func (p *parser) stagedTime(m strict.Pair, what string, before keyspace.Window) 
 }
 
 // wrongSource adds a source that could not be read. Any name will do in its scope.
-func (p *parser) wrongSource(n *yaml.Node, in Input) {
+func (p *parser) wrongSource(n *yaml.Node, in plan.Input) {
 	s := &scope{unknown: true}
 	p.addInput(n, in, s, s)
 }

@@ -77,8 +77,8 @@ var stagedFiles = []string{bestCountries, twoStages, intervalJoin, loneSelect, l
 
 // outline says what a stage's rows are like.
 func outline(j *Job) string {
-	column := func(c RowColumn) string {
-		if c.Type == RowDecimal {
+	column := func(c plan.RowColumn) string {
+		if c.Type == plan.RowDecimal {
 			return fmt.Sprintf("%s:decimal(%d)", c.Name, c.Scale)
 		}
 		return c.Name + ":" + c.Type.String()

@@ -21,7 +21,7 @@ func (p *parser) settleWindow(n *yaml.Node, m map[string]strict.Pair) {
 	case !w.Given() && implied.Kind == 0 && why != "":
 		p.Fail(n, "a window such as {tumbling: 1h}", "%s lacks \"window\": %s", p.stage.what, why)
 	case !w.Given() && implied.Kind == 0:
-		if !(p.stage.selects && len(p.Errs) > 0) && !slices.ContainsFunc(j.Inputs, func(in Input) bool { return in.Staged }) {
+		if !(p.stage.selects && len(p.Errs) > 0) && !slices.ContainsFunc(j.Inputs, func(in plan.Input) bool { return in.Staged }) {
 			p.Need(n, m, p.stage.what, "window", windowExpected)
 		}
 	case !w.Given():
@@ -54,7 +54,7 @@ func (p *parser) impliedWindow() (w keyspace.Window, why string) {
 		return p.passedWindow(j.timedFeeders()[0]), "a lookup keeps the windows of the rows that it reads"
 	case join != nil && join.Kind == plan.Lookup:
 		return plan.FoldWindow(), "a lookup gives a row for each record"
-	case slices.ContainsFunc(j.Inputs, func(in Input) bool { return in.Table }):
+	case slices.ContainsFunc(j.Inputs, func(in plan.Input) bool { return in.Table }):
 		return global, "a table's rows have no windows; join.lookup reads a table as of a record's time"
 	case j.readsGlobal():
 		return global, "it reads a global stage, whose rows have no time"
@@ -78,7 +78,7 @@ func (j *Job) readsGlobal() bool {
 // readsUnknown reports whether a mistake, which is told already, hides the windows of a source.
 func (p *parser) readsUnknown() bool {
 	known := lists.Count(p.job.timedFeeders(), func(s *Job) bool { return s.Window.Kind != 0 })
-	return known < lists.Count(p.job.Inputs, func(in Input) bool { return in.Staged })
+	return known < lists.Count(p.job.Inputs, func(in plan.Input) bool { return in.Staged })
 }
 
 // inheritedWindow is impliedWindow for a stage that reads only stages with windows.

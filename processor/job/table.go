@@ -6,6 +6,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -23,7 +24,7 @@ func (p *parser) isPlainTable(m map[string]strict.Pair) bool {
 }
 
 // table reads whether a source is a table, and what only tables have. It follows unwrap, and gives m the default of time.
-func (p *parser) table(n *yaml.Node, m map[string]strict.Pair, what string, in *Input) {
+func (p *parser) table(n *yaml.Node, m map[string]strict.Pair, what string, in *plan.Input) {
 	envelopes := p.sourceMap.Say("envelope: debezium") + ", upsert or rows"
 	if p.job.Fold != nil {
 		p.without(m, "the source of a fold", "a job with select", "table", "unique")
@@ -36,10 +37,10 @@ func (p *parser) table(n *yaml.Node, m map[string]strict.Pair, what string, in *
 		p.Fail(e.Value, "table: true as well", "%s.envelope is %s, which only a table has", what, e.Value.Value)
 	case in.Table && !e.Given():
 		p.Fail(m["table"].Key, envelopes, "%s is a table, but has no envelope that defines the format of its changes", what)
-	case in.Table && in.Envelope == DebeziumWithDeletes:
+	case in.Table && in.Envelope == plan.DebeziumWithDeletes:
 		p.Fail(e.Value, envelopes+"; a table always reads deletes", "%s.envelope is %s", what, e.Value.Value)
 	}
-	in.CommitTimed = in.Table && in.Envelope == Debezium && !m["time"].Given()
+	in.CommitTimed = in.Table && in.Envelope == plan.Debezium && !m["time"].Given()
 	in.ByCommit = in.CommitTimed
 	if (in.Envelope >= plan.Upsert || p.isPlainTable(m) || in.CommitTimed) && !m["time"].Given() {
 		m["time"] = strict.Pair{Key: n, Value: &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: "$timestamp", Line: n.Line, Column: n.Column}}
@@ -54,14 +55,14 @@ func (p *parser) table(n *yaml.Node, m map[string]strict.Pair, what string, in *
 	}
 	in.IdleAfter = tableIdleAfter
 	in.TableRules = p.job.versions.of("table")
-	in.Unwraps = in.TableRules > 1 && in.Envelope == plan.Upsert && in.Format == JSON
+	in.Unwraps = in.TableRules > 1 && in.Envelope == plan.Upsert && in.Format == recordformat.JSON
 	p.without(m, "a table", "a source without table: true; a table has one row for each key", "explode", "process", "unique")
 	p.without(m, "a table", "none: a table is read from its first record, in the order of its log", "startup", "processing_time")
 	p.copyOfTopic(n, m, what, in)
 }
 
 // copyOfTopic makes a source read the copy that it names, if any.
-func (p *parser) copyOfTopic(n *yaml.Node, m map[string]strict.Pair, what string, in *Input) {
+func (p *parser) copyOfTopic(n *yaml.Node, m map[string]strict.Pair, what string, in *plan.Input) {
 	if c := m["copy"]; c.Given() {
 		in.CopyOf, in.Topic = in.Topic, p.topic(n, map[string]strict.Pair{"topic": c}, what+".copy")
 		if in.Topic != "" && in.Topic == in.CopyOf {
@@ -71,7 +72,7 @@ func (p *parser) copyOfTopic(n *yaml.Node, m map[string]strict.Pair, what string
 }
 
 // rowsKey checks the key of another job's rows: every version of a row must have the same.
-func (p *parser) rowsKey(n *yaml.Node, what string, s *scope, in *Input) {
+func (p *parser) rowsKey(n *yaml.Node, what string, s *scope, in *plan.Input) {
 	for _, i := range in.FieldsOfKey() {
 		name := strings.TrimPrefix(s.fields[i].Name, plan.TimePrefix)
 		if !strings.HasPrefix(name, "key.") && name != plan.WindowStart && name != plan.WindowEnd {
@@ -83,7 +84,7 @@ func (p *parser) rowsKey(n *yaml.Node, what string, s *scope, in *Input) {
 }
 
 // keyFormat reads how the keys of an upsert table's records are written.
-func (p *parser) keyFormat(m map[string]strict.Pair, what string, in *Input) {
+func (p *parser) keyFormat(m map[string]strict.Pair, what string, in *plan.Input) {
 	if in.Envelope != plan.Upsert {
 		upsert := p.sourceMap.Say("envelope: upsert")
 		p.without(m, "a source without "+upsert, "key_format with "+upsert+" only", "key_format")
@@ -94,16 +95,16 @@ func (p *parser) keyFormat(m map[string]strict.Pair, what string, in *Input) {
 	}
 	in.KeyFormat = in.Format
 	if name := p.choice(m["key_format"], what+".key_format", "json", "avro", "protobuf"); name != "" {
-		in.KeyFormat = Format(slices.Index(formatNames, name))
+		in.KeyFormat = recordformat.Format(slices.Index(formatNames, name))
 	}
 }
 
 // unique reads the id by which a source's repeated records count once. It has the fields of the key: those after the function.
-func (p *parser) unique(m strict.Pair, what string, s, after *scope, in *Input) {
+func (p *parser) unique(m strict.Pair, what string, s, after *scope, in *plan.Input) {
 	if !m.Given() {
 		return
 	}
-	if in.Time.Field >= 0 && in.Time.Field < len(s.fields) && s.fields[in.Time.Field].Own == OwnTimestamp {
+	if in.Time.Field >= 0 && in.Time.Field < len(s.fields) && s.fields[in.Time.Field].Own == plan.OwnTimestamp {
 		p.Fail(m.Key, "a time that the record's value has", "%s needs equal times in all copies of a record, and each has a $timestamp of its own", what)
 	}
 	in.Unique = p.decision(m.Value, what, after, expr.Any|expr.List)
@@ -122,7 +123,7 @@ func (p *parser) unique(m strict.Pair, what string, s, after *scope, in *Input) 
 }
 
 func readsTable(j *Job) bool {
-	return slices.ContainsFunc(j.Inputs, func(in Input) bool { return in.Table })
+	return slices.ContainsFunc(j.Inputs, func(in plan.Input) bool { return in.Table })
 }
 
 // settlePatches sets which of a stage's tables keep the values that an update leaves out.
@@ -139,7 +140,7 @@ func (j *Job) settlePatches(keepsDeletes bool) {
 func (j *Job) settleHalts(last *Job) {
 	takesBack := func(topic string) bool {
 		return slices.ContainsFunc(last.Stages(), func(s *Job) bool {
-			return slices.ContainsFunc(s.Inputs, func(in Input) bool { return in.OldRows && in.Topic == topic })
+			return slices.ContainsFunc(s.Inputs, func(in plan.Input) bool { return in.OldRows && in.Topic == topic })
 		})
 	}
 	for i := range j.Inputs {

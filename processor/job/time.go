@@ -17,11 +17,11 @@ import (
 const timeExpected = "the name of a field (RFC 3339), {field: ts, unit: ms} or " +
 	`{field: ts, layout: "2006-01-02 15:04:05", zone: UTC}`
 
-func (p *parser) time(n *yaml.Node, what string, s *scope) Time {
+func (p *parser) time(n *yaml.Node, what string, s *scope) plan.Time {
 	if p.isComputed(n) {
 		return p.computedTime(n, what, s)
 	}
-	t := Time{Field: -1, Reader: p.job.versions.of("time")}
+	t := plan.Time{Field: -1, Reader: p.job.versions.of("time")}
 	at := n
 	if n.Kind == yaml.MappingNode {
 		m := p.Fields(n, what, "field", "unit", "layout", "zone")
@@ -57,7 +57,7 @@ func (p *parser) time(n *yaml.Node, what string, s *scope) Time {
 	return t
 }
 
-func (p *parser) timeForm(m map[string]strict.Pair, what string, t *Time) {
+func (p *parser) timeForm(m map[string]strict.Pair, what string, t *plan.Time) {
 	unit, layout, zone := m["unit"], m["layout"], m["zone"]
 	t.Unit = p.choice(unit, what+".unit", "ms", "s", "us", "ns")
 	if layout.Given() {
@@ -76,7 +76,7 @@ func (p *parser) timeForm(m map[string]strict.Pair, what string, t *Time) {
 	}
 }
 
-func (p *parser) zone(m strict.Pair, layout, unit bool, what string, t *Time) {
+func (p *parser) zone(m strict.Pair, layout, unit bool, what string, t *plan.Time) {
 	if t.Reader < 2 && !layout {
 		p.Fail(m.Key, "zone with layout only", "%s has a zone and no layout", what)
 	}
@@ -118,8 +118,8 @@ func (s *scope) timeOf(path []string) (slot int, ok bool) {
 	if in := s.input; s.before != nil {
 		from, ok = s.before.timeOf(path)
 	} else if in != nil {
-		ok = in.Time.Reader > 0 && of == in.Time.Field || s.fields[of].Own == OwnTimestamp ||
-			in.Encoding != nil || in.Envelope != NoEnvelope || path[0] == "payload"
+		ok = in.Time.Reader > 0 && of == in.Time.Field || s.fields[of].Own == plan.OwnTimestamp ||
+			in.Encoding != nil || in.Envelope != plan.NoEnvelope || path[0] == "payload"
 	}
 	if !ok {
 		return 0, false
@@ -127,7 +127,7 @@ func (s *scope) timeOf(path []string) (slot int, ok bool) {
 	key := "\xfe" + name // as in slotName
 	if slot, known = s.slots[key]; !known {
 		slot = len(s.fields)
-		s.slots[key], s.fields = slot, append(s.fields, Field{Name: plan.TimePrefix + name, Own: plan.OwnTime})
+		s.slots[key], s.fields = slot, append(s.fields, plan.Field{Name: plan.TimePrefix + name, Own: plan.OwnTime})
 		if s.before != nil {
 			s.kept = append(s.kept, from)
 		}
@@ -145,5 +145,5 @@ func (s *scope) knowTime(is bool) {
 
 // keyIsTime reports whether a member of the key is a time in every source.
 func (p *parser) keyIsTime(i int) bool {
-	return lists.All(p.job.Inputs, func(in Input) bool { return i < len(in.Key) && in.Key[i] != nil && expr.Tree(in.Key[i]).Time })
+	return lists.All(p.job.Inputs, func(in plan.Input) bool { return i < len(in.Key) && in.Key[i] != nil && expr.Tree(in.Key[i]).Time })
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 func jobWith(key, aggregates, rest string) []byte {
@@ -20,7 +21,7 @@ func TestWhatIsKnownToBeATimeGivesAColumnOfTimes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got := fmt.Sprint(lists.Map(append(j.KeyColumns(), j.ValueColumns()...), func(c RowColumn) string { return c.Name + ":" + c.Type.String() }))
+	got := fmt.Sprint(lists.Map(append(j.KeyColumns(), j.ValueColumns()...), func(c plan.RowColumn) string { return c.Name + ":" + c.Type.String() }))
 	if want := "[day:time h:int a:time b:time c:text d:int e:time f:time g:time i:time k:int l:text]"; got != want {
 		t.Errorf("the columns are %s, want %s", got, want)
 	}

@@ -9,6 +9,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/plan"
 )
@@ -110,7 +111,7 @@ func (p *parser) databaseTables(stages []*yaml.Node) (tables []*yaml.Node) {
 		}
 		for _, s := range sources.Content {
 			isKnown := func(other *yaml.Node) bool { return textOf(other, "topic") == textOf(s, "topic") }
-			if strings.HasPrefix(textOf(s, "envelope"), plan.EnvelopeNames[Debezium]) && !slices.ContainsFunc(tables, isKnown) {
+			if strings.HasPrefix(textOf(s, "envelope"), plan.EnvelopeNames[plan.Debezium]) && !slices.ContainsFunc(tables, isKnown) {
 				tables = append(tables, s)
 			}
 		}
@@ -180,14 +181,14 @@ func textOf(n *yaml.Node, member string) string {
 }
 
 // followDatabase prepares a source that goes by a database's log. With transactions, each of its records counts once, at the time of its commit.
-func (p *parser) followDatabase(n *yaml.Node, s *scope, in *Input) {
+func (p *parser) followDatabase(n *yaml.Node, s *scope, in *plan.Input) {
 	in.Tallies = p.keepsTransactions && p.job.stageName == plan.TallyStage
-	in.KeepsPositions = p.job.versions.has(plan.FilePin) && (in.Tallies || (in.Table && in.Envelope == Debezium))
+	in.KeepsPositions = p.job.versions.has(plan.FilePin) && (in.Tallies || (in.Table && in.Envelope == plan.Debezium))
 	in.FiltersRepeats = in.Tallies || (p.keepsTransactions && plan.HasImages(in.Envelope))
 	switch {
 	case !in.FiltersRepeats:
 	case in.Envelope == plan.NoEnvelope:
-		in.Unwraps = in.Format == JSON
+		in.Unwraps = in.Format == recordformat.JSON
 	case !in.Tallies && !in.Table:
 		p.Fail(n, p.sourceMap.Either("table: true", "a PRIMARY KEY"), "a job with transactions reads %s as events", in.Topic)
 	case !in.KeepsPositions:

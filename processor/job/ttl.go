@@ -62,13 +62,13 @@ func (p *parser) checkTTL(m map[string]strict.Pair) {
 
 // keepsDeletes says why the retention of a job with a global window can't end the deletes of its tables, or returns "".
 func (j *Job) keepsDeletes(emit strict.Pair) string {
-	tables := lists.Filter(j.Sources(), func(in Input) bool { return in.Table && !in.Clock })
+	tables := lists.Filter(j.Sources(), func(in plan.Input) bool { return in.Table && !in.Clock })
 	switch {
 	case len(tables) == 0:
 		return "a global window never ends. A ttl in its place lets old events go"
 	case !j.versions.has(plan.DeletesPin):
 		return "the job keeps its tables' deletes, as it did when it began. A replay into new targets drops them"
-	case !slices.ContainsFunc(tables, func(in Input) bool { return plan.HasOwnTimes(&in) }):
+	case !slices.ContainsFunc(tables, func(in plan.Input) bool { return plan.HasOwnTimes(&in) }):
 		return "the retractions of another job have no time, and are kept"
 	case j.number > 0:
 		return ""

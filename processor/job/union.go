@@ -42,7 +42,7 @@ func (p *parser) union(common strict.Pair, b *plan.Select) {
 		}
 		p.names = maps.Clone(taken)
 		kept, columns := p.selected(values, source.after)
-		names := lists.Map(columns, func(c RowColumn) string { return c.Name })
+		names := lists.Map(columns, func(c plan.RowColumn) string { return c.Name })
 		switch {
 		case len(p.Errs) > before:
 			return
@@ -55,8 +55,8 @@ func (p *parser) union(common strict.Pair, b *plan.Select) {
 		b.Kept = append(b.Kept, kept)
 	}
 	for i, name := range first {
-		all := lists.Map(b.Kept, func(values []*Program) *Program { return values[i] })
-		if typed := lists.Filter(all, func(value *Program) bool { return expr.Tree(value).Type != expr.Null }); typed != nil {
+		all := lists.Map(b.Kept, func(values []*expr.Program) *expr.Program { return values[i] })
+		if typed := lists.Filter(all, func(value *expr.Program) bool { return expr.Tree(value).Type != expr.Null }); typed != nil {
 			all = typed // null fits any column
 		}
 		b.Gives = append(b.Gives, plan.CommonColumn(name, all))

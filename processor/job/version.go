@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -141,7 +142,7 @@ func (j *Job) SyntaxPins() (pins []Pinned) {
 
 // KeepsResults reports whether the pin is one of a sink or of syntax. These change no result, so a running job may gain them.
 func (p Pinned) KeepsResults() bool {
-	return strings.HasPrefix(p.Name, SinkPin) || strings.HasPrefix(p.Name, syntaxPin)
+	return strings.HasPrefix(p.Name, sinks.PinPrefix) || strings.HasPrefix(p.Name, syntaxPin)
 }
 
 // KeepsCells reports whether the pin is known to change only what is made of the cells that topics give. A replay that gains it may

@@ -14,16 +14,16 @@ import (
 const neverLate = 36500 * keyspace.Day
 
 // maxFuture reads how far a source's times may be ahead of its timestamps. It follows followDatabase.
-func (p *parser) maxFuture(m strict.Pair, what string, in *Input) {
+func (p *parser) maxFuture(m strict.Pair, what string, in *plan.Input) {
 	switch {
 	case !m.Given() && (in.Table || in.FiltersRepeats):
 		// A change's time ranks it, so one from the future would outrank those that follow in other partitions.
 		in.MaxFuture = plan.FarLead
 	case !m.Given():
-		in.MaxFuture = NoMaxFuture
+		in.MaxFuture = plan.NoMaxFuture
 		in.CapsWatermark = true
 	case m.Value.Kind == yaml.ScalarNode && m.Value.Value == "none":
-		in.MaxFuture = NoMaxFuture
+		in.MaxFuture = plan.NoMaxFuture
 	default:
 		in.MaxFuture, _ = p.Duration(m.Value, what+" (none switches it off)", 0)
 	}
@@ -47,7 +47,7 @@ func (j *Job) impliesWatermark() bool {
 	if j.Window.Kind == keyspace.Global || !(j.goesByTime() || plan.HasUnique(j.Inputs)) {
 		return false
 	}
-	return slices.ContainsFunc(j.Inputs, func(in Input) bool {
+	return slices.ContainsFunc(j.Inputs, func(in plan.Input) bool {
 		return !in.Table && !in.ProcessingTime && plan.TimedByLog(&in) && !slices.Contains(j.saysDelay, in.Index)
 	})
 }

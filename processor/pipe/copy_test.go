@@ -8,10 +8,11 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 func TestACopyHasEveryByteAndItsPointNamesNoRecord(t *testing.T) {
-	j, err := job.LoadPipe(job.CopyingPipe(&job.Input{CopyOf: "Shop." + strings.Repeat("x", 200), Topic: "007"}))
+	j, err := job.LoadPipe(job.CopyingPipe(&plan.Input{CopyOf: "Shop." + strings.Repeat("x", 200), Topic: "007"}))
 	if err != nil {
 		t.Fatal(err)
 	}

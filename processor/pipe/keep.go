@@ -7,14 +7,14 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/decode"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 func appendName(b []byte, name string) []byte { return append(crdt.Text(name).AppendJSON(b), ':') }
 
 // appendCopied appends the kept members of a JSON object, each followed by a comma. It copies them verbatim, which
 // preserves objects, lists and all digits of a number. Members that the object lacks are left out.
-func appendCopied(b []byte, keep []job.Kept, object []byte) ([]byte, error) {
+func appendCopied(b []byte, keep []plan.Kept, object []byte) ([]byte, error) {
 	if len(keep) == 0 {
 		return b, nil
 	}
@@ -42,7 +42,7 @@ func appendCopied(b []byte, keep []job.Kept, object []byte) ([]byte, error) {
 }
 
 // appendDecoded is appendCopied for a record of another format.
-func appendDecoded(b []byte, keep []job.Kept, row *decode.Row) ([]byte, error) {
+func appendDecoded(b []byte, keep []plan.Kept, row *decode.Row) ([]byte, error) {
 	for _, k := range keep {
 		switch row.States[k.Field] {
 		case decode.Unusable:

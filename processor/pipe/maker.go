@@ -10,12 +10,12 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/deadletter"
 	"github.com/watershed-db/watershed/processor/internal/evaluator"
 	"github.com/watershed-db/watershed/processor/internal/fieldstats"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rowheader"
 	"github.com/watershed-db/watershed/processor/sheet"
@@ -38,7 +38,7 @@ type Maker struct {
 	Invalid func(offset int64, why error)
 
 	job    *plan.Plan
-	input  *job.Input
+	input  *plan.Input
 	source crdt.Source
 	filter *evaluator.Filter
 	stats  *fieldstats.Stats
@@ -80,11 +80,11 @@ func NewMaker(j *plan.Plan, source crdt.Source) (*Maker, error) {
 	}
 	m := &Maker{job: j, input: in, source: source, filter: filter, stats: fieldstats.New(in, nil)}
 	if j.Pipe.Select != nil {
-		m.gives = lists.Map(j.Pipe.Gives, func(g job.RowColumn) []byte { return appendName(nil, g.Name) })
+		m.gives = lists.Map(j.Pipe.Gives, func(g plan.RowColumn) []byte { return appendName(nil, g.Name) })
 		return m, nil
 	}
 	m.takes, _ = processor.SheetFields(in.Process)
-	m.gives = lists.Map(in.Process.Gives, func(g job.Column) []byte { return appendName(nil, g.Name) })
+	m.gives = lists.Map(in.Process.Gives, func(g plan.Column) []byte { return appendName(nil, g.Name) })
 	return m, nil
 }
 
@@ -146,7 +146,7 @@ func (m *Maker) look(r *log.Record, takes []crdt.Value) (_ crdt.Outcome, kept []
 		}
 		takes[i] = v.Clone()
 	}
-	if m.input.Format == job.JSON {
+	if m.input.Format == recordformat.JSON {
 		kept, err = appendCopied(nil, m.job.Pipe.Keep, r.Value)
 	} else {
 		kept, err = appendDecoded(nil, m.job.Pipe.Keep, row)

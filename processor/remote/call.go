@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/processor"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sheet"
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
 )
@@ -27,7 +27,7 @@ const (
 
 // Call returns a function's answers for records. A batch that gets no answer is retried, then bisected until the record
 // that the processor cannot answer is found; the error is then a sheet.Fault. Call is safe for concurrent use.
-func (p *Processor) Call(ctx context.Context, process *job.Process, records *sheet.Sheet) (*sheet.Answer, error) {
+func (p *Processor) Call(ctx context.Context, process *plan.Process, records *sheet.Sheet) (*sheet.Answer, error) {
 	d, err := p.Describe(ctx)
 	if err != nil {
 		return nil, err
@@ -73,7 +73,7 @@ func upTo(from, to int) []int {
 }
 
 // Check returns an error if the job and the processor describe a function differently.
-func (p *Processor) Check(ctx context.Context, process *job.Process) error {
+func (p *Processor) Check(ctx context.Context, process *plan.Process) error {
 	d, err := p.Describe(ctx)
 	if err == nil {
 		_, err = wantedFunction(process).in(d)
@@ -92,7 +92,7 @@ func Fields(list []*processorv1.Field) (out []sheet.Field) {
 // invocation asks one function about the records of one Call.
 type invocation struct {
 	p       *Processor
-	process *job.Process
+	process *plan.Process
 	records *sheet.Sheet // of the Call
 	gives   []sheet.Field
 	most    int // records in a batch

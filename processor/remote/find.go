@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/processor"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sheet"
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
 )
@@ -47,21 +47,21 @@ func mismatchf(near matchLevel, format string, args ...any) *mismatchError {
 
 // wanted is a function or a fold, as a job describes it.
 type wanted struct {
-	job.Process
+	plan.Process
 	fold         bool
 	takes, gives []sheet.Field
 }
 
-func wantedFunction(p *job.Process) *wanted {
+func wantedFunction(p *plan.Process) *wanted {
 	w := &wanted{Process: *p}
 	w.takes, w.gives = processor.SheetFields(p)
 	return w
 }
 
-func wantedFold(f *job.Fold) *wanted {
-	w := &wanted{Process: job.Process{Processor: f.Processor, Function: f.Function, Version: f.Version}, fold: true}
-	_, w.takes = processor.SheetFields(&job.Process{Gives: f.Takes})
-	_, w.gives = processor.SheetFields(&job.Process{Gives: f.Gives})
+func wantedFold(f *plan.Fold) *wanted {
+	w := &wanted{Process: plan.Process{Processor: f.Processor, Function: f.Function, Version: f.Version}, fold: true}
+	_, w.takes = processor.SheetFields(&plan.Process{Gives: f.Takes})
+	_, w.gives = processor.SheetFields(&plan.Process{Gives: f.Gives})
 	return w
 }
 

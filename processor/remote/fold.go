@@ -13,7 +13,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/fold"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/sheet"
@@ -138,7 +137,7 @@ func (p *Processor) fold(ctx context.Context, j *plan.Plan, f *processorv1.Funct
 func foldRequest(j *plan.Plan, takes []sheet.Field, parts []fold.Part) (*processorv1.FoldRequest, error) {
 	r := &processorv1.FoldRequest{Function: j.Fold.Function, Version: uint32(j.Fold.Version), Times: &processorv1.Column{}, Places: &processorv1.Column{},
 		Past: j.Fold.Past}
-	_, fields := processor.SheetFields(&job.Process{Gives: j.Fold.Takes})
+	_, fields := processor.SheetFields(&plan.Process{Gives: j.Fold.Takes})
 	events, row := sheet.New(fields), make([]crdt.Value, len(fields))
 	for _, p := range parts {
 		key, err := j.First().DecodeKey(p.Key)
@@ -249,6 +248,6 @@ func (s Set) Try(ctx context.Context, j *plan.Plan, c fold.Case) ([]fold.Reply, 
 }
 
 // CheckFold returns why none of the processors has a job's fold, or nil. It waits for those that have just been started.
-func (s Set) CheckFold(ctx context.Context, f *job.Fold) error {
+func (s Set) CheckFold(ctx context.Context, f *plan.Fold) error {
 	return s.check(ctx, wantedFold(f))
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sheet"
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
 )
@@ -177,7 +178,7 @@ func start(t *testing.T, cfg Config) *Processor {
 	return p
 }
 
-func act(t *testing.T) *job.Process {
+func act(t *testing.T) *plan.Process {
 	t.Helper()
 	j, err := job.LoadJob("job.yaml", []byte(actJob))
 	if err != nil {

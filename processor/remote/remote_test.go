@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/long"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
 
@@ -271,8 +271,8 @@ func TestASetSpeaksOnlyOfTheProcessorThatWasMeant(t *testing.T) {
 	process.Version = 7
 	for want, err := range map[string]error{
 		"tests.act has version 2 here, and the job asks for 7":  set.Check(t.Context(), &process),
-		"tests.acts has version 1 here, and the job asks for 3": set.CheckFold(t.Context(), &job.Fold{Processor: "tests", Function: "acts", Version: 3}),
-		"no processor is named cards, only other, tests":        set.CheckFold(t.Context(), &job.Fold{Processor: "cards", Function: "acts"}),
+		"tests.acts has version 1 here, and the job asks for 3": set.CheckFold(t.Context(), &plan.Fold{Processor: "tests", Function: "acts", Version: 3}),
+		"no processor is named cards, only other, tests":        set.CheckFold(t.Context(), &plan.Fold{Processor: "cards", Function: "acts"}),
 	} {
 		if !errors.Is(err, ErrFunction) || err.Error() != want {
 			t.Errorf("%v; want %s", err, want)

@@ -6,7 +6,6 @@ import (
 	"sync"
 
 	"github.com/watershed-db/watershed/processor/fold"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sheet"
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
@@ -95,7 +94,7 @@ func (p *Processor) has(w *wanted) bool {
 func (p *Processor) offers() (offered []*wanted) {
 	d := p.description()
 	for i, f := range slices.Concat(d.GetFunctions(), d.GetFolds()) {
-		offered = append(offered, &wanted{Process: job.Process{Processor: d.Name, Function: f.Name, Version: uint16(f.Version)},
+		offered = append(offered, &wanted{Process: plan.Process{Processor: d.Name, Function: f.Name, Version: uint16(f.Version)},
 			fold: i >= len(d.Functions), takes: Fields(f.Takes), gives: Fields(f.Gives)})
 	}
 	return offered
@@ -141,7 +140,7 @@ func (r *Roster) release(p *Processor) {
 }
 
 // Call is Set.Call.
-func (r *Roster) Call(ctx context.Context, process *job.Process, records *sheet.Sheet) (*sheet.Answer, error) {
+func (r *Roster) Call(ctx context.Context, process *plan.Process, records *sheet.Sheet) (*sheet.Answer, error) {
 	p, err := r.hold(wantedFunction(process))
 	if err != nil {
 		return nil, err
@@ -174,11 +173,11 @@ func (r *Roster) Try(ctx context.Context, j *plan.Plan, c fold.Case) ([]fold.Rep
 func (r *Roster) Functions() map[string]string { return r.asked().Functions() }
 
 // Check is Set.Check.
-func (r *Roster) Check(ctx context.Context, process *job.Process) error {
+func (r *Roster) Check(ctx context.Context, process *plan.Process) error {
 	return r.asked().Check(ctx, process)
 }
 
 // CheckFold is Set.CheckFold.
-func (r *Roster) CheckFold(ctx context.Context, f *job.Fold) error {
+func (r *Roster) CheckFold(ctx context.Context, f *plan.Fold) error {
 	return r.asked().CheckFold(ctx, f)
 }

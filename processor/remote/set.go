@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sheet"
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
 )
@@ -24,7 +24,7 @@ func (s Set) Close() {
 }
 
 // Call is Processor.Call on the first processor that has the function.
-func (s Set) Call(ctx context.Context, process *job.Process, records *sheet.Sheet) (*sheet.Answer, error) {
+func (s Set) Call(ctx context.Context, process *plan.Process, records *sheet.Sheet) (*sheet.Answer, error) {
 	p, err := s.find(wantedFunction(process))
 	if err != nil {
 		return nil, err
@@ -40,9 +40,9 @@ func (s Set) Functions() map[string]string {
 		d, down := p.mu.described, p.mu.serving == 0 && p.mu.down != nil
 		p.mu.Unlock()
 		for _, f := range d.GetFunctions() {
-			has := job.Process{Processor: d.Name, Function: f.Name, Version: uint16(f.Version), Gives: columns(f.Gives)}
+			has := plan.Process{Processor: d.Name, Function: f.Name, Version: uint16(f.Version), Gives: columns(f.Gives)}
 			for _, c := range columns(f.Takes) {
-				has.Takes = append(has.Takes, job.Taken{Column: c})
+				has.Takes = append(has.Takes, plan.Taken{Column: c})
 			}
 			if !down {
 				out[has.Signature()] = d.Build
@@ -53,10 +53,10 @@ func (s Set) Functions() map[string]string {
 }
 
 // columns converts a processor's fields to the form in which a job file declares them.
-func columns(list []*processorv1.Field) (out []job.Column) {
-	types := map[sheet.Type]job.Type{sheet.Text: job.Text, sheet.Int: job.Integer, sheet.Float: job.Float, sheet.Bool: job.Boolean}
+func columns(list []*processorv1.Field) (out []plan.Column) {
+	types := map[sheet.Type]plan.Type{sheet.Text: plan.Text, sheet.Int: plan.Integer, sheet.Float: plan.Float, sheet.Bool: plan.Boolean}
 	for _, f := range Fields(list) {
-		out = append(out, job.Column{Name: f.Name, Type: types[f.Type]})
+		out = append(out, plan.Column{Name: f.Name, Type: types[f.Type]})
 	}
 	return out
 }
@@ -65,7 +65,7 @@ func columns(list []*processorv1.Field) (out []job.Column) {
 const startsWithin = 20 * time.Second
 
 // Check returns why none of the processors has a job's function, or nil. It waits for those that have just been started.
-func (s Set) Check(ctx context.Context, process *job.Process) error {
+func (s Set) Check(ctx context.Context, process *plan.Process) error {
 	return s.check(ctx, wantedFunction(process))
 }
 

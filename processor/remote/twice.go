@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
 
@@ -17,7 +17,7 @@ import (
 type Twice struct{ First, Second *Processor }
 
 // Call is Processor.Call. A record that the two answer differently is a sheet.Fault.
-func (t Twice) Call(ctx context.Context, process *job.Process, records *sheet.Sheet) (*sheet.Answer, error) {
+func (t Twice) Call(ctx context.Context, process *plan.Process, records *sheet.Sheet) (*sheet.Answer, error) {
 	var first, second *sheet.Answer
 	order := backwards(records.Rows)
 	both, ctx := errgroup.WithContext(ctx)

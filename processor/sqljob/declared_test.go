@@ -11,6 +11,7 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/encode"
 	"github.com/watershed-db/watershed/processor/job"
@@ -59,7 +60,7 @@ func TestViewsGiveTheRecordsThatTheyDeclare(t *testing.T) {
 }
 
 func recordsOf(t *testing.T, j *job.Job, input string) string {
-	key, value, err := encode.NewFlat(j.Stage(), j.Emit.Sinks[0].(job.KafkaSink))
+	key, value, err := encode.NewFlat(j.Stage(), j.Emit.Sinks[0].(sinks.KafkaSink))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 )
@@ -47,7 +48,7 @@ func checkTargets(files []*File) error {
 			continue
 		}
 		for _, other := range earlier {
-			for _, o := range p.Overlaps(other, func(job.Sink) string { return "" }) {
+			for _, o := range p.Overlaps(other, func(sinks.Sink) string { return "" }) {
 				if o.Replaces {
 					return job.ErrorList{{File: f.Name, Line: 1, Column: 1, What: "in job " + f.Job + ", " + o.Text}}
 				}

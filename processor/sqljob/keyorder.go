@@ -6,7 +6,6 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
@@ -58,7 +57,7 @@ func (o *runningOrder) holdsFor(last *stage) bool {
 // bindsReplay reports whether the order of a running job holds for its replay too. That is so if both append to one topic. The ids of
 // aggregates don't tell their shards, so for those it is so with any sink that both have.
 func bindsReplay(running, replay *plan.Plan) bool {
-	return slices.ContainsFunc(running.Emit.Sinks, func(s job.Sink) bool {
+	return slices.ContainsFunc(running.Emit.Sinks, func(s sinks.Sink) bool {
 		t := sinks.TraitsOf(s)
 		if t.Topic == "" {
 			return running.Last().Selection() == nil && replay.Emit.SinksOf(sinks.OutletOf(s)) != nil

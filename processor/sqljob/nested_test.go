@@ -16,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
 
@@ -34,7 +35,7 @@ CREATE MATERIALIZED VIEW v AS
 // doubler serves a function that doubles a number.
 type doubler struct{}
 
-func (doubler) Call(_ context.Context, _ *job.Process, asked *sheet.Sheet) (*sheet.Answer, error) {
+func (doubler) Call(_ context.Context, _ *plan.Process, asked *sheet.Sheet) (*sheet.Answer, error) {
 	out := sheet.New([]sheet.Field{{Name: "twice", Type: sheet.Int}})
 	for i := range asked.Rows {
 		out.Append([]crdt.Value{crdt.Int(2 * asked.Value(i, 0).Int())})

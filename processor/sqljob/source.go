@@ -9,6 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -368,7 +369,7 @@ func (s *source) newMetadata(name string) *column {
 		return read("timestamp", timestamp, field, scalar.Quoted("ms"))
 	case name == "$partition" || name == "$offset":
 		return read("int", bigint, field)
-	case name == "$key" || strings.HasPrefix(name, job.HeaderPrefix):
+	case name == "$key" || strings.HasPrefix(name, plan.HeaderPrefix):
 		return read("string", scalar.Type{Kind: scalar.Text}, field)
 	}
 	return nil

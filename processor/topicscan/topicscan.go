@@ -181,7 +181,7 @@ func (s *Scan) compute(ctx context.Context) error {
 		cfg.Inputs = append(cfg.Inputs, bounded.Input{Region: s.Region, Topic: s.topic, File: name})
 	}
 	s.held = nil
-	cfg.Open = func(in bounded.Input, _ []*job.Input) (bounded.File, error) { return parts[in.File], nil }
+	cfg.Open = func(in bounded.Input, _ []*plan.Input) (bounded.File, error) { return parts[in.File], nil }
 	run, err := bounded.New(cfg)
 	if err != nil {
 		return err

@@ -16,8 +16,8 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/internal/evaluator"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/meter"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
 
@@ -39,7 +39,7 @@ var errNoFunctions = errors.New("the job calls a UDF, but this node has no UDF s
 // sources are not idle, and no point moves.
 type caller struct {
 	functions    processor.Functions // nil: none
-	process      *job.Process        // nil if only schemas are asked for
+	process      *plan.Process       // nil if only schemas are asked for
 	schemas      *schemas            // nil if records name none
 	preEvaluator *evaluator.PreEvaluator
 	passed       map[log.Partition][]int64 // offsets of records that it is not asked about
@@ -175,7 +175,7 @@ func (f *feeder) answeredUpTo(input uint16, p log.Partition, offset int64) {
 }
 
 // call asks a function once, and counts what came of it. functions may be nil.
-func (u *callTimer) call(ctx context.Context, functions processor.Functions, process *job.Process, asked *sheet.Sheet, m *Metrics) (answer *sheet.Answer, err error) {
+func (u *callTimer) call(ctx context.Context, functions processor.Functions, process *plan.Process, asked *sheet.Sheet, m *Metrics) (answer *sheet.Answer, err error) {
 	name, began := process.Call(), time.Now()
 	u.began.Store(&began)
 	defer u.began.Store(nil)

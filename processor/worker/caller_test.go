@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
 
@@ -40,7 +41,7 @@ func (f *twice) set(change func()) {
 	change()
 }
 
-func (f *twice) Call(ctx context.Context, _ *job.Process, asked *sheet.Sheet) (*sheet.Answer, error) {
+func (f *twice) Call(ctx context.Context, _ *plan.Process, asked *sheet.Sheet) (*sheet.Answer, error) {
 	f.mu.Lock()
 	gate := f.gate
 	if f.calls == 0 {
@@ -75,7 +76,7 @@ func (f *twice) Call(ctx context.Context, _ *job.Process, asked *sheet.Sheet) (*
 // halting is a function that answers the first record of a poll, and then hangs.
 type halting struct{}
 
-func (halting) Call(ctx context.Context, _ *job.Process, asked *sheet.Sheet) (*sheet.Answer, error) {
+func (halting) Call(ctx context.Context, _ *plan.Process, asked *sheet.Sheet) (*sheet.Answer, error) {
 	asked.Answered(1)
 	<-ctx.Done()
 	return nil, ctx.Err()

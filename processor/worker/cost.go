@@ -1,8 +1,8 @@
 package worker
 
 import (
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/meter"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // meterKey returns the key of the stage that reads an input.
@@ -39,7 +39,7 @@ func (all inputMeters) close() {
 }
 
 // preparation returns the kind of work that prepares the records of an input, whose function may be nil.
-func preparation(function *job.Process) meter.State {
+func preparation(function *plan.Process) meter.State {
 	if function != nil {
 		return meter.Function
 	}

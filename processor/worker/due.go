@@ -10,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/income"
 	"github.com/watershed-db/watershed/processor/flush"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // gathering is what has happened to a shard's batch since its last flush, beside getting cells.
@@ -117,7 +117,7 @@ func (f *feeder) actsOnRecords() bool {
 // hasOutputs reports whether the job has consumers that send no demands. Any record can matter to them: a late one corrects a row, and
 // a side output gets its records with a flush.
 func (f *feeder) hasOutputs() bool {
-	return len(f.job.Emit.Sinks) > 0 || f.job.SideOutputs != job.SideOutputs{}
+	return len(f.job.Emit.Sinks) > 0 || f.job.SideOutputs != plan.SideOutputs{}
 }
 
 // live reports whether a poll has reached the end of its log since the shard's last flush. That a log brings nothing for a moment means

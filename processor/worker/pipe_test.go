@@ -17,7 +17,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
 
@@ -42,7 +42,7 @@ func newPipeBench(t *testing.T, partitions int32) (*bench, *twice) {
 // fickle is twice with another mark for each call.
 type fickle struct{ *twice }
 
-func (f fickle) Call(ctx context.Context, p *job.Process, asked *sheet.Sheet) (*sheet.Answer, error) {
+func (f fickle) Call(ctx context.Context, p *plan.Process, asked *sheet.Sheet) (*sheet.Answer, error) {
 	f.set(func() { f.mark = fmt.Sprint(" ", f.calls) })
 	return f.twice.Call(ctx, p, asked)
 }
@@ -136,7 +136,7 @@ type deadly struct {
 	ended *atomic.Int64
 }
 
-func (f deadly) Call(ctx context.Context, p *job.Process, asked *sheet.Sheet) (*sheet.Answer, error) {
+func (f deadly) Call(ctx context.Context, p *plan.Process, asked *sheet.Sheet) (*sheet.Answer, error) {
 	for row := range asked.Rows {
 		if strings.HasSuffix(asked.Value(row, 0).Text(), "/7") {
 			f.ended.Add(1)
@@ -240,7 +240,7 @@ func TestATopicIsIdleWhenItsPipeIsThrough(t *testing.T) {
 // failing is a function that raises an unknown error for the offsets below a number, and gives a row for the others.
 type failing struct{ below *atomic.Int64 }
 
-func (f failing) Call(_ context.Context, _ *job.Process, asked *sheet.Sheet) (*sheet.Answer, error) {
+func (f failing) Call(_ context.Context, _ *plan.Process, asked *sheet.Sheet) (*sheet.Answer, error) {
 	var refusals []sheet.Refusal
 	column, rows := sheet.Column{}, make([]uint32, asked.Rows)
 	for row := range asked.Rows {

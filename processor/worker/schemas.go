@@ -16,7 +16,6 @@ import (
 	"github.com/watershed-db/watershed/processor/batcher"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/input"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -29,7 +28,7 @@ type schemas struct {
 }
 
 // schemasOf returns nil for an input whose records name no schemas.
-func schemasOf(in *job.Input, origin crdt.RegionID, catalogs processor.Catalogs) *schemas {
+func schemasOf(in *plan.Input, origin crdt.RegionID, catalogs processor.Catalogs) *schemas {
 	if !in.NeedsRegistry() {
 		return nil
 	}

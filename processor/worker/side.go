@@ -18,8 +18,8 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/batcher"
 	"github.com/watershed-db/watershed/processor/deadletter"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/outcome"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // sideBatch is how many bytes gather before they are written without waiting for a shard's flush. Reading continues meanwhile.
@@ -76,7 +76,7 @@ func (s *side) start(f *feeder) {
 const expired = "expired: its windows are gone, as time went on while its source was silent or its region away"
 
 // why returns the reason that accompanies a record to its side output.
-func why(in *job.Input, v outcome.Decision) string {
+func why(in *plan.Input, v outcome.Decision) string {
 	switch {
 	case v.Expired:
 		return expired

@@ -10,13 +10,14 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/outcome"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
 
 // poisoned is twice, but has no answer for the key "poison".
 type poisoned struct{ twice }
 
-func (f *poisoned) Call(ctx context.Context, p *job.Process, asked *sheet.Sheet) (*sheet.Answer, error) {
+func (f *poisoned) Call(ctx context.Context, p *plan.Process, asked *sheet.Sheet) (*sheet.Answer, error) {
 	for i := range asked.Rows {
 		if asked.Value(i, 0).Text() == "poison" {
 			return nil, &sheet.Fault{Record: i, What: "it dies", Proved: true}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -106,7 +106,7 @@ func (c *Coordinator) unanswered(name string, t Task) {
 
 // candidatesLocked is candidates for the tasks of a state, and the present workers.
 func (c *Coordinator) candidatesLocked(state *shard.State, tasks []Task, names []string) map[Task][]string {
-	needs, signatures := map[Task]string{}, map[*job.Process]string{}
+	needs, signatures := map[Task]string{}, map[*plan.Process]string{}
 	for _, t := range tasks {
 		g := state.Generation(t.Generation)
 		if g == nil || int(t.Source.Input) >= len(g.Plan.Sources()) {
@@ -127,7 +127,7 @@ func (c *Coordinator) candidatesLocked(state *shard.State, tasks []Task, names [
 }
 
 // builds lists the workers that have told of a function by its build there, and those that have told that they lack it.
-func (c *Coordinator) builds(p *job.Process) (have map[string][]string, lack []string) {
+func (c *Coordinator) builds(p *plan.Process) (have map[string][]string, lack []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	have = map[string][]string{}
@@ -143,7 +143,7 @@ func (c *Coordinator) builds(p *job.Process) (have map[string][]string, lack []s
 }
 
 // Has reports whether a worker of the region has told of a function. It is false on nodes that don't coordinate.
-func (c *Coordinator) Has(p *job.Process) bool {
+func (c *Coordinator) Has(p *plan.Process) bool {
 	have, _ := c.builds(p)
 	return len(have) > 0
 }

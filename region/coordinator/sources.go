@@ -14,7 +14,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -164,7 +163,7 @@ func problems(j *plan.Plan, known map[string]log.Topic, remote map[string]bool, 
 			tell("%s: no window closes until it is not", compacted(&in, region))
 		case replaced(in.Topic, t, decided):
 			tell("topic %s was deleted and made again in %s, or is of another cluster than before: its sources cannot go on", in.Topic, region)
-		case in.CopyOf == "" && in.MaxFuture != job.NoMaxFuture && !t.LogAppendTime && t.MaxTimestampAhead == crdt.MaxTime:
+		case in.CopyOf == "" && in.MaxFuture != plan.NoMaxFuture && !t.LogAppendTime && t.MaxTimestampAhead == crdt.MaxTime:
 			tell("topic %s has neither LogAppendTime nor a bound on producers' timestamps: max_future trusts its producers",
 				in.Topic)
 		}

@@ -12,7 +12,6 @@ import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/switching"
@@ -25,7 +24,7 @@ import (
 //
 // It is not after the time at which the job was applied. A search for a later one finds the log's end, and a region that is restored from
 // an earlier checkpoint would find another end.
-func firstStamp(j *plan.Plan, g registry.Generation, in *job.Input) int64 {
+func firstStamp(j *plan.Plan, g registry.Generation, in *plan.Input) int64 {
 	if in.Table { // a row counts however long ago it was written
 		return crdt.MinTime
 	}
@@ -34,7 +33,7 @@ func firstStamp(j *plan.Plan, g registry.Generation, in *job.Input) int64 {
 	stamp := stage.FirstEvent()
 	switch {
 	case stamp == crdt.MinTime, p.Start.Kind == plan.Latest && g.Applied != 0 && g.Number <= 1:
-	case in.MaxLead(0) == job.NoMaxFuture:
+	case in.MaxLead(0) == plan.NoMaxFuture:
 		return crdt.MinTime
 	default:
 		stamp -= in.MaxLead(0)
@@ -77,7 +76,7 @@ func (c *Coordinator) firstOffsets(ctx context.Context, j *plan.Plan, g registry
 }
 
 // soughtOffsets returns where some sources begin by a generation's Seek. It skips no record which a cutover may give it.
-func (c *Coordinator) soughtOffsets(ctx context.Context, j *plan.Plan, g registry.Generation, in *job.Input, sources []crdt.Source,
+func (c *Coordinator) soughtOffsets(ctx context.Context, j *plan.Plan, g registry.Generation, in *plan.Input, sources []crdt.Source,
 ) (map[log.Partition]int64, error) {
 	if g.Seek == 0 {
 		return nil, nil
@@ -106,7 +105,7 @@ func (c *Coordinator) servedByOthers(job string, id crdt.GenerationID) registry.
 }
 
 // startupStamp is firstStamp for an input's Startup. The operator filters what is read too early.
-func startupStamp(g registry.Generation, in *job.Input) int64 {
+func startupStamp(g registry.Generation, in *plan.Input) int64 {
 	if in.Startup.Mode != plan.FromTimestamp {
 		return crdt.MinTime
 	}

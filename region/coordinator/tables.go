@@ -12,7 +12,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -27,7 +26,7 @@ type TopicMaker interface {
 func copies(j *plan.Plan) bool { return j.Needs().Verbatim }
 
 // compacted says why an input can't read its topic.
-func compacted(in *job.Input, where crdt.RegionID) string {
+func compacted(in *plan.Input, where crdt.RegionID) string {
 	why := fmt.Sprintf("topic %s is compacted in %s and cannot be a source", in.Topic, where)
 	if in.CopyOf == "" {
 		why += fmt.Sprintf(" (the job reads a copy of it, if its source says %s)", in.SourceMap.Say(strict.Setting("copy: "+in.Topic+".copy")))
@@ -36,7 +35,7 @@ func compacted(in *job.Input, where crdt.RegionID) string {
 }
 
 // missingOriginal returns the topic whose copy an input reads, if that topic does not exist. Otherwise it returns "".
-func missingOriginal(in *job.Input, known map[string]log.Topic) string {
+func missingOriginal(in *plan.Input, known map[string]log.Topic) string {
 	if known[in.CopyOf].Partitions > 0 {
 		return ""
 	}

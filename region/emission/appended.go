@@ -58,7 +58,7 @@ func (r *runner) loadAppended(ctx context.Context, g *shard.OutletView) error {
 	a.asked, a.vanished = g.Outbox.PendingRepair.Asked, newNameSet(0)
 	var last windowsUpTo
 	err := r.load(ctx, g, &a.topicIndex, indexRules{
-		covers: func(sink job.Sink) bool { return sinks.TraitsOf(sink).Once },
+		covers: func(sink sinks.Sink) bool { return sinks.TraitsOf(sink).Once },
 		keeps: func(e *repair.Entry) bool {
 			if e.Kind == repair.Version {
 				last = max(last, endingBy(e.End))

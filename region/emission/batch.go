@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -15,7 +15,7 @@ type Batch struct {
 	Index      uint64 // up to which its rows reflect the shard's log
 	End        int64  // the window end up to which it sends
 	Rows       int    // may be 0
-	Sinks      []job.Sink
+	Sinks      []sinks.Sink
 	Began      time.Time
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/processor/batcher"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -34,7 +35,7 @@ func computedFile(body string) string {
 
 // sourcesOf returns a job's sources in a region, at their first points.
 func sourcesOf(j *job.Job, region crdt.RegionID) []crdt.SourcePoint {
-	return lists.Map(j.Sources(), func(in job.Input) crdt.SourcePoint {
+	return lists.Map(j.Sources(), func(in plan.Input) crdt.SourcePoint {
 		s := crdt.Source{Input: uint16(in.Index), Region: region, Topic: in.Topic}
 		return crdt.SourcePoint{Source: s, Point: crdt.FirstPoint(s, 0)}
 	})

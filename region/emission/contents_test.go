@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -116,7 +117,7 @@ func TestTheRowsOfOtherShardsAreLeftOut(t *testing.T) {
 	}
 	sum := 0
 	for i := range keyspace.ShardID(shards) {
-		seen, err := readContents(t.Context(), &outlet{s: s}, &shard.Config{Shard: i, Shards: shards}, m.State().Generation(m.id).For(job.KafkaKind))
+		seen, err := readContents(t.Context(), &outlet{s: s}, &shard.Config{Shard: i, Shards: shards}, m.State().Generation(m.id).For(sinks.KafkaKind))
 		if err != nil {
 			t.Fatal(err)
 		}

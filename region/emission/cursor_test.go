@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
 
@@ -75,7 +75,7 @@ func TestALeaderResumesOrStopsByTheSinksCursorAndItsOutbox(t *testing.T) {
 		"two topics":                      {[]string{of(epoch, 3), of(epoch, 4)}, true, 4, false, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g := *st.Generation(m.id).For(job.KafkaKind)
+			g := *st.Generation(m.id).For(sinks.KafkaKind)
 			g.Outbox.Last = 4
 			if c.open {
 				g.Outbox.Open = &outbox.OpenPlan{}

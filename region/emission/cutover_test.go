@@ -10,8 +10,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -73,7 +73,7 @@ func (b *cutoverBench) addThird() *cutoverSide {
 func (b *cutoverBench) side(v *simVersion) *cutoverSide {
 	s := &cutoverSide{simVersion: v, worker: newWorker(b.t, v.id, v.job, "a")}
 	s.sink = &deliveryBench{stagedBench: &stagedBench{}, failsNext: func() bool { return false }}
-	s.runner = b.e.newRunner(outletID{v.id, job.KafkaKind}, "counts")
+	s.runner = b.e.newRunner(outletID{v.id, sinks.KafkaKind}, "counts")
 	b.e.runners.Adopt(s.runner.outletID, s.runner)
 	b.sides[v.id] = s
 	return s

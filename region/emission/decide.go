@@ -11,7 +11,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -295,7 +294,7 @@ func refillsAppends(g *shard.OutletView) bool {
 
 // keepsOrder reports whether an outlet's readers rely on windows that come in time order.
 func keepsOrder(g *shard.OutletView) bool {
-	return slices.ContainsFunc(g.Plan.Emit.SinksOf(g.Outbox.Outlet), func(s job.Sink) bool { return sinks.TraitsOf(s).Ordered })
+	return slices.ContainsFunc(g.Plan.Emit.SinksOf(g.Outbox.Outlet), func(s sinks.Sink) bool { return sinks.TraitsOf(s).Ordered })
 }
 
 // repairStep returns the next step of a repair, or else of a restatement. Their rows are written by ordinary batches.

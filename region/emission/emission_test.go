@@ -16,6 +16,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 	"github.com/watershed-db/watershed/region/shard"
@@ -158,7 +159,7 @@ func (m *machine) rows() map[string]string {
 		m.t.Fatal(err)
 	}
 	defer snap.Close()
-	g, rows := snap.Generation(m.id).For(job.KafkaKind), map[string]string{}
+	g, rows := snap.Generation(m.id).For(sinks.KafkaKind), map[string]string{}
 	err = snap.Rows(g.StageView, job.Span{From: crdt.MinTime, To: g.Outbox.Full}, func(row *job.Row) error {
 		v := short(m.j.AppendRow(nil, row, true))
 		id, _, _ := strings.Cut(v, ` "`)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -17,7 +18,7 @@ import (
 // namedTopics is an outlet to the topics that it is opened with.
 type namedTopics struct {
 	twoTopics
-	open       []job.Sink
+	open       []sinks.Sink
 	rowsOf     map[string][]job.Row
 	unreadable bool
 }
@@ -73,17 +74,17 @@ func TestAnAddedTopicGetsAllRowsAndTheOthersNoneAgain(t *testing.T) {
 			defer clock.Beside(t.Context(), func(ctx context.Context) { New(Config{Replica: m.machine, Sinks: s}).Run(ctx, nil) })()
 			m.window(10)
 			m.window(20)
-			m.awaitSent(job.KafkaKind, 20)
+			m.awaitSent(sinks.KafkaKind, 20)
 			s.locked(func() { delete(s.rowsOf, "first") }) // as its retention would
 
 			m.update(withSinks(file, c.sinks...))
-			await(t, "the topic is filled", func() bool { return m.outbox(job.KafkaKind).Unfilled == 0 })
+			await(t, "the topic is filled", func() bool { return m.outbox(sinks.KafkaKind).Unfilled == 0 })
 			m.window(30)
-			m.awaitSent(job.KafkaKind, 30)
+			m.awaitSent(sinks.KafkaKind, 30)
 			if old, added := s.ends("first"), s.ends("second"); !slices.Equal(old, c.firstGets) || !slices.Equal(added, []int64{10, 20, 30}) {
 				t.Errorf("the old topic gets the windows %v, and the added one %v", old, added)
 			}
-			if o := m.outbox(job.KafkaKind); o.PendingRepair.Owed() || o.Unreadable {
+			if o := m.outbox(sinks.KafkaKind); o.PendingRepair.Owed() || o.Unreadable {
 				t.Errorf("the outbox is left with %+v", o.Repairs)
 			}
 		})
@@ -97,7 +98,7 @@ func TestATopicIsFilledByWhoeverOwnsTheShardNext(t *testing.T) {
 	m.own(2<<16 | 2)
 	m.update(withSinks(file, kafkaSink, "{kafka: {topic: second}}"))
 	m.update(withSinks(file, "{kafka: {topic: third}}", "{kafka: {topic: second}}", kafkaSink))
-	o := m.outbox(job.KafkaKind)
+	o := m.outbox(sinks.KafkaKind)
 	if o.Unfilled != 0b011 || !o.MustAskToFill() || o.PendingRepair.Causes.Has(outbox.Added) {
 		t.Errorf("a region that does not send has the unfilled topics %b, and %+v", o.Unfilled, o.PendingRepair)
 	}

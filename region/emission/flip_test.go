@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/budget/budgettest"
 	"github.com/watershed-db/watershed/internal/long"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
@@ -87,7 +88,7 @@ func mortal(seed uint64) *sink {
 
 // emit is a task of a region's leader.
 func (p *pair) emit(ctx context.Context, r *peertest.Region) {
-	e := New(Config{Replica: r.Replica, Sinks: byOutlet{job.KafkaKind: p.sinks[r.Name], table: p.tables[r.Name], hook: p.hooks[r.Name]},
+	e := New(Config{Replica: r.Replica, Sinks: byOutlet{sinks.KafkaKind: p.sinks[r.Name], table: p.tables[r.Name], hook: p.hooks[r.Name]},
 		Others: padded{r.Shard, &p.padding}, SinkMemory: &p.memory})
 	p.mu.Lock()
 	p.emission[r.Name] = e

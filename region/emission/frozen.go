@@ -34,7 +34,7 @@ const (
 
 // GetsFrozenRows reports whether a sink that every region writes can get frozen rows from the others. A topic of appends can't: if its
 // retention has removed a row, it would get that twice.
-func GetsFrozenRows(st *shard.State, sink job.Sink) bool {
+func GetsFrozenRows(st *shard.State, sink sinks.Sink) bool {
 	t := sinks.TraitsOf(sink)
 	return st.Format >= format.FrozenCopy && t.Topic != "" && (t.Flat == nil || t.Flat.Upsert)
 }

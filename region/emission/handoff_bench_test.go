@@ -12,6 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -67,7 +68,7 @@ func newRescaleBench(t *testing.T, body, sink string, from, to keyspace.ShardRan
 				for region := range b.model.workers {
 					m.must(&shard.AddSources{Generation: v.id, Origin: region, Sources: sourcesOf(v.job, region)})
 				}
-				b.writers = append(b.writers, b.elect(&rescaleWriter{machine: m, outletID: outletID{v.id, job.KafkaKind}}))
+				b.writers = append(b.writers, b.elect(&rescaleWriter{machine: m, outletID: outletID{v.id, sinks.KafkaKind}}))
 			}
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/long"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -175,7 +176,7 @@ func TestAnOldWritersLastCursorHasTheExtentOfItsLastRows(t *testing.T) {
 	m := &running{machine: newMachineOf(t, withSinks(file, "{kafka: {topic: first}}", "{kafka: {topic: second}}"))}
 	m.must(&shard.Raise{Format: shard.Format})
 	s, st := new(twoTopics), m.State()
-	r := New(Config{Replica: m.machine, Sinks: s}).newRunner(outletID{st.Generations()[0].ID, job.KafkaKind}, "counts")
+	r := New(Config{Replica: m.machine, Sinks: s}).newRunner(outletID{st.Generations()[0].ID, sinks.KafkaKind}, "counts")
 	if err := r.claim(t.Context(), st, r.in(st)); err != nil {
 		t.Fatal(err)
 	}

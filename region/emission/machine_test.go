@@ -16,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/internal/budget/budgettest"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/poll"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -323,7 +324,7 @@ func check(t *testing.T, s *sink, want ...string) {
 
 // generation returns the job as its outlet sees it.
 func (m *machine) generation() *shard.OutletView {
-	return m.State().Generation(m.id).For(cmp.Or(m.outlet, job.KafkaKind))
+	return m.State().Generation(m.id).For(cmp.Or(m.outlet, sinks.KafkaKind))
 }
 
 func asSent(spec emit.Spec, r *job.Row) []byte { return rows.NewJSON(spec.Stage).AppendSent(nil, r) }

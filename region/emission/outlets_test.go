@@ -14,8 +14,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -35,7 +35,7 @@ func withSinks(file string, sinks ...string) string {
 type byOutlet map[string]emit.Opener
 
 func (b byOutlet) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
-	return b[job.OutletOf(spec.Sinks[0])].Open(ctx, spec)
+	return b[sinks.OutletOf(spec.Sinks[0])].Open(ctx, spec)
 }
 
 type openerFunc func(context.Context, emit.Spec) (emit.Outlet, error)
@@ -120,7 +120,7 @@ func (r *running) floor() int64 {
 // catches up.
 func TestASinkThatIsDownCatchesUp(t *testing.T) {
 	t.Parallel()
-	for down, up := range map[string]string{table: job.KafkaKind, job.KafkaKind: table} {
+	for down, up := range map[string]string{table: sinks.KafkaKind, sinks.KafkaKind: table} {
 		t.Run(down, func(t *testing.T) {
 			failing, working := &sink{}, &sink{}
 			r := run(t, byOutlet{down: failing, up: working}, nil, withSinks(file, kafkaSink, tableSink)+"retention: 10ms\n")
@@ -152,11 +152,11 @@ func TestASinkThatIsDownCatchesUp(t *testing.T) {
 // A sink that hangs in the middle of a batch stops no other one either.
 func TestASinkThatHangsStopsNoOther(t *testing.T) {
 	hanging, working := &sink{hold: make(chan struct{}), wrote: make(chan struct{}, 16)}, &sink{}
-	r := run(t, byOutlet{table: hanging, job.KafkaKind: working}, nil, withSinks(file, kafkaSink, tableSink))
+	r := run(t, byOutlet{table: hanging, sinks.KafkaKind: working}, nil, withSinks(file, kafkaSink, tableSink))
 	r.window(10)
 	<-hanging.wrote
 	r.window(20)
-	r.awaitSent(job.KafkaKind, 20)
+	r.awaitSent(sinks.KafkaKind, 20)
 	close(hanging.hold)
 	r.awaitSent(table, 20)
 	check(t, hanging, working.taken()...)
@@ -166,13 +166,13 @@ func TestASinkThatHangsStopsNoOther(t *testing.T) {
 func TestAnAddedSinkGetsAllWindowsAndARemovedOneHoldsNone(t *testing.T) {
 	topic, rows := &sink{}, &sink{}
 	file := file + "retention: 10ms\n"
-	r := run(t, byOutlet{job.KafkaKind: topic, table: rows}, nil, file)
+	r := run(t, byOutlet{sinks.KafkaKind: topic, table: rows}, nil, file)
 	r.window(10)
-	r.awaitSent(job.KafkaKind, 10)
+	r.awaitSent(sinks.KafkaKind, 10)
 	r.update(withSinks(file, tableSink, kafkaSink))
 	r.window(20)
 	r.awaitSent(table, 20)
-	r.awaitSent(job.KafkaKind, 20)
+	r.awaitSent(sinks.KafkaKind, 20)
 	want := []string{`-.010 x "n":2,"revision":2,"complete":true`, `.010-.020 x "n":2,"revision":2,"complete":true`}
 	check(t, topic, want...)
 	check(t, rows, want...)
@@ -191,7 +191,7 @@ func TestAnAddedSinkGetsAllWindowsAndARemovedOneHoldsNone(t *testing.T) {
 	await(t, "the table waits", func() bool { return len(r.held()) == 1 })
 	r.update(file)
 	await(t, "nothing waits for a sink that is gone", func() bool { return r.told.Load() == "" && len(r.held()) == 0 })
-	r.awaitSent(job.KafkaKind, 40)
+	r.awaitSent(sinks.KafkaKind, 40)
 	rows.set(nil)
 	r.update(withSinks(file, kafkaSink, tableSink))
 	r.awaitSent(table, 40)
@@ -221,12 +221,12 @@ func TestEachSinkHasItsOwnPace(t *testing.T) {
 		o, err := slow.Open(ctx, spec)
 		return paced{o}, err
 	})
-	r := run(t, byOutlet{table: hourly, job.KafkaKind: fast}, nil, withSinks(file, kafkaSink, tableSink))
+	r := run(t, byOutlet{table: hourly, sinks.KafkaKind: fast}, nil, withSinks(file, kafkaSink, tableSink))
 	r.window(10)
 	r.awaitSent(table, 10)
 	for end := int64(20); end <= 40; end += 10 {
 		r.window(end)
-		r.awaitSent(job.KafkaKind, end)
+		r.awaitSent(sinks.KafkaKind, end)
 	}
 	if len(slow.taken()) != 1 || len(fast.taken()) != 4 {
 		t.Errorf("the sinks hold %q and %q", slow.taken(), fast.taken())

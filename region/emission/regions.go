@@ -14,7 +14,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -25,7 +24,7 @@ import (
 
 // writesOwnTopics reports whether an outlet writes such topics, in a format that has these rules.
 func writesOwnTopics(st *shard.State, g *shard.OutletView) bool {
-	isTopic := func(s job.Sink) bool { return sinks.OutletOf(s) == g.Outbox.Outlet && sinks.TraitsOf(s).Topic != "" }
+	isTopic := func(s sinks.Sink) bool { return sinks.OutletOf(s) == g.Outbox.Outlet && sinks.TraitsOf(s).Topic != "" }
 	return st.Format >= format.Chains && g.EveryRegion() && slices.ContainsFunc(g.Plan.Emit.Sinks, isTopic)
 }
 
@@ -108,7 +107,7 @@ func restates(st *shard.State, g *shard.OutletView) bool {
 		return causes.Has(outbox.LostCommits)
 	}
 	// A revision that counts records would be no higher the second time, which only consumers of upserts ignore.
-	flat := lists.All(g.Plan.Emit.SinksOf(g.Outbox.Outlet), func(s job.Sink) bool { return sinks.TraitsOf(s).Flat != nil })
+	flat := lists.All(g.Plan.Emit.SinksOf(g.Outbox.Outlet), func(s sinks.Sink) bool { return sinks.TraitsOf(s).Flat != nil })
 	return causes.Has(outbox.Removed) && (flat || outbox.Sweeps(g.Spec))
 }
 

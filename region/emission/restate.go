@@ -16,7 +16,6 @@ import (
 	"github.com/watershed-db/watershed/internal/timing"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/repair"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -54,7 +53,7 @@ func RestatedTopics(st *shard.State, g *shard.OutletView) (topics []string) {
 
 // placeOf returns the position of a topic among an outlet's sinks, or -1.
 func placeOf(g *shard.OutletView, topic string) int {
-	return slices.IndexFunc(g.Plan.Emit.SinksOf(g.Outbox.Outlet), func(s job.Sink) bool { return sinks.TraitsOf(s).Topic == topic })
+	return slices.IndexFunc(g.Plan.Emit.SinksOf(g.Outbox.Outlet), func(s sinks.Sink) bool { return sinks.TraitsOf(s).Topic == topic })
 }
 
 // deletesRows reports whether a later record can remove one of a stage's rows.

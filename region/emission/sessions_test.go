@@ -14,7 +14,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/long"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/peer/peertest"
 	"github.com/watershed-db/watershed/region/shard"
@@ -259,7 +259,7 @@ func (p *pair) takeOver() {
 	sent := func(r *peertest.Region) {
 		p.some()
 		p.world.Await("the region has sent what it has", func() bool {
-			g := p.generation(r).For(job.KafkaKind)
+			g := p.generation(r).For(sinks.KafkaKind)
 			return g.Outbox.Open == nil && g.Outbox.Pending == 0 && g.Outbox.Partial >= outbox.LastEnd(p.j.Stage(), g.Partial)
 		})
 	}
@@ -291,7 +291,7 @@ func TestATakeoverRetractsAHiddenSessionOverItsParts(t *testing.T) {
 	p.claim(b)
 	p.now = 130
 	p.record(b, "y", 500)
-	p.world.Await("the session has ended", func() bool { return p.generation(b).For(job.KafkaKind).Outbox.Partial == 130 })
+	p.world.Await("the session has ended", func() bool { return p.generation(b).For(sinks.KafkaKind).Outbox.Partial == 130 })
 	check(t, p.sinks["a"], `.105-.115 x "n":1,"revision":1,"complete":true`)
 	check(t, p.sinks["b"], `.105-.124 x "revision":2,"retracted":true`)
 }

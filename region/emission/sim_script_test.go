@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/internal/sinks"
 )
 
 // simScript is a simulated world in which region a has sent all rows of the first generation, and the second has read nothing.
@@ -68,7 +68,7 @@ var simScripts = map[string]func(s simScript){
 			s.a.send(s.v1)
 		}
 		s.work(s.a)
-		if o := s.a.State().Generation(s.v2.id).For(job.KafkaKind).Outbox; o.Full != crdt.MinTime || o.Shown == crdt.MinTime {
+		if o := s.a.State().Generation(s.v2.id).For(sinks.KafkaKind).Outbox; o.Full != crdt.MinTime || o.Shown == crdt.MinTime {
 			s.t.Errorf("the cancelled batch has left %+v", o)
 		}
 	},

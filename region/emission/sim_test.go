@@ -16,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/long"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -159,7 +160,7 @@ type simVersion struct {
 const simRecords = 30
 
 func newSimWorld(t *testing.T, j simJob, day simDay, sink simSink, seed uint64) *simWorld {
-	w := &simWorld{t: t, rng: rand.New(rand.NewPCG(seed, 4)), day: day, computed: j.computed != "", sink: sink, outlet: job.KafkaKind, now: time.Now()}
+	w := &simWorld{t: t, rng: rand.New(rand.NewPCG(seed, 4)), day: day, computed: j.computed != "", sink: sink, outlet: sinks.KafkaKind, now: time.Now()}
 	if sink == upserts && !strings.Contains(j.emit, "every-region") {
 		j.emit += ", from: every-region"
 	}
@@ -237,7 +238,7 @@ func newSimVersion(t *testing.T, number int, file string, lacks ...string) *simV
 // lineageOf returns that of generations which share their topic, and of which the first serves.
 func lineageOf(versions ...*simVersion) registry.Lineage {
 	l := registry.PlainLineage("counts", versions[0].id)
-	l.At, l.Sinks = versions[len(versions)-1].id, []registry.Sink{{Outlet: job.KafkaKind, Began: versions[0].id, Writers: []uint32{1}}}
+	l.At, l.Sinks = versions[len(versions)-1].id, []registry.Sink{{Outlet: sinks.KafkaKind, Began: versions[0].id, Writers: []uint32{1}}}
 	for i, v := range versions[1:] {
 		g := l.Generations[0]
 		g.ID, g.Number, g.Name = v.id, uint32(i+2), v.name()

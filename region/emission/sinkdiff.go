@@ -123,7 +123,7 @@ func (s *sinkDiff) order() repair.Order {
 func (s *sinkDiff) run(ctx context.Context) error {
 	defer s.awaitSiblings(ctx)
 	all := s.g.Plan.Emit.SinksOf(s.r.sink)
-	flat := slices.ContainsFunc(all, func(sink job.Sink) bool { return sinks.TraitsOf(sink).Flat != nil })
+	flat := slices.ContainsFunc(all, func(sink sinks.Sink) bool { return sinks.TraitsOf(sink).Flat != nil })
 	runSink := s.runSink
 	if s.fills() {
 		runSink = s.fillSink

@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/beat"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -111,7 +112,7 @@ func newStagedBench(t *testing.T, file string) *stagedBench { return benchOf(new
 
 func benchOf(m *machine) *stagedBench {
 	b := &stagedBench{machine: m, shown: crdt.MinTime}
-	b.runner = New(Config{Replica: b.machine, Sinks: b, Others: b}).newRunner(outletID{b.id, job.KafkaKind}, "counts")
+	b.runner = New(Config{Replica: b.machine, Sinks: b, Others: b}).newRunner(outletID{b.id, sinks.KafkaKind}, "counts")
 	return b
 }
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/peer/peertest"
@@ -231,14 +231,14 @@ func TestHorizonsWaitForWhatASwitchMayNeedAndNoLonger(t *testing.T) {
 func TestACorrectionGoesOnUnderTheNextOwner(t *testing.T) {
 	t.Parallel()
 	v1, v2 := newSimVersion(t, 1, file), newSimVersion(t, 2, file)
-	sinks := map[crdt.RegionID]byGeneration{"a": {v1.id: {}, v2.id: {fail: errGone}}, "b": {v1.id: {}, v2.id: {}}}
+	outlets := map[crdt.RegionID]byGeneration{"a": {v1.id: {}, v2.id: {fail: errGone}}, "b": {v1.id: {}, v2.id: {}}}
 	p := &pair{t: t, j: v1.job, times: map[string][]int64{}}
 	p.world = peertest.New(t, peertest.Options{Lead: func(ctx context.Context, r *peertest.Region) {
-		New(Config{Replica: r.Replica, Sinks: sinks[r.Name], Others: r.Shard}).Run(ctx, nil)
+		New(Config{Replica: r.Replica, Sinks: outlets[r.Name], Others: r.Shard}).Run(ctx, nil)
 	}}, "a", "b")
 	a, b, l := p.world.Region("a"), p.world.Region("b"), lineageOf(v1, v2)
 	box := func(r *peertest.Region) outbox.State {
-		return r.Replica.State().Generation(v2.id).For(job.KafkaKind).Outbox
+		return r.Replica.State().Generation(v2.id).For(sinks.KafkaKind).Outbox
 	}
 	for _, r := range p.world.Regions {
 		r.Must(&shard.Raise{Format: beforeRepairs}, &registry.TellLineages{At: l.At, Lineages: []registry.Lineage{l}})
@@ -254,13 +254,13 @@ func TestACorrectionGoesOnUnderTheNextOwner(t *testing.T) {
 		p.record(a, key, 5)
 		p.record(b, "z", 5)
 	}
-	p.world.Await("the old rows are sent", func() bool { return len(sinks["a"][v1.id].taken()) == 2 })
+	p.world.Await("the old rows are sent", func() bool { return len(outlets["a"][v1.id].taken()) == 2 })
 	l.At, l.Timeline = registry.GenerationOf(1, 9), l.Timeline.Switched(0, v2.id)
 	a.Must(&registry.TellLineages{At: l.At, Lineages: []registry.Lineage{l}})
 	p.claim(b)()
 	b.Must(&registry.TellLineages{At: l.At, Lineages: []registry.Lineage{l}})
 	p.world.Await("the successor has sent the correction", func() bool { return box(b).Full == 10 })
-	check(t, sinks["b"][v2.id], `-.010 x "revision":1000000000000,"retracted":true`,
+	check(t, outlets["b"][v2.id], `-.010 x "revision":1000000000000,"retracted":true`,
 		`-.010 y "n":1,"revision":1000000000001,"complete":true`, `-.010 z "n":1,"revision":1000000000001,"complete":true`)
 	if o := box(b); o.Doubt != 0 {
 		t.Errorf("the successor has had no handover: %+v", o)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/internal/phrases"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -37,7 +38,7 @@ type topicIndex struct {
 
 // indexRules are what differs between loading append topics and upsert topics.
 type indexRules struct {
-	covers func(job.Sink) bool
+	covers func(sinks.Sink) bool
 	keeps  func(*repair.Entry) bool
 	// optional allows giving up on a topic that accepts writes, but fails maxTries reads.
 	optional bool

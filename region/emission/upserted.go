@@ -31,7 +31,7 @@ var upsertRules = indexRules{
 	warning:  "an upsert topic can't be read, so it may get records for unchanged rows",
 }
 
-func skipsUnchanged(sink job.Sink) bool { return sinks.TraitsOf(sink).SkipsUnchanged }
+func skipsUnchanged(sink sinks.Sink) bool { return sinks.TraitsOf(sink).SkipsUnchanged }
 
 // requestFor requests the index for the open batch. If the previous batch needed it too, snapshots don't fit into memory, and a read
 // for every batch would slow down a sink that is already behind. The batch then gets an empty index.

@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/shard"
@@ -118,7 +119,7 @@ func TestOnlyTheTopicThatHasLostRowsGetsThemAgain(t *testing.T) {
 		stop := lead()
 		m.window(10)
 		m.window(20)
-		m.awaitSent(job.KafkaKind, 20)
+		m.awaitSent(sinks.KafkaKind, 20)
 		if newLeader {
 			stop()
 			s.rows[1] = s.rows[1][:1]
@@ -147,7 +148,7 @@ func TestAFormerOwnerAsksForARepairWhenItsTopicLosesRows(t *testing.T) {
 	}})
 	defer clock.Beside(t.Context(), func(ctx context.Context) { e.Run(ctx, nil) })()
 	m.window(10)
-	m.awaitSent(job.KafkaKind, 10)
+	m.awaitSent(sinks.KafkaKind, 10)
 	m.change(election.Command{Kind: election.Promise, Epoch: m.State().Epoch().Next(2)})
 	s.locked(func() { s.notify = nil })
 	await(t, "the former owner watches", func() (watches bool) {

@@ -31,7 +31,7 @@ type cutter struct {
 }
 
 func (s *sender) cutter(v *foldlog.View) *cutter {
-	ordered := slices.ContainsFunc(s.spec.Sinks, func(to job.Sink) bool { return sinks.TraitsOf(to).Ordered })
+	ordered := slices.ContainsFunc(s.spec.Sinks, func(to sinks.Sink) bool { return sinks.TraitsOf(to).Ordered })
 	return &cutter{ordered: ordered, usual: s.commitBytes, most: s.orderedBytes, head: &v.Head, from: s.at, end: s.at, latest: crdt.MinTime}
 }
 

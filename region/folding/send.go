@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/meter"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/foldlog"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -56,7 +57,7 @@ func (r *runner) sender(name string) *sender {
 	cfg := r.c.Replica.Config()
 	s := &sender{runner: r, name: name, wake: make(chan struct{}, 1), ended: make(chan struct{}), spec: emit.Spec{Region: string(cfg.Self), Stage: r.job.First(),
 		Generation: r.id, Shard: uint32(cfg.Shard), Epoch: uint64(r.epoch), Sinks: r.job.Emit.SinksOf(name), Steps: r.steps[name]}}
-	if name == job.RefusalsOutlet { // a second outlet to Kafka needs an ID of its own
+	if name == plan.RefusalsOutlet { // a second outlet to Kafka needs an ID of its own
 		s.spec.Stage, s.spec.Tag = r.job.Refusals().First(), RefusalsTag
 		s.spec.Sinks = s.spec.Stage.Plan.Emit.Sinks
 	}
@@ -148,7 +149,7 @@ func (s *sender) sendNext(ctx context.Context) (pause time.Duration, err error) 
 	}
 	full := end.Bytes-s.at.Bytes >= s.commitBytes
 	s.reach(end)
-	if s.name != job.RefusalsOutlet {
+	if s.name != plan.RefusalsOutlet {
 		s.c.Metrics.rows.WithLabelValues(s.job.Name).Add(float64(len(rows)))
 	}
 	if p, ok := s.outlet.Sink().(emit.MinInterval); ok && !full {
@@ -180,7 +181,7 @@ func (s *sender) next(confirmed election.Position) (rows []job.Row, end foldlog.
 				break
 			}
 			for i := range c.Rows {
-				if c.Rows[i].Refusal != (s.name == job.RefusalsOutlet) || !s.serves(timeline, c.Rows[i].Time) {
+				if c.Rows[i].Refusal != (s.name == plan.RefusalsOutlet) || !s.serves(timeline, c.Rows[i].Time) {
 					continue
 				}
 				row, err := c.Rows[i].Decode(s.spec.Stage.Plan)

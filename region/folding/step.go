@@ -12,8 +12,8 @@ import (
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/processor/fold"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/meter"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/foldlog"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -250,7 +250,7 @@ func (s *stepper) shorten(snap *shard.Snapshot, g *shard.Generation, v *foldlog.
 // events.
 func gather(snap *shard.Snapshot, g *shard.Generation, v *foldlog.View, step *fold.Step) error {
 	last := crdt.MinTime
-	err := snap.Cells(g.First(), max(step.From.Needs(step.To), g.Horizon)+1, step.To.End+job.FoldSlot-1, func(slot crdt.Slot, cell []byte) (bool, error) {
+	err := snap.Cells(g.First(), max(step.From.Needs(step.To), g.Horizon)+1, step.To.End+plan.FoldSlot-1, func(slot crdt.Slot, cell []byte) (bool, error) {
 		if v.Open == nil && slot.Time > last && last > step.From.End && (step.Bytes >= stepBytes || step.Limit != nil) {
 			step.To.End = last
 			return false, nil

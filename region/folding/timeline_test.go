@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -48,7 +49,7 @@ func newPair(t *testing.T) *pair {
 	p.lineage = registry.PlainLineage(p.job.Name, old.id)
 	p.lineage.At = next.id
 	p.lineage.Generations = append(p.lineage.Generations, registry.Generation{ID: next.id, Number: 2, Name: "chains-v2", Rate: registry.Unlimited, Start: crdt.MinTime})
-	p.lineage.Sinks = []registry.Sink{{Outlet: job.KafkaKind, Began: old.id, Writers: []uint32{1, 2}}}
+	p.lineage.Sinks = []registry.Sink{{Outlet: sinks.KafkaKind, Began: old.id, Writers: []uint32{1, 2}}}
 	p.tell()
 	p.must(&shard.AddGeneration{ID: next.id, Name: "chains-v2", File: p.job.File, Meaning: p.job.Meaning(), Pinned: job.BuiltinsOf(p.job)})
 	for region, o := range old.operators {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -55,7 +56,9 @@ func (b *sinkBench) must(c shard.Command) {
 	}
 }
 
-func (b *sinkBench) outlet() *shard.OutletView { return b.State().Generation(b.id).For(job.KafkaKind) }
+func (b *sinkBench) outlet() *shard.OutletView {
+	return b.State().Generation(b.id).For(sinks.KafkaKind)
+}
 
 func (b *sinkBench) done() *outbox.Done {
 	o := b.outlet().Outbox

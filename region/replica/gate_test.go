@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/region/internal/backlog"
 	"github.com/watershed-db/watershed/region/internal/backpressure"
 	"github.com/watershed-db/watershed/region/limit"
@@ -16,7 +16,7 @@ import (
 func TestAFullQueueHoldsBackItsJobsAdvances(t *testing.T) {
 	b := newSinkBench(t)
 	b.o.Gate = backpressure.New(func() bool { return true })
-	hold := b.o.Gate.For(backpressure.Input{Generation: b.id}, job.KafkaKind)
+	hold := b.o.Gate.For(backpressure.Input{Generation: b.id}, sinks.KafkaKind)
 	hold.Begin(backlog.Position{At: time.Now()})
 
 	many := b.record()

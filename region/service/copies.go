@@ -16,7 +16,7 @@ import (
 
 // copying is a pipe that copies an input's topic.
 type copying struct {
-	job.Input
+	plan.Input
 	scope plan.Scope
 }
 

@@ -4,13 +4,12 @@ import (
 	"context"
 	"errors"
 
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // Folds reports whether a node can call a job's fold.
 type Folds interface {
-	CheckFold(ctx context.Context, f *job.Fold) error
+	CheckFold(ctx context.Context, f *plan.Fold) error
 }
 
 // checkFold returns why this node can't call a job's fold. Any node may come to lead a shard, and any region to own it.

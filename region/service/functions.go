@@ -10,7 +10,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/config"
@@ -84,7 +83,7 @@ func (s jobService) callsAlready(j *plan.Plan) bool {
 // missingFunctionsElsewhere asks a node of each other region whether it can call a job's functions: a region
 // that can't would hold the windows of all.
 func (s jobService) missingFunctionsElsewhere(ctx context.Context, name string, j *plan.Plan) (f findings) {
-	if s.callsAlready(j) || !j.Needs().Processor && !slices.ContainsFunc(j.Sources(), func(in job.Input) bool { return in.Process != nil }) {
+	if s.callsAlready(j) || !j.Needs().Processor && !slices.ContainsFunc(j.Sources(), func(in plan.Input) bool { return in.Process != nil }) {
 		return f
 	}
 	others := lists.Filter(s.o.Others(), func(r config.Region) bool { return !r.Witness && j.Scope.RunsIn(crdt.RegionID(r.Name)) })

@@ -8,7 +8,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/strict"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/sharing"
 )
@@ -65,7 +64,7 @@ func (s jobService) checkSinks(file string, j *plan.Plan) (problems, warnings []
 	if twice := s.writesTwice(j); twice != "" && (live == nil || s.writesTwice(live) == "") {
 		problems = append(problems, file+": "+twice)
 	}
-	replaces := func(o job.Overlap) bool { return o.Replaces }
+	replaces := func(o plan.Overlap) bool { return o.Replaces }
 	for _, other := range others {
 		known := live != nil && slices.ContainsFunc(live.Overlaps(other, s.place), replaces)
 		for _, o := range j.Overlaps(other, s.place) {
@@ -121,7 +120,7 @@ func (s *Server) conflictWarnings(id crdt.GenerationID) (warnings []string) {
 	return append(warnings, orderWarnings(live, others)...)
 }
 
-func (s *Server) place(sink job.Sink) string {
+func (s *Server) place(sink sinks.Sink) string {
 	if s.o.Places == nil {
 		return ""
 	}

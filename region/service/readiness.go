@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -111,10 +112,10 @@ func (s *Server) sinkChecks(ref jobRef, g *shard.Generation) []standby.Check {
 	if s.o.TrySink == nil || ref.isPipe() {
 		return nil
 	}
-	return lists.Map(g.Plan.Emit.Sinks, func(sink job.Sink) standby.Check {
+	return lists.Map(g.Plan.Emit.Sinks, func(sink sinks.Sink) standby.Check {
 		name := sink.Kind() + ":" + sink.Target()
 		spec := s.trialSpec(ref, g.Plan, sink)
-		outlet := job.OutletOf(sink)
+		outlet := sinks.OutletOf(sink)
 		// Only an outbox records that a shared target is left to the owner, and a Keyless generation has none.
 		ofOwner := g.OwnerWrites(outlet) || (g.Keyless && ownerWritesInAny(s.states(), g.ID, outlet))
 		return standby.Check{
@@ -155,7 +156,7 @@ func (s *Server) addedChecks(name string, st *shard.State, g *shard.Generation) 
 		return nil
 	}
 	for _, sink := range g.Plan.Emit.Sinks {
-		if g.OwnerWrites(job.OutletOf(sink)) || emission.GetsFrozenRows(st, sink) {
+		if g.OwnerWrites(sinks.OutletOf(sink)) || emission.GetsFrozenRows(st, sink) {
 			continue
 		}
 		subject := sink.Kind() + ":" + sink.Target()
@@ -173,15 +174,15 @@ func ownerWritesInAny(states []*shard.State, id crdt.GenerationID, outlet string
 }
 
 // trialSpec describes one of a job's sinks for an emit.Trier.
-func (s *Server) trialSpec(ref jobRef, j *plan.Plan, sink job.Sink) emit.Spec {
+func (s *Server) trialSpec(ref jobRef, j *plan.Plan, sink sinks.Sink) emit.Spec {
 	shards := job.ShardsOf(ref.entry.Pinned, s.o.Shards).Count
 	spec := emit.Spec{
 		Deployment: s.o.Deployment, Region: s.o.Region, Stage: j.Last().Public(), Generation: ref.generation.ID, Tag: ref.entry.Tag.Suffix(),
-		Shard: uint32(shards - 1), Shards: shards, Sinks: []job.Sink{sink},
+		Shard: uint32(shards - 1), Shards: shards, Sinks: []sinks.Sink{sink},
 	}
 	// Another region in the target is no obstacle if the owner would take it over.
-	spec.SharedTarget = s.o.Router.State(0).Format >= format.SinkWriters && j.FallsBackToOwner(job.OutletOf(sink))
-	if shared, ok := sharing.In(s.o.Router.State(0), ref.lineage).Sink(spec.Generation, job.OutletOf(sink)); ok {
+	spec.SharedTarget = s.o.Router.State(0).Format >= format.SinkWriters && j.FallsBackToOwner(sinks.OutletOf(sink))
+	if shared, ok := sharing.In(s.o.Router.State(0), ref.lineage).Sink(spec.Generation, sinks.OutletOf(sink)); ok {
 		spec.Began = shared.Began
 	}
 	return spec

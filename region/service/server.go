@@ -25,9 +25,10 @@ import (
 	"github.com/watershed-db/watershed/internal/compression"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/secure"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/topicscan"
 	mirrorv1 "github.com/watershed-db/watershed/proto/watershed/mirror/v1"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
@@ -98,11 +99,11 @@ type Options struct {
 	// Emission returns the sender of a shard's rows, nil if the node has no replica of it.
 	Emission func(keyspace.ShardID) *emission.Emission
 	// Functions returns why this node can't call a job's function, or nil. Without it no job has one.
-	Functions func(context.Context, *job.Process) error
+	Functions func(context.Context, *plan.Process) error
 	// Folds is the same for folds.
 	Folds Folds
 	// Targets returns why this node can't write to a sink, or nil. It may be nil.
-	Targets func(job.Sink) error
+	Targets func(sinks.Sink) error
 	// Rules returns the rules of residency that are in force on this node.
 	Rules func() residency.Rules
 	// Fits asks whether a shared sink can take a job's rows, as emit.Fitter does. It may be nil.
@@ -117,7 +118,7 @@ type Options struct {
 	// Check tries the services that the configuration in force names. It may be nil.
 	Check func(context.Context) *reportv1.Checks
 	// Places returns where a sink's target is, as emit.Locator does. It may be nil.
-	Places    func(job.Sink) string
+	Places    func(sinks.Sink) string
 	Carrier   *carrier.Carrier
 	Admission Admission
 	Peers     Peers

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -35,4 +36,4 @@ func sinkChangesSince(before registry.Entry, after *plan.Plan) *watershedv1.Sink
 	return sinkChanges(old, after)
 }
 
-func sinkLabel(s job.Sink) string { return s.Kind() + " " + s.Target() }
+func sinkLabel(s sinks.Sink) string { return s.Kind() + " " + s.Target() }

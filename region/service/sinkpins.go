@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -14,7 +15,7 @@ import (
 
 // withNewSinks returns a running job's pins, and the newest of the kinds of sinks that it has not had yet.
 func withNewSinks(live, newest []job.Pinned) []job.Pinned {
-	return registry.Updated(live, lists.Filter(newest, func(p job.Pinned) bool { return strings.HasPrefix(p.Name, job.SinkPin) }))
+	return registry.Updated(live, lists.Filter(newest, func(p job.Pinned) bool { return strings.HasPrefix(p.Name, sinks.PinPrefix) }))
 }
 
 // withSharedSinks returns the pins of a replay. A sink that it shares with the serving generation keeps its version, since readers
@@ -26,12 +27,12 @@ func withSharedSinks(newest []job.Pinned, serving registry.Entry, replay *plan.P
 	}
 	pins := slices.Clone(newest)
 	for _, sink := range replay.Emit.Sinks {
-		if !before.Revises() && slices.ContainsFunc(before.Emit.Sinks, func(s job.Sink) bool { return s.Target() == sink.Target() }) {
+		if !before.Revises() && slices.ContainsFunc(before.Emit.Sinks, func(s sinks.Sink) bool { return s.Target() == sink.Target() }) {
 			// Its revisions count a row's versions, so deletes must stay.
 			pins = slices.DeleteFunc(pins, func(p job.Pinned) bool { return p.Name == plan.DeletesPin })
 		}
-		ofKind := func(p job.Pinned) bool { return p.Name == job.SinkPin+sink.Kind() }
-		if kept, ok := lists.Find(serving.Pinned, ofKind); ok && slices.Contains(before.Emit.Outlets(), job.OutletOf(sink)) {
+		ofKind := func(p job.Pinned) bool { return p.Name == sinks.PinPrefix+sink.Kind() }
+		if kept, ok := lists.Find(serving.Pinned, ofKind); ok && slices.Contains(before.Emit.Outlets(), sinks.OutletOf(sink)) {
 			pins = append(slices.DeleteFunc(pins, ofKind), kept)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -32,7 +33,7 @@ func TestASinkKeepsItsVersionAndANewOneGetsTheNewest(t *testing.T) {
 		"added":                      {withNewSinks(job.BuiltinsOf(without), newest), true},
 		"added before the upgrade":   {withNewSinks(job.BuiltinsOf(without), old), false},
 	} {
-		if got := parse(same, c.pins).Emit.Sinks[0].(job.ValkeySink).Addressed; got != c.want {
+		if got := parse(same, c.pins).Emit.Sinks[0].(sinks.ValkeySink).Addressed; got != c.want {
 			t.Errorf("%s: the sink has the new names: %t", name, got)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -42,9 +41,9 @@ func writersOf(all []*plan.Plan) map[string][]*plan.Plan {
 }
 
 // needsOrder reports whether the rows of another job can be late for an input. A record's timestamp is when its row was sent.
-func needsOrder(j *plan.Plan, in *job.Input) bool {
+func needsOrder(j *plan.Plan, in *plan.Input) bool {
 	stage, _ := j.ReaderOf(in.Index)
-	return stage.Needs().Order && !in.Table && in.Fields[in.Time.Field].Own != job.OwnTimestamp
+	return stage.Needs().Order && !in.Table && in.Fields[in.Time.Field].Own != plan.OwnTimestamp
 }
 
 // upstreamOf returns the jobs and pipes whose rows reach a topic. A pipe keeps partitions and their order, so it counts with what it reads.

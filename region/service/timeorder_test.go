@@ -22,7 +22,7 @@ func TestJobsAreWarnedOfRowsOutOfTimeOrder(t *testing.T) {
 	const minutes = "{tumbling: 1m}"
 	writer := func(name, sink string) *plan.Plan { return parse(name, "in", "at", minutes, sink) }
 	reader := parse("reader", "mid", "window_end", minutes, "out")
-	pipe := &job.Job{Name: "pipe", Inputs: []job.Input{{Topic: "before"}}, Pipe: &job.Pipe{To: "mid"}}
+	pipe := &job.Job{Name: "pipe", Inputs: []plan.Input{{Topic: "before"}}, Pipe: &plan.Pipe{To: "mid"}}
 	for name, c := range map[string]struct {
 		jobs []*plan.Plan
 		want string

@@ -9,7 +9,6 @@ import (
 
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/workflow"
 )
@@ -32,12 +31,12 @@ func (s *Server) tryTargets(ctx context.Context, name string, j *plan.Plan) (pro
 	}
 	ctx, cancel := context.WithTimeout(ctx, tryTargetsWithin)
 	defer cancel()
-	answers := workflow.Each(j.Emit.Sinks, workflow.All, func(sink job.Sink) (altered []string, err error) {
-		if !sinks.Named(sink.Kind()).TriedFirst || (slices.Contains(running, job.OutletOf(sink)) && !changed) {
+	answers := workflow.Each(j.Emit.Sinks, workflow.All, func(sink sinks.Sink) (altered []string, err error) {
+		if !sinks.Named(sink.Kind()).TriedFirst || (slices.Contains(running, sinks.OutletOf(sink)) && !changed) {
 			return nil, nil
 		}
 		alters := func(warning string) { altered = append(altered, warning) }
-		err = s.o.TrySink(ctx, emit.Spec{Stage: j.Last().Public(), Shards: s.o.Shards, Sinks: []job.Sink{sink}, Alters: alters})
+		err = s.o.TrySink(ctx, emit.Spec{Stage: j.Last().Public(), Shards: s.o.Shards, Sinks: []sinks.Sink{sink}, Alters: alters})
 		return altered, err
 	})
 	for i, answer := range answers {
@@ -45,7 +44,7 @@ func (s *Server) tryTargets(ctx context.Context, name string, j *plan.Plan) (pro
 			warnings = append(warnings, fmt.Sprintf("%s: %s", j.SourceMap().Sink(i), warning))
 		}
 		switch {
-		case slices.Contains(running, job.OutletOf(j.Emit.Sinks[i])): // a switch checks whether it fits
+		case slices.Contains(running, sinks.OutletOf(j.Emit.Sinks[i])): // a switch checks whether it fits
 		case errors.Is(answer.Err, emit.ErrLossy):
 			problems = append(problems, fmt.Sprintf("%s: %s: %v", name, j.SourceMap().Sink(i), answer.Err))
 		case errors.Is(answer.Err, emit.ErrShape):

@@ -9,6 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -265,11 +266,11 @@ func TestMarksAreBounded(t *testing.T) {
 		full.Deltas[i].Slot.Time = 20
 	}
 	m.Apply(8, Encode(full))
-	if o := m.State().Generation(id).For(job.KafkaKind).Outbox; o.Pending != outbox.MaxDirty || o.Full != 20 || o.Sent() != 19 {
+	if o := m.State().Generation(id).For(sinks.KafkaKind).Outbox; o.Pending != outbox.MaxDirty || o.Full != 20 || o.Sent() != 19 {
 		t.Fatalf("with %d marks: %+v", outbox.MaxDirty, o)
 	}
 	m.Apply(9, Encode(step(t, j, 2, "one more", "and one")))
-	o := m.State().Generation(id).For(job.KafkaKind).Outbox
+	o := m.State().Generation(id).For(sinks.KafkaKind).Outbox
 	if o.Full != 9 || o.Open != nil || o.Pending > 1 || o.Sent() != 9 {
 		t.Fatalf("with more: %+v", o)
 	}
@@ -278,7 +279,7 @@ func TestMarksAreBounded(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	if marks, err := s.DirtyRows(s.Generation(id).For(job.KafkaKind), 10); err != nil || len(marks) != o.Pending {
+	if marks, err := s.DirtyRows(s.Generation(id).For(sinks.KafkaKind), 10); err != nil || len(marks) != o.Pending {
 		t.Fatalf("stored marks %v, %v", marks, err)
 	}
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/limit"
 )
@@ -38,7 +38,7 @@ func TestDirtyRowsCountAsMemoryAndAreNeverRefused(t *testing.T) {
 	a, b := strings.Repeat("a", 10_000), strings.Repeat("b", 10_000)
 	apply(step(t, j, 0), &outbox.Batch{Generation: id, N: 1, To: 20}, &outbox.Done{Generation: id, N: 1, Index: 5})
 	apply(step(t, j, 1, a, b), step(t, j, 2, a))
-	if pending := m.State().Generation(id).For(job.KafkaKind).Outbox.Pending; pending != 2 {
+	if pending := m.State().Generation(id).For(sinks.KafkaKind).Outbox.Pending; pending != 2 {
 		t.Fatalf("%d rows are dirty", pending)
 	}
 	want("after late records", 2)

@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/crashfs"
 	"github.com/watershed-db/watershed/internal/long"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -303,7 +304,7 @@ func (f *fuzzer) clock() {
 }
 
 func (f *fuzzer) outbox() {
-	g := f.m.State().Generation(f.id).For(job.KafkaKind)
+	g := f.m.State().Generation(f.id).For(sinks.KafkaKind)
 	if o := g.Outbox; o.Open == nil {
 		f.apply(&outbox.Batch{Generation: f.id, N: o.Last + 1, Partial: f.int("partial", 0, 2) == 0, To: f.int("to", 0, 120)})
 		return

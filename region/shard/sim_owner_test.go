@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/crashfs"
 	"github.com/watershed-db/watershed/internal/long"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -90,7 +91,7 @@ func newOwnerWorld(t *testing.T, seed uint64, takeovers bool) *ownerWorld {
 	if takeovers { // rows that a region has sent on are taken back by its successor's leader, which has no part here
 		having = ""
 	}
-	sinks, outlet := withSink, job.KafkaKind
+	sinks, outlet := withSink, sinks.KafkaKind
 	if seed%4 >= 2 {
 		sinks = "emit: {from: owner, sinks: [{kafka: {topic: out}}, {postgres: {dsn: 'env:D', table: t}}, {postgres: {dsn: 'env:D', table: u}}]}"
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
@@ -288,7 +289,7 @@ func rowOf(r *job.Row) (simRow, simValue) {
 
 // emit takes the outbox one step further: plan, view, send and done. It reports whether there was something to do.
 func (sh *simShard) emit() bool {
-	w, g := sh.w, sh.generation().For(job.KafkaKind)
+	w, g := sh.w, sh.generation().For(sinks.KafkaKind)
 	if g == nil {
 		return false
 	}
@@ -320,7 +321,7 @@ func (sh *simShard) emit() bool {
 func (sh *simShard) gather() *simBatch {
 	w, s := sh.w, sh.snapshot()
 	defer s.Close()
-	g := s.Generation(w.gen).For(job.KafkaKind)
+	g := s.Generation(w.gen).For(sinks.KafkaKind)
 	o := g.Outbox
 	from := o.Full
 	if o.Open.Partial {

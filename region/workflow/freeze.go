@@ -15,7 +15,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/coordinator"
@@ -238,7 +238,7 @@ func (w *Runner) leastOffsetIn(ctx context.Context, log crdt.Source) (least int6
 func (w *Runner) pausedReader(log crdt.Source) (*shard.Generation, bool) {
 	return lists.Find(w.Router.State(0).Generations(), func(g *shard.Generation) bool {
 		part := w.registry().Generation(g.ID)
-		return part.Rate == 0 && !part.StoppedForGood() && slices.ContainsFunc(g.Plan.Sources(), func(in job.Input) bool { return in.Topic == log.Topic })
+		return part.Rate == 0 && !part.StoppedForGood() && slices.ContainsFunc(g.Plan.Sources(), func(in plan.Input) bool { return in.Topic == log.Topic })
 	})
 }
 

@@ -6,19 +6,18 @@ import (
 
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 )
 
 // descriptor checks what the core believes of a sink against the sink's job and its driver. That a kind is Transactional is shown
 // by rowsAndCursor.
 func descriptor(c *contract) {
 	sink, stage := c.spec.Sinks[0], c.spec.Stage
-	traits, outlet := sinks.TraitsOf(sink), job.OutletOf(sink)
+	traits, outlet := sinks.TraitsOf(sink), sinks.OutletOf(sink)
 	if sink.Target() == "" || !slices.Equal(stage.Plan.Emit.Outlets(), []string{outlet}) {
 		c.Errorf("the sink has the target %q, and the job the outlets %q", sink.Target(), stage.Plan.Emit.Outlets())
 	}
-	if job.Exposes(outlet) == c.kind.Transactional {
-		c.Errorf("outlet %q exposes rows: %t, and its kind is transactional: %t", outlet, job.Exposes(outlet), c.kind.Transactional)
+	if sinks.Exposes(outlet) == c.kind.Transactional {
+		c.Errorf("outlet %q exposes rows: %t, and its kind is transactional: %t", outlet, sinks.Exposes(outlet), c.kind.Transactional)
 	}
 	for _, p := range traits.Options {
 		if !slices.Contains(c.kind.Options, p) {

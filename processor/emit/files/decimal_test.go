@@ -8,6 +8,7 @@ import (
 	"github.com/parquet-go/parquet-go"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -47,7 +48,7 @@ print(open(glob.glob("jsonl/*/*/*.jsonl")[0]).readline().split('"key":')[1].spli
 func TestTheBoundsOfDecimalsHeedTheirSigns(t *testing.T) {
 	l := at(t, t.TempDir())
 	spec := emittest.Spec(t, `key: [k], aggregates: {n: "sum(decimal(x, 2))"}`, "{files: {target: lake}}")
-	content := newLayout(spec, spec.Sinks[0].(job.FilesSink)).content()
+	content := newLayout(spec, spec.Sinks[0].(sinks.FilesSink)).content()
 	for _, n := range []string{"1.00", "-3.00", "-1.00", "2.00"} {
 		row := emittest.Typed(0, 1, crdt.Text(n), decimal(n))
 		_, err := content.add(&row)
@@ -82,7 +83,7 @@ func TestParquetRejectsADecimalThatItsColumnCannotHold(t *testing.T) {
 	} {
 		spec := emittest.Spec(t, c.members, "{files: {target: lake}}")
 		row := emittest.Typed(0, 1, decimal(c.key), decimal(c.value))
-		if _, err := newLayout(spec, spec.Sinks[0].(job.FilesSink)).content().add(&row); (err == nil) != c.fits {
+		if _, err := newLayout(spec, spec.Sinks[0].(sinks.FilesSink)).content().add(&row); (err == nil) != c.fits {
 			t.Errorf("%s with %s and %s: %v", c.members, c.key, c.value, err)
 		}
 	}

@@ -75,7 +75,7 @@ func (l *lake) all() map[string][]byte {
 		}))
 		return all
 	}
-	s, err := l.opener().(*Opener).store(l.Context(), job.FilesSink{Store: "lake"})
+	s, err := l.opener().(*Opener).store(l.Context(), sinks.FilesSink{Store: "lake"})
 	l.must(err)
 	l.must(s.List(l.Context(), "", func(i objects.Info) bool {
 		all[i.Key], _, err = s.Get(l.Context(), i.Key, maxHead)

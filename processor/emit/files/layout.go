@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // schema is what all files below a path have in common, so that they can be read as one table.
@@ -53,11 +54,11 @@ func (s schema) String() string {
 type layout struct {
 	schema
 	spec  emit.Spec
-	gives []job.RowColumn // the job's own view of Columns
+	gives []plan.RowColumn // the job's own view of Columns
 	flat  []sinks.FlatColumn
 }
 
-func newLayout(spec emit.Spec, sink job.FilesSink) *layout {
+func newLayout(spec emit.Spec, sink sinks.FilesSink) *layout {
 	if sink.Flat != nil {
 		columns := lists.Map(sink.Flat.Columns, func(c sinks.FlatColumn) column { return column{c.Name, flatType(c)} })
 		return &layout{spec: spec, flat: sink.Flat.Columns, schema: schema{Version: headVersion, Format: "parquet", Flat: true, Columns: columns}}
@@ -77,21 +78,21 @@ func newLayout(spec emit.Spec, sink job.FilesSink) *layout {
 
 // typeOf returns the type of a column that the sink does not declare. Keys are looked up, so a key of unknown type is text.
 // A value of unknown type is JSON, which distinguishes numbers from strings.
-func typeOf(c job.RowColumn, key bool) string {
+func typeOf(c plan.RowColumn, key bool) string {
 	switch t := c.Type; {
-	case t == job.RowBool:
+	case t == plan.RowBool:
 		return "bool"
-	case t == job.RowInt:
+	case t == plan.RowInt:
 		return "int"
-	case t == job.RowFloat || t == job.RowNumber:
+	case t == plan.RowFloat || t == plan.RowNumber:
 		return "float"
-	case t == job.RowDecimal && c.Scale <= decimalDigits:
+	case t == plan.RowDecimal && c.Scale <= decimalDigits:
 		return fmt.Sprintf("decimal(%d,%d)", decimalDigits, c.Scale)
-	case t == job.RowTime:
+	case t == plan.RowTime:
 		return "time"
-	case t == job.RowList:
+	case t == plan.RowList:
 		return "json"
-	case t == job.RowText || t == job.RowDecimal || key:
+	case t == plan.RowText || t == plan.RowDecimal || key:
 		return "text"
 	}
 	return "json"

@@ -17,7 +17,6 @@ import (
 	"github.com/watershed-db/watershed/internal/objects"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 )
 
 // store is what an outlet needs from a target. The methods are those of objects.S3, with its errors. Replace and Upload wait for
@@ -75,8 +74,8 @@ func New(targets sinks.Directory, letters emit.DeadLetters, rejects *emit.Reject
 }
 
 // Check implements emit.Checker.
-func (o *Opener) Check(sink job.Sink) error {
-	target, err := o.targets.Now().Lookup(sink.Kind(), sink.(job.FilesSink).Store)
+func (o *Opener) Check(sink sinks.Sink) error {
+	target, err := o.targets.Now().Lookup(sink.Kind(), sink.(sinks.FilesSink).Store)
 	if url := target["url"]; filepath.IsAbs(url) {
 		err = folder(url).check()
 	}
@@ -84,8 +83,8 @@ func (o *Opener) Check(sink job.Sink) error {
 }
 
 // Place implements emit.Locator.
-func (o *Opener) Place(sink job.Sink) string {
-	url := o.targets.Now()[sink.(job.FilesSink).Store]["url"]
+func (o *Opener) Place(sink sinks.Sink) string {
+	url := o.targets.Now()[sink.(sinks.FilesSink).Store]["url"]
 	if filepath.IsAbs(url) {
 		return filepath.Clean(url)
 	}
@@ -98,9 +97,9 @@ func (o *Opener) Place(sink job.Sink) string {
 
 // Fit implements emit.Fitter. It compares the files of the generations, and so holds for every region.
 func (o *Opener) Fit(_ context.Context, spec emit.Spec) error {
-	sink := spec.Sinks[0].(job.FilesSink)
+	sink := spec.Sinks[0].(sinks.FilesSink)
 	for _, other := range spec.Others() {
-		theirs := newLayout(emit.Spec{Stage: other}, other.Plan.Emit.SinksOf(job.OutletOf(sink))[0].(job.FilesSink))
+		theirs := newLayout(emit.Spec{Stage: other}, other.Plan.Emit.SinksOf(sinks.OutletOf(sink))[0].(sinks.FilesSink))
 		if err := newLayout(spec, sink).fits(theirs.schema, "the path has"); err != nil {
 			return err
 		}
@@ -110,7 +109,7 @@ func (o *Opener) Fit(_ context.Context, spec emit.Spec) error {
 
 // Open implements emit.Opener.
 func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
-	sink := spec.Sinks[0].(job.FilesSink)
+	sink := spec.Sinks[0].(sinks.FilesSink)
 	s, err := o.store(ctx, sink)
 	if err != nil {
 		return nil, err
@@ -128,7 +127,7 @@ func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 
 // forget drops a bucket's client. The client keeps signing with a key derived from the old secret for as long as the access
 // key stays the same.
-func (o *Opener) forget(sink job.FilesSink) {
+func (o *Opener) forget(sink sinks.FilesSink) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	url := o.targets.Now()[sink.Store]["url"]
@@ -138,7 +137,7 @@ func (o *Opener) forget(sink job.FilesSink) {
 	}
 }
 
-func (o *Opener) store(ctx context.Context, sink job.FilesSink) (store, error) {
+func (o *Opener) store(ctx context.Context, sink sinks.FilesSink) (store, error) {
 	if err := o.Check(sink); err != nil {
 		return nil, err
 	}

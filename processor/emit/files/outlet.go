@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/objects"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -65,7 +66,7 @@ type manifestFile struct {
 type outlet struct {
 	store       store
 	spec        emit.Spec
-	sink        job.FilesSink
+	sink        sinks.FilesSink
 	rejects     *emit.Rejects
 	deadLetters emit.DeadLetters
 	layout      *layout
@@ -92,7 +93,7 @@ type batch struct {
 }
 
 func newOutlet(s store, spec emit.Spec, rejects *emit.Rejects) *outlet {
-	sink := spec.Sinks[0].(job.FilesSink)
+	sink := spec.Sinks[0].(sinks.FilesSink)
 	return &outlet{store: s, spec: spec, sink: sink, rejects: rejects, layout: newLayout(spec, sink), token: strings.ToLower(rand.Text()[:16]),
 		memory: budget.In(spec.Memory)}
 }

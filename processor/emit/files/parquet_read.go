@@ -16,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // spelledKey names an entry of a file's metadata. A column of texts writes 7 and "7" alike, so the entry has a digit for each member
@@ -31,7 +32,7 @@ const (
 
 // noteSpelled notes a member of a key that a column of texts has taken.
 func (t *parquetFile) noteSpelled(column int, v *crdt.Value) {
-	if t.layout.gives[column].Type != job.RowAny {
+	if t.layout.gives[column].Type != plan.RowAny {
 		return
 	}
 	if v.Kind() != crdt.KindText && v.Kind() != crdt.KindRaw {

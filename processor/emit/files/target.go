@@ -14,6 +14,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/objects"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
@@ -36,7 +37,7 @@ type target struct {
 
 // Read implements emit.Readable.
 func (o *Opener) Read(ctx context.Context, spec emit.Spec) (emit.Target, error) {
-	sink := spec.Sinks[0].(job.FilesSink)
+	sink := spec.Sinks[0].(sinks.FilesSink)
 	s, err := o.store(ctx, sink)
 	if err != nil {
 		return nil, err

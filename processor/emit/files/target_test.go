@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
 	"github.com/watershed-db/watershed/processor/job"
@@ -16,7 +17,7 @@ import (
 func (l *lake) backup() (restore func()) {
 	before := l.all()
 	return func() {
-		s, err := l.opener().(*Opener).store(l.Context(), job.FilesSink{Store: "lake"})
+		s, err := l.opener().(*Opener).store(l.Context(), sinks.FilesSink{Store: "lake"})
 		l.must(err)
 		for name, body := range before {
 			l.must(s.Upload(l.Context(), name, func() ([]byte, error) { return body, nil }))

@@ -8,13 +8,13 @@ import (
 	"path/filepath"
 
 	"github.com/watershed-db/watershed/internal/objects"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 )
 
 // Try implements emit.Trier.
 func (o *Opener) Try(ctx context.Context, spec emit.Spec) error {
-	sink := spec.Sinks[0].(job.FilesSink)
+	sink := spec.Sinks[0].(sinks.FilesSink)
 	s, err := o.store(ctx, sink)
 	if err != nil {
 		return err
@@ -67,7 +67,7 @@ func (f folder) try(key string) error {
 
 // Ping implements emit.Pinger. A bucket that denies access passes: the rights may be for the jobs' paths alone.
 func (o *Opener) Ping(ctx context.Context, target string) error {
-	s, err := o.store(ctx, job.FilesSink{Store: target})
+	s, err := o.store(ctx, sinks.FilesSink{Store: target})
 	if err != nil {
 		return err
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 )
 
 // Opener opens the outlets of a node. It is safe for concurrent use.
@@ -62,7 +61,7 @@ func (o *Opener) connect(spec emit.Spec) (*table, *pool, error) {
 }
 
 // Check implements emit.Checker.
-func (o *Opener) Check(sink job.Sink) error {
+func (o *Opener) Check(sink sinks.Sink) error {
 	d, err := o.resolve(sink.(sinks.MySQLSink).Server)
 	if err == nil {
 		_, err = d.tlsConfig()
@@ -71,7 +70,7 @@ func (o *Opener) Check(sink job.Sink) error {
 }
 
 // Place implements emit.Locator.
-func (o *Opener) Place(sink job.Sink) string {
+func (o *Opener) Place(sink sinks.Sink) string {
 	s := sink.(sinks.MySQLSink)
 	d, err := o.resolve(s.Server)
 	if err != nil {

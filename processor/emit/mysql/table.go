@@ -12,7 +12,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
 	"github.com/watershed-db/watershed/processor/encode"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // table is a sink's table, as one generation sees it.
@@ -47,8 +47,8 @@ func newTable(spec emit.Spec, database string) *table {
 	flat := t.sink.Flat
 	members := slices.Concat(spec.Stage.KeyColumns(), spec.Stage.ValueColumns())
 	for _, d := range slices.Concat(flat.Key, lists.Filter(flat.Columns, func(d sinks.FlatColumn) bool { return !flat.InKey(d) })) {
-		member, _ := lists.Find(members, func(m job.RowColumn) bool { return m.Name == d.From })
-		if d.Type == "any" && member.Type == job.RowNumber {
+		member, _ := lists.Find(members, func(m plan.RowColumn) bool { return m.Name == d.From })
+		if d.Type == "any" && member.Type == plan.RowNumber {
 			d.Type = "decimal"
 		}
 		c := &column{declared: d, member: encode.MemberOf(spec.Stage, d.From), inKey: flat.InKey(d)}
@@ -84,7 +84,7 @@ func named(columns []*column, name string) *column {
 // ofSiblings returns the columns that the job's other generations write.
 func (t *table) ofSiblings() (columns []sinks.FlatColumn) {
 	for _, other := range t.spec.Others() {
-		for _, sink := range other.Plan.Emit.SinksOf(job.OutletOf(t.sink)) {
+		for _, sink := range other.Plan.Emit.SinksOf(sinks.OutletOf(t.sink)) {
 			columns = append(columns, sinks.TraitsOf(sink).Flat.Columns...)
 		}
 	}

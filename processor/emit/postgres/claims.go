@@ -15,8 +15,10 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // claims is a table that says which of the job's keys has each row of the sink's table. A column's type can make two keys equal, such as
@@ -56,7 +58,7 @@ func newClaims(t *table) *claims {
 	c := &claims{create: strings.Join(defined, ", ") + `, holder text NOT NULL, generation text NOT NULL, claimed_at timestamptz,
 		id bigint GENERATED ALWAYS AS IDENTITY, PRIMARY KEY (claimed_at, id), UNIQUE NULLS NOT DISTINCT (` + unique + ")"}
 	// A table whose key gets other types gets other claims.
-	c.name = fmt.Sprintf("%s%.8x", job.ClaimsPrefix, sha256.Sum256(fmt.Append(nil, t.name, defined, unique)))
+	c.name = fmt.Sprintf("%s%.8x", sinks.ClaimsPrefix, sha256.Sum256(fmt.Append(nil, t.name, defined, unique)))
 	// Another key's claim sets holder to null, which the server refuses.
 	c.claim = fmt.Sprintf(`INSERT INTO %s AS c (%s, holder, generation, claimed_at)
 		SELECT %[2]s, holder, generation, CASE WHEN window_end IS NULL THEN 'infinity' ELSE now() END FROM (%s) AS s ON CONFLICT (%s) DO UPDATE
@@ -75,9 +77,9 @@ func (c column) ambiguous(v crdt.Value) bool {
 	case c.Collate != "":
 		return true
 	case c.Enum || slices.Contains(texts, c.Type): // 7 and "7", true and "true"
-		return c.gives == job.RowAny && (v.Kind() != crdt.KindText || spellsScalar(v.Text()))
+		return c.gives == plan.RowAny && (v.Kind() != crdt.KindText || spellsScalar(v.Text()))
 	}
-	return c.gives == job.RowAny || c.gives == job.RowText || c.narrows != nil
+	return c.gives == plan.RowAny || c.gives == plan.RowText || c.narrows != nil
 }
 
 func spellsScalar(s string) bool {

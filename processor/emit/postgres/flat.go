@@ -9,7 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // A flat table has only the user's columns, and the user's primary key. The names and ranks of its rows are in a second table, of versions,
@@ -32,7 +32,7 @@ func (t *table) flatten(f *sinks.Flat) {
 			c.storedType = storedType{Declared: own, Sized: own, Type: own}
 		case declared.Type == "decimal" && declared.Digits > 0:
 			c.create = fmt.Sprintf("numeric(%d,%d)", declared.Digits, declared.Places)
-		case declared.Type == "date" && c.gives == job.RowTime:
+		case declared.Type == "date" && c.gives == plan.RowTime:
 			c.columnTypes = columnTypes{"date", append([]string{"date"}, c.takes...)}
 		default:
 			c.create = cmp.Or(flatTypes[declared.Type], c.create)

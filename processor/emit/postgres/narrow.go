@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/rounding"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // narrowing returns why a column would change a value, or nil. The server makes such changes without an error. A text that is no value
@@ -59,9 +60,9 @@ func narrowingOf(c column) narrowing {
 		return rounds(rounding.InDecimal(moneyPlaces))
 	case c.Type == "real":
 		return rounds(rounding.InFloat(32))
-	case c.Type == "double precision" && c.gives != job.RowFloat:
+	case c.Type == "double precision" && c.gives != plan.RowFloat:
 		return rounds(rounding.InFloat(64))
-	case c.Type == "date" && c.gives == job.RowTime:
+	case c.Type == "date" && c.gives == plan.RowTime:
 		return func(text string, _ bool) *pgconn.PgError {
 			t, far := special.ParseTime(text)
 			if _, isDate := t.Days(); !(far && isDate) && !strings.HasSuffix(text, "T00:00:00.000Z") {

@@ -21,7 +21,6 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 )
 
 const (
@@ -48,14 +47,14 @@ func New(targets sinks.Directory, rejects *emit.Rejects) *Opener {
 }
 
 // Check returns why this node can't write to a sink, as far as it knows without asking the database.
-func (o *Opener) Check(sink job.Sink) error {
-	_, _, err := o.configure(sink.(job.PostgresSink))
+func (o *Opener) Check(sink sinks.Sink) error {
+	_, _, err := o.configure(sink.(sinks.PostgresSink))
 	return err
 }
 
 // Place implements emit.Locator.
-func (o *Opener) Place(sink job.Sink) string {
-	_, c, err := o.configure(sink.(job.PostgresSink))
+func (o *Opener) Place(sink sinks.Sink) string {
+	_, c, err := o.configure(sink.(sinks.PostgresSink))
 	if err != nil {
 		return ""
 	}
@@ -64,7 +63,7 @@ func (o *Opener) Place(sink job.Sink) string {
 
 // Open implements emit.Opener.
 func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
-	sink := spec.Sinks[0].(job.PostgresSink)
+	sink := spec.Sinks[0].(sinks.PostgresSink)
 	p, err := o.acquire(sink)
 	if err != nil {
 		return nil, err
@@ -83,7 +82,7 @@ func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 
 // secret returns the name of the secret with a sink's DSN. A job may name an environment variable, since only the operator
 // sets those. It may not name a file: someone other than the operator might be able to write one, and so choose the host.
-func (o *Opener) secret(sink job.PostgresSink) (log.Secret, error) {
+func (o *Opener) secret(sink sinks.PostgresSink) (log.Secret, error) {
 	listed := func(t sinks.Target) bool { return t["dsn"] == sink.DSN }
 	switch {
 	case sink.DSN == "":
@@ -96,7 +95,7 @@ func (o *Opener) secret(sink job.PostgresSink) (log.Secret, error) {
 }
 
 // configure reads a sink's DSN again. Its errors never quote the DSN.
-func (o *Opener) configure(sink job.PostgresSink) (dsn string, c *pgxpool.Config, err error) {
+func (o *Opener) configure(sink sinks.PostgresSink) (dsn string, c *pgxpool.Config, err error) {
 	secret, err := o.secret(sink)
 	if err != nil {
 		return "", nil, err

@@ -12,6 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lease"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/fence"
 	"github.com/watershed-db/watershed/processor/job"
@@ -28,7 +29,7 @@ type outlet struct {
 	opener         *Opener
 	pool           *pool // nil when closed
 	spec           emit.Spec
-	sink           job.PostgresSink
+	sink           sinks.PostgresSink
 	table          *table
 	claims         *claims  // nil until a row needs one
 	insert         string   // the statement, for the open transaction

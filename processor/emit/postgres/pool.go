@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/watershed-db/watershed/internal/lease"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/internal/sinks"
 )
 
 // maxConnections bounds pool_max_conns. No server takes that many.
@@ -26,7 +26,7 @@ type pool struct {
 }
 
 // lease waits until a sink may use a connection.
-func (p *pool) lease(ctx context.Context, sink job.PostgresSink) (*lease.Lease, error) {
+func (p *pool) lease(ctx context.Context, sink sinks.PostgresSink) (*lease.Lease, error) {
 	l, err := p.leases.Acquire(ctx, sink.Target())
 	if err != nil {
 		return nil, fmt.Errorf("wait for a free PostgreSQL connection: %w", err)
@@ -35,7 +35,7 @@ func (p *pool) lease(ctx context.Context, sink job.PostgresSink) (*lease.Lease, 
 }
 
 // use calls do, which uses one connection at a time, when the sink may have one.
-func (p *pool) use(ctx context.Context, sink job.PostgresSink, do func() error) error {
+func (p *pool) use(ctx context.Context, sink sinks.PostgresSink, do func() error) error {
 	l, err := p.lease(ctx, sink)
 	if err == nil {
 		err = do()
@@ -44,7 +44,7 @@ func (p *pool) use(ctx context.Context, sink job.PostgresSink, do func() error) 
 	return err
 }
 
-func (o *Opener) acquire(sink job.PostgresSink) (*pool, error) {
+func (o *Opener) acquire(sink sinks.PostgresSink) (*pool, error) {
 	dsn, c, err := o.configure(sink)
 	if err != nil {
 		return nil, err

@@ -419,7 +419,7 @@ func TestAJobMayNameOnlyListedSecrets(t *testing.T) {
 	t.Setenv("A_PASSWORD", "secret-2=x")
 	t.Setenv("BROKEN", "postgres://u:secret-3%zz@127.0.0.1:x/d")
 	o := New(sinks.Targets{"db": {"dsn": "file:" + listed}}, nil)
-	for sink, want := range map[job.PostgresSink]string{
+	for sink, want := range map[sinks.PostgresSink]string{
 		{Database: "db"}: "", {DSN: "env:A_DSN"}: "", {DSN: "file:" + listed}: "",
 		{Database: "bd"}: "add it there, or use one of db", {DSN: "file:" + other}: "is not allowed: list it under targets.postgres", {DSN: "env:NOT_SET_AT_ALL"}: "is not set",
 		{DSN: "env:A_PASSWORD"}: "does not contain a DSN", {DSN: "env:BROKEN"}: "does not contain a DSN",

@@ -16,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 const (
@@ -136,7 +137,7 @@ func (t *target) page(ctx context.Context, tx pgx.Tx, see func(*emit.Held) error
 
 // instant reports whether the job's times are timestamps in a column.
 func (c column) instant() bool {
-	return c.gives == job.RowTime && (slices.Contains(timeShape.takes, c.Type) || c.Type == "date")
+	return c.gives == plan.RowTime && (slices.Contains(timeShape.takes, c.Type) || c.Type == "date")
 }
 
 // spellings returns the members of a key that a cell may stand for.

@@ -11,7 +11,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -19,7 +18,7 @@ import (
 
 // Fit implements emit.Fitter.
 func (o *Opener) Fit(ctx context.Context, spec emit.Spec) error {
-	sink := spec.Sinks[0].(job.PostgresSink)
+	sink := spec.Sinks[0].(sinks.PostgresSink)
 	p, err := o.acquire(sink)
 	if err != nil {
 		return err
@@ -88,12 +87,12 @@ func (t *table) unfitForSharing(f databaseColumn, others []*plan.Stage) string {
 const revisionDigits = 19
 
 // outgrows reports whether values get a type that a column may have for some of them only.
-func outgrows(now, was job.RowType, stored string) bool {
-	untyped := func(t job.RowType) bool { return t == job.RowAny || t == job.RowText }
+func outgrows(now, was plan.RowType, stored string) bool {
+	untyped := func(t plan.RowType) bool { return t == plan.RowAny || t == plan.RowText }
 	if untyped(now) {
 		return !untyped(was) && !slices.Contains(texts, stored) && !slices.Contains(jsons, stored)
 	}
-	return now == job.RowNumber && was != now && slices.Contains(numbers[:3], stored)
+	return now == plan.RowNumber && was != now && slices.Contains(numbers[:3], stored)
 }
 
 // toAdd returns the job's values that the table has no column for, if the role may add them.
@@ -165,10 +164,10 @@ func (t *table) othersColumns(ctx context.Context, tx session, others []*plan.St
 
 // filledBy returns the table's columns that get the values of another generation.
 func (t *table) filledBy(other *plan.Stage, has []databaseColumn) []string {
-	for _, sink := range other.Plan.Emit.SinksOf(job.OutletOf(t.sink)) {
+	for _, sink := range other.Plan.Emit.SinksOf(sinks.OutletOf(t.sink)) {
 		if flat := sinks.TraitsOf(sink).Flat; flat != nil {
 			return namesOf(spelledAsIn(has, flat).Columns)
 		}
 	}
-	return lists.Map(other.ValueColumns(), func(c job.RowColumn) string { return c.Name })
+	return lists.Map(other.ValueColumns(), func(c plan.RowColumn) string { return c.Name })
 }

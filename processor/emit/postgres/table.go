@@ -13,7 +13,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // columnTypes is the type that a column gets in a new table, and the types that an existing one may have.
@@ -45,23 +45,23 @@ var (
 
 // typesOf returns the shape of one of the job's columns. Keys are looked up, so a key of unknown type is text. A value of
 // unknown type is JSON, which distinguishes numbers from strings.
-func typesOf(c job.RowColumn, key bool) columnTypes {
+func typesOf(c plan.RowColumn, key bool) columnTypes {
 	switch t := c.Type; {
-	case t == job.RowBool:
+	case t == plan.RowBool:
 		return columnTypes{"boolean", slices.Concat([]string{"boolean", bit}, texts, jsons)}
-	case t == job.RowInt:
+	case t == plan.RowInt:
 		return columnTypes{"bigint", slices.Concat(numbers, []string{"money", "oid", bit}, texts, jsons)}
-	case t == job.RowFloat:
+	case t == plan.RowFloat:
 		return columnTypes{"double precision", slices.Concat(numbers[3:], texts, jsons)}
-	case t == job.RowDecimal && c.Scale > 0:
+	case t == plan.RowDecimal && c.Scale > 0:
 		return columnTypes{"numeric", slices.Concat(numbers[3:], []string{"money"}, texts, jsons)}
-	case t == job.RowNumber || t == job.RowDecimal:
+	case t == plan.RowNumber || t == plan.RowDecimal:
 		return columnTypes{"numeric", slices.Concat(numbers, []string{"money", bit}, texts, jsons)}
-	case t == job.RowTime:
+	case t == plan.RowTime:
 		return columnTypes{timeShape.create, slices.Concat(timeShape.takes, texts, jsons)}
-	case t == job.RowList:
+	case t == plan.RowList:
 		return columnTypes{"jsonb", slices.Concat(jsons, texts, []string{anArray})}
-	case t == job.RowText || key:
+	case t == plan.RowText || key:
 		return columnTypes{create: "text"}
 	}
 	return columnTypes{create: "jsonb"}
@@ -73,7 +73,7 @@ type column struct {
 	inTable string // the same, unless the table is flat: then its name there, or ""
 	columnTypes
 	unique bool             // is part of the unique index
-	gives  job.RowType      // of a key or value
+	gives  plan.RowType     // of a key or value
 	given  sinks.FlatColumn // what else is known of such a column's values
 	// mayBeText says that a text which is no JSON is quoted, although given has it as a document.
 	mayBeText bool
@@ -104,7 +104,7 @@ func (c column) via() string {
 	switch {
 	case c.Type == "money[]":
 		return "numeric[]::"
-	case c.Type == "money", c.isValue() && c.gives != job.RowInt && c.gives != job.RowText && slices.Contains(numbers[:3], c.Type):
+	case c.Type == "money", c.isValue() && c.gives != plan.RowInt && c.gives != plan.RowText && slices.Contains(numbers[:3], c.Type):
 		return "numeric::"
 	}
 	return ""
@@ -114,10 +114,10 @@ func (c column) isValue() bool { return c.given.Type != "" && !c.unique }
 
 // isRoundedTo reports whether a column outside the key may have a type that keeps only whole numbers, or only days.
 func (c column) isRoundedTo(typ string) bool {
-	if c.gives == job.RowTime {
+	if c.gives == plan.RowTime {
 		return c.isValue() && typ == "date"
 	}
-	return c.isValue() && (c.gives == job.RowFloat || c.gives == job.RowDecimal) && slices.Contains(numbers[:3], typ)
+	return c.isValue() && (c.gives == plan.RowFloat || c.gives == plan.RowDecimal) && slices.Contains(numbers[:3], typ)
 }
 
 func (c column) json() bool { return slices.Contains(jsons, c.Type) }
@@ -132,7 +132,7 @@ type table struct {
 	appends      bool
 	sessions     bool   // a row replaces those that it overlaps
 	shard        string // what the rows of a later stage call theirs; else ""
-	sink         job.PostgresSink
+	sink         sinks.PostgresSink
 	flat         *sinks.Flat // nil, unless the table has only some of the columns
 	properties
 	missing bool // locate has not found it
@@ -140,7 +140,7 @@ type table struct {
 }
 
 // newTable returns a table that has yet to be located.
-func newTable(spec emit.Spec, sink job.PostgresSink) *table {
+func newTable(spec emit.Spec, sink sinks.PostgresSink) *table {
 	stage := spec.Stage
 	t := &table{sink: sink, appends: sink.Append, sessions: stage.Window.Kind == keyspace.Session && !sink.Append}
 	add := func(name string, s columnTypes, unique bool) {

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
 	"github.com/watershed-db/watershed/processor/job"
@@ -26,7 +27,7 @@ type target struct {
 	opener *Opener
 	pool   *pool // nil when closed
 	spec   emit.Spec
-	sink   job.PostgresSink
+	sink   sinks.PostgresSink
 	table  *table   // nil if it does not exist
 	claims string   // the quoted name of its claims, if they can be read
 	others []string // the columns that only other generations have
@@ -34,7 +35,7 @@ type target struct {
 
 // Read implements emit.Readable.
 func (o *Opener) Read(ctx context.Context, spec emit.Spec) (emit.Target, error) {
-	sink := spec.Sinks[0].(job.PostgresSink)
+	sink := spec.Sinks[0].(sinks.PostgresSink)
 	p, err := o.acquire(sink)
 	if err != nil {
 		return nil, err

@@ -9,8 +9,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 )
 
 // leaseWithin is how long a trial waits for one of the pool's connections before it makes its own.
@@ -18,7 +18,7 @@ const leaseWithin = 250 * time.Millisecond
 
 // Try implements emit.Trier. It only reads, so it waits for no writer.
 func (o *Opener) Try(ctx context.Context, spec emit.Spec) error {
-	sink := spec.Sinks[0].(job.PostgresSink)
+	sink := spec.Sinks[0].(sinks.PostgresSink)
 	p, err := o.acquire(sink)
 	if err != nil {
 		return err
@@ -109,7 +109,7 @@ func (t *table) tryRights(ctx context.Context, tx session, name string, rights [
 
 // Ping implements emit.Pinger.
 func (o *Opener) Ping(ctx context.Context, target string) error {
-	p, err := o.acquire(job.PostgresSink{Database: target})
+	p, err := o.acquire(sinks.PostgresSink{Database: target})
 	if err != nil {
 		return err
 	}

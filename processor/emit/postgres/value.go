@@ -16,12 +16,12 @@ import (
 	"github.com/watershed-db/watershed/internal/special"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // givenBy returns what is known of a member of the job's rows without a flat column for it.
-func givenBy(spec emit.Spec, member job.RowColumn) sinks.FlatColumn {
+func givenBy(spec emit.Spec, member plan.RowColumn) sinks.FlatColumn {
 	given, _ := lists.Find(slices.Concat(spec.Documents, spec.Stage.Documents()), func(d sinks.FlatColumn) bool { return d.From == member.Name })
 	if given.Parts == nil {
 		plain := sinks.Column{Type: member.Type.String(), Scale: member.Scale}.Flat()
@@ -32,7 +32,7 @@ func givenBy(spec emit.Spec, member job.RowColumn) sinks.FlatColumn {
 }
 
 // mayBeText reports whether a member holds JSON only where a script's engine would have the server parse its texts.
-func mayBeText(spec emit.Spec, member job.RowColumn) bool {
+func mayBeText(spec emit.Spec, member plan.RowColumn) bool {
 	return slices.ContainsFunc(spec.Documents, func(d sinks.FlatColumn) bool { return d.From == member.Name && d.Type == "text" })
 }
 

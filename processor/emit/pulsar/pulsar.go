@@ -45,20 +45,20 @@ func New(targets sinks.Directory, logger hclog.Logger) *Opener {
 }
 
 // Check implements emit.Checker.
-func (o *Opener) Check(sink job.Sink) error {
+func (o *Opener) Check(sink sinks.Sink) error {
 	_, err := o.find(sink)
 	return err
 }
 
 // Place implements emit.Locator.
-func (o *Opener) Place(sink job.Sink) string {
+func (o *Opener) Place(sink sinks.Sink) string {
 	p, _ := o.find(sink) // it has no namespace then
 	return p.Namespace()
 }
 
 // find reads the secrets of a sink's target again.
-func (o *Opener) find(sink job.Sink) (p place, err error) {
-	name := sink.(job.PulsarSink).Namespace
+func (o *Opener) find(sink sinks.Sink) (p place, err error) {
+	name := sink.(sinks.PulsarSink).Namespace
 	t, err := o.targets.Now().Lookup(sink.Kind(), name)
 	if err != nil {
 		return p, err
@@ -80,7 +80,7 @@ func (o *Opener) find(sink job.Sink) (p place, err error) {
 	return p, nil
 }
 
-func (o *Opener) client(sink job.Sink) (*client, error) {
+func (o *Opener) client(sink sinks.Sink) (*client, error) {
 	p, err := o.find(sink)
 	if err != nil {
 		return nil, err
@@ -113,7 +113,7 @@ func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 	}
 	out.client = c
 	err = out.watched(ctx, false, func(ctx context.Context) (err error) {
-		out.writer, err = c.NewWriter(ctx, spec.Sinks[0].(job.PulsarSink).Topic)
+		out.writer, err = c.NewWriter(ctx, spec.Sinks[0].(sinks.PulsarSink).Topic)
 		return err
 	})
 	if err != nil {

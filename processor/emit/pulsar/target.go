@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
@@ -19,7 +20,7 @@ type target struct {
 // Read implements emit.Readable. It needs what a source does: a topic without retention forgets what its consumers have taken, and
 // only the brokers' index shows that a reader has missed nothing.
 func (o *Opener) Read(ctx context.Context, spec emit.Spec) (emit.Target, error) {
-	sink := spec.Sinks[0].(job.PulsarSink)
+	sink := spec.Sinks[0].(sinks.PulsarSink)
 	if o.targets.Now()[sink.Namespace]["admin_url"] == "" {
 		return nil, stored.Unreadable(errors.New("target "+sink.Namespace+" has no admin_url"), "give it one")
 	}

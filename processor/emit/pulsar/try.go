@@ -3,8 +3,8 @@ package pulsar
 import (
 	"context"
 
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 )
 
 // Try implements emit.Trier. A broker checks the rights when a producer connects.
@@ -19,7 +19,7 @@ func (o *Opener) Try(ctx context.Context, spec emit.Spec) error {
 
 // Ping implements emit.Pinger. Only the admin API answers without a topic, so without its URL only the secrets are read.
 func (o *Opener) Ping(ctx context.Context, target string) error {
-	c, err := o.client(job.PulsarSink{Namespace: target})
+	c, err := o.client(sinks.PulsarSink{Namespace: target})
 	if err != nil || o.targets.Now()[target]["admin_url"] == "" {
 		return err
 	}

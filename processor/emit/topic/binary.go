@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/schema"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/catalog"
 	"github.com/watershed-db/watershed/processor/decode"
@@ -54,7 +55,7 @@ func newBinaryRows(spec emit.Spec, registry *catalog.Catalog, keys []string) (_ 
 			return nil, err
 		}
 	}
-	if sink := spec.Sinks[0].(job.KafkaSink); sink.HasSchema() {
+	if sink := spec.Sinks[0].(sinks.KafkaSink); sink.HasSchema() {
 		b.own, err = encode.NewRows(spec.Stage, formatNamed(sink.Format.String()))
 		if err != nil {
 			return nil, err

@@ -3,6 +3,7 @@ package topic
 import (
 	"errors"
 
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
 )
@@ -17,7 +18,7 @@ const (
 )
 
 // fateOf decides that by how the version differs from the one that the topic has.
-func fateOf(s job.KafkaSink, row *job.Row) fate {
+func fateOf(s sinks.KafkaSink, row *job.Row) fate {
 	switch {
 	case s.Flat.Upsert && row.Change == rows.Unchanged:
 		return skipped

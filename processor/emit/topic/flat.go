@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
@@ -29,7 +30,7 @@ const (
 
 // flatRows makes the records of a flat topic.
 type flatRows struct {
-	sink       job.KafkaSink
+	sink       sinks.KafkaSink
 	place      int // among the outlet's sinks
 	key, value flatPart
 	topic      log.Topic // known only if records have keys
@@ -60,7 +61,7 @@ func (p *flatPart) bodyOf(b []byte) []byte {
 }
 
 // flatRowsOf returns the writer of a flat topic, with the keying that the topic has. It registers no schema.
-func (k *Opener) flatRowsOf(ctx context.Context, spec emit.Spec, s job.KafkaSink) (*flatRows, error) {
+func (k *Opener) flatRowsOf(ctx context.Context, spec emit.Spec, s sinks.KafkaSink) (*flatRows, error) {
 	key, value, err := encode.NewFlat(spec.Stage, s)
 	if err != nil {
 		return nil, err
@@ -74,7 +75,7 @@ func (k *Opener) flatRowsOf(ctx context.Context, spec emit.Spec, s job.KafkaSink
 		namer:  spec.Namer(s.Flat.Columns),
 	}
 	if f.unregistered() != nil && k.Registry == nil {
-		return nil, noRegistry(s.Topic, job.Avro)
+		return nil, noRegistry(s.Topic, recordformat.Avro)
 	}
 	if key == nil && s.Flat.Timestamp == nil { // no setting of the topic matters
 		return f, nil
@@ -101,7 +102,7 @@ func (f *flatRows) unregistered() (parts []*flatPart) {
 }
 
 // registerFlat is flatRowsOf for writing.
-func (k *Opener) registerFlat(ctx context.Context, spec emit.Spec, s job.KafkaSink) (*flatRows, error) {
+func (k *Opener) registerFlat(ctx context.Context, spec emit.Spec, s sinks.KafkaSink) (*flatRows, error) {
 	f, err := k.flatRowsOf(ctx, spec, s)
 	if err != nil {
 		return nil, err
@@ -117,7 +118,7 @@ func (k *Opener) registerFlat(ctx context.Context, spec emit.Spec, s job.KafkaSi
 }
 
 // fitFlat is Fit for one flat topic.
-func (k *Opener) fitFlat(ctx context.Context, spec emit.Spec, s job.KafkaSink) error {
+func (k *Opener) fitFlat(ctx context.Context, spec emit.Spec, s sinks.KafkaSink) error {
 	if !sinks.TraitsOf(s).NeedsRegistry {
 		return nil
 	}
@@ -248,7 +249,7 @@ func (o *outlet) appendIfFits(ctx context.Context, messages []log.Message, f *fl
 	return append(messages, m)
 }
 
-func (o *outlet) warnOfRetraction(s job.KafkaSink) {
+func (o *outlet) warnOfRetraction(s sinks.KafkaSink) {
 	if o.opener.logged.Due(s.Topic) {
 		o.opener.logger.Warn("a row is gone, and a topic with the form append may still have it", "job", o.spec.Stage.Plan.Name, "topic", s.Topic)
 	}

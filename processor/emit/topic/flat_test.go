@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -117,9 +118,9 @@ func TestNoTimestampIsExpectedOfAnUpsertTopicWhoseBrokerReplacesIt(t *testing.T)
 	_, err := k.cluster.(*kafka.Client).CreateTopic(t.Context(), "stamped", 1, 1, map[string]string{"message.timestamp.type": "LogAppendTime"})
 	succeeds(t, err)
 	s := flat(t, "form: upsert, timestamp: until, "+endAndCount)
-	sink := s.Sinks[0].(job.KafkaSink)
+	sink := s.Sinks[0].(sinks.KafkaSink)
 	sink.Topic = "stamped"
-	s.Sinks = []job.Sink{sink}
+	s.Sinks = []sinks.Sink{sink}
 	target, err := k.Read(t.Context(), s)
 	succeeds(t, err)
 	defer target.Close()

@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/schema"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/deadletter"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -38,7 +39,7 @@ type schemaUse struct {
 }
 
 // readFlat is Read for a flat topic.
-func (k *Opener) readFlat(ctx context.Context, topic stored.Topic, own ours, sink job.KafkaSink) (emit.Target, error) {
+func (k *Opener) readFlat(ctx context.Context, topic stored.Topic, own ours, sink sinks.KafkaSink) (emit.Target, error) {
 	rows, err := k.flatRowsOf(ctx, own.spec, sink)
 	if errors.Is(err, log.ErrDenied) {
 		return nil, stored.Unreadable(err, "allow the nodes to read topic "+sink.Topic)

@@ -7,7 +7,9 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/internal/schema"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/catalog"
 	"github.com/watershed-db/watershed/processor/decode"
@@ -54,18 +56,18 @@ func (o *outlet) register(ctx context.Context) error {
 }
 
 // rowsOf returns the writer of a job's rows to a topic with a schema.
-func (k *Opener) rowsOf(stage *plan.Stage, s job.KafkaSink) (*encode.Rows, error) {
+func (k *Opener) rowsOf(stage *plan.Stage, s sinks.KafkaSink) (*encode.Rows, error) {
 	if k.Registry == nil {
 		return nil, noRegistry(s.Topic, s.Format)
 	}
 	return encode.NewRows(stage, formatNamed(s.Format.String()))
 }
 
-func noRegistry(topic string, format job.Format) error {
+func noRegistry(topic string, format recordformat.Format) error {
 	return fmt.Errorf("topic %s is written as %s, which needs a schema registry: add schema_registries to this node's configuration", topic, format)
 }
 
-func subjectOf(s job.KafkaSink) string { return s.Topic + "-value" }
+func subjectOf(s sinks.KafkaSink) string { return s.Topic + "-value" }
 
 func misfitIfIncompatible(err error) error {
 	if errors.Is(err, catalog.ErrIncompatible) {
@@ -75,7 +77,7 @@ func misfitIfIncompatible(err error) error {
 }
 
 // message makes the record of a row for sink number i. It fails for a value that the schema can't hold.
-func (f *formats) message(i int, to job.KafkaSink, key []byte, row *job.Row, headers []crdt.Header) (log.Message, error) {
+func (f *formats) message(i int, to sinks.KafkaSink, key []byte, row *job.Row, headers []crdt.Header) (log.Message, error) {
 	value, err := f.rows[i].Append(append(make([]byte, 0, 128), f.headers[i]...), row)
 	if err != nil {
 		return log.Message{}, err

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/recordformat"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/catalog"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
@@ -20,7 +22,7 @@ import (
 func TestRowsWaitForTheirSchemaToBeRegisteredAndAreReadBack(t *testing.T) {
 	k, _ := newKafka(t)
 	s := spec(t)
-	s.Sinks = []job.Sink{job.KafkaSink{Topic: "out", Format: job.Avro}}
+	s.Sinks = []sinks.Sink{sinks.KafkaSink{Topic: "out", Format: recordformat.Avro}}
 	if _, err := k.Open(t.Context(), s); err == nil {
 		t.Fatal("an outlet opens without a registry")
 	}
@@ -48,11 +50,11 @@ func TestRowsWaitForTheirSchemaToBeRegisteredAndAreReadBack(t *testing.T) {
 	status.Store(http.StatusOK)
 	var o emit.Outlet
 	var want []string
-	for i, format := range []job.Format{job.Avro, job.JSON, job.Protobuf, job.Avro} {
+	for i, format := range []recordformat.Format{recordformat.Avro, recordformat.JSON, recordformat.Protobuf, recordformat.Avro} {
 		if i == 3 {
 			status.Store(http.StatusServiceUnavailable) // the id is known already
 		}
-		s.Sinks = []job.Sink{job.KafkaSink{Topic: "out", Format: format}}
+		s.Sinks = []sinks.Sink{sinks.KafkaSink{Topic: "out", Format: format}}
 		o = open(t, k, s)
 		rows := slices.Concat(row(i), row(i))
 		rows[0].Complete, rows[1].Complete, rows[1].Hidden, rows[1].Revision = false, false, true, 3

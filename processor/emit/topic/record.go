@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/borrowed"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/deadletter"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -34,7 +35,7 @@ func (o *outlet) messages(ctx context.Context, in *messageBuffer, rows []job.Row
 		return messages
 	}
 	common, homes := o.headers(), o.homes()
-	ofDuplicates := lists.Map(o.ranked, func(to job.KafkaSink) []crdt.Header { return append(slices.Clip(common), o.duplicateHeader(to)) })
+	ofDuplicates := lists.Map(o.ranked, func(to sinks.KafkaSink) []crdt.Header { return append(slices.Clip(common), o.duplicateHeader(to)) })
 	messages = slices.Grow(messages, len(rows)*len(o.sinks))
 	printer, staged := o.spec.Printer(), o.spec.Staged()
 	b := borrowed.Release(in.bytes)
@@ -98,11 +99,11 @@ func (o *outlet) homes() emit.Homes {
 }
 
 // duplicateHeader returns the header of the rows whose home is another region.
-func (o *outlet) duplicateHeader(to job.KafkaSink) crdt.Header {
+func (o *outlet) duplicateHeader(to sinks.KafkaSink) crdt.Header {
 	return crdt.Header{Key: rowheader.Duplicate, Value: rowheader.Address(o.spec.Deployment, crdt.RegionID(o.spec.Region), to.Topic)}
 }
 
-func (o *outlet) partition(to job.KafkaSink) int32 {
+func (o *outlet) partition(to sinks.KafkaSink) int32 {
 	if to.ByShard() {
 		return int32(o.spec.Shard)
 	}

@@ -5,15 +5,16 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/watershed-db/watershed/internal/recordformat"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // Fit implements emit.Fitter. JSON takes any row, and a schema must be one that the registry would take next.
 func (k *Opener) Fit(ctx context.Context, spec emit.Spec) error {
 	for _, s := range spec.Sinks {
-		sink := s.(job.KafkaSink)
+		sink := s.(sinks.KafkaSink)
 		if sink.Flat != nil {
 			if err := k.fitFlat(ctx, spec, sink); err != nil {
 				return err
@@ -41,14 +42,14 @@ func (k *Opener) Fit(ctx context.Context, spec emit.Spec) error {
 
 // keepsNumbers fails if two generations give one number of a Protobuf field to different columns. A registry allows that where the
 // types agree, and a consumer that was compiled with one schema would then take one column for the other.
-func keepsNumbers(stage, other *plan.Stage, sink job.KafkaSink) error {
-	same := func(s job.Sink) bool {
-		return s.Target() == sink.Topic && s.(job.KafkaSink).Format == job.Protobuf
+func keepsNumbers(stage, other *plan.Stage, sink sinks.KafkaSink) error {
+	same := func(s sinks.Sink) bool {
+		return s.Target() == sink.Topic && s.(sinks.KafkaSink).Format == recordformat.Protobuf
 	}
-	if !same(sink) || !slices.ContainsFunc(other.Plan.Emit.SinksOf(job.KafkaKind), same) {
+	if !same(sink) || !slices.ContainsFunc(other.Plan.Emit.SinksOf(sinks.KafkaKind), same) {
 		return nil
 	}
-	for _, both := range [][2][]job.RowColumn{{stage.KeyColumns(), other.KeyColumns()}, {stage.ValueColumns(), other.ValueColumns()}} {
+	for _, both := range [][2][]plan.RowColumn{{stage.KeyColumns(), other.KeyColumns()}, {stage.ValueColumns(), other.ValueColumns()}} {
 		for i := range min(len(both[0]), len(both[1])) {
 			if now, was := both[0][i], both[1][i]; now != was {
 				return fmt.Errorf("%w: in topic %s, the job's column %s %s would take the Protobuf field number of the existing column %s %s. "+

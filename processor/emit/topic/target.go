@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"strconv"
 
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
@@ -17,7 +18,7 @@ type target struct {
 	stored.Topic
 	ours
 	opener *Opener
-	sink   job.KafkaSink
+	sink   sinks.KafkaSink
 	keys   []string // the members of a record's key
 	json   *stored.JSON
 	binary *binaryRows
@@ -26,7 +27,7 @@ type target struct {
 
 // Read implements emit.Readable.
 func (k *Opener) Read(ctx context.Context, spec emit.Spec) (emit.Target, error) {
-	sink := spec.Sinks[0].(job.KafkaSink)
+	sink := spec.Sinks[0].(sinks.KafkaSink)
 	id, _ := spec.Named()
 	topic := stored.Topic{Cluster: k.cluster, Name: sink.Topic, Memory: spec.Memory}
 	own := ours{spec, hex.EncodeToString(id[:])}

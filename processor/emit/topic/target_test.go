@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -86,7 +87,7 @@ func TestAScanWaitsForTransactionsAndSkipsWhatIsGoneOrForeign(t *testing.T) {
 	_, err = kadm.NewClient(other).DeleteRecords(t.Context(), kadm.Offsets{"out": {0: {Topic: "out", At: 2}}})
 	succeeds(t, err)
 	emittest.Compare(t, k, mine, emittest.Verdicts{Equal: 1, Missing: 1}, rows...)
-	mine.Sinks = []job.Sink{job.KafkaSink{Topic: "none"}}
+	mine.Sinks = []sinks.Sink{sinks.KafkaSink{Topic: "none"}}
 	emittest.Compare(t, k, mine, emittest.Verdicts{Missing: 2}, rows...)
 }
 
@@ -95,7 +96,7 @@ func TestACompactedTopicIsRightToLackAKeysEarlierWindows(t *testing.T) {
 	_, err := k.cluster.(*kafka.Client).CreateTopic(t.Context(), "last", 1, 1, map[string]string{"cleanup.policy": "compact"})
 	succeeds(t, err)
 	spec := counting(t, "json", "n")
-	spec.Sinks = []job.Sink{job.KafkaSink{Topic: "last"}}
+	spec.Sinks = []sinks.Sink{sinks.KafkaSink{Topic: "last"}}
 	succeeds(t, emittest.Send(t, k, spec, "1", counted(1, "x")))
 	emittest.Compare(t, k, spec, emittest.Verdicts{Excused: 1, Equal: 1, Missing: 2}, counted(0, "x"), counted(1, "x"), counted(2, "x"), counted(0, "y"))
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/catalog"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -50,10 +51,10 @@ func (k *Opener) warnLimited(topic, message string, args ...any) {
 type outlet struct {
 	opener   *Opener
 	spec     emit.Spec
-	sinks    []job.KafkaSink
-	ranked   []job.KafkaSink // those that get rows with their ranks
-	places   []int           // of each of those among sinks
-	flat     []*flatRows     // the others, once the outlet may write
+	sinks    []sinks.KafkaSink
+	ranked   []sinks.KafkaSink // those that get rows with their ranks
+	places   []int             // of each of those among sinks
+	flat     []*flatRows       // the others, once the outlet may write
 	rejected rejections
 	formats  formats
 	t        log.Transactor
@@ -70,7 +71,7 @@ func (k *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 		o.keyMembers = len(spec.Stage.Key) - 1
 	}
 	for place, s := range spec.Sinks {
-		sink, ok := s.(job.KafkaSink)
+		sink, ok := s.(sinks.KafkaSink)
 		if !ok {
 			return nil, fmt.Errorf("internal error: the Kafka sink writer was given a %s sink", s.Kind())
 		}
@@ -99,7 +100,7 @@ func (k *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 
 // topics returns all that the outlet may write to.
 func (o *outlet) topics() []string {
-	return append(lists.Map(o.sinks, func(s job.KafkaSink) string { return s.Topic }), rejectedTopic)
+	return append(lists.Map(o.sinks, func(s sinks.KafkaSink) string { return s.Topic }), rejectedTopic)
 }
 
 // check refuses a topic that does not exist or lacks the shard's partition, and registers the rows' schemas. Any other problem is left to

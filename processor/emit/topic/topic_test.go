@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/embedded"
 	"github.com/watershed-db/watershed/log/kafka"
@@ -51,7 +52,7 @@ func spec(t *testing.T, topics ...string) emit.Spec {
 	}
 	s := emit.Spec{Deployment: "test", Stage: j.Stage(), Generation: crdt.GenerationID{15: 7}, Shard: 3, Epoch: 65537}
 	for _, topic := range topics {
-		s.Sinks = append(s.Sinks, job.KafkaSink{Topic: topic})
+		s.Sinks = append(s.Sinks, sinks.KafkaSink{Topic: topic})
 	}
 	return s
 }
@@ -169,7 +170,7 @@ func TestAnyNumberOfOutletsSend(t *testing.T) {
 func TestAShardWritesToItsOwnPartition(t *testing.T) {
 	k, _ := newKafka(t)
 	s := spec(t)
-	s.Sinks = []job.Sink{job.KafkaSink{Topic: "wide", PartitionBy: "shard"}}
+	s.Sinks = []sinks.Sink{sinks.KafkaSink{Topic: "wide", PartitionBy: "shard"}}
 	if _, err := k.cluster.(*kafka.Client).CreateTopic(t.Context(), "wide", int32(s.Shard)+1, 1, nil); err != nil {
 		t.Fatal(err)
 	}

@@ -4,13 +4,13 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 )
 
 // Try implements emit.Trier. It begins to write under an id that no outlet has, and that the same ACLs cover.
 func (k *Opener) Try(ctx context.Context, spec emit.Spec) error {
-	sink := spec.Sinks[0].(job.KafkaSink)
+	sink := spec.Sinks[0].(sinks.KafkaSink)
 	found, err := k.cluster.Describe(ctx, sink.Topic)
 	switch t := found[sink.Topic]; {
 	case err != nil:

@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
 )
 
@@ -43,7 +44,7 @@ const keptWindows = 16
 // layout makes the names, ranks and texts of an outlet's rows.
 type layout struct {
 	spec emit.Spec
-	sink job.ValkeySink
+	sink sinks.ValkeySink
 	// earlier says that the rows before a key's latest are kept.
 	global, sessions, earlier bool
 
@@ -68,7 +69,7 @@ type member struct {
 
 func newLayout(spec emit.Spec) *layout {
 	stage := spec.Stage
-	l := &layout{spec: spec, sink: spec.Sinks[0].(job.ValkeySink), tail: spec.AppendRank(nil), printer: spec.Printer(),
+	l := &layout{spec: spec, sink: spec.Sinks[0].(sinks.ValkeySink), tail: spec.AppendRank(nil), printer: spec.Printer(),
 		global: stage.Window.Kind == keyspace.Global, sessions: stage.Window.Kind == keyspace.Session}
 	l.earlier = !l.sink.Windows && !l.global && (stage.Aggregation().Having != nil || l.sessions || spec.Staged())
 	l.prefix = l.sink.Prefix
@@ -83,8 +84,8 @@ func newLayout(spec emit.Spec) *layout {
 	}
 	columns := slices.Concat(stage.KeyColumns(), stage.ValueColumns())
 	for _, name := range names {
-		i := slices.IndexFunc(columns, func(c job.RowColumn) bool { return c.Name == name })
-		l.members = append(l.members, member{name, i, columns[i].Type == job.RowText})
+		i := slices.IndexFunc(columns, func(c plan.RowColumn) bool { return c.Name == name })
+		l.members = append(l.members, member{name, i, columns[i].Type == plan.RowText})
 	}
 	return l
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/watershed-db/watershed/internal/hang"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 )
 
 // Opener opens the outlets of a node. It is safe for concurrent use.
@@ -33,13 +32,13 @@ func New(targets sinks.Directory) *Opener {
 }
 
 // Check implements emit.Checker.
-func (o *Opener) Check(sink job.Sink) error {
+func (o *Opener) Check(sink sinks.Sink) error {
 	_, err := o.configure(sink)
 	return err
 }
 
 // Place implements emit.Locator.
-func (o *Opener) Place(sink job.Sink) string {
+func (o *Opener) Place(sink sinks.Sink) string {
 	s, err := o.configure(sink)
 	if err != nil {
 		return ""
@@ -51,7 +50,7 @@ func (o *Opener) Place(sink job.Sink) string {
 func (o *Opener) Fit(_ context.Context, spec emit.Spec) error {
 	mine := newLayout(spec)
 	for _, other := range spec.Others() {
-		theirs := newLayout(emit.Spec{Stage: other, Sinks: other.Plan.Emit.SinksOf(job.OutletOf(mine.sink))})
+		theirs := newLayout(emit.Spec{Stage: other, Sinks: other.Plan.Emit.SinksOf(sinks.OutletOf(mine.sink))})
 		selects := spec.Selects() || theirs.spec.Selects()
 		if selects && mine.sink.Addressed && mine.pattern() != theirs.pattern() {
 			return fmt.Errorf("%w: the existing Valkey keys are named %s, and this job's would be named %s: give the sink another prefix",
@@ -62,8 +61,8 @@ func (o *Opener) Fit(_ context.Context, spec emit.Spec) error {
 }
 
 // configure reads the secrets of a sink's target again.
-func (o *Opener) configure(sink job.Sink) (*server, error) {
-	name := sink.(job.ValkeySink).Server
+func (o *Opener) configure(sink sinks.Sink) (*server, error) {
+	name := sink.(sinks.ValkeySink).Server
 	target, err := o.targets.Now().Lookup(sink.Kind(), name)
 	if err != nil {
 		return nil, err

@@ -5,8 +5,8 @@ import (
 
 	"github.com/valkey-io/valkey-go"
 
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 )
 
 // tryScript deletes a field that no hash has. A replica refuses that, and so does a server whose user may not write the keys.
@@ -48,7 +48,7 @@ func (o *Opener) Try(ctx context.Context, spec emit.Spec) error {
 
 // Ping implements emit.Pinger.
 func (o *Opener) Ping(ctx context.Context, target string) error {
-	s, err := o.configure(job.ValkeySink{Server: target})
+	s, err := o.configure(sinks.ValkeySink{Server: target})
 	if err != nil {
 		return err
 	}

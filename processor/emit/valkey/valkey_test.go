@@ -295,7 +295,7 @@ func FuzzDifferentKeysHaveDifferentNames(f *testing.F) {
 	f.Add(`"a`, `b"`, "a:b", "")
 	f.Fuzz(func(t *testing.T, a, b, c, d string) {
 		name := func(x, y string) string {
-			l := layout{sink: job.ValkeySink{Addressed: true}}
+			l := layout{sink: sinks.ValkeySink{Addressed: true}}
 			return string(l.appendMember(append(l.appendMember(nil, crdt.Text(x), true), ':'), crdt.Text(y), false))
 		}
 		if (a != c || b != d) && name(a, b) == name(c, d) {

@@ -19,7 +19,6 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 )
 
 // DeadLetters takes the rows that an endpoint does not.
@@ -58,12 +57,12 @@ func New(targets sinks.Directory, letters DeadLetters, rejects *emit.Rejects) *O
 }
 
 // Check implements emit.Checker.
-func (o *Opener) Check(sink job.Sink) error {
+func (o *Opener) Check(sink sinks.Sink) error {
 	_, err := o.endpoint(sink)
 	return err
 }
 
-func (o *Opener) endpoint(sink job.Sink) (*endpoint, error) {
+func (o *Opener) endpoint(sink sinks.Sink) (*endpoint, error) {
 	t, err := o.targets.Now().Lookup(sink.Kind(), sink.Target())
 	if err != nil {
 		return nil, err
@@ -74,7 +73,7 @@ func (o *Opener) endpoint(sink job.Sink) (*endpoint, error) {
 // Open implements emit.Opener. It waits for the rest of the pause after a failure, so that the failure stays the reason why
 // rows are held.
 func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
-	out := &outlet{opener: o, spec: spec, sink: spec.Sinks[0].(job.WebhookSink)}
+	out := &outlet{opener: o, spec: spec, sink: spec.Sinks[0].(sinks.WebhookSink)}
 	out.progress = o.takeProgress(out.name(), spec.Memory)
 	if spec.Epoch == 0 {
 		return out, nil

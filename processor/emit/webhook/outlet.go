@@ -18,6 +18,7 @@ import (
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/hang"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -99,7 +100,7 @@ func (p *progress) pause(d time.Duration) {
 type outlet struct {
 	opener    *Opener
 	spec      emit.Spec
-	sink      job.WebhookSink
+	sink      sinks.WebhookSink
 	endpoint  *endpoint
 	*progress      // nil when closed
 	wrote     bool // since the last commit

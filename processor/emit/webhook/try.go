@@ -10,8 +10,8 @@ import (
 	"net/http"
 	"net/url"
 
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 )
 
 // defaultPorts has the port of each scheme that an endpoint or a proxy can have.
@@ -67,5 +67,5 @@ func (o *Opener) askServer(req *http.Request) error {
 
 // Ping implements emit.Pinger.
 func (o *Opener) Ping(ctx context.Context, target string) error {
-	return o.Try(ctx, emit.Spec{Sinks: []job.Sink{job.WebhookSink{Endpoint: target}}})
+	return o.Try(ctx, emit.Spec{Sinks: []sinks.Sink{sinks.WebhookSink{Endpoint: target}}})
 }

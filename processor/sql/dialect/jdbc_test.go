@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/internal/sinks"
 )
 
 func TestASinkLooksForTheTableThatItsEngineFinds(t *testing.T) {
@@ -38,7 +38,7 @@ func TestASinkLooksForTheTableThatItsEngineFinds(t *testing.T) {
 		got := fmt.Sprint(err)
 		if err == nil {
 			checkTwins(t, c[0], files)
-			sink := jobs[0].Emit.Sinks[0].(job.PostgresSink)
+			sink := jobs[0].Emit.Sinks[0].(sinks.PostgresSink)
 			got = fmt.Sprint(sink.Names(), " in ", sink.Schemas())
 		}
 		if !strings.Contains(got, c[1]) || strings.Contains(got, "7xq") {

@@ -6,7 +6,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/logwatch"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -36,6 +35,6 @@ func NeedsLog(st *shard.State) bool { return slices.ContainsFunc(st.Generations(
 
 // ownerWritesToLog reports whether a generation's rows go to the cluster of the region that owns the shard.
 func ownerWritesToLog(g *shard.Generation) bool {
-	withoutTarget := func(sink job.Sink) bool { return len(sinks.Named(sink.Kind()).Settings) == 0 }
+	withoutTarget := func(sink sinks.Sink) bool { return len(sinks.Named(sink.Kind()).Settings) == 0 }
 	return !g.Keyless && g.OwnerWrites(g.Plan.Emit.TopicOutlet()) && g.Plan.Needs().Shards && slices.ContainsFunc(g.Plan.Emit.Sinks, withoutTarget)
 }

@@ -84,8 +84,8 @@ func ShardState(r *replica.Replica, region string, st *shard.State, g *shard.Sta
 
 // Columns returns the columns of a stage's rows.
 func Columns(stage *plan.Stage) *watershedv1.Columns {
-	name := func(c job.RowColumn) string { return c.Name }
-	valueType := func(c job.RowColumn) *watershedv1.ColumnType {
+	name := func(c plan.RowColumn) string { return c.Name }
+	valueType := func(c plan.RowColumn) *watershedv1.ColumnType {
 		t := apivalue.TypeOf(c)
 		t.TimePlaces = uint32(stage.TimePlaces(c.Name))
 		return t

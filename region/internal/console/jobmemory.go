@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/jobview"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -136,7 +137,7 @@ func outlineOf(j *plan.Plan) (o outline) {
 		o.Sinks = []outlinedSink{{Kind: "topic", Target: topic}}
 		return o
 	}
-	o.Sinks = lists.Map(j.Emit.Sinks, func(s job.Sink) outlinedSink { return outlinedSink{s.Kind(), s.Target(), job.OutletOf(s)} })
+	o.Sinks = lists.Map(j.Emit.Sinks, func(s sinks.Sink) outlinedSink { return outlinedSink{s.Kind(), s.Target(), sinks.OutletOf(s)} })
 	w := j.Last().Cells().Window.Original()
 	o.step = cmp.Or(w.Every, w.Size)
 	return o

@@ -22,6 +22,7 @@ import (
 	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -356,7 +357,7 @@ func (w *graphWorld) run() (all []*job.Row) {
 	for topic := range w.logs {
 		cfg.Inputs = append(cfg.Inputs, bounded.Input{Region: "a", Topic: topic})
 	}
-	cfg.Open = func(in bounded.Input, _ []*job.Input) (bounded.File, error) { return &logFile{w.logs[in.Topic]}, nil }
+	cfg.Open = func(in bounded.Input, _ []*plan.Input) (bounded.File, error) { return &logFile{w.logs[in.Topic]}, nil }
 	run, err := bounded.New(cfg)
 	w.must(err)
 	defer run.Close()

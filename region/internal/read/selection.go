@@ -89,7 +89,7 @@ func filterValue(v *watershedv1.Value) (crdt.Value, error) {
 }
 
 // filterValues lists the values that a filter may stand for: a text also stands for the number, boolean or null that it spells.
-func filterValues(v crdt.Value, exact bool, column job.RowType) []crdt.Value {
+func filterValues(v crdt.Value, exact bool, column plan.RowType) []crdt.Value {
 	out := []crdt.Value{v}
 	if exact || v.Kind() != crdt.KindText {
 		return out
@@ -111,7 +111,7 @@ func filterValues(v crdt.Value, exact bool, column job.RowType) []crdt.Value {
 	if long {
 		out = append(out, d)
 	}
-	if n.Kind() != crdt.KindBig && (!long || column != job.RowDecimal) { // there the nearest float is another key
+	if n.Kind() != crdt.KindBig && (!long || column != plan.RowDecimal) { // there the nearest float is another key
 		out = append(out, n)
 	}
 	return out

@@ -16,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/apivalue"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rowid"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/answer"
@@ -112,7 +113,7 @@ func TestOnlyAWholeKeySparesShards(t *testing.T) {
 
 // A request bounds the starts of windows, and the store is read by their ends. Both must select the same windows.
 func TestTheSpanHoldsTheWindowsThatStartInTheBounds(t *testing.T) {
-	g := &shard.Generation{Plan: (&job.Job{Emit: job.Emit{Partial: true}}).Plan(), Partial: 180_000}
+	g := &shard.Generation{Plan: (&job.Job{Emit: plan.Emit{Partial: true}}).Plan(), Partial: 180_000}
 	for _, c := range []struct {
 		from, to int64
 		closed   bool

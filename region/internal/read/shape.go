@@ -16,7 +16,7 @@ type shape struct{ key, values []member }
 
 // member is a column of the answer, and where the earlier generation has it.
 type member struct {
-	job.RowColumn
+	plan.RowColumn
 	from int // -1 if it has none
 }
 
@@ -28,9 +28,9 @@ func newShape(from, to *plan.Stage) *shape {
 	return &shape{membersOf(from.KeyColumns(), to.KeyColumns()), membersOf(from.ValueColumns(), to.ValueColumns())}
 }
 
-func membersOf(from, to []job.RowColumn) []member {
-	return lists.Map(to, func(c job.RowColumn) member {
-		return member{c, slices.IndexFunc(from, func(old job.RowColumn) bool {
+func membersOf(from, to []plan.RowColumn) []member {
+	return lists.Map(to, func(c plan.RowColumn) member {
+		return member{c, slices.IndexFunc(from, func(old plan.RowColumn) bool {
 			return old.Name == c.Name && (c.Type != plan.RowTime || old.Type == plan.RowTime) // not every text is a time
 		})}
 	})

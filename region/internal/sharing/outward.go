@@ -6,13 +6,12 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/sinks"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // remasked says why a sink would get the rows that another file has sent there under other keys, or returns "". Flat sinks have no
 // such keys in their records.
-func remasked(sink job.Sink, j, other *plan.Plan) string {
+func remasked(sink sinks.Sink, j, other *plan.Plan) string {
 	mine, theirs := j.Last().Public(), other.Last().Public()
 	switch {
 	case sinks.TraitsOf(sink).Flat != nil, !slices.Equal(j.Last().KeyColumns(), other.Last().KeyColumns()):
@@ -27,7 +26,7 @@ func remasked(sink job.Sink, j, other *plan.Plan) string {
 }
 
 // unquoted says why a sink's consumers would get JSON where they have got strings, although the file does not ask for that.
-func unquoted(sink, before job.Sink, j, other *plan.Plan) string {
+func unquoted(sink, before sinks.Sink, j, other *plan.Plan) string {
 	if j.Outward.JSONColumns != "" || other.Outward.JSONColumns != sinks.JSONAsText || !getsDocuments(sink, j) || getsDocuments(before, other) {
 		return ""
 	}
@@ -35,7 +34,7 @@ func unquoted(sink, before job.Sink, j, other *plan.Plan) string {
 }
 
 // getsDocuments reports whether a sink that is no database gets JSON without quotes.
-func getsDocuments(sink job.Sink, j *plan.Plan) bool {
+func getsDocuments(sink sinks.Sink, j *plan.Plan) bool {
 	if flat := sinks.TraitsOf(sink).Flat; flat != nil {
 		return flat.Documents
 	}

@@ -48,10 +48,10 @@ func outletsOf(j *plan.Plan) []string {
 
 // targets returns what an outlet of a file writes to, sorted: nothing if the file has no such outlet.
 func targets(j *plan.Plan, outlet string) []string {
-	if outlet == job.RefusalsOutlet && slices.Contains(outletsOf(j), outlet) {
+	if outlet == plan.RefusalsOutlet && slices.Contains(outletsOf(j), outlet) {
 		return []string{j.SideOutputs.Invalid}
 	}
-	return slices.Sorted(slices.Values(lists.Map(j.Emit.SinksOf(outlet), job.Sink.Target)))
+	return slices.Sorted(slices.Values(lists.Map(j.Emit.SinksOf(outlet), sinks.Sink.Target)))
 }
 
 // meeting lists the generations other than self that write to a target of an outlet of a file. The one that serves comes first.
@@ -134,8 +134,8 @@ func (f Files) SinkSiblings(id crdt.GenerationID, outlet string) (stages []*plan
 
 // SharesAppends reports whether a generation with a file shares a sink that can take no row back.
 func SharesAppends(l registry.Lineage, id crdt.GenerationID, j *plan.Plan) bool {
-	return slices.ContainsFunc(j.Emit.Sinks, func(s job.Sink) bool {
-		_, shared := l.Sink(id, job.OutletOf(s))
+	return slices.ContainsFunc(j.Emit.Sinks, func(s sinks.Sink) bool {
+		_, shared := l.Sink(id, sinks.OutletOf(s))
 		return shared && sinks.Appends(s)
 	})
 }
@@ -185,7 +185,7 @@ func misfit(j, other *plan.Plan, outlet string, correction bool) string {
 }
 
 // Rekeyed is sinks.Rekeyed for a sink of a file, and those of another file.
-func Rekeyed(sink job.Sink, j, other *plan.Plan) string {
+func Rekeyed(sink sinks.Sink, j, other *plan.Plan) string {
 	mine, theirs := j.Last().Window, other.Last().Window
 	sameZone := mine.Zone.String() == theirs.Zone.String()
 	mine.Zone = theirs.Zone
@@ -219,21 +219,21 @@ func rowsOf(j *plan.Plan) string {
 }
 
 func keyOf(j *plan.Plan) string {
-	return strings.Join(lists.Map(j.Last().KeyColumns(), func(c job.RowColumn) string { return c.Name + " " + c.Type.String() }), ", ")
+	return strings.Join(lists.Map(j.Last().KeyColumns(), func(c plan.RowColumn) string { return c.Name + " " + c.Type.String() }), ", ")
 }
 
 // Aliases lists the sinks of a generation's file that spell another generation's table or path differently. They would not be shared,
 // and both would write there. place is that of plan.Plan.Overlaps.
-func (f Files) Aliases(id crdt.GenerationID, j *plan.Plan, place func(job.Sink) string) (list []string) {
+func (f Files) Aliases(id crdt.GenerationID, j *plan.Plan, place func(sinks.Sink) string) (list []string) {
 	for _, g := range f.Generations {
 		if g.ID == id || f.Of(g.ID) == nil {
 			continue
 		}
 		for _, mine := range j.Emit.Sinks {
 			for _, theirs := range f.Of(g.ID).Emit.Sinks {
-				if job.OutletOf(mine) != job.OutletOf(theirs) && sinks.OverlapOf(mine, theirs, place).Text != "" {
+				if sinks.OutletOf(mine) != sinks.OutletOf(theirs) && sinks.OverlapOf(mine, theirs, place).Text != "" {
 					list = append(list, fmt.Sprintf("the sink %s overlaps %s of %s: spell both alike to share it, or name another target",
-						job.OutletOf(mine), job.OutletOf(theirs), g.Label()))
+						sinks.OutletOf(mine), sinks.OutletOf(theirs), g.Label()))
 				}
 			}
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -159,7 +160,7 @@ func TestAFileMustFitTheSinksThatItShares(t *testing.T) {
 		l := begin(t, c.sink).replay(c.sink, c.old, c.new)
 		for correction, want := range map[bool]string{false: c.next, true: c.correction} {
 			j := l.files[v(2)]
-			got := strings.Join(slices.Concat(l.Misfits(v(2), j, correction), l.Aliases(v(2), j, func(job.Sink) string { return "" })), "")
+			got := strings.Join(slices.Concat(l.Misfits(v(2), j, correction), l.Aliases(v(2), j, func(sinks.Sink) string { return "" })), "")
 			if !strings.Contains(got, want) || want == "" && got != "" {
 				t.Errorf("%s, correction %t: %q, want %q", c.new, correction, got, want)
 			}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -70,7 +69,7 @@ func Lacks(st *shard.State, g *shard.Generation) (list []Lack) {
 }
 
 // lackOf compares one input of a generation with a source of another.
-func lackOf(st *shard.State, g *shard.Generation, in *job.Input, other *shard.Generation, has *shard.SourceState) (_ Lack, lacks bool) {
+func lackOf(st *shard.State, g *shard.Generation, in *plan.Input, other *shard.Generation, has *shard.SourceState) (_ Lack, lacks bool) {
 	source := has.Source
 	source.Input = uint16(in.Index)
 	// Only a compacted topic's own region can copy it anew.

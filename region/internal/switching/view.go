@@ -8,7 +8,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -64,7 +63,7 @@ func (g *Generation) placesLateRecordsUnlike(o *Generation) bool {
 		return slices.ContainsFunc(j.TopicStages(), func(s *plan.Stage) bool { return s.Keys().Named && !s.Keys().Grouped })
 	}
 	return selects(g.Job) && selects(o.Job) &&
-		!slices.EqualFunc(g.Job.Sources(), o.Job.Sources(), func(a, b job.Input) bool { return a.Bound == b.Bound })
+		!slices.EqualFunc(g.Job.Sources(), o.Job.Sources(), func(a, b plan.Input) bool { return a.Bound == b.Bound })
 }
 
 // gridless reports whether any time is a boundary: a session can end at any time, and a fold's rows have any.

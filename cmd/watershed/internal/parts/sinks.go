@@ -15,7 +15,6 @@ import (
 	"github.com/watershed-db/watershed/processor/emit/pulsar"
 	"github.com/watershed-db/watershed/processor/emit/valkey"
 	"github.com/watershed-db/watershed/processor/emit/webhook"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sqljob"
 	"github.com/watershed-db/watershed/region/config"
 )
@@ -57,7 +56,7 @@ func (o openers) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 
 // withDocuments tells the driver of PostgreSQL which texts are JSON. That of MySQL has the server parse any text.
 func withDocuments(ctx context.Context, spec emit.Spec) emit.Spec {
-	if _, ok := spec.Sinks[0].(job.PostgresSink); ok {
+	if _, ok := spec.Sinks[0].(sinks.PostgresSink); ok {
 		spec.Documents = sqljob.Documents(context.WithoutCancel(ctx), spec.Stage.Plan) // half an answer would change rows
 	}
 	return spec
@@ -73,7 +72,7 @@ func (o openers) Read(ctx context.Context, spec emit.Spec) (emit.Target, error) 
 }
 
 // Check implements emit.Checker.
-func (o openers) Check(sink job.Sink) error {
+func (o openers) Check(sink sinks.Sink) error {
 	if c, ok := o[sink.Kind()].(emit.Checker); ok {
 		return c.Check(sink)
 	}
@@ -89,7 +88,7 @@ func (o openers) Fit(ctx context.Context, spec emit.Spec) error {
 }
 
 // Place implements emit.Locator.
-func (o openers) Place(sink job.Sink) string {
+func (o openers) Place(sink sinks.Sink) string {
 	if l, ok := o[sink.Kind()].(emit.Locator); ok {
 		return l.Place(sink)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // A source that respells a key deletes one row and inserts another. Those may be in different shards, which write in any order.
@@ -43,7 +44,7 @@ func (e *Entry) Displace(spec emit.Spec, row *job.Row, rival string) {
 
 // layoutOf names the values of a spec's rows. A rescaled job has the same, and a changed one may not.
 func layoutOf(spec emit.Spec) []byte {
-	return fmt.Appendf(nil, "%q", lists.Map(spec.Stage.ValueColumns(), func(c job.RowColumn) string { return c.Name }))
+	return fmt.Appendf(nil, "%q", lists.Map(spec.Stage.ValueColumns(), func(c plan.RowColumn) string { return c.Name }))
 }
 
 // held returns what a scan shows of a displaced row, unless its key is none of the job's.

@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/special"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/times"
 )
 
@@ -44,12 +44,12 @@ func Spelled(text string) (v crdt.Value, ok bool) {
 }
 
 // Spellings returns the values of a type that a column of texts writes as this one. A text comes first.
-func Spellings(text string, of job.RowType) []crdt.Value {
+func Spellings(text string, of plan.RowType) []crdt.Value {
 	var values []crdt.Value
-	if _, notFinite := special.Number(text); notFinite || of == job.RowAny || of == job.RowText || of == job.RowTime {
+	if _, notFinite := special.Number(text); notFinite || of == plan.RowAny || of == plan.RowText || of == plan.RowTime {
 		values = append(values, crdt.Text(text))
 	}
-	if of == job.RowText || of == job.RowTime {
+	if of == plan.RowText || of == plan.RowTime {
 		return values
 	}
 	if v, ok := Spelled(text); ok {

@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/access"
@@ -40,7 +41,7 @@ func (t *topicList) close() {
 }
 
 // list returns the configured topics, and the jobs' topics that count. After an error some of the latter may be missing.
-func (t *topicList) list(ctx context.Context, counts func(j *watershedv1.Job, scope job.Scope, topic string) bool) ([]string, error) {
+func (t *topicList) list(ctx context.Context, counts func(j *watershedv1.Job, scope plan.Scope, topic string) bool) ([]string, error) {
 	out := slices.Clone(t.named)
 	if t.jobs == nil {
 		return out, nil
@@ -65,7 +66,7 @@ func (t *topicList) list(ctx context.Context, counts func(j *watershedv1.Job, sc
 // toArchive returns what lists the topics for a region's own archive.
 func (t *topicList) toArchive(region string) func(context.Context) ([]string, error) {
 	return func(ctx context.Context) ([]string, error) {
-		return t.list(ctx, func(_ *watershedv1.Job, scope job.Scope, _ string) bool { return scope.RunsIn(crdt.RegionID(region)) })
+		return t.list(ctx, func(_ *watershedv1.Job, scope plan.Scope, _ string) bool { return scope.RunsIn(crdt.RegionID(region)) })
 	}
 }
 
@@ -84,7 +85,7 @@ type originTopics struct {
 func (o *originTopics) toCopy(ctx context.Context) ([]string, error) {
 	o.askResidency(ctx)
 	ofOrigin := func(s *watershedv1.JobSource) bool { return s.GetPoint().GetRegion() == o.origin }
-	topics, err := o.list(ctx, func(j *watershedv1.Job, scope job.Scope, topic string) bool {
+	topics, err := o.list(ctx, func(j *watershedv1.Job, scope plan.Scope, topic string) bool {
 		sources := lists.Filter(j.GetSources(), func(s *watershedv1.JobSource) bool { return s.GetPoint().GetTopic() == topic })
 		if len(sources) > 0 && !slices.ContainsFunc(sources, ofOrigin) { // only other regions have the topic
 			return false

@@ -94,7 +94,7 @@ func columnPrinter(j *job.Job, stdout io.Writer, f output.Format) (add func(*job
 	if j.Needs().Queries {
 		names = []string{"window_start", "window_end"}
 	}
-	if slices.ContainsFunc(j.ValueColumns(), func(c job.RowColumn) bool { return j.Needs().Queries && slices.Contains(names, c.Name) }) {
+	if slices.ContainsFunc(j.ValueColumns(), func(c plan.RowColumn) bool { return j.Needs().Queries && slices.Contains(names, c.Name) }) {
 		names = nil
 	}
 	times := len(names)
@@ -117,7 +117,7 @@ func columnPrinter(j *job.Job, stdout io.Writer, f output.Format) (add func(*job
 // shownKey is the public key of a stage's rows without their opaque ids. A run has no secret to make those of, and retracts no row.
 type shownKey struct {
 	stage   *plan.Stage
-	columns []job.RowColumn
+	columns []plan.RowColumn
 	row     job.Row
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/cmd/watershed/internal/udf"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/remote"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
@@ -24,13 +25,13 @@ type processors struct {
 }
 
 // Call implements processor.Functions.
-func (p *processors) Call(ctx context.Context, process *job.Process, records *sheet.Sheet) (*sheet.Answer, error) {
+func (p *processors) Call(ctx context.Context, process *plan.Process, records *sheet.Sheet) (*sheet.Answer, error) {
 	return p.bySignature[process.Signature()].Call(ctx, process, records)
 }
 
 // startProcessors starts the processors of a run, and checks that they have what the job calls.
 func startProcessors(ctx context.Context, names []string, j *job.Job, once bool, stderr io.Writer) (_ *processors, err error) {
-	p, unfit := &processors{bySignature: make(map[string]processor.Functions)}, make(map[*job.Process]error)
+	p, unfit := &processors{bySignature: make(map[string]processor.Functions)}, make(map[*plan.Process]error)
 	defer func() {
 		if err != nil {
 			p.started.Close()

@@ -13,8 +13,8 @@ import (
 	"github.com/watershed-db/watershed/cmd/watershed/internal/jobfile"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/bounded"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/output"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sqljob"
 	"github.com/watershed-db/watershed/processor/sqljob/project"
 )
@@ -105,7 +105,7 @@ func (o *runOptions) withInputs(files []*sqljob.File, inputs []bounded.Input, st
 	var skipped []string
 	kept := lists.Filter(files, func(file *sqljob.File) bool {
 		j, _ := file.ParseEither() // topicsByName has checked it
-		hasAll := lists.All(j.Sources(), func(s job.Input) bool {
+		hasAll := lists.All(j.Sources(), func(s plan.Input) bool {
 			return s.Clock || slices.ContainsFunc(inputs, func(in bounded.Input) bool { return reads(s, in) })
 		})
 		if !hasAll {
@@ -122,4 +122,4 @@ func (o *runOptions) withInputs(files []*sqljob.File, inputs []bounded.Input, st
 	return kept
 }
 
-func reads(s job.Input, in bounded.Input) bool { return s.Topic == in.Topic || s.CopyOf == in.Topic }
+func reads(s plan.Input, in bounded.Input) bool { return s.Topic == in.Topic || s.CopyOf == in.Topic }

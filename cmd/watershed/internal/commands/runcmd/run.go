@@ -28,6 +28,7 @@ import (
 	"github.com/watershed-db/watershed/processor/catalog"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/output"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/remote"
 	"github.com/watershed-db/watershed/processor/rowquery"
 	"github.com/watershed-db/watershed/processor/sqljob"
@@ -311,7 +312,7 @@ func (o *runOptions) setJob(cfg *bounded.Config, file *sqljob.File) (flat []sqlj
 		if cfg.Job == nil {
 			return nil, fmt.Errorf("%s: the job forwards whole records from topic to topic, which `watershed run` does not support: list the output columns under `select`, or run the job with `watershed dev --pipe`", o.job)
 		}
-		flat = lists.Map(cfg.Job.ValueColumns(), func(c job.RowColumn) sqljob.Column { return sqljob.Column{Name: c.Name, Member: c.Name} })
+		flat = lists.Map(cfg.Job.ValueColumns(), func(c plan.RowColumn) sqljob.Column { return sqljob.Column{Name: c.Name, Member: c.Name} })
 	}
 	if o.stage != "" {
 		flat = nil
@@ -346,8 +347,8 @@ func assumeTimestamp(cfg *bounded.Config) {
 	cfg.RecordTime = 0
 	for _, s := range cfg.Job.Stages() {
 		for i := range s.Inputs {
-			s.Inputs[i].MaxFuture = job.NoMaxFuture
-			s.Inputs[i].MaxPast = job.NoMaxFuture
+			s.Inputs[i].MaxFuture = plan.NoMaxFuture
+			s.Inputs[i].MaxPast = plan.NoMaxFuture
 			s.Inputs[i].CapsWatermark = false
 		}
 	}

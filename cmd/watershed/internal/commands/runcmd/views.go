@@ -14,8 +14,8 @@ import (
 	"github.com/watershed-db/watershed/cmd/watershed/internal/cli"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/bounded"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/output"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sqljob"
 )
 
@@ -86,7 +86,7 @@ func inputsOfViews(files []*sqljob.File, all []bounded.Input) (map[*sqljob.File]
 			return nil, err
 		}
 		isRead := func(in bounded.Input) bool {
-			return slices.ContainsFunc(j.Sources(), func(s job.Input) bool { return reads(s, in) })
+			return slices.ContainsFunc(j.Sources(), func(s plan.Input) bool { return reads(s, in) })
 		}
 		inputs[file] = lists.Filter(all, isRead)
 		unread = slices.DeleteFunc(unread, isRead)
