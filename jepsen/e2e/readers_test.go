@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
 func TestNoReaderKeepsTheOldDefinitionOfAView(t *testing.T) {
@@ -44,6 +46,12 @@ func TestNoReaderKeepsTheOldDefinitionOfAView(t *testing.T) {
 	s.awaits("SELECT n FROM total", "12\n")
 	job("switch", "sums", "--undo").refused(t, 1, "would keep its old definition: total")
 	d.inJob(east, "switch", "sums", "--undo", "--force")
+	listed, err := ask(t, d.Regions[east].GRPC, settleWithin, watershedv1.NewJobServiceClient, watershedv1.JobServiceClient.List,
+		&watershedv1.ListJobsRequest{Only: "total", FilesOnly: true, WithReads: true})
+	noError(t, err)
+	if reads := listed.GetJobs()[0].GetReads(); len(reads) != 1 || reads[0].GetState() != "changed" {
+		t.Errorf("after a forced switch, the list says that total reads %v", reads)
+	}
 
 	s.run("CREATE OR REPLACE SOURCE events (k TEXT, n INT) WITH (format = 'json', topic = 'others')")
 	s.awaits("SELECT n FROM total", "100\n")

@@ -30,19 +30,28 @@ func addDependencies(out *watershedv1.Job, st *shard.State, l registry.Lineage) 
 	} else if l.Copying() {
 		warn(out, "the job whose state it was copying is lost, so it may lack rows: delete it, and apply it again")
 	}
+	out.Reads = readsOf(st, l)
 	readers := readersOf(st, l.Job)
-	if readers == nil && g.Plan.SourceMap().Upstreams() == nil {
+	if readers == nil {
 		return
 	}
 	own := viewOf(st, l.Job)
-	for _, name := range own.Reads() {
-		out.Reads = append(out.Reads, &watershedv1.Dependency{Job: name, State: dependencyState(own, viewOf(st, name))})
-	}
 	for _, other := range readers {
 		if reader := viewOf(st, other.Job); slices.Contains(reader.Reads(), l.Job) {
 			out.ReadBy = append(out.ReadBy, &watershedv1.Dependency{Job: other.Job, State: dependencyState(reader, own)})
 		}
 	}
+}
+
+// readsOf returns the views that a job reads.
+func readsOf(st *shard.State, l registry.Lineage) []*watershedv1.Dependency {
+	if g := st.Generation(l.Serving().ID); g == nil || g.Plan.SourceMap().Upstreams() == nil {
+		return nil
+	}
+	own := viewOf(st, l.Job)
+	return lists.Map(own.Reads(), func(name string) *watershedv1.Dependency {
+		return &watershedv1.Dependency{Job: name, State: dependencyState(own, viewOf(st, name))}
+	})
 }
 
 // readersOf returns the jobs that have a copy of a view's definition.

@@ -43,6 +43,9 @@ func (s jobService) List(ctx context.Context, in *watershedv1.ListJobsRequest) (
 				stands, _ := s.remoteStates(ctx, e.Generation)
 				j = s.describe(ref, states, stands)
 			}
+			if in.GetWithReads() && e.Generation == ref.lineage.Serving().ID {
+				j.Reads = readsOf(states[0], ref.lineage)
+			}
 			j.Documents = documentsOf(states[0], ref)
 			j.Dates, j.Teams = datesOf(states[0], ref), s.o.Guard.EditorsOf(ref.lineage.Job)
 			out.Jobs = append(out.Jobs, j)

@@ -659,7 +659,7 @@ type Job struct {
 	WarningParts  []*WarningParts        `protobuf:"bytes,48,rep,name=warning_parts,json=warningParts,proto3" json:"warning_parts,omitempty"` // of warnings; one without parts counts as a quote of records
 	Shards        *ShardRange            `protobuf:"bytes,82,opt,name=shards,proto3" json:"shards,omitempty"`                                 // that hold its keys; unset for a pipe, with files_only, and from older builds
 	Autoscale     *Autoscale             `protobuf:"bytes,90,opt,name=autoscale,proto3" json:"autoscale,omitempty"`                           // unset unless its parallelism is auto and it can widen; only Show fills it
-	Reads         []*Dependency          `protobuf:"bytes,91,rep,name=reads,proto3" json:"reads,omitempty"`                                   // the materialized views that its SQL reads; only Show fills it
+	Reads         []*Dependency          `protobuf:"bytes,91,rep,name=reads,proto3" json:"reads,omitempty"`                                   // the materialized views that its SQL reads; List fills it only with with_reads
 	ReadBy        []*Dependency          `protobuf:"bytes,92,rep,name=read_by,json=readBy,proto3" json:"read_by,omitempty"`                   // the jobs that read it, as far as the caller may see them; only Show fills it
 	Cut           *Cut                   `protobuf:"bytes,93,opt,name=cut,proto3" json:"cut,omitempty"`                                       // unset unless the job is consistent; only Show fills it
 	unknownFields protoimpl.UnknownFields
@@ -2591,6 +2591,7 @@ type ListJobsRequest struct {
 	Generations    bool    `protobuf:"varint,4,opt,name=generations,proto3" json:"generations,omitempty"`                             // also list the generations that do not serve, each under its own name
 	Only           string  `protobuf:"bytes,5,opt,name=only,proto3" json:"only,omitempty"`                                            // list only the job that has this name, or a generation of this name; older builds list all
 	WithUnreadable bool    `protobuf:"varint,6,opt,name=with_unreadable,json=withUnreadable,proto3" json:"with_unreadable,omitempty"` // also list the jobs that the caller sees only by a grant on the deployment; they have no file or columns
+	WithReads      bool    `protobuf:"varint,7,opt,name=with_reads,json=withReads,proto3" json:"with_reads,omitempty"`                // fill each serving generation's reads
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -2663,6 +2664,13 @@ func (x *ListJobsRequest) GetOnly() string {
 func (x *ListJobsRequest) GetWithUnreadable() bool {
 	if x != nil {
 		return x.WithUnreadable
+	}
+	return false
+}
+
+func (x *ListJobsRequest) GetWithReads() bool {
+	if x != nil {
+		return x.WithReads
 	}
 	return false
 }
@@ -3198,7 +3206,7 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\x04halt\x18\r \x01(\v2\x12.watershed.v1.HaltR\x04halt\"6\n" +
 	"\x04Halt\x12\x16\n" +
 	"\x06offset\x18\x01 \x01(\x03R\x06offset\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reason\"\xd3\x01\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"\xf2\x01\n" +
 	"\x0fListJobsRequest\x12\x1d\n" +
 	"\n" +
 	"with_pipes\x18\x01 \x01(\bR\twithPipes\x12\x19\n" +
@@ -3207,7 +3215,9 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"files_only\x18\x03 \x01(\bR\tfilesOnly\x12 \n" +
 	"\vgenerations\x18\x04 \x01(\bR\vgenerations\x12\x12\n" +
 	"\x04only\x18\x05 \x01(\tR\x04only\x12'\n" +
-	"\x0fwith_unreadable\x18\x06 \x01(\bR\x0ewithUnreadableB\b\n" +
+	"\x0fwith_unreadable\x18\x06 \x01(\bR\x0ewithUnreadable\x12\x1d\n" +
+	"\n" +
+	"with_reads\x18\a \x01(\bR\twithReadsB\b\n" +
 	"\x06_after\"M\n" +
 	"\x10ListJobsResponse\x12%\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x11.watershed.v1.JobR\x04jobs\x12\x12\n" +

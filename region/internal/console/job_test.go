@@ -42,6 +42,15 @@ func TestJobsAreListedInPagesWithPipesAndTables(t *testing.T) {
 	a.page(jobsPath).says("Jobs may be missing here: no majority", "j000 It is late.")
 }
 
+func TestTheListOfJobsShowsAReaderWithAnEarlierDefinition(t *testing.T) {
+	a := newJobAPI(t)
+	a.answer("JobService/List", &watershedv1.ListJobsResponse{Jobs: []*watershedv1.Job{
+		{Name: "totals", Reads: []*watershedv1.Dependency{{Job: "orders", State: "changed"}, {Job: "shops", State: "current"}}},
+	}})
+	a.answer("TableService/List", &watershedv1.ListTablesResponse{})
+	a.page(jobsPath).says("It keeps an earlier definition of orders.").lacks("shops")
+}
+
 func TestAJobsPageSaysWhatHoldsItAndWhatWasLeftOut(t *testing.T) {
 	a := newJobAPI(t)
 	a.job.Sources = []*watershedv1.JobSource{rideSource(0, 9000, 1200, 30, 0, 0, 4), rideSource(1, 2000)}

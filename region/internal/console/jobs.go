@@ -35,17 +35,18 @@ func jobPath(name string) string { return jobsPath + "/" + url.PathEscape(name) 
 type jobList struct {
 	Jobs, Pipes []listedJob
 	Tables      []listedTable
-	After, Next string              // the names after which this page and the next begin
-	Unknown     []string            // what the node can't say
-	Busiest     []listedJob         // of all pages, if there are several
-	teams       map[string][]string // by job
+	After, Next string      // the names after which this page and the next begin
+	Unknown     []string    // what the node can't say
+	Busiest     []listedJob // of all pages, if there are several
+	listed      map[string]*watershedv1.Job
 }
 
 type listedJob struct {
 	*watershedv1.JobOverview
-	Path  string
-	Teams []string
-	Cost  *jobview.JobCost // nil if it is not known
+	Path     string
+	Teams    []string
+	Outdated []string         // the views whose earlier definitions it keeps
+	Cost     *jobview.JobCost // nil if it is not known
 }
 
 // Scope says where the job's records count.
@@ -91,7 +92,7 @@ func (v *visit) jobOverviews(names ...string) (*watershedv1.OverviewResponse, er
 }
 
 func loadJobs(v *visit) (view, error) {
-	l := jobList{After: v.Form.Get("after"), teams: map[string][]string{}}
+	l := jobList{After: v.Form.Get("after"), listed: map[string]*watershedv1.Job{}}
 	var spent *watershedv1.CostsResponse
 	var noCosts []string
 	var calls sync.WaitGroup
@@ -118,7 +119,8 @@ func loadJobs(v *visit) (view, error) {
 		if !ok {
 			j = &watershedv1.JobOverview{Name: name, State: unknown}
 		}
-		if row := (listedJob{j, jobPath(name), l.teams[name], costs[name]}); j.GetPipe() {
+		row := listedJob{JobOverview: j, Path: jobPath(name), Teams: l.listed[name].GetTeams(), Outdated: changedViews(l.listed[name]), Cost: costs[name]}
+		if j.GetPipe() {
 			l.Pipes = append(l.Pipes, row)
 		} else {
 			l.Jobs = append(l.Jobs, row)
@@ -138,6 +140,12 @@ func loadJobs(v *visit) (view, error) {
 	return view{Title: "Jobs", Lead: "Jobs, pipes and tables. Rates are those of all regions together, and costs those of " + v.node.Region + ".", Data: l}, nil
 }
 
+// changedViews names the views that have changed since a job that reads them was applied.
+func changedViews(j *watershedv1.Job) []string {
+	changed := lists.Filter(j.GetReads(), func(d *watershedv1.Dependency) bool { return d.GetState() == "changed" })
+	return lists.Map(changed, (*watershedv1.Dependency).GetJob)
+}
+
 // readRegistry returns the names of the page's jobs and pipes, and all tables. It notes what the node can't say.
 func (l *jobList) readRegistry(v *visit) (names []string, _ []*watershedv1.Table) {
 	ctx, cancel := context.WithTimeout(v.ctx, partWait)
@@ -149,7 +157,7 @@ func (l *jobList) readRegistry(v *visit) (names []string, _ []*watershedv1.Table
 		tables, noTables = watershedv1.NewTableServiceClient(v.api).List(ctx, &watershedv1.ListTablesRequest{})
 	})
 	jobs, err := watershedv1.NewJobServiceClient(v.api).List(ctx,
-		&watershedv1.ListJobsRequest{WithPipes: true, Generations: true, FilesOnly: true, WithUnreadable: true, After: &l.After})
+		&watershedv1.ListJobsRequest{WithPipes: true, Generations: true, FilesOnly: true, WithUnreadable: true, WithReads: true, After: &l.After})
 	calls.Wait()
 	if err != nil {
 		l.Unknown = append(l.Unknown, "Jobs may be missing here: "+status.Convert(err).Message())
@@ -158,7 +166,7 @@ func (l *jobList) readRegistry(v *visit) (names []string, _ []*watershedv1.Table
 		l.Unknown = append(l.Unknown, "The tables can't be listed: "+status.Convert(noTables).Message())
 	}
 	for _, j := range jobs.GetJobs() {
-		names, l.teams[j.GetName()] = append(names, j.GetName()), j.GetTeams()
+		names, l.listed[j.GetName()] = append(names, j.GetName()), j
 	}
 	if len(names) > jobsAPage || jobs.GetMore() && len(names) > 0 {
 		names = names[:min(len(names), jobsAPage)]

@@ -460,7 +460,7 @@ class Job(_message.Message):
 
     @_builtins.property
     def reads(self) -> _containers.RepeatedCompositeFieldContainer[Global___Dependency]:
-        """the materialized views that its SQL reads; only Show fills it"""
+        """the materialized views that its SQL reads; List fills it only with with_reads"""
 
     @_builtins.property
     def read_by(self) -> _containers.RepeatedCompositeFieldContainer[Global___Dependency]:
@@ -1374,6 +1374,7 @@ class ListJobsRequest(_message.Message):
     GENERATIONS_FIELD_NUMBER: _builtins.int
     ONLY_FIELD_NUMBER: _builtins.int
     WITH_UNREADABLE_FIELD_NUMBER: _builtins.int
+    WITH_READS_FIELD_NUMBER: _builtins.int
     with_pipes: _builtins.bool
     """JobService lists pipes too"""
     after: _builtins.str
@@ -1386,6 +1387,8 @@ class ListJobsRequest(_message.Message):
     """list only the job that has this name, or a generation of this name; older builds list all"""
     with_unreadable: _builtins.bool
     """also list the jobs that the caller sees only by a grant on the deployment; they have no file or columns"""
+    with_reads: _builtins.bool
+    """fill each serving generation's reads"""
     def __init__(
         self,
         *,
@@ -1395,10 +1398,11 @@ class ListJobsRequest(_message.Message):
         generations: _builtins.bool = ...,
         only: _builtins.str = ...,
         with_unreadable: _builtins.bool = ...,
+        with_reads: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_after", b"_after", "after", b"after"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_after", b"_after", "after", b"after", "files_only", b"files_only", "generations", b"generations", "only", b"only", "with_pipes", b"with_pipes", "with_unreadable", b"with_unreadable"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_after", b"_after", "after", b"after", "files_only", b"files_only", "generations", b"generations", "only", b"only", "with_pipes", b"with_pipes", "with_reads", b"with_reads", "with_unreadable", b"with_unreadable"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__after: _TypeAlias = _typing.Literal["after"]  # noqa: Y015
     _WhichOneofArgType__after: _TypeAlias = _typing.Literal["_after", b"_after"]  # noqa: Y015
