@@ -37,6 +37,19 @@ type fakeNode struct {
 	written *watershedv1.WriteRequest
 }
 
+// fakeOverview knows of no cost, and of no obstacle to a flip.
+type fakeOverview struct {
+	watershedv1.UnimplementedOverviewServiceServer
+}
+
+func (fakeOverview) Costs(context.Context, *watershedv1.CostsRequest) (*watershedv1.CostsResponse, error) {
+	return &watershedv1.CostsResponse{}, nil
+}
+
+func (fakeOverview) Readiness(context.Context, *watershedv1.ReadinessRequest) (*watershedv1.ReadinessResponse, error) {
+	return &watershedv1.ReadinessResponse{}, nil
+}
+
 // serve starts the node and returns its endpoint.
 func (n *fakeNode) serve(t *testing.T) string {
 	t.Helper()
@@ -56,6 +69,7 @@ func (n *fakeNode) serve(t *testing.T) string {
 	watershedv1.RegisterJobServiceServer(s, n)
 	watershedv1.RegisterTableServiceServer(s, fakeTables{n})
 	watershedv1.RegisterClusterServiceServer(s, n)
+	watershedv1.RegisterOverviewServiceServer(s, fakeOverview{})
 	done := make(chan error, 1)
 	go func() { done <- s.Serve(l) }()
 	t.Cleanup(func() {

@@ -48,6 +48,7 @@ func (n *replayingNode) serve(t *testing.T) string {
 	s := grpc.NewServer()
 	watershedv1.RegisterJobServiceServer(s, n)
 	watershedv1.RegisterLifecycleServiceServer(s, n)
+	watershedv1.RegisterOverviewServiceServer(s, fakeOverview{})
 	var serving sync.WaitGroup
 	serving.Go(func() { _ = s.Serve(l) }) // it ends with Stop
 	t.Cleanup(func() { s.Stop(); serving.Wait() })
@@ -186,12 +187,5 @@ func TestReplaceSwitchesTheJobsOfAFileBackIfOneIsRefused(t *testing.T) {
 	_, stderr, _ := watershed(t, "job", "apply", "two.sql", "--replace", "--endpoint", n.serve(t))
 	if fmt.Sprint(n.switches) != "[tips undo=false tips undo=true]" || !strings.Contains(stderr, "replaced: none; still reprocessing their input: surge-v3.") {
 		t.Errorf("%v: %s", n.switches, stderr)
-	}
-}
-
-func TestAnOlderNodeGetsTheJobsOfAFileOneByOne(t *testing.T) {
-	t.Chdir(files(t, map[string]string{"two.sql": twoViews}))
-	if out, stderr, _ := watershed(t, "job", "apply", "two.sql", "--endpoint", new(fakeNode).serve(t)); strings.Count(string(out), `"changed":true`) != 2 {
-		t.Errorf("%s%s", out, stderr)
 	}
 }

@@ -60,7 +60,6 @@ var ownPhrases = []string{
 	`the two regions hold different histories of it`,
 	`the log is being read`,
 	`the log shows that the histories differ`,
-	`upgrade it first`,
 	`run: watershed region resync [a-z0-9-]+`,
 	`it can't read all records that the job has of [a-z0-9-]+ \(`,
 	`details stay in [a-z0-9-]+: ask a node there`,
