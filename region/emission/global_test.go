@@ -9,6 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/long"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -103,9 +104,9 @@ func TestACostlyBatchOfAGlobalWindowWaitsOnlyDuringABacklog(t *testing.T) {
 	}
 }
 
-// A running job can gain, change and lose its trigger.
+// A running job can gain, change and lose its trigger. Only one of an earlier format has sinks and no trigger.
 func TestATriggerChangesInPlace(t *testing.T) {
-	m, s := newMachineOf(t, withWindow("{global: true}", "true")), &sink{}
+	m, s := newMachinePinned(t, withWindow("{global: true}", "true"), pinsWithout(append([]string{plan.FilePin}, withoutDelivery...)...)), &sink{}
 	defer start(m, s)()
 	update := func(window string) {
 		m.must(&shard.UpdateGeneration{ID: m.id, File: []byte(withWindow(window, "true")), Meaning: m.j.Meaning()})

@@ -78,7 +78,8 @@ func (s jobService) checkParsed(ctx context.Context, name string, j *plan.Plan) 
 	if problems != nil {
 		return nil, findings{problems: problems}
 	}
-	crossing, ofRegions, err := s.checkTargets(j, regions)
+	live, _ := s.liveJobs(j.Name)
+	crossing, ofRegions, err := s.checkTargets(live, j, regions)
 	if err != nil {
 		return nil, findings{problems: []string{name + ": " + err.Error()}}
 	}

@@ -62,13 +62,12 @@ func (s jobService) checkScope(j *plan.Plan, common uint32, regions []*watershed
 }
 
 // checkTargets refuses a regional job that would send what must stay to a target that is not known to be in its region, and warns of
-// other such targets. It also says what crosses regions. A region that has not answered refuses to send, later.
-func (s jobService) checkTargets(j *plan.Plan, regions []*watershedv1.Region) (crossing, warnings []string, err error) {
+// other such targets. It also says what crosses regions. A region that has not answered refuses to send, later. live may be nil.
+func (s jobService) checkTargets(live, j *plan.Plan, regions []*watershedv1.Region) (crossing, warnings []string, err error) {
 	if !j.Scope.Regional || j.Targets() == nil {
 		return j.Crossing(), nil, nil
 	}
 	var all []residency.Rules
-	live, _ := s.liveJobs(j.Name)
 	for _, r := range regions {
 		rules := residency.OfRegion(r)
 		if r.GetName() == s.o.Region {

@@ -26,7 +26,7 @@ func TestTargetsAreCheckedWithTheReportsThatTheCallerHas(t *testing.T) {
 		t.Fatal(err)
 	}
 	eu := &watershedv1.Region{Name: "eu", ResidentTopics: []string{"orders"}, TargetRegions: []*watershedv1.TargetRegion{{Target: "files:lake", Region: "us"}}}
-	if _, _, err := (jobService{Server: &Server{}}).checkTargets(j, []*watershedv1.Region{eu}); !strings.Contains(fmt.Sprint(err), "must stay in eu") {
+	if _, _, err := (jobService{Server: &Server{}}).checkTargets(nil, j, []*watershedv1.Region{eu}); !strings.Contains(fmt.Sprint(err), "must stay in eu") {
 		t.Errorf("got %v", err)
 	}
 }
