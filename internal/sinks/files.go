@@ -64,7 +64,12 @@ func (s FilesSink) overlap(sink Sink, place func(Sink) string) Overlap {
 	if !strings.HasPrefix(here, there) && !strings.HasPrefix(there, here) {
 		return Overlap{}
 	}
-	return Overlap{Text: "the files of " + s.Target() + ": readers find the rows of both there; give it a path of its own, outside the other's"}
+	files := "the files of " + s.Target()
+	o := Overlap{Text: files + ": readers find the rows of both there; give it a path of its own, outside the other's"}
+	if here == there {
+		o.Union = files
+	}
+	return o
 }
 
 func (s FilesSink) misfit(other Sink, _, _ []string) string {

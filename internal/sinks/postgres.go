@@ -108,7 +108,11 @@ func (s PostgresSink) overlap(sink Sink, place func(Sink) string) Overlap {
 		table += ", unless their search paths differ"
 	}
 	if s.Append && other.Append {
-		return Overlap{Text: table + ": only the column generation tells their rows apart; give it a table of its own"}
+		o := Overlap{Text: table + ": only the column generation tells their rows apart; give it a table of its own"}
+		if sure {
+			o.Union = table
+		}
+		return o
 	}
 	return Overlap{Text: table + ": each replaces the other's row of a window and key; give it a table of its own", Replaces: sure}
 }

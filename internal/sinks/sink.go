@@ -63,6 +63,7 @@ type Overlap struct {
 	// Replaces says that a row of one is sure to replace the other's row of the same window and key.
 	Replaces bool
 	Topic    string // the target, if it is one. What becomes of its rows depends on the jobs
+	Union    string // any other target that is sure to get the rows of both, and to keep them all. Text may be empty
 }
 
 // OverlapOf compares the sinks of two jobs. place tells where a sink's target is, since it may have several names, or returns "".

@@ -32,8 +32,13 @@ func (s WebhookSink) Target() string { return s.Endpoint }
 
 func (s WebhookSink) traits() Traits { return Traits{TakesFold: true, DeadLetters: s.DeadLetters} }
 
-// overlap finds none. Webhooks are made to be shared: each request names its job.
-func (WebhookSink) overlap(Sink, func(Sink) string) Overlap { return Overlap{} }
+// overlap has no Text. Webhooks are made to be shared: each request names its job.
+func (s WebhookSink) overlap(sink Sink, _ func(Sink) string) Overlap {
+	if other, ok := sink.(WebhookSink); !ok || s.Endpoint != other.Endpoint {
+		return Overlap{}
+	}
+	return Overlap{Union: "the webhook " + s.Endpoint}
+}
 
 func (WebhookSink) nameWarnings(*Job) []string { return nil }
 

@@ -22,10 +22,13 @@ func TestTwoJobsThatWriteToOnePlaceAreDetected(t *testing.T) {
 		{table, "{postgres: {dsn: 'env:E', table: t}}", "in", ""},
 		{table, "{postgres: {target: db, table: T}}", "in", ""},
 		{"{postgres: {target: db, table: r.t}}", "{postgres: {target: db, table: s.t}}", "in", ""},
-		{"{postgres: {target: db, table: t, mode: append}}", "{postgres: {target: db, table: t, mode: append}}", "in", "maybe: "},
+		{"{postgres: {target: db, table: t, mode: append}}", "{postgres: {target: db, table: t, mode: append}}", "elsewhere", "maybe: "},
+		{"{postgres: {target: db, table: t, mode: append}}", "{postgres: {target: db, table: t, mode: append}}", "in", "sure: "},
+		{"{files: {target: sea, path: a}}", "{files: {target: sea, path: a}}", "in", "sure: emit.sinks[0] and job j both write to the files of sea/a: they compute"},
+		{"{files: {target: sea, path: a}}", "{files: {target: sea, path: a}}", "elsewhere", "maybe: "},
 		{"{files: {target: sea, path: a}}", "{files: {target: sea, path: a/b}}", "in", "maybe: emit.sinks[0] and job j both write to the files of sea/a"},
 		{"{files: {target: sea, path: a}}", "{files: {target: sea, path: ab}}", "in", ""},
-		{"{files: {target: lake, path: a/b}}", "{files: {target: pond, path: b}}", "in", "maybe: "},
+		{"{files: {target: lake, path: a/b}}", "{files: {target: pond, path: b}}", "in", "sure: "},
 		{table + ", {kafka: {topic: out}}", "{kafka: {topic: out}}", "in", "sure: emit.sinks[1] and job j both write to topic out"},
 		{"{pulsar: {target: b, topic: t}}", "{pulsar: {target: b, topic: t}}", "in", "sure: "},
 		{"{pulsar: {target: b, topic: t}}", "{pulsar: {target: b, topic: u}}", "in", ""},
@@ -35,7 +38,9 @@ func TestTwoJobsThatWriteToOnePlaceAreDetected(t *testing.T) {
 		{"{mysql: {target: db, table: t}}", "{mysql: {target: db, table: t}}", "in", "sure: "},
 		{"{mysql: {target: db, table: t}}", "{mysql: {target: db, table: u}}", "in", ""},
 		{"{valkey: {target: c, prefix: p}}", "{valkey: {target: c, prefix: pq}}", "in", ""},
-		{"{webhook: {target: hook}}", "{webhook: {target: hook}}", "in", ""},
+		{"{webhook: {target: hook}}", "{webhook: {target: hook}}", "elsewhere", ""},
+		{"{webhook: {target: hook}}", "{webhook: {target: other}}", "in", ""},
+		{"{webhook: {target: hook}}", "{webhook: {target: hook}}", "in", "sure: emit.sinks[0] and job j both write to the webhook hook"},
 	} {
 		mine, err := Parse("j.yaml", withSink("k", c.mine))
 		theirs, errToo := Parse("j.yaml", bytes.Replace(withSink("k", c.theirs), []byte("topic: in"), []byte("topic: "+c.topic), 1))
@@ -71,6 +76,17 @@ func TestTwoJobsMayShareATopicUnlessRowsAreDoubledOrReplaced(t *testing.T) {
 		o := c.mine.Overlaps(c.theirs, func(sinks.Sink) string { return "" })[0]
 		if o.Replaces != (c.harm != "") || !strings.Contains(o.Text, c.harm) {
 			t.Errorf("%s\nbeside\n%s\n%+v, want %q", c.mine.File, c.theirs.File, o, c.harm)
+		}
+	}
+}
+
+func TestRegionalJobsShareATopicOnlyInARegionThatRunsBoth(t *testing.T) {
+	in := func(regions string) *Job {
+		return mustParse(t, strings.Replace(string(withSink("k", "{kafka: {topic: out}}")), "name: j,", "name: j, scope: region, regions: "+regions+",", 1))
+	}
+	for regions, want := range map[string]int{"[us]": 0, "[eu, us]": 1} {
+		if got := in("[eu]").Overlaps(in(regions), func(sinks.Sink) string { return "" }); len(got) != want {
+			t.Errorf("beside a job in %s: %+v", regions, got)
 		}
 	}
 }

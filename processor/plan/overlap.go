@@ -14,16 +14,22 @@ type Overlap struct {
 	Replaces bool
 }
 
+const sameRows = "they compute the same rows, so it would get each one twice"
+
 // Overlaps lists the targets that a job shares with another one. place tells where a sink's database, folder or bucket is, since it may
-// have several names, or returns "". Webhooks are made to be shared: each request names its job.
+// have several names, or returns "".
 func (p *Plan) Overlaps(other *Plan, place func(sinks.Sink) string) (list []Overlap) {
+	apart := !p.Scope.meets(other.Scope) // the jobs then read different records, and write to different Kafka clusters
 	for i, mine := range p.Emit.Sinks {
 		for _, theirs := range other.Emit.Sinks {
 			o := sinks.OverlapOf(mine, theirs, place)
-			if o.Text == "" {
+			replaces := o.Replaces && p.sharesRows(other)
+			if o.Union != "" && !apart && p.Meaning() == other.Meaning() {
+				o.Text, replaces = fmt.Sprintf("%s: %s; give it a target of its own", o.Union, sameRows), true
+			}
+			if o.Text == "" || (apart && sinks.TraitsOf(mine).Topic != "") {
 				continue
 			}
-			replaces := o.Replaces && p.sharesRows(other)
 			if harm := p.harmInTopic(mine, other, theirs); o.Topic != "" && harm != "" {
 				o.Text, replaces = fmt.Sprintf("topic %s: %s; give it a topic of its own", o.Topic, harm), true
 			}
@@ -38,7 +44,7 @@ func (p *Plan) harmInTopic(mine sinks.Sink, other *Plan, theirs sinks.Sink) stri
 	hasUpserts := func(s sinks.Sink) bool { return sinks.TraitsOf(s).Flat != nil && !sinks.Appends(s) }
 	switch {
 	case p.Meaning() == other.Meaning():
-		return "they compute the same rows, so it would get each one twice"
+		return sameRows
 	case hasUpserts(mine), hasUpserts(theirs):
 		return "an upsert or a delete of one replaces the other's row of that key"
 	case p.sendsVersions(mine) && other.sendsVersions(theirs) && p.hasKeyOf(other):

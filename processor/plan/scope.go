@@ -33,6 +33,11 @@ func (s Scope) Covers(other Scope) bool {
 	return len(s.Regions) == 0 || (len(other.Regions) > 0 && lists.All(other.Regions, s.RunsIn))
 }
 
+// meets reports whether some region may run both jobs.
+func (s Scope) meets(other Scope) bool {
+	return len(other.Regions) == 0 || slices.ContainsFunc(other.Regions, s.RunsIn)
+}
+
 // Widened returns the scope with the regions of another one too.
 func (s Scope) Widened(other Scope) Scope {
 	if len(s.Regions) == 0 || len(other.Regions) == 0 {
