@@ -93,10 +93,17 @@ func (v *View) DoubtChange(in *plan.Input, row *decode.Row, value []byte) (objec
 	if why != "" {
 		c.row.Doubt(why)
 	}
-	if why == noBefore && in.Undoes && v.last.old.named != nil {
+	// Protobuf and some JSON leave out the nulls of an old row.
+	if why == noBefore && in.Undoes && v.last.old.named != nil && !v.envelopeOf(value).Find(string(plan.Before)).IsObject() {
 		return why
 	}
 	return ""
+}
+
+// envelopeOf returns the envelope of the value that was read last, as it is written. It is empty if that can't be told.
+func (v *View) envelopeOf(value []byte) decode.Described {
+	document, _ := decode.OriginalOf(v.last.decoder, value)
+	return document.Find(v.last.rowPath[:len(v.last.rowPath)-1]...)
 }
 
 // doubtCutTimes finds a time whose schema gives it microseconds that the job does not keep.
@@ -122,9 +129,8 @@ func (v *View) NullArrays(in *plan.Input, row *decode.Row, value []byte) (fields
 			continue
 		}
 		if envelope.Document == nil {
-			document, err := decode.OriginalOf(v.last.decoder, value)
-			envelope = document.Find(v.last.rowPath[:len(v.last.rowPath)-1]...)
-			if err != nil || envelope.Find(string(plan.Before)).IsObject() {
+			envelope = v.envelopeOf(value)
+			if envelope.Document == nil || envelope.Find(string(plan.Before)).IsObject() {
 				return nil
 			}
 		}

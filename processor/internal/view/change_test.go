@@ -135,6 +135,10 @@ func TestChangesThatASumDoesNotFollowAreDoubted(t *testing.T) {
 			}
 		}
 	}
+	sparse := enginetest.NewTrial(t, 7, source+"json")
+	if sparse.Take(0, `{"op":"u","before":{"id":1},"after":{"id":1,"k":"a","n":2}}`); sparse.Last.Objection != "" {
+		t.Errorf("an old row without its nulls stops the partition: %s", sparse.Last.Objection)
+	}
 	counts := enginetest.NewTrial(t, 7, enginetest.Changes+"format: json, key: [k], aggregates: {n: count()}")
 	for _, before := range []string{`null`, `{"k":"a"}`} {
 		if v := counts.Take(0, `{"op":"u","before":`+before+`,"after":{"k":"b"}}`); v.Reason != "" {
