@@ -18,4 +18,4 @@ CREATE MATERIALIZED VIEW overages (PRIMARY KEY (month, customer)) AS
 SELECT month, customer, quota FROM invoices WHERE units > quota;
 
 CREATE SINK FROM invoices WITH (postgres.target = 'ledger', postgres.table = 'invoices', postgres.form = 'upsert', postgres.early = true);
-CREATE SINK FROM overages WITH (kafka.topic = 'overages', kafka.form = 'upsert', kafka.early = true);
+CREATE SINK FROM overages WITH (kafka.topic = 'overages', kafka.early = true);

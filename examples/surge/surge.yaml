@@ -24,4 +24,3 @@ emit:
   unreachable: {partial: 400ms}
   sinks:
     - kafka: {topic: surge, form: rows}
-side_outputs: {late: {topic: surge-late}, invalid: {topic: surge-invalid}}

@@ -30,5 +30,5 @@ emit:
   unreachable: {partial: auto}
   sinks:
     - kafka: {topic: surge, form: rows}
-    - kafka: {topic: surge-prices, form: upsert}
+    - kafka: {topic: surge-prices}
 side_outputs: {late: {topic: surge-late}, implausible: {topic: surge-implausible}, invalid: {topic: surge-invalid}}

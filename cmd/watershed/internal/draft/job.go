@@ -279,8 +279,8 @@ func (w *writer) tail(c choice, times []int64) {
 	w.line("# One window after the other. There are also {hopping: 1h, every: 5m}, {session: 30m} and {global: true}.")
 	w.line("window: {tumbling: %s}", strict.FormatDuration(windowFor(times)))
 	w.line("")
-	w.line("# `watershed query %s` reads the rows. To send each window's rows to a topic in every region, also while one is down:", w.Name)
-	w.line("# emit: {from: every-region, unreachable: {partial: auto}, sinks: [{kafka: {topic: %s-rows}}]}", w.Name)
+	w.line("# `watershed query %s` reads the rows. To send each window's rows to a topic in every region:", w.Name)
+	w.line("# emit: {sinks: [{kafka: {topic: %s-rows}}]}", w.Name)
 }
 
 // windowFor returns the shortest usual window that gives the sample some records in each, and not too many windows.
