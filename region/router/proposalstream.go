@@ -77,7 +77,10 @@ func (l *proposalStream) run(conn *grpc.ClientConn, deployment string) {
 	if err != nil {
 		return
 	}
-	go l.write(ctx, stream, deployment)
+	go func() {
+		defer cancel() // Recv need not fail after Send has: gRPC opens a stream again that its connection had not begun
+		l.write(ctx, stream, deployment)
+	}()
 	for {
 		m, err := stream.Recv()
 		if err != nil {
