@@ -160,8 +160,13 @@ steps:
       processor/internal/evaluator/position.go, processor/operator/repeats.go, processor/rows/truncates.go]
   - name: e2e-upgrade
     seconds: 110
-    e2e: [builds, oldcheckpoint, released, upgrade]
-    paths: [internal/format, processor/job/builtins.go, proto/watershed, region/shard, docs/upgrade.md]
+    e2e: [released, upgrade]
+    paths: [jepsen/e2e/builds_test.go, jepsen/e2e/trials_test.go, internal/format, processor/job/builtins.go, processor/migrate, proto/watershed, region/shard, docs/upgrade.md]
+  - name: fixtures
+    seconds: 240
+    packages: [jepsen/fixtures]
+    paths: [internal/format, processor/migrate, processor/job, processor/plan, crdt, keyspace, region/shard, region/internal/state, region/group, region/checkpoint,
+      region/emission, processor/emit, log/embedded, go.mod]
 
   - {name: demo, seconds: 70, paths: [cmd/watershed/internal/demo]}
   - {name: elections, seconds: 60, paths: [failover/election]}

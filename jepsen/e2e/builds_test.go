@@ -5,43 +5,16 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
-
-	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/internal/long"
 )
 
-// formatCommits returns the commit of each format, and the newest format.
-func formatCommits() (commits map[int]string, newest int) { return format.Commits, format.Newest }
-
-// releases names the released commits by their formats. A release can be much later than the commit that introduced its format.
-var releases = map[int]string{1: "8bd1cb2", 6: "a4078d4", 12: "139ff7e5", 16: "23dfad1a", 17: "cb6af059", 18: "aa47196d", 19: "df821e707"}
-
-// writersOf returns the commits from which an upgrade of a format is tested.
-func writersOf(number int) []string {
-	commits := slices.Compact([]string{format.Commits[number], releases[number]})
-	return slices.DeleteFunc(commits, func(commit string) bool { return commit == "" })
-}
-
-// The newest format may lack its commit for a while, since no commit can name itself.
-func TestEveryFormatHasACommitAndAUse(t *testing.T) {
-	commits, newest := formatCommits()
-	if len(additions) != newest {
-		t.Errorf("there are %d formats, and additions says what %d of them have added", newest, len(additions))
-	}
-	for format := 1; format <= newest; format++ {
-		commit, named := commits[format]
-		if !named && format < newest {
-			t.Errorf("internal/format names no commit for format %d", format)
-		}
-		if named && long.Wanted() {
-			inHistory(t, commit)
-		}
-	}
-}
+// The previous release is the only one from which a deployment is upgraded while it runs. Package fixtures has the data of all releases.
+const (
+	previousRelease = "df821e707"
+	previousFormat  = 19
+)
 
 // inHistory fails for a commit that a fresh clone would lack, such as one that was rebased.
 func inHistory(t testing.TB, commit string) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -313,11 +314,9 @@ func TestForcingBothSidesKeepsTheJobsAndTheStateOfBoth(t *testing.T) {
 }
 
 // The format rises in the owner's region first. A takeover then finds a successor that may or may not have followed.
-func TestATakeoverDuringTheUpgradeOfTheCatalogLosesNothing(t *testing.T) {
+func TestATakeoverDuringAnUpgradeLosesNoChangeOfTheCatalog(t *testing.T) {
 	t.Parallel()
-	const before = 18
-	_, newest := formatCommits()
-	raise := []string{"upgrade", "--to", fmt.Sprint(newest)}
+	raise := []string{"upgrade", "--to", fmt.Sprint(format.Newest)}
 	install := func(d *ordersCluster, regions ...string) {
 		for _, region := range regions {
 			d.node(region, 0).Install(binary(d.t))
@@ -361,16 +360,16 @@ func TestATakeoverDuringTheUpgradeOfTheCatalogLosesNothing(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			l := twoAndAWitness
-			l.build = buildOf(t, releases[before])
+			l.build = buildOf(t, previousRelease)
 			d := startOrders(t, l)
-			d.awaitFormat(before)
+			d.awaitFormat(previousFormat)
 			d.until(east, "job", "apply", d.view("sales", countOnly), d.view("deleted", countOnly))
 			d.until(east, "job", "delete", "deleted")
 			d.sell(east, 100)
 			d.awaitTotals("sales", orderTotals{N: 100}, east, west)
 			d.trim(east)
 			upgrade(d)
-			d.awaitFormat(newest)
+			d.awaitFormat(format.Newest)
 			d.acknowledge(west, "job", "apply", d.view("after", countOnly))
 			d.sell(east, 1)
 			for job, orders := range map[string]int{"sales": 111, "during": 11, "after": 1} {

@@ -25,9 +25,7 @@ import (
 var realKubernetes = flag.Bool("kubernetes.real", false, "run the chart on a real kubelet, as `.ci/run cluster` does")
 
 const (
-	// clusterRelease is the release that is installed first.
-	clusterRelease = "aa47196d"
-	// clusterReleaseEnv names a folder with its binary and its directory deploy.
+	// clusterReleaseEnv names a folder with the binary and the directory deploy of the previous release, which is installed first.
 	clusterReleaseEnv = "WATERSHED_RELEASE"
 	// staleFor is how long DNS leads to the wrong pods after all of them run again.
 	staleFor = 15 * time.Second
@@ -91,12 +89,12 @@ func hostCluster(t *testing.T) {
 		t.Skip("`.ci/run cluster` runs it")
 	}
 	kube.Host(t, func() (map[string]string, []string) {
-		release, old := t.TempDir(), buildOf(t, clusterRelease)
+		release, old := t.TempDir(), buildOf(t, previousRelease)
 		noError(t, os.Symlink(old, release+"/watershed"))
-		if said, err := exec.Command("bash", "-o", "pipefail", "-c", `git -C ../.. archive "$0" deploy/helm | tar -x -C "$1"`, clusterRelease, release).CombinedOutput(); err != nil {
-			t.Fatalf("the chart of %s: %v: %s", clusterRelease, err, said)
+		if said, err := exec.Command("bash", "-o", "pipefail", "-c", `git -C ../.. archive "$0" deploy/helm | tar -x -C "$1"`, previousRelease, release).CombinedOutput(); err != nil {
+			t.Fatalf("the chart of %s: %v: %s", previousRelease, err, said)
 		}
-		return map[string]string{clusterRelease: old, "new": binary(t)}, []string{binaryEnv + "=" + binary(t), clusterReleaseEnv + "=" + release}
+		return map[string]string{previousRelease: old, "new": binary(t)}, []string{binaryEnv + "=" + binary(t), clusterReleaseEnv + "=" + release}
 	})
 }
 
@@ -112,7 +110,7 @@ func newClusterDesk(t *testing.T) *clusterDesk {
 	x.describe("Install with Helm", strings.NewReplacer(
 		"kafka.us.example.org:9092", x.kafka,
 		"{nodes: 3}", "{nodes: 1}\n    replication: 1",
-		"registry.example.org/watershed:v0.7.0", "watershed:"+clusterRelease,
+		"registry.example.org/watershed:v0.7.0", "watershed:"+previousRelease,
 		"helm: {", "helm: {minReadySeconds: 5, preStopSeconds: 1, resources: {requests: {cpu: 200m, memory: 1Gi}, limits: {memory: 1Gi}}, ",
 		"regions:", `targets: {webhook: [{name: hook, url: "file:secrets/hook"}]}`+"\nregions:"))
 	x.run("mkdir secrets; echo http://" + hook.Addr().String() + " > secrets/hook")
@@ -141,7 +139,7 @@ func (x *clusterDesk) upgrade() {
 	deploy, err := filepath.Abs("../../deploy")
 	noError(x.t, err)
 	x.use(binary(x.t), deploy)
-	x.edit("watershed:"+clusterRelease, "watershed:new")
+	x.edit("watershed:"+previousRelease, "watershed:new")
 	x.apply(3)
 	if images := x.run(ofNodes("spec.containers[0].image")); strings.Count(images, "watershed:new") != 3 {
 		x.t.Fatalf("after the upgrade the pods have %s", images)

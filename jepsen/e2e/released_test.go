@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -14,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/jepsen/versions"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 )
@@ -144,40 +144,37 @@ func (d *deployment) sameChains(regions ...string) {
 const idleJob = "name: %s\nwindow: {global: true}\nsources: [{topic: idle, format: json, time: {field: n, unit: ms}, key: [n], aggregates: {events: count()}}]"
 
 // upgradeSteps is in how many parts the input of an upgrade comes.
-const upgradeSteps = 4
+const upgradeSteps = 5
 
-// upgradeRun is a deployment that an earlier build has founded, on its way to the present one.
+// upgradeRun is a deployment that the previous release has founded, on its way to the present one.
 type upgradeRun struct {
 	*loadedDeployment
 	dev      *dev
 	t        *testing.T
 	old, now string // the builds
-	format   int    // in force
 	flags    []string
 	trials   []upgradeJob
 	jobs     []string // that the old build has left
 }
 
-// foundWith has the build of a format found two regions and a witness. They get jobs that every format allows, and what additions bring.
-func foundWith(t *testing.T, commit string, format int, additions []addition) *upgradeRun {
-	u := &upgradeRun{t: t, now: binary(t), old: buildOf(t, commit), format: format}
+// foundWithThePreviousRelease starts two regions and a witness, and gives them the jobs of some cases.
+func foundWithThePreviousRelease(t *testing.T) *upgradeRun {
+	u := &upgradeRun{t: t, now: binary(t), old: buildOf(t, previousRelease)}
 	loads := []*caseLoad{
 		newCaseLoad(t, "rides-surge", "rides-surge-", windowsPart, east, west),
 		newCaseLoad(t, "mixed-values", "mixed-values-", "", east, west),
 		newCaseLoad(t, "rides-poisoned-sessions", "rides-poisoned-sessions-", sidePart, east, west),
 	}
-	for _, add := range additions {
-		for _, name := range add.cases {
-			loads = append(loads, newCaseLoad(t, name, name+"-", windowsPart, east, west))
-		}
-		for _, prepare := range add.trials {
-			u.trials = append(u.trials, prepare(u))
-		}
+	for _, name := range []string{"rides-bridged-sessions", "sales-days", "sales-totals"} {
+		loads = append(loads, newCaseLoad(t, name, name+"-", windowsPart, east, west))
+	}
+	for _, prepare := range trials {
+		u.trials = append(u.trials, prepare(u))
 	}
 	d := &dev{deployment: &deployment{t: t}, dir: filepath.Join(t.TempDir(), "deployment"), build: filepath.Join(t.TempDir(), "watershed")}
 	d.exchange(u.old)
 	d.run(append([]string{"--regions", east + "," + west, "--witness", "tie", "--nodes", "3", "--shards", "2"}, u.flags...)...)
-	d.awaitFormat(format)
+	d.awaitFormat(previousFormat)
 	u.dev, u.loadedDeployment = d, dealTo(d.deployment, loads)
 	return u
 }
@@ -203,63 +200,15 @@ func (u *upgradeRun) step(i int, meanwhile func()) {
 		}
 		meanwhile()
 	})
-	u.checkTrials(i)
-}
-
-func (u *upgradeRun) checkTrials(i int) {
-	u.t.Helper()
 	for _, x := range u.trials {
 		x.check(i)
 	}
 }
 
-// opensWhole ends the whole deployment, which has taken the first step and all tables, and starts it with the present build: every region says
-// the same as before.
-func (u *upgradeRun) opensWhole(killed bool) {
-	u.t.Helper()
-	rows := func(region string, l *caseLoad) string {
-		return string(lines(u.settlePart(region, l, 1, upgradeSteps).rows(u.t)))
-	}
-	before := map[string]string{}
-	u.jobs = u.listedJobs(u.old, east)
-	for _, region := range u.regions() {
-		for _, l := range u.loads {
-			before[region+l.job] = rows(region, l)
-		}
-		await(u.t, settleWithin, region+" to have all tables", func() (bool, string) {
-			before[region] = u.says(u.old, region)
-			return strings.Count(before[region], `"first"`) >= 6 && strings.Count(before[region], `"second"`) >= 6, before[region]
-		})
-	}
-	if killed {
-		for _, region := range []string{"tie", east, west} { // the witness first, so that nobody takes over
-			u.dev.killAll(region)
-		}
-	}
-	u.dev.stop()
-	u.dev.exchange(u.now)
-	u.dev.start(u.flags...)
-	for _, region := range u.regions() {
-		for _, l := range u.loads {
-			if got := rows(region, l); got != before[region+l.job] {
-				u.t.Errorf("%s in %s:\n%s\nbefore the upgrade:\n%s", l.job, region, got, before[region+l.job])
-			}
-		}
-		if got := u.says(u.now, region); got != before[region] {
-			u.t.Errorf("tables in %s:\n%s\nbefore the upgrade:\n%s", region, got, before[region])
-		}
-	}
-	u.keepsItsJobs()
-	u.checkTrials(0)
-}
-
 // listedJobs returns the name, the generation and the state of each job and pipe.
 func (u *upgradeRun) listedJobs(build, region string) (jobs []string) {
 	u.t.Helper()
-	listed := u.ok(build, region, "job", "list", "--output", "jsonl")
-	if build == u.now || u.format >= 5 {
-		listed += u.ok(build, region, "pipe", "list", "--output", "jsonl")
-	}
+	listed := u.ok(build, region, "job", "list", "--output", "jsonl") + u.ok(build, region, "pipe", "list", "--output", "jsonl")
 	for line := range strings.Lines(listed) {
 		var j struct{ Job, Pipe, Generation, State string }
 		noError(u.t, json.Unmarshal([]byte(line), &j))
@@ -267,7 +216,7 @@ func (u *upgradeRun) listedJobs(build, region string) (jobs []string) {
 			u.t.Fatalf("%s lists %s", filepath.Base(build), line)
 		}
 		if j.State != "deleted" {
-			jobs = append(jobs, fmt.Sprint(j.Job, j.Pipe, " ", j.Generation, " ", cmp.Or(j.State, "running"))) // the first pipes had no state
+			jobs = append(jobs, fmt.Sprint(j.Job, j.Pipe, " ", j.Generation, " ", j.State))
 		}
 	}
 	slices.Sort(jobs)
@@ -295,39 +244,21 @@ func (u *upgradeRun) changesItsCatalog() {
 	}
 }
 
-// roll restarts a whole region and a node of the other one with a build, node by node.
-func (u *upgradeRun) roll(build string) {
+// roll restarts some nodes of a region with a build, one after the other. Each build's command line writes meanwhile.
+func (u *upgradeRun) roll(build, region string, nodes ...int) {
 	u.t.Helper()
 	u.dev.exchange(build)
-	for i := range 3 {
-		u.dev.restart(west, i)
-		if i == 0 {
-			u.dev.restart(east, i)
-		}
-		u.writeAll(u.now, east, fmt.Sprint("mixed", i))
-		u.writeAll(u.old, west, fmt.Sprint("mixed", i))
+	for _, i := range nodes {
+		u.dev.restart(region, i)
 	}
-	u.sameChains(east, west)
+	key := fmt.Sprint("rolled-", region, nodes[0])
+	u.writeAll(u.now, east, key)
+	u.writeAll(u.old, west, key)
 }
 
-// rolledBack returns a program that starts the old build as an operator does who goes back: without the fields pass_env and http in a
-// node's file, which today's dev writes.
-func (u *upgradeRun) rolledBack() string {
-	path := filepath.Join(u.t.TempDir(), "old")
-	const script = `#!/bin/sh
-if [ "$1" = node ]; then
-  awk '$0 == "http:" || $1 == "api:" { next } $1 == "pass_env:" { gone = 1; next } !(gone && $1 == "-" && NF == 2) { gone = 0; print }' "$3" >"$3.old" && mv "$3.old" "$3"
-fi
-exec '%s' "$@"
-`
-	noError(u.t, os.WriteFile(path, fmt.Appendf(nil, script, u.old), 0o700))
-	return path
-}
-
-// upgradeFrom: what the build of a format has stored is whole with the present build; both work side by side in a region and between
-// regions, in every order, and each one's command line with the other's nodes; and all goes on when the newest format comes into force.
-func upgradeFrom(t *testing.T, commit string, format int, additions []addition, killed bool) {
-	u := foundWith(t, commit, format, additions)
+// Both builds work side by side in a region and between regions, and each one's command line works with the other's nodes.
+func TestARollingUpgradeFromThePreviousReleaseIsUndoneAndThenCompleted(t *testing.T) {
+	u := foundWithThePreviousRelease(t)
 	u.step(0, func() {
 		for _, x := range tablesOfAllKinds {
 			u.ok(u.old, west, "table", "apply", writeTable(t, x.name, x.file))
@@ -337,19 +268,33 @@ func upgradeFrom(t *testing.T, commit string, format int, additions []addition, 
 		u.writeAll(u.old, east, "first")
 		u.writeAll(u.old, west, "second")
 	})
-	u.opensWhole(killed)
-	u.step(1, func() { u.roll(u.rolledBack()) })
-	u.step(2, func() { u.roll(u.now) })
-	if in, said := u.inForce(u.now, east); in != format {
-		t.Errorf("a deployment that began with format %d is raised without being told: %s", format, said)
-	}
+	u.jobs = u.listedJobs(u.old, east)
+	u.step(1, func() {
+		u.roll(u.now, west, 0, 1, 2)
+		u.dev.kill(east, 0) // so the present build also replays a log, and ends the batches of sinks
+		u.roll(u.now, east, 0, 1)
+		u.sameChains(east, west)
+	})
+	u.keepsItsJobs()
+	u.step(2, func() {
+		u.roll(u.old, east, 0, 1)
+		u.roll(u.old, west, 0, 1, 2)
+		u.sameChains(east, west)
+	})
 	u.step(3, func() {
-		_, u.format = formatCommits()
+		u.roll(u.now, east, 0, 1, 2)
+		u.roll(u.now, west, 0, 1, 2)
+		u.dev.restart("tie", 0)
+		if in, said := u.inForce(u.now, east); in != previousFormat {
+			t.Errorf("the format is raised without the command: %s", said)
+		}
+	})
+	u.step(4, func() {
 		await(t, settleWithin, "the raise, which is refused while a node is slow to answer", func() (bool, string) {
-			_, err := u.tryBuild(u.old, east, "upgrade", "--to", fmt.Sprint(u.format))
+			_, err := u.tryBuild(u.old, east, "upgrade", "--to", fmt.Sprint(format.Newest))
 			return err == nil, fmt.Sprint(err)
 		})
-		u.awaitFormat(u.format)
+		u.awaitFormat(format.Newest)
 		u.writeAll(u.old, west, "raised")
 		u.writeAll(u.now, east, "raised")
 		u.changesItsCatalog()
@@ -371,25 +316,4 @@ func upgradeFrom(t *testing.T, commit string, format int, additions []addition, 
 		a, b := u.says(u.now, east), u.says(u.old, west)
 		return a == b && strings.Contains(a, "raised"), a + "\n" + b
 	})
-}
-
-func TestTheReleaseIsUpgraded(t *testing.T) { upgradeFrom(t, releases[1], 1, nil, false) }
-
-// everyFormatEnv asks for the series that jepsen/upgrades.sh runs.
-const everyFormatEnv = "WATERSHED_EVERY_FORMAT"
-
-// TestEveryFormatIsUpgraded does the same for each format, with all that it and those before it have added in use. The old build's nodes
-// are killed, so the present one also replays their logs and ends their batches.
-func TestEveryFormatIsUpgraded(t *testing.T) {
-	if os.Getenv(everyFormatEnv) == "" {
-		t.Skipf("a series of its own: set %s=1", everyFormatEnv)
-	}
-	_, newest := formatCommits()
-	for format := 1; format <= newest; format++ {
-		t.Run(fmt.Sprint(format), func(t *testing.T) {
-			for _, commit := range writersOf(format) {
-				t.Run(commit, func(t *testing.T) { upgradeFrom(t, commit, format, additions[:format], true) })
-			}
-		})
-	}
 }

@@ -28,7 +28,6 @@ type checkedSink struct {
 	// ordered says that read returns the versions of a row in the order that they were written, repeats that it may return one twice.
 	ordered, repeats bool
 	takenOver        bool                          // a version may come again under another epoch
-	format           int                           // the first that has the sink, if that is after 5
 	more             func(want map[string]sinkRow) // further checks; nil for none
 	// flipped, if set, reports whether only flips lie between two epochs. The later one may then repeat a version of the earlier one.
 	flipped func(from, to uint64) bool

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/watershed-db/watershed/internal/format"
 )
 
 // nextBuild makes the build after this one: it knows one more format; see region/shard.
@@ -57,7 +59,7 @@ func upgradeSays(r *testRegion) (inForce int, knows []int) {
 func TestARollingUpgradeWorksUnderEventsAndWrites(t *testing.T) {
 	t.Parallel()
 	old := binary(t)
-	_, newest := formatCommits()
+	const newest = format.Newest
 	next, err := nextBuild()
 	if err != nil {
 		t.Fatal(err)

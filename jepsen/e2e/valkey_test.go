@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/leftout"
 	"github.com/watershed-db/watershed/jepsen/valkey"
 )
@@ -30,7 +29,7 @@ func cacheOf(t *testing.T, primary func() *valkey.Server) *checkedSink {
 		}
 		return rows
 	}
-	return &checkedSink{item: "{valkey: {target: cache, keep: windows}}, {valkey: {target: cache, prefix: latest}}", format: format.Refill,
+	return &checkedSink{item: "{valkey: {target: cache, keep: windows}}, {valkey: {target: cache, prefix: latest}}",
 		read: func() []sinkRow { return read("kills:*") },
 		more: func(want map[string]sinkRow) {
 			newest := map[string]sinkRow{}

@@ -330,6 +330,7 @@ var may = map[string][]string{
 	"jepsen/kube":            {"jepsen/child", "jepsen/port"},
 	"jepsen/oracle":          {},
 	"jepsen/versions":        {},
+	"jepsen/fixtures":        {},
 	"jepsen/child":           {},
 	"jepsen/browser":         {},
 	"jepsen/port":            {"jepsen/internal/kernel"},

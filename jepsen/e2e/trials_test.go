@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,17 +10,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"google.golang.org/protobuf/encoding/protowire"
 )
-
-// addition is how an upgrade uses what a format has added.
-type addition struct {
-	cases []string // of jepsen/cases; their rows go to Kafka
-	// trials are called before the deployment starts, and may add flags for it.
-	trials []func(*upgradeRun) upgradeJob
-}
 
 // upgradeJob is a job that runs through an upgrade.
 type upgradeJob struct {
@@ -29,29 +20,11 @@ type upgradeJob struct {
 	check func(step int) // waits for all that was fed so far; it may be called twice for a step
 }
 
-// additions has an item for each format, from 1. An upgrade uses those up to its old build's.
-var additions = []addition{
-	{trials: []func(*upgradeRun) upgradeJob{sinksTrial, spellingsTrial}},
-	{trials: []func(*upgradeRun) upgradeJob{dialectTrial}},
-	{trials: []func(*upgradeRun) upgradeJob{maxPastTrial}},
-	{trials: []func(*upgradeRun) upgradeJob{functionTrial}}, // sinksTrial looks at where the cursors are
-	{cases: []string{"rides-bridged-sessions", "sales-days", "sales-totals"}, // and sinksTrial has all kinds of sinks
-		trials: []func(*upgradeRun) upgradeJob{envelopeTrial, avroTrial, foldTrial}},
-	{trials: []func(*upgradeRun) upgradeJob{expiredTrial}},
-	{trials: []func(*upgradeRun) upgradeJob{elementsTrial, syntaxTrial}},
-	{trials: []func(*upgradeRun) upgradeJob{summaryTrial}},
-	{trials: []func(*upgradeRun) upgradeJob{replacedTrial, pausedTrial}},
-	{trials: []func(*upgradeRun) upgradeJob{stagesTrial}},
-	{trials: []func(*upgradeRun) upgradeJob{partsTrial}},
-	{trials: []func(*upgradeRun) upgradeJob{largeSetTrial}}, // sinksTrial has Valkey
-	{trials: []func(*upgradeRun) upgradeJob{repairTrial}},
-	{trials: []func(*upgradeRun) upgradeJob{regionalTrial, nestedTrial}},
-	{}, // a command whose slots are those of format 13
-	{trials: []func(*upgradeRun) upgradeJob{foreignTrial}}, // and largeSetTrial has entries that go to segments
-	{trials: []func(*upgradeRun) upgradeJob{startupTrial}},
-	{trials: []func(*upgradeRun) upgradeJob{editionTrial, inheritedTrial}},
-	{trials: []func(*upgradeRun) upgradeJob{reappliedTrial}},
-	{}, // no release has it
+// trials are called before the deployment starts, and may add flags for it.
+var trials = []func(*upgradeRun) upgradeJob{
+	sinksTrial, repairTrial, spellingsTrial, dialectTrial, maxPastTrial, functionTrial, envelopeTrial, avroTrial, foldTrial, expiredTrial,
+	elementsTrial, syntaxTrial, summaryTrial, replacedTrial, pausedTrial, stagesTrial, partsTrial, largeSetTrial, regionalTrial, nestedTrial,
+	foreignTrial, startupTrial, editionTrial, inheritedTrial, reappliedTrial,
 }
 
 // applyTo creates topics of one partition in both regions, and has the old build apply a job or a pipe.
@@ -66,11 +39,7 @@ func (u *upgradeRun) applyTo(kind, file string, topics ...string) {
 
 // sinksTrial has events flow without pause, so that batches are in flight whenever a node ends.
 func sinksTrial(u *upgradeRun) upgradeJob {
-	sinks, items := map[string]*checkedSink{}, []string{"{kafka: {topic: rows}}"}
-	if u.format >= 5 {
-		sinks = startSinks(u.t)
-		maps.DeleteFunc(sinks, func(_ string, s *checkedSink) bool { return s.format > u.format })
-	}
+	sinks, items := startSinks(u.t), []string{"{kafka: {topic: rows}}"}
 	for _, s := range sinks {
 		items, u.flags = append(items, s.item), append(u.flags, "--target", s.target)
 	}
@@ -96,10 +65,6 @@ func sinksTrial(u *upgradeRun) upgradeJob {
 			before := len(s.read())
 			await(u.t, settleWithin, name+" to get more rows", func() (bool, string) { return len(s.read()) > before+30, fmt.Sprint("it had ", before) })
 		}
-		await(u.t, settleWithin, "the cursors to be where the format has them", func() (bool, string) {
-			topics := u.cursorTopics()
-			return slices.Contains(topics, "watershed-cursors") == (u.format >= 4), fmt.Sprint("groups have offsets of ", topics)
-		})
 		if step == upgradeSteps-1 {
 			want := f.end(file)
 			for name, s := range sinks {
@@ -134,20 +99,6 @@ func regionalTrial(u *upgradeRun) upgradeJob {
 			})
 		}
 	}}
-}
-
-// cursorTopics lists the topics that any consumer group has offsets of.
-func (u *upgradeRun) cursorTopics() (topics []string) {
-	for _, cl := range u.clients {
-		admin := kadm.NewClient(cl)
-		groups, err := admin.ListGroups(u.t.Context())
-		noError(u.t, err)
-		for _, group := range admin.FetchManyOffsets(u.t.Context(), groups.Groups()...) {
-			topics = append(topics, group.Fetched.Partitions().Topics()...)
-		}
-	}
-	slices.Sort(topics)
-	return slices.Compact(topics)
 }
 
 // trialTime is the log timestamp of the records of comparedJob.
@@ -195,7 +146,7 @@ func (x comparedJob) trial(u *upgradeRun) upgradeJob {
 			noError(u.t, u.clients[region].ProduceSync(u.t.Context(), records...).FirstErr())
 		}
 	}, func(int) {
-		args := append([]string{"run", "--allow-skipped", "--job", writeJob(u.t, file), "--record-time", trialTime.Format(time.RFC3339)}, x.flags...)
+		args := append([]string{"run", "--job", writeJob(u.t, file), "--record-time", trialTime.Format(time.RFC3339)}, x.flags...)
 		for region, text := range lines {
 			name := filepath.Join(u.t.TempDir(), x.name+extension)
 			noError(u.t, os.WriteFile(name, []byte(x.header+text), 0o600))
@@ -217,7 +168,7 @@ func (x comparedJob) trial(u *upgradeRun) upgradeJob {
 	}}
 }
 
-// spellingsTrial has times that are valid only since format 2. A job of format 1 never counts them.
+// spellingsTrial has times in several spellings.
 func spellingsTrial(u *upgradeRun) upgradeJob {
 	return comparedJob{name: "spellings", source: "format: json, time: {field: at}, key: [who], aggregates: {events: count(), total: sum(n)}",
 		line: func(n int) string {
