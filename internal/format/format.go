@@ -104,27 +104,3 @@ const (
 	Unchecked = 20 // a job names the regions that have yet to check the topics of its tables
 	Filling   = 20 // an outbox knows which of its topics lack the rows from before they were added
 )
-
-// Commits names a commit that writes each format. Tests of upgrades build it, and open what it wrote.
-// The newest format may lack its commit for a while, since no commit can name itself.
-var Commits = map[int]string{
-	1:  "8bd1cb2",
-	2:  "ff515ea",
-	3:  "a2bd10d",
-	4:  "77fead8",
-	5:  "6acecce",
-	6:  "69d68d2",
-	7:  "394d83c",
-	8:  "340b1fc",
-	9:  "254c07a",
-	10: "5651b3b",
-	11: "ca37fa0",
-	12: "037a23a",
-	13: "ca25dc2",
-	14: "3dcb4c9",
-	15: "fd332c9",
-	16: "84d6e0e",
-	17: "cb6af059",
-	18: "aa47196d",
-	19: "df821e707",
-}
