@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rowid"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
 
@@ -218,9 +219,12 @@ func (w *simWorld) query() simTable {
 	defer snap.Close()
 	table := simTable{}
 	for _, g := range snap.Generations() {
+		mask := rowid.NewMask(g.Result().Spec, g.Secret)
 		err := snap.Rows(g.Result(), job.Everything(), func(row *job.Row) error {
 			if w.owner.lineage.Timeline.At(row.End) == g.ID {
-				table[idOfRow(row)] = w.value(g.ID, uint64(row.Values[0].Int()))
+				public := *row
+				public.KeyValues = mask.Key(row)
+				table[idOfRow(&public)] = w.value(g.ID, uint64(row.Values[0].Int()))
 			}
 			return nil
 		})
