@@ -99,6 +99,9 @@ func equalKeysAtOnce(d *database) {
 
 func oldClaims(d *database) {
 	spec := emittest.Spec(d, counts, out)
+	expiring, err := job.LoadJob("expiring.yaml", []byte(strings.Replace(string(spec.Stage.Plan.File), "window:", "retention: 7d, window:", 1)))
+	d.must(err)
+	spec.Stage = expiring.Last()
 	const week = 7 * 24 * 60
 	at := func(minute int) job.Row { return emittest.Typed(minute, 1, crdt.Int(1), crdt.Int(1)) }
 	d.must(d.send(spec, at(0), at(10)))

@@ -259,7 +259,6 @@ func TestAnEmptyFieldOfFlinksCSVIsAnEmptyText(t *testing.T) {
 // Each case has a record that gives the engine's value, and one that can't.
 func TestARecordThatWouldGiveAnotherValueIsInvalid(t *testing.T) {
 	const flink = "CREATE TABLE t (s STRING) WITH ('connector' = 'kafka', 'topic' = 't', 'format' = 'json');"
-	const risingWave = "CREATE SOURCE t (s JSONB) WITH (connector = 'kafka', topic = 't') FORMAT PLAIN ENCODE JSON;"
 	for _, c := range []struct{ table, expr, good, want, bad, why string }{
 		{flink, "UPPER(s)", `"éß"`, "ÉSS", `"ﬁn"`, "UPPER takes"},
 		{flink, "LOWER(s)", `"ΣΟ"`, "σο", `"ΟΣ"`, "LOWER has"},
