@@ -109,7 +109,7 @@ const jobPage = "/console/jobs/pay-totals"
 // expectedPlaces has some of the places in which a caller with the grant for it must see a mark.
 var expectedPlaces = map[string][]string{
 	validMark: {"StateService.Scan", "StateService.Get", "StateService.Watch", "POST StateService.Scan", "POST StateService.Watch",
-		"/v1/jobs/pay-totals/rows?stage=cards", "/v1/jobs/pay-totals/watch?stage=cards"},
+		"/v1/jobs/pay-totals/rows?stage=cards", "/v1/jobs/pay-totals/watch?stage=cards&snapshot=false"},
 	rejectedMark: {"JobService.Show", "OverviewService.Overview", jobPage},
 	invalidMark:  {"JobService.Show", "JobService.List", "PipeService.Show", "ClusterService.Sources", "POST JobService.Show", jobPage},
 	failingMark:  {"JobService.Show", jobPage},
@@ -280,7 +280,7 @@ func (v *visitor) callMethod(seen sightings, m protoreflect.MethodDescriptor) {
 	}
 }
 
-// change produces an invalid record, and a valid one that changes a row of each stage. A watch sends only changes.
+// change produces an invalid record, and a valid one that changes a row of each stage. A watch without a snapshot sends only changes.
 func (v *visitor) change() {
 	record := func(amount string) *kgo.Record {
 		return &kgo.Record{Topic: "pay.cards", Value: []byte(cardRecord(validMark, amount, time.Now()))}
@@ -329,6 +329,9 @@ func (v *visitor) routes() (paths []string) {
 		if verbs["get"] != nil {
 			path = strings.NewReplacer("{job}", "pay-totals", "{table}", "pay-totals", "{key}", "k").Replace(path)
 			paths = append(paths, path, path+"?stage=cards")
+			if strings.HasSuffix(path, "/watch") {
+				paths = append(paths, path+"?stage=cards&snapshot=false")
+			}
 		}
 	}
 	contents := v.fetch("GET", "/?text", "") // not asked for as a browser
