@@ -205,7 +205,8 @@ func TestAPilotOnMachinesGrowsThroughInit(t *testing.T) {
 	more := ", " + m.host(2) + ", " + m.host(3) + "]\n    replication: 3"
 	x.describe("On machines", strings.NewReplacer("kafka.us.example.org:9092", kafka.ListenAddrs()[0],
 		"us1.example.org", m.host(1), "us2.example.org", m.host(2), "us3.example.org", m.host(3)))
-	x.edit(more, "] # more")
+	const pilot = "]\n    replication: 1"
+	x.edit(more, pilot)
 	x.run(install)
 	x.before = "source rides/env\n"
 	x.run("grep -E '^memory: [0-9]+MiB # half' " + m.root(m.host(1)) + "/etc/watershed/node.yaml")
@@ -214,7 +215,7 @@ func TestAPilotOnMachinesGrowsThroughInit(t *testing.T) {
 	flow.goesOn()
 
 	// The first node keeps running until there are nodes for its replicas, whichever nodes are named.
-	x.edit("] # more", more)
+	x.edit(pilot, more)
 	if said := x.run("watershed init rides.yaml; rides/install.sh us-east-2"); !strings.Contains(said, "us-east may not have 3 replicas yet") {
 		t.Errorf("nothing says that the replicas were not added:\n%s", said)
 	}

@@ -282,7 +282,7 @@ func TestEveryNodeIsReplaced(t *testing.T) {
 	c := found(t, kafka.ListenAddrs()[0], shards, "", "", "", "")
 	m1, m2, m3 := c.nodes[0], c.nodes[1], c.nodes[2]
 	tr := newTraffic(t, c.deployment, partitions(t, loads), "events")
-	jobs := []string{writeJob(t, eventJob)}
+	jobs := []string{writeJob(t, eventJob+"parallelism: all\n")}
 	for _, l := range loads {
 		name := filepath.Join(t.TempDir(), l.job+".yaml")
 		if err := os.WriteFile(name, l.file, 0o600); err != nil {
