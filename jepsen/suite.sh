@@ -20,7 +20,7 @@ export WATERSHED_LONG=1
 failed=0
 
 # What starts processes by the dozen, or builds a release, has the machine to itself: beside other packages it would only show how slow it is.
-alone='/(deploy|jepsen|jepsen/e2e|jepsen/kafka|log/kafka)$'
+alone='/(deploy|jepsen|jepsen/e2e|jepsen/fixtures|jepsen/kafka|log/kafka)$'
 # Tests of regions mostly wait for elections, leases and each other: six at once keep one core busy. The longest package begins first.
 # shellcheck disable=SC2046 # lists of packages
 go test -p 3 -parallel 6 -timeout 20m ./region $(grep -vE "$alone" <<<"$packages") || failed=1
