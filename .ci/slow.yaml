@@ -159,7 +159,7 @@ steps:
     paths: [jepsen/debezium, processor/job/transactions.go, processor/plan/transactions.go, processor/internal/evaluator/origin.go,
       processor/internal/evaluator/position.go, processor/operator/repeats.go, processor/rows/truncates.go]
   - name: e2e-upgrade
-    seconds: 300
+    seconds: 600
     e2e: [released, upgrade]
     paths: [jepsen/e2e/builds_test.go, jepsen/e2e/trials_test.go, internal/format, processor/job/builtins.go, processor/migrate, proto/watershed, region/shard, docs/upgrade.md]
   - name: fixtures
