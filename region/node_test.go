@@ -289,7 +289,7 @@ func TestJobsAreAppliedChangedOrRefusedAndRecreatedAsNewGenerations(t *testing.T
 		t.Fatalf("a bad file: %v", err)
 	}
 	global := strings.NewReplacer("name: toy", "name: all", "window: {tumbling: 1s}", "window: {global: true}\nemit: {from: owner, sinks: [{kafka: {topic: out}}]}").Replace(toyJob)
-	if x := c.apply(0, global); slices.ContainsFunc(x.Warnings, func(w string) bool { return strings.Contains(w, "emit.sinks") }) {
+	if x := c.apply(0, global); slices.ContainsFunc(x.Warnings, func(w string) bool { return strings.Contains(w, "get no rows") }) {
 		t.Errorf("a global window sends its changes by default, and yet: %v", x.Warnings)
 	}
 	if _, err := jobs.Delete(t.Context(), &watershedv1.DeleteJobRequest{Name: "all"}); err != nil {

@@ -50,7 +50,7 @@ func TestEveryStepHasItsTurnWithinTheBudget(t *testing.T) {
 	}
 	for _, changed := range [][]string{nil, everything} {
 		ran := map[string]bool{}
-		for seed := range 300 {
+		for seed := range 20 * len(table.Steps) { // so many that chance leaves no step out
 			p, seconds := table.choose(changed, fmt.Sprint(seed)), 0
 			for _, s := range p.steps() {
 				ran[s.Name] = true
