@@ -14,6 +14,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 	dto "github.com/prometheus/client_model/go"
+
+	"github.com/watershed-db/watershed/crdt"
 )
 
 // gather returns what a node shows, all pages together.
@@ -153,10 +155,10 @@ func TestMetricsCountEachRecordOnceAcrossReplicasAndRegions(t *testing.T) {
 	}
 	until(t, "the other region has all", func(ctx context.Context) error {
 		for i, r := range clusters[1].nodes {
-			var taken int64
+			var taken uint64
 			for _, g := range r.node.local.Get(0).State().Generations() {
 				for at := range g.Sources("a") {
-					taken += at.Point.Offset
+					taken += at.Point.Counts[crdt.Counted]
 				}
 			}
 			if taken != 5 {
