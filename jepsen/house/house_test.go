@@ -81,18 +81,19 @@ var may = map[string][]string{
 	"processor/relay":               {"crdt", "keyspace", "processor/batch", "processor/internal/evaluator", "processor/rows", "processor/plan", "processor/record", "processor/decode", "processor/times", "crdt/wire"},
 	"processor/internal/enginetest": {"crdt", "log", "processor/batcher", "processor/decode", "processor/internal/evaluator", "processor/sheet", "processor/job", "processor/operator", "internal/schema", "keyspace", "processor/encode", "processor/input", "processor/outcome", "processor/rows"},
 
-	"processor/fold":     {"log", "processor/rows", "processor/plan", "crdt", "crdt/wire", "keyspace", "processor/job"},
-	"processor/sheet":    {"crdt"},
-	"processor/migrate":  {},
-	"processor/job":      {"processor/migrate", "processor/sourcemap", "processor/times", "processor/rows", "processor/plan", "processor/expr", "internal/recordformat", "internal/sinks", "internal/schema", "crdt", "keyspace", "internal/zone", "internal/strict"},
-	"processor/decode":   {"internal/recordformat", "processor/decimal", "internal/strict", "processor/times", "internal/schema", "crdt"},
-	"processor/times":    {"crdt"},
-	"internal/zone":      {},
-	"internal/unicode15": {},
-	"processor/pipe":     {"processor/deadletter", "processor/rowheader", "processor/plan", "crdt", "log", "processor", "processor/decode", "processor/job", "processor/sheet", "processor/internal/evaluator", "processor/internal/fieldstats", "internal/recordformat"},
-	"processor/bounded":  {"processor/rows/join", "processor/rows/over", "processor/expr", "crdt/wire", "keyspace", "processor/plan", "processor/rows", "processor/times", "processor/fold", "processor/dump", "internal/schema", "crdt", "log", "processor", "processor/job", "processor/decode", "processor/sheet", "internal/strict", "processor/outcome", "processor/batcher", "processor/input", "processor/internal/fieldstats", "processor/internal/evaluator", "processor/relay", "internal/recordformat"},
-	"processor/worker":   {"internal/schema", "processor/deadletter", "processor/rowheader", "processor/meter", "internal/loan", "processor/flush", "processor/plan", "processor/decode", "crdt", "keyspace", "crdt/wire", "log", "processor", "processor/job", "processor/pipe", "processor/sheet", "processor/batcher", "processor/internal/evaluator", "processor/internal/fieldstats", "processor/outcome", "processor/input"},
-	"processor/emit":     {"processor/rowid", "internal/zone", "processor/expr", "processor/deadletter", "processor/rowheader", "crdt/wire", "processor/rows", "processor/plan", "processor/record", "processor/times", "internal/sinks", "internal/redial", "processor/catalog", "processor/decode", "processor/encode", "internal/schema", "crdt", "keyspace", "log", "processor/job", "internal/recordformat"},
+	"processor/fold":            {"log", "processor/rows", "processor/plan", "crdt", "crdt/wire", "keyspace", "processor/job"},
+	"processor/sheet":           {"crdt"},
+	"processor/migrate":         {},
+	"processor/job":             {"processor/migrate", "processor/sourcemap", "processor/times", "processor/rows", "processor/plan", "processor/expr", "internal/recordformat", "internal/sinks", "internal/schema", "crdt", "keyspace", "internal/zone", "internal/strict"},
+	"processor/migrate/retired": {"crdt", "keyspace", "internal/recordformat", "processor/expr", "processor/job", "processor/plan"},
+	"processor/decode":          {"internal/recordformat", "processor/decimal", "internal/strict", "processor/times", "internal/schema", "crdt"},
+	"processor/times":           {"crdt"},
+	"internal/zone":             {},
+	"internal/unicode15":        {},
+	"processor/pipe":            {"processor/deadletter", "processor/rowheader", "processor/plan", "crdt", "log", "processor", "processor/decode", "processor/job", "processor/sheet", "processor/internal/evaluator", "processor/internal/fieldstats", "internal/recordformat"},
+	"processor/bounded":         {"processor/rows/join", "processor/rows/over", "processor/expr", "crdt/wire", "keyspace", "processor/plan", "processor/rows", "processor/times", "processor/fold", "processor/dump", "internal/schema", "crdt", "log", "processor", "processor/job", "processor/decode", "processor/sheet", "internal/strict", "processor/outcome", "processor/batcher", "processor/input", "processor/internal/fieldstats", "processor/internal/evaluator", "processor/relay", "internal/recordformat"},
+	"processor/worker":          {"internal/schema", "processor/deadletter", "processor/rowheader", "processor/meter", "internal/loan", "processor/flush", "processor/plan", "processor/decode", "crdt", "keyspace", "crdt/wire", "log", "processor", "processor/job", "processor/pipe", "processor/sheet", "processor/batcher", "processor/internal/evaluator", "processor/internal/fieldstats", "processor/outcome", "processor/input"},
+	"processor/emit":            {"processor/rowid", "internal/zone", "processor/expr", "processor/deadletter", "processor/rowheader", "crdt/wire", "processor/rows", "processor/plan", "processor/record", "processor/times", "internal/sinks", "internal/redial", "processor/catalog", "processor/decode", "processor/encode", "internal/schema", "crdt", "keyspace", "log", "processor/job", "internal/recordformat"},
 
 	"internal/schema":   {},
 	"processor/catalog": {"internal/secure", "log", "internal/schema"},
@@ -529,7 +530,7 @@ func TestOnlyWiringAndToolsImportKafka(t *testing.T) {
 
 func TestPurePackagesReadNoClock(t *testing.T) {
 	pure := []string{"processor/guarantee", "region/internal/demand", "region/internal/summary", "region/internal/history", "region/internal/switching", "processor/times", "internal/sinks", "processor/sql/scalar", "processor/sql/bind", "crdt", "crdt/table", "processor",
-		"processor/migrate", "processor/outcome", "processor/money", "processor/input", "processor/internal/column", "processor/internal/view", "processor/internal/evaluator", "processor/internal/fieldstats", "processor/batch", "processor/operator", "processor/batcher", "processor/relay",
+		"processor/migrate", "processor/migrate/retired", "processor/outcome", "processor/money", "processor/input", "processor/internal/column", "processor/internal/view", "processor/internal/evaluator", "processor/internal/fieldstats", "processor/batch", "processor/operator", "processor/batcher", "processor/relay",
 		"processor/job", "processor/sqljob", "processor/decimal", "processor/expr", "processor/plan", "processor/record", "processor/rows", "processor/rows/join", "processor/rows/over", "processor/frame", "processor/pairing", "processor/decode", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog", "failover/election", "failover/ownedtable", "cmd/watershed/internal/draft"}
 	for _, s := range sources(t) {
 		if s.test() || !slices.Contains(pure, s.room()) {

@@ -1,0 +1,140 @@
+package migrate_test
+
+import (
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/processor/expr"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/migrate/retired"
+	"github.com/watershed-db/watershed/processor/plan"
+)
+
+// storedJob is a generation as a shard of jepsen/fixtures has it, with the layout that its release gave it.
+type storedJob struct{ Name, Pins, File, Layout string }
+
+func (s storedJob) pins() []job.Pinned {
+	return lists.Map(strings.Fields(s.Pins), func(pin string) job.Pinned {
+		name, number, _ := strings.Cut(pin, "/")
+		version, _ := strconv.Atoi(number)
+		return job.Pinned{Name: name, Version: uint16(version)}
+	})
+}
+
+// storedJobs returns the jobs of each release.
+func storedJobs(t *testing.T) (jobs map[string][]storedJob) {
+	t.Helper()
+	text, err := os.ReadFile("testdata/stored.yaml")
+	if err == nil {
+		err = yaml.Unmarshal(text, &jobs)
+	}
+	if err != nil || len(jobs["0.7.0"]) == 0 {
+		t.Fatalf("%d releases have jobs: %v", len(jobs), err)
+	}
+	return jobs
+}
+
+func TestStoredJobsKeepTheirLayouts(t *testing.T) {
+	for release, jobs := range storedJobs(t) {
+		for _, stored := range jobs {
+			p, err := job.Load(stored.Name, []byte(stored.File), stored.pins())
+			if err != nil {
+				t.Errorf("%s of %s: %v", stored.Name, release, err)
+			} else if got := layoutOf(p, stored.pins()); got != stored.Layout {
+				t.Errorf("%s of %s has the layout\n%swant\n%s", stored.Name, release, got, stored.Layout)
+			}
+		}
+	}
+}
+
+// Any retired rule keeps a region from being upgraded node by node.
+func TestRetiredRulesConcernOnlyTheJobsThatRanByThem(t *testing.T) {
+	rulesOf := func(stored storedJob) string {
+		return strings.Join(lists.Map(retired.Rules([]byte(stored.File), stored.pins()), func(r retired.Rule) string { return r.Pin }), " ")
+	}
+	jobs := storedJobs(t)
+	for _, stored := range jobs["0.7.0"] {
+		if got := rulesOf(stored); got != "" {
+			t.Errorf("%s of 0.7.0 has the retired rules %s", stored.Name, got)
+		}
+	}
+	for _, c := range []struct{ release, name, want string }{
+		{"0.3.0", "costs", "notes table database_types large_rows event_watermark delivery computed_select"},
+		{"0.3.0", "paid", "large_rows late_by_result delivery busy_key"},
+		{"0.4.0", "bulk", "large_rows stateless delivery"},
+		{"0.5.0", "lengths", "large_rows open_windows"},
+		{"0.5.0", "tiers", "database_types large_rows sorted_slots sorted_sketches"},
+		{"0.6.0", "costs", "database_types"},
+		{"0.6.0", "paid", ""},
+		{"0.6.0", "pairs", ""},
+	} {
+		stored, _ := lists.Find(jobs[c.release], func(s storedJob) bool { return s.Name == c.name })
+		if got := rulesOf(stored); got != c.want || stored.File == "" {
+			t.Errorf("%s of %s has the retired rules %q, want %q", c.name, c.release, got, c.want)
+		}
+	}
+}
+
+// layoutOf describes what the bytes of a job's state and of its sinks depend on. Later stages are fed again, so their slots are left out.
+func layoutOf(p *plan.Plan, pins []job.Pinned) string {
+	var b strings.Builder
+	line := func(format string, args ...any) { fmt.Fprintln(&b, strings.TrimSpace(fmt.Sprintf(format, args...))) }
+	retention := strconv.FormatInt(p.Retention, 10)
+	if p.Retention == plan.Forever {
+		retention = "forever"
+	}
+	line("%v, retention %s, ttl %d %s", job.ShardsOf(pins, 2), retention, p.TTL,
+		flags{"autoscales": p.Autoscales, "forgets deletes": p.ForgetsDeletes, "regional": p.Scope.Regional, "plain keys": p.Outward.PlainKeys})
+	for _, s := range p.Stages {
+		k := s.Keys()
+		line("stage %d: %s %d/%d, key %s, values %s %s", s.Number, s.Window.Kind, s.Window.Size, s.Window.Every, columnsOf(s.KeyColumns()), columnsOf(s.ValueColumns()),
+			flags{"named": k.Named, "grouped": k.Grouped, "dated": k.Dated, "by source": k.BySource, "by group": k.ByGroup, "placed": k.Placed != 0})
+		if s.ReadsTopics() {
+			cells := s.Cells()
+			line("cells under %q: %s %d, lateness %d, %v %v %s", s.Prefix, cells.Window.Kind, cells.Window.Size, cells.Lateness, cells.Schema.Ops, cells.Schema.Params,
+				flags{"spans": cells.Schema.Spans})
+		}
+	}
+	for _, in := range p.Sources() {
+		line("source %s: %s, key %v %s", in.Topic, in.Format, lists.Map(in.Key, func(k *expr.Program) string { return expr.Tree(k).Canon() }),
+			flags{"table": in.Table, "own times": plan.HasOwnTimes(&in), "patches": in.Patches, "sweeps": in.FollowsSweeps, "rebuilds": in.FollowsRebuilds,
+				"ranks revisions": in.RanksRevisions, "orders revisions": in.OrdersRevisions, "unique rows": in.UniqueRows,
+				"connect": in.Connect, "decimals": in.KeepsDecimals})
+	}
+	for _, s := range p.Emit.Sinks {
+		line("sink %s %s: %s %s", s.Kind(), s.Target(), formOf(s), flags{"from every region": p.Emit.FromEveryRegion(sinks.OutletOf(s))})
+	}
+	return b.String()
+}
+
+func columnsOf(columns []plan.RowColumn) []string {
+	return lists.Map(columns, func(c plan.RowColumn) string { return c.Name + ":" + c.Type.String() })
+}
+
+func formOf(s sinks.Sink) string {
+	flat := sinks.TraitsOf(s).Flat
+	if flat == nil {
+		return sinks.RowsForm
+	}
+	describe := func(c sinks.FlatColumn) string { return c.Name + ":" + c.Type }
+	return fmt.Sprintf("key %s, columns %s %s", lists.Map(flat.Key, describe), lists.Map(flat.Columns, describe),
+		flags{"upsert": flat.Upsert, "rejects corrections": flat.RejectsCorrections, "inherits keys": flat.InheritsKeys(), "documents": flat.Documents})
+}
+
+// flags prints the names of those that are set.
+type flags map[string]bool
+
+func (f flags) String() string {
+	set := lists.Filter(lists.SortedKeys(f), func(name string) bool { return f[name] })
+	if len(set) == 0 {
+		return ""
+	}
+	return "(" + strings.Join(set, ", ") + ")"
+}
