@@ -2,5 +2,5 @@ package crdt
 
 // Formats returns the versions of this package's encodings, by name.
 func Formats() map[string]int {
-	return map[string]int{"cell": cellVersion, "point": int(positionVersion), "advance": int(positionVersion)}
+	return map[string]int{"cell": cellVersion, "point": int(cutoverVersion), "advance": int(cutoverVersion)}
 }

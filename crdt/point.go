@@ -158,8 +158,7 @@ func (o Outcome) String() string {
 // Counts counts the records before a point by Outcome.
 type Counts [Outcomes]uint64
 
-// Point is a reader's progress in a source. It depends only on the log's prefix, whoever computed it. Two points of a
-// source can be compared with ==.
+// Point is a reader's progress in a source. It depends only on the log's prefix and its Cutover, whoever computed it.
 type Point struct {
 	Offset    int64 // after the last record taken, never after a transaction marker
 	Watermark int64 // greatest event time seen, minus the bound; MinTime before the first
@@ -178,6 +177,7 @@ type Point struct {
 	// Position goes with the Peak of such a job: it is the last record's own position, which tells a repeat within a transaction.
 	Position uint64
 	Lead     Lead
+	Cutover  Cutover
 }
 
 // Lead describes the events before a point that were too far ahead of their records' timestamps to advance the watermark in full.

@@ -177,11 +177,14 @@ const (
 	peakVersion                  // and with Peak
 	leadVersion                  // and with Lead
 	positionVersion              // and with Position
+	cutoverVersion               // and with Cutover
 )
 
 // version returns the least version that holds the point.
 func (p *Point) version() pointVersion {
 	switch {
+	case p.Cutover != Cutover{}:
+		return cutoverVersion
 	case p.Position > 0:
 		return positionVersion
 	case p.Lead != Lead{}:
@@ -198,11 +201,11 @@ func (p *Point) version() pointVersion {
 
 // pointVersion takes a version byte.
 func (r *reader) pointVersion() pointVersion {
-	if len(r.B) > 0 && r.B[0] >= byte(plainVersion) && r.B[0] < byte(positionVersion) {
+	if len(r.B) > 0 && r.B[0] >= byte(plainVersion) && r.B[0] < byte(cutoverVersion) {
 		return pointVersion(r.Byte())
 	}
-	r.version(byte(positionVersion))
-	return positionVersion
+	r.version(byte(cutoverVersion))
+	return cutoverVersion
 }
 
 // leastVersion fails unless what was read in a version needs that version: each value has one encoding.
@@ -251,6 +254,9 @@ func appendPoint(b []byte, p Point, offset, watermark int64, version pointVersio
 	if version >= positionVersion {
 		b = appendUvarint(b, p.Position)
 	}
+	if version >= cutoverVersion {
+		b = p.Cutover.AppendTo(b)
+	}
 	rest := uint64(p.Offset)
 	for o := Filtered; o < Outcomes; o++ {
 		b = appendUvarint(b, p.Counts[o])
@@ -278,6 +284,9 @@ func (r *reader) point(offset, watermark int64, version pointVersion) (p Point) 
 	}
 	if version >= positionVersion {
 		p.Position = r.Uvarint()
+	}
+	if version >= cutoverVersion {
+		p.Cutover = ReadCutover(&r.Reader)
 	}
 	rest := uint64(p.Offset)
 	for o := Filtered; o < Outcomes; o++ {

@@ -51,6 +51,9 @@ func genPoint(from int64) *rapid.Generator[Point] {
 		if rapid.Bool().Draw(t, "leads") {
 			p.Lead = Lead{Newest: rapid.Int64().Draw(t, "newest"), Most: rapid.Int64().Draw(t, "most"), Since: rapid.Int64().Draw(t, "since")}
 		}
+		if rapid.Bool().Draw(t, "cut over") {
+			p.Cutover = Cutover{Format: rapid.Uint32().Draw(t, "format"), Offset: rapid.Int64().Draw(t, "cutover")}
+		}
 		for o := range p.Counts {
 			p.Counts[o] = rapid.OneOf(rapid.Uint64Range(0, 9), rapid.Uint64()).Draw(t, "count")
 		}

@@ -8,6 +8,9 @@ package format
 // Newest is the format that this code introduces.
 const Newest = 20
 
+// Previous is the format of the last release.
+const Previous = 19
+
 // Each constant is the first format that has a feature.
 const (
 	Tags        = 2  // a job has a random tag in its names in Kafka

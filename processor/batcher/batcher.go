@@ -146,7 +146,7 @@ func (f *Batcher) Add(source crdt.Source, layout decode.Layout, points []crdt.Po
 func (f *Batcher) least(source crdt.Source, points []crdt.Point) (crdt.Point, error) {
 	least := crdt.Point{Offset: -1}
 	for i, p := range points {
-		if !f.parked[i] && (least.Offset < 0 || p.Offset < least.Offset) {
+		if !f.parked[i] && (least.Offset < 0 || p.Offset < least.Offset || (p.Offset == least.Offset && p.Supersedes(least))) {
 			least = p
 		}
 	}
@@ -154,7 +154,7 @@ func (f *Batcher) least(source crdt.Source, points []crdt.Point) (crdt.Point, er
 		return least, fmt.Errorf("partition %s can't be read for now: none of the shards is accepting writes; reading resumes when one does", source)
 	}
 	for i, p := range points {
-		if !f.parked[i] && p.Offset == least.Offset && p != least {
+		if !f.parked[i] && p.Offset == least.Offset && !p.Agrees(least) {
 			return least, fmt.Errorf("%w: two shards have processed different records of partition %s up to offset %d; see \"A source is stopped\" in the runbook", ErrMismatch, source, p.Offset)
 		}
 	}
@@ -338,8 +338,11 @@ func (f *Batcher) Reset(shard int, points crdt.Frontier) (back []Rewind, misfits
 		case p.Offset < cur.Offset:
 			s.op.SetPoint(p)
 			back = append(back, Rewind{s.source, p})
-		case p.Offset == cur.Offset && p != cur:
+		case p.Offset > cur.Offset:
+		case !p.Agrees(cur):
 			misfits = append(misfits, s.source)
+		case p.Supersedes(cur):
+			s.op.SetPoint(p)
 		}
 		s.lookUpTo(f.parked)
 	}

@@ -35,7 +35,7 @@ func (s *shardModel) apply(a *crdt.Advance) string {
 	duplicate := true
 	for _, r := range a.Ranges {
 		own := s.points[r.Source]
-		if r.To.Offset == own.Offset && r.To != own {
+		if r.To.Offset == own.Offset && !r.To.Agrees(own) {
 			return "mismatch"
 		}
 		duplicate = duplicate && r.To.Offset <= own.Offset
@@ -129,6 +129,7 @@ var feedSources = []crdt.Source{
 type world struct {
 	t      *rapid.T
 	file   string
+	rules  uint32 // as in plan.Plan
 	logs   map[crdt.Source][]log.Record
 	shards []*shardModel
 	feed   *batcher.Batcher
@@ -150,7 +151,9 @@ func (w *world) must(err error) {
 
 // restart makes a new feed at the shards' points, as after a crash.
 func (w *world) restart() {
-	w.feed = batcher.New(enginetest.ParseJob(w.t, w.file).Plan(), crdt.GenerationID{1}, "us", len(w.shards))
+	p := enginetest.ParseJob(w.t, w.file).Plan()
+	p.Rules = w.rules
+	w.feed = batcher.New(p, crdt.GenerationID{1}, "us", len(w.shards))
 	for _, src := range feedSources {
 		w.add(src)
 	}

@@ -86,10 +86,9 @@ func (r Reader) readBeforeCutover(rec *log.Record) (v outcome.Decision, err erro
 		}
 	}
 	after := inherit.Point(old.fed.op.Point(), old.fed.op.Input(), s.op.Input())
-	if err := s.check(s.op.Point(), after, r.feed.parked); err != nil {
+	if err := s.step(s.op.Point(), after, r.feed.parked); err != nil {
 		return v, err
 	}
-	s.op.SetPoint(after)
 	s.noteTime(v.Time)
 	r.feed.expired.Shards = r.feed.expired.Shards[:0]
 	for i, d := range converted {

@@ -204,26 +204,33 @@ func (r Reader) settle(offset int64, l *evaluator.Result) (outcome.Decision, err
 	}
 	before := s.op.Point()
 	v, err := s.op.Settle(offset, l)
-	if err == nil {
-		if err = s.check(before, s.op.Point(), r.feed.parked); err != nil {
-			s.op.SetPoint(before)
-		}
+	if err != nil {
+		return v, err
 	}
-	return v, err
+	return v, s.step(before, s.op.Point(), r.feed.parked)
 }
 
-// check compares the points that a step skips or reaches with the one that it reaches.
-func (s *fed) check(before, after crdt.Point, parked []bool) error {
+// step moves the operator over a record. It compares the shards' points that the step skips or reaches with the one that it reaches, and
+// takes over one that supersedes that. After an error the operator is where it was before.
+func (s *fed) step(before, after crdt.Point, parked []bool) error {
 	for i := range s.shards {
 		p := s.shards[i].taken
-		if parked[i] || p.Offset <= before.Offset || p.Offset > after.Offset || p == after {
+		if parked[i] || p.Offset <= before.Offset || p.Offset > after.Offset {
 			continue
 		}
+		if p.Agrees(after) {
+			if p.Supersedes(after) {
+				after = p
+			}
+			continue
+		}
+		s.op.SetPoint(before)
 		why := ErrMismatch
 		if p.Chain == after.Chain && p.Answers != after.Answers {
 			why = ErrAnswers
 		}
 		return fmt.Errorf("%w: partition %s: shard %d has processed it up to offset %d, but rereading it up to offset %d gave a different checksum or watermark. If the partition was truncated or rewritten, see \"A source is stopped\" in the runbook", why, s.source, i, p.Offset, after.Offset)
 	}
+	s.op.SetPoint(after)
 	return nil
 }

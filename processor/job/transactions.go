@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/migrate"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -133,7 +134,7 @@ func (p *parser) transactionsFrom(m strict.Pair) int64 {
 func (p *parser) tallySources(at *yaml.Node, topic string, from int64, tables []*yaml.Node) []*yaml.Node {
 	form := tallyByTables
 	if !p.job.versions.has(plan.FilePin) {
-		form = format19Tally(tables)
+		form = tallyByTopics(tables)
 	}
 	id, hash := form.weights("id")
 	ends := nodeAt(at, fmt.Sprintf(tallyOfEnds, topic, from, form.announces, id, hash)+form.keyOfEnds)
@@ -183,7 +184,9 @@ func textOf(n *yaml.Node, member string) string {
 // followDatabase prepares a source that goes by a database's log. With transactions, each of its records counts once, at the time of its commit.
 func (p *parser) followDatabase(n *yaml.Node, s *scope, in *plan.Input) {
 	in.Tallies = p.keepsTransactions && p.job.stageName == plan.TallyStage
-	in.KeepsPositions = p.job.versions.has(plan.FilePin) && (in.Tallies || (in.Table && in.Envelope == plan.Debezium))
+	// A stored job gains positions at the raise, unless its tally would have to change with them.
+	hasPositions := p.job.versions.has(plan.FilePin) || !(p.keepsTransactions || p.job.versions.has(migrate.BeforeRaise))
+	in.KeepsPositions = hasPositions && (in.Tallies || (in.Table && in.Envelope == plan.Debezium))
 	in.FiltersRepeats = in.Tallies || (p.keepsTransactions && plan.HasImages(in.Envelope))
 	switch {
 	case !in.FiltersRepeats:
@@ -192,7 +195,7 @@ func (p *parser) followDatabase(n *yaml.Node, s *scope, in *plan.Input) {
 	case !in.Tallies && !in.Table:
 		p.Fail(n, p.sourceMap.Either("table: true", "a PRIMARY KEY"), "a job with transactions reads %s as events", in.Topic)
 	case !in.KeepsPositions:
-		for _, name := range format19Fields {
+		for _, name := range fieldsOfTallyByTopics {
 			p.field(n, name, s)
 		}
 	}

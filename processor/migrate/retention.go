@@ -10,15 +10,9 @@ import (
 // A stored job without a retention keeps its rows like any other, since that changes neither its meaning nor its state's layout.
 // These are the defaults that do.
 const (
-	formerForgetAfter = "30d"
-	formerRetention   = "7d"
-	longestSession    = "36500d"
+	formerRetention = "7d"
+	longestSession  = "36500d"
 )
-
-// keepForgetAfter writes out when a fold forgets a key.
-func keepForgetAfter(root *yaml.Node, _ Pins) {
-	writeOut(valueOf(root, "fold"), "forget_after", formerForgetAfter)
-}
 
 // keepMaxSession writes out which sessions a later stage gets: those that were no longer than the job's retention.
 func keepMaxSession(root *yaml.Node, _ Pins) {

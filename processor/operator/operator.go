@@ -31,6 +31,7 @@ type Operator struct {
 	peak       *plan.PeakFilter // nil without
 	placed     plan.Members     // as in plan.Keys
 	ttl        int64            // of the events that it reads, or 0
+	rules      uint32           // as in plan.Plan
 	window     keyspace.Placer
 	source     *crdt.Source
 	point      crdt.Point
@@ -66,6 +67,9 @@ func New(stage *plan.Stage, source crdt.Source, layout decode.Layout, at crdt.Po
 	o := &Operator{evaluator: k, input: &stage.Inputs[source.Input], event: k.FoldEvent(), table: newVersioner(stage, source, layout),
 		peak: stage.PeakFilterOf(int(source.Input)), ttl: stage.TTL, placed: stage.Keys().Placed,
 		window: cells.Window.Placer(cells.Lateness), source: &source, point: at}
+	if stage.Plan != nil {
+		o.rules = stage.Plan.Rules
+	}
 	if k.Keeps() {
 		o.namer = newNamer(stage, source, k.IDSize())
 	}
@@ -119,6 +123,7 @@ func (o *Operator) Settle(offset int64, l *evaluator.Result) (outcome.Decision, 
 	if o.input.Process != nil && l.Made == nil && l.Decision.Outcome == crdt.Counted {
 		panic("operator: a record is taken that its function was not asked about")
 	}
+	o.point.Follow(o.rules)
 	if l.Noted || o.input.NeedsRegistry() { // so comparing points detects a node whose registry differs
 		o.point.Answered(l.Written)
 	}

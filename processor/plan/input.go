@@ -77,7 +77,7 @@ type Input struct {
 	ByCommit, CommitTimed bool
 	// FiltersRepeats says that the job keeps the transactions of the input's database whole. Tallies says that the input is of the TallyStage.
 	FiltersRepeats, Tallies bool
-	// KeepsPositions says that versions and points have the positions of Debezium's changes in their database's log, as from format 20 on.
+	// KeepsPositions says that versions and points have the positions of Debezium's changes in their database's log. Those from before a crdt.Cutover may lack them.
 	KeepsPositions bool
 	// Clock says that the table is ClockTopic, with one row for each region. It has no watermark.
 	Clock bool

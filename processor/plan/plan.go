@@ -51,6 +51,8 @@ type Plan struct {
 	Review   Review
 
 	Predecessor *Predecessor // see After
+	// Rules is the format whose rules a job follows that an earlier release has stored, as in crdt.Point.Follow. It is 0 for other jobs.
+	Rules uint32
 
 	// New sets the rest.
 	Outputs []Output

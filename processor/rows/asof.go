@@ -57,7 +57,7 @@ func (v *VersionReader) AsOf(key []byte, time int64) (since int64) {
 	}
 	v.Current = v.version.Cell()
 	if v.Current != nil && v.in.sweeps != nil {
-		if from := v.in.sweeps.truncates.voidFrom(v.Current); from <= time {
+		if from := v.in.sweeps.truncates.voidFrom(v.Current, v.table); from <= time {
 			MakeDelete(v.Current)
 			v.Current.Values, since = v.Current.Values[:0], max(since, from)
 		}

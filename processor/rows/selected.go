@@ -45,7 +45,7 @@ func (m *Maker) selected(span Span, s Stream, emit func(*Row) error) error {
 	b := selection{Maker: m, record: make([]crdt.Value, m.Keys, len(m.Columns))}
 	b.table = len(m.Inputs) > 0 && m.Inputs[0].Table
 	if FollowsSweeps(m.Inputs) {
-		s = &swept{Stream: s, sweeps: new(Sweeps), tagged: ReadsJobSweeps(m.Inputs)}
+		s = newSwept(s, m.Inputs, new(Sweeps))
 	}
 	var r Records
 	patcher := NewPatcher(m.stage, 0)

@@ -153,8 +153,14 @@ type swept struct {
 	Stream
 	sweeps       *Sweeps
 	tagged       bool // an input has another job's rows
+	joined       bool // the stage has several inputs
 	values, cell []byte
 	err          error
+}
+
+// newSwept applies sweeps to the slots of a stage with some inputs.
+func newSwept(s Stream, inputs []plan.Input, sweeps *Sweeps) *swept {
+	return &swept{Stream: s, sweeps: sweeps, tagged: ReadsJobSweeps(inputs), joined: len(inputs) > 1}
 }
 
 var sweptSchema = record.Schema(true)
@@ -183,7 +189,7 @@ func (s *swept) Cell() []byte {
 	}
 	s.values = s.values[:0]
 	switch tagged := s.sweeps.readTag(&c); {
-	case tagged && s.sweeps.voids(&c), s.sweeps.truncates.voidFrom(&c) == crdt.MinTime:
+	case tagged && s.sweeps.voids(&c), s.sweeps.truncates.voidFrom(&c, s.input()) == crdt.MinTime:
 		MakeDelete(&c)
 		c.Patch = nil
 	case tagged:
@@ -196,6 +202,14 @@ func (s *swept) Cell() []byte {
 	return s.cell
 }
 
+// input returns the input of the current slot, where its key tells that.
+func (s *swept) input() (input int) {
+	if _, name := record.Cut(s.Slot().Key); s.joined && name != nil {
+		input, _ = record.Head(name)
+	}
+	return input
+}
+
 // Err implements Stream.
 func (s *swept) Err() error { return cmp.Or(s.err, s.Stream.Err()) }
 
@@ -204,7 +218,7 @@ func sweptStore(store Store, inputs []plan.Input, sweeps *Sweeps) Store {
 	return func() ([]Cursor, error) {
 		cursors, err := store()
 		for i, c := range cursors {
-			cursors[i] = &swept{Stream: c, sweeps: sweeps, tagged: ReadsJobSweeps(inputs)}
+			cursors[i] = newSwept(c, inputs, sweeps)
 			if !sweeps.complete {
 				cursors[i].SeekGE(crdt.Slot{Time: SweepsTime})
 				err = cmp.Or(err, cursors[i].Err())

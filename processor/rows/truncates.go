@@ -101,15 +101,19 @@ func placeOf(c *record.Cell) (p Place, input int) {
 	return p, input
 }
 
-// MovePlace gives a version or a truncate to another input. A version that was stored without a place gets one with only its time.
-func MovePlace(c *record.Cell, input int) {
-	var p Place
+// placeOrTime returns the place of a version. One that was stored without a place has only its time.
+func placeOrTime(c *record.Cell) (p Place) {
 	if hasPlace(c) {
 		p, _ = placeOf(c)
 	} else {
 		p.Clocks[len(p.Clocks)-1] = max(^c.Time, 0)
 	}
-	c.Source = p.AppendSource(nil, input, OffsetOf(c))
+	return p
+}
+
+// MovePlace gives a version or a truncate to another input.
+func MovePlace(c *record.Cell, input int) {
+	c.Source = placeOrTime(c).AppendSource(nil, input, OffsetOf(c))
 }
 
 // TruncateKey names the slot of a truncate.
@@ -177,13 +181,16 @@ func (ts truncates) of(table uint64) (list []truncate) {
 	return list
 }
 
-// voidFrom returns the time of the first truncate that deletes a version's row, or crdt.MaxTime.
-func (ts truncates) voidFrom(c *record.Cell) int64 {
+// voidFrom returns the time of the first truncate that deletes the row of a version, or crdt.MaxTime. input is that of the version's slot.
+func (ts truncates) voidFrom(c *record.Cell, input int) int64 {
 	from := int64(crdt.MaxTime)
-	if len(ts) == 0 || !hasPlace(c) {
+	if len(ts) == 0 || !c.IsVersion() {
 		return from
 	}
-	place, input := placeOf(c)
+	place := placeOrTime(c)
+	if hasPlace(c) {
+		_, input = placeOf(c)
+	}
 	for _, t := range ts.of(place.Table) {
 		if t.input == input && t.since < from && place.precedes(t.Place) {
 			from = t.since
@@ -195,8 +202,11 @@ func (ts truncates) voidFrom(c *record.Cell) int64 {
 // concern reports whether a version has a row of a truncated table. Even one that is newer than these truncates may have changed: a
 // connector that repeats an early truncate replaces a later one for a moment.
 func (ts truncates) concern(c *record.Cell) bool {
-	if len(ts) == 0 || !hasPlace(c) || Deletes(c) {
+	if len(ts) == 0 || !c.IsVersion() || Deletes(c) {
 		return false
+	}
+	if !hasPlace(c) { // it may be of any table
+		return true
 	}
 	place, input := placeOf(c)
 	return slices.ContainsFunc(ts.of(place.Table), func(t truncate) bool { return t.input == input })

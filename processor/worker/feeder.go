@@ -13,6 +13,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/phrases"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
@@ -131,12 +132,13 @@ func bySource(list []Source) map[crdt.Source]Source {
 	return out
 }
 
-// assign takes over a new assignment of the same job file. It returns false if the file is another one, or a source's cutover is.
+// assign takes over a new assignment of the same job file. It returns false if the file is another one, or its rules or a source's cutover are.
 func (f *feeder) assign(a Assigned) bool {
 	moved := func(s Source) bool {
 		return f.job.Predecessor != nil && f.job.Predecessor.Cutover[s.ID] != a.Cutover[s.ID]
 	}
-	if !bytes.Equal(f.file, a.File) || slices.ContainsFunc(a.Sources, moved) {
+	raised := f.job.Rules != 0 && f.job.Rules != max(a.Format, format.Previous)
+	if !bytes.Equal(f.file, a.File) || raised || slices.ContainsFunc(a.Sources, moved) {
 		return false
 	}
 	f.limiter.setRate(time.Now(), a.Rate)

@@ -86,6 +86,7 @@ type Assigned struct {
 	Origin     crdt.RegionID // this region, or a lost one whose sources are continued here
 	File       []byte
 	Pinned     []job.Pinned // versions of built-ins that the file is read with
+	Format     uint32       // that is in force, as in job.LoadIn
 	Sources    []Source
 	Read       map[crdt.Source]EmptyRange // how far logs were read before, if that is known
 	// Passed has the rising offsets of the records that verdicts have skipped.
@@ -110,7 +111,7 @@ type Assigned struct {
 
 // load returns the plan that the records are evaluated by.
 func (a Assigned) load() (*plan.Plan, error) {
-	j, err := job.Load("job", a.File, a.Pinned)
+	j, err := job.LoadIn(a.Format, "job", a.File, a.Pinned)
 	if err != nil {
 		return nil, err
 	}

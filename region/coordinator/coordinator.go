@@ -98,6 +98,7 @@ type Coordinator struct {
 		assigned map[Task]string
 		revision uint64
 		registry *registry.Registry // the registry that the assignment is based on
+		format   uint32             // that was in force then
 		away     []crdt.RegionID    // the unreachable regions that it is based on
 		current  time.Time          // until when the assignment needs no look, unless one of those changes; zero once workers have changed
 		reported map[Task]SourceStatus

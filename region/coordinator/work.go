@@ -355,7 +355,7 @@ func (c *Coordinator) reassignLocked(reg *registry.Registry) {
 		}
 	}
 	fed := upstreams(pipesOf(state), tasks, c.mu.reported)
-	same, rates := reg == c.mu.registry && maps.Equal(next, c.mu.assigned), c.mu.shares
+	same, rates := reg == c.mu.registry && state.Format == c.mu.format && maps.Equal(next, c.mu.assigned), c.mu.shares
 	if !same || time.Since(c.mu.shared) >= shareEvery {
 		rates, c.mu.shared = shares(reg, next, c.mu.reported), time.Now()
 	}
@@ -363,6 +363,7 @@ func (c *Coordinator) reassignLocked(reg *registry.Registry) {
 		return
 	}
 	c.mu.registry, c.mu.assigned, c.mu.upstream, c.mu.shares = reg, next, fed, rates
+	c.mu.format = state.Format
 	c.mu.revision++
 	for _, w := range c.mu.members {
 		w.session.wake()
@@ -412,7 +413,7 @@ func (c *Coordinator) assignment(name string, s *session) (*regionv1.Assignment,
 	state := c.o.Shards.State(0)
 	read, copied := emptyRanges(state), c.copiedLocked(name)
 	for _, e := range c.mu.registry.Jobs() {
-		part := &regionv1.JobAssignment{Generation: e.Generation[:], File: e.File, Suffix: e.Tag.Suffix()}
+		part := &regionv1.JobAssignment{Generation: e.Generation[:], File: e.File, Suffix: e.Tag.Suffix(), Format: state.Format}
 		part.Name = c.mu.registry.LineageOf(e).NameOf(e.Generation)
 		if start := c.mu.registry.Generation(e.Generation).Start; start != crdt.MinTime {
 			part.StartMs = &start

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -18,7 +17,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
@@ -52,8 +50,6 @@ type Link struct {
 	Logger     hclog.Logger
 	// Functions returns the builds of the user functions that the worker can call, by signature. It may be nil.
 	Functions func() map[string]string
-
-	takesExpiry sync.Map // holds the shards whose leaders have said that their format has crdt.Expiry
 }
 
 var _ worker.Region = (*Link)(nil)
@@ -61,9 +57,6 @@ var _ worker.Region = (*Link)(nil)
 // Points returns a shard's points in a generation.
 func (l *Link) Points(ctx context.Context, id int, g crdt.GenerationID) (worker.Progress, error) {
 	at, err := l.Router.Points(ctx, keyspace.ShardID(id), g)
-	if at.Format >= format.Expiry {
-		l.takesExpiry.Store(id, true)
-	}
 	return worker.Progress{Points: at.Points, Known: at.Known, Ahead: at.Ahead, Idle: at.Idle, Horizon: at.Horizon}, err
 }
 
@@ -80,14 +73,14 @@ func (l *Link) Horizon(id int, g crdt.GenerationID) (int64, bool) {
 // Advance makes a shard apply a.
 func (l *Link) Advance(ctx context.Context, id int, a *crdt.Advance) (worker.Reply, []crdt.Source, error) {
 	c := &shard.Advance{Advance: *a}
-	if _, takes := l.takesExpiry.Load(id); !takes {
-		if st := l.Router.State(keyspace.ShardID(id)); st == nil || st.Format < format.Expiry {
-			c.Expiry = nil
-		}
-	}
 	res, err := l.Router.Propose(ctx, keyspace.ShardID(id), c)
-	if c.Expiry != nil && errors.Is(err, shard.ErrInvalid) { // a new leader may not have applied the raise yet; it has when it tells its points
-		if _, err = l.Router.Points(ctx, keyspace.ShardID(id), a.Generation); err == nil {
+	if errors.Is(err, shard.ErrInvalid) { // shards are raised one by one, and a new leader has applied its raise when it tells its points
+		var at router.Progress
+		switch at, err = l.Router.Points(ctx, keyspace.ShardID(id), a.Generation); {
+		case err != nil:
+		case at.Format < shard.FormatOf(c):
+			err = fmt.Errorf("shard %d is still in format %d: finish the upgrade with `watershed upgrade --to %d`", id, at.Format, shard.FormatOf(c))
+		default:
 			res, err = l.Router.Propose(ctx, keyspace.ShardID(id), c)
 		}
 	}
@@ -316,7 +309,7 @@ func decode(a *regionv1.Assignment) ([]worker.Assigned, error) {
 	var out []worker.Assigned
 	for _, j := range a.GetJobs() {
 		w := worker.Assigned{Name: j.GetName(), File: j.GetFile(), Suffix: j.GetSuffix(), Upstream: map[crdt.Source][]worker.Upstream{},
-			Passed: map[crdt.Source][]int64{}, Start: j.StartMs, Sides: decodeSides(j)}
+			Passed: map[crdt.Source][]int64{}, Start: j.StartMs, Sides: decodeSides(j), Format: j.GetFormat()}
 		w.Stops, w.Skips = map[crdt.Source]int64{}, map[crdt.Source]int64{}
 		for _, p := range j.GetPinned() {
 			w.Pinned = append(w.Pinned, job.Pinned{Name: p.GetName(), Version: uint16(p.GetVersion())})
@@ -392,7 +385,8 @@ func setPredecessor(w *worker.Assigned, encoded []byte) error {
 	if err := r.Done(); err != nil || len(ancestors) == 0 {
 		return err
 	}
+	inForce := w.Format
 	w.Cutover = ancestors[0].Cutover()
-	w.Predecessor = func() (*plan.Predecessor, error) { return registry.Predecessor(ancestors) }
+	w.Predecessor = func() (*plan.Predecessor, error) { return registry.Predecessor(inForce, ancestors) }
 	return nil
 }

@@ -186,6 +186,12 @@ func (s *session) submit(ctx context.Context, c shard.Command, raw []byte, first
 
 // wanted reports whether a command from the peer is worth proposing.
 func (s *session) wanted(ctx context.Context, a *projectedPoints, c shard.Command, index uint64) bool {
+	if needed := shard.FormatOf(c); needed > a.st.Format { // this region follows soon
+		if s.higher == 0 || index < s.higher {
+			s.higher, s.needed = index, needed
+		}
+		return false
+	}
 	switch c := c.(type) {
 	case *shard.Advance:
 		if !s.knows(a, c.Generation, index) || s.touchesStopped(c) {
@@ -397,10 +403,10 @@ func (s *session) compare(ctx context.Context, g *shard.Generation, told *Summar
 		case !ok || p.Offset < st.Point.Offset && region != s.peer.Region:
 			return false
 		case p.Offset < st.Point.Offset:
-		case p.Offset == st.Point.Offset && p.Mark() != st.Point.Mark() && !isShort(p):
+		case p.Offset == st.Point.Offset && p.Mark() != st.Point.Mark() && !isShort(p) && !p.Agrees(st.Point):
 			s.stop(ctx, g.ID, []crdt.Source{st.Source})
 			return false
-		case p.Offset > st.Point.Offset, p.Watermark > st.Point.Watermark:
+		case p.Offset > st.Point.Offset, !isShort(p) && shard.IsAhead(p, st.Point), isShort(p) && p.Watermark > st.Point.Watermark:
 			missing = true
 		}
 	}

@@ -39,8 +39,11 @@ const (
 // preceded by 0, which it otherwise never is, and by the lead.
 const leadCount = int(crdt.Implausible)
 
-// newPosition is set in the number that follows newPassed, since the flags have no bit left.
-const newPosition = 1 << 32
+// These bits are set in the number that follows newPassed, since the flags have no bit left.
+const (
+	newPosition = 1 << (32 + iota)
+	newCutover
+)
 
 // packer leaves out of an Advance what the stream has carried before: a range nearly always begins where its source's last one ended.
 // Both ends of a stream have one, and both remember the same.
@@ -197,8 +200,15 @@ func appendStep(b []byte, from, to crdt.Point, watermark int64) []byte {
 	b = binary.AppendVarint(wire.AppendNumbers(b, to.Offset-from.Offset), to.Watermark-watermark)
 	b = append(append(b, to.Chain[:]...), to.Last[:]...)
 	from.Counts[crdt.Counted] += uint64(to.Offset - from.Offset)
-	flags, moves := len(b), to.Position != from.Position
-	b = append(b, wire.Flag(to.Answers != from.Answers, newAnswers)|wire.Flag(to.Passed != from.Passed || moves, newPassed)|wire.Flag(to.Peak != from.Peak, newPeak))
+	flags, further := len(b), uint64(0)
+	if to.Position != from.Position {
+		further |= newPosition
+	}
+	if to.Cutover != from.Cutover {
+		further |= newCutover
+	}
+	passes := to.Passed != from.Passed || further != 0
+	b = append(b, wire.Flag(to.Answers != from.Answers, newAnswers)|wire.Flag(passes, newPassed)|wire.Flag(to.Peak != from.Peak, newPeak))
 	for o := range to.Counts {
 		leads := o == leadCount && to.Lead != from.Lead
 		if leads {
@@ -212,10 +222,14 @@ func appendStep(b []byte, from, to crdt.Point, watermark int64) []byte {
 	if to.Answers != from.Answers {
 		b = append(b, to.Answers[:]...)
 	}
-	if moves {
-		b = binary.AppendVarint(binary.AppendUvarint(b, uint64(to.Passed)|newPosition), int64(to.Position-from.Position))
-	} else if to.Passed != from.Passed {
-		b = wire.AppendNumbers(b, to.Passed)
+	if passes {
+		b = binary.AppendUvarint(b, uint64(to.Passed)|further)
+	}
+	if further&newPosition != 0 {
+		b = binary.AppendVarint(b, int64(to.Position-from.Position))
+	}
+	if further&newCutover != 0 {
+		b = to.Cutover.AppendTo(b)
 	}
 	if to.Peak != from.Peak {
 		b = binary.AppendUvarint(b, to.Peak)
@@ -243,10 +257,13 @@ func readStep(r *registry.Reader, p crdt.Point, watermark int64) crdt.Point {
 		p.Answers = r.Take16()
 	}
 	if flags&newPassed != 0 {
-		passed := r.UvarintTo(2*newPosition - 1)
+		passed := r.UvarintTo(2*newCutover - 1)
 		p.Passed = uint32(passed)
 		if passed&newPosition != 0 {
 			p.Position += uint64(r.Varint())
+		}
+		if passed&newCutover != 0 {
+			p.Cutover = crdt.ReadCutover(&r.Reader)
 		}
 	}
 	if flags&newPeak != 0 {

@@ -73,6 +73,7 @@ func TestAPackedAdvanceArrivesAsItWasProposed(t *testing.T) {
 					x.To.Peak = rapid.Uint64().Draw(t, "peak")
 					x.To.Lead = crdt.Lead{Newest: rapid.Int64Range(0, 1).Draw(t, "newest"), Most: rapid.Int64Range(0, 1).Draw(t, "most")}
 					x.To.Position = rapid.Uint64().Draw(t, "position")
+					x.To.Cutover = crdt.Cutover{Format: rapid.Uint32Range(0, 1).Draw(t, "format"), Offset: rapid.Int64Range(0, 1).Draw(t, "cutover")}
 					x.To.Watermark = rapid.Int64().Draw(t, "watermark")
 				}
 				l.at[s], ranges = x.To, append(ranges, x)

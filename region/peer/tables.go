@@ -35,11 +35,6 @@ func (s *session) wantedEntry(a *projectedPoints, c *tables.Forward, index uint6
 		at = t.Tips[c.Actor].Position
 	}
 	switch {
-	case a.st.Format < shard.FormatOf(c): // this region follows soon
-		if s.higher == 0 || index < s.higher {
-			s.higher, s.needed = index, shard.FormatOf(c)
-		}
-		return false
 	case c.Tip.Position <= at, t.Tips.Holds(c.Actor, c.Tip, t.Floor):
 		return false
 	case c.Tip.Position != at+1:

@@ -14,6 +14,9 @@ import (
 // sameHistory reports whether two points at one offset can belong to one log. A source that has ended keeps its offset and
 // has the greatest watermark.
 func sameHistory(p, q crdt.Point) bool {
+	if p.Cutover != q.Cutover {
+		return p.Agrees(q)
+	}
 	if p.Watermark != q.Watermark && p.Watermark != crdt.MaxTime && q.Watermark != crdt.MaxTime {
 		return false
 	}
@@ -25,9 +28,17 @@ func sameHistory(p, q crdt.Point) bool {
 // too; at a lower offset nothing here proves that p is of the same log.
 func atOrBelow(p, q crdt.Point) bool {
 	if p.Offset == q.Offset {
-		return sameHistory(p, q) && p.Watermark <= q.Watermark
+		return sameHistory(p, q) && !IsAhead(p, q)
 	}
 	return p.Offset < q.Offset
+}
+
+// IsAhead reports whether p takes the place of q, which has the same offset and history.
+func IsAhead(p, q crdt.Point) bool {
+	if ended := p.Watermark == crdt.MaxTime; p.Cutover != q.Cutover && ended == (q.Watermark == crdt.MaxTime) {
+		return p.Supersedes(q)
+	}
+	return p.Watermark > q.Watermark
 }
 
 // CheckFit returns the result code of an Advance at a shard's points, and the sources that mismatch. It tests for a mismatch
@@ -46,7 +57,7 @@ func CheckFit(own func(crdt.Source) (crdt.Point, bool), ranges []crdt.Range) (Co
 		if other {
 			mismatched = append(mismatched, x.Source)
 		}
-		behind = behind && (x.To.Offset < p.Offset || x.To.Offset == p.Offset && x.To.Watermark <= p.Watermark)
+		behind = behind && (x.To.Offset < p.Offset || x.To.Offset == p.Offset && !IsAhead(x.To, p))
 		fits = fits && x.From.Offset == p.Offset
 	}
 	switch {

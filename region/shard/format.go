@@ -24,6 +24,9 @@ func commandFormat(c Command) byte {
 	if needs := max(registry.LineageFormat(c), registry.SkipFormat(c)); needs > 0 {
 		return byte(needs)
 	}
+	if isCutOver(c) {
+		return format.Newest
+	}
 	if x, ok := c.(interface{ Parted() bool }); ok && x.Parted() {
 		return format.TableParts
 	}
@@ -203,6 +206,7 @@ func (a *applier) raiseFormat(c *Raise) {
 			}
 		}
 	}
+	a.followRules()
 	a.Set(formatKey(), appendUvarint([]byte{registry.RecordVersion}, uint64(c.Format)))
 	a.end(Applied, "")
 }

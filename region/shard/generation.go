@@ -37,7 +37,7 @@ func (a *applier) addGeneration(c *AddGeneration) {
 		a.end(Malformed, "the generation runs on %v, and this is shard %d of %d", r, a.cfg.Shard, a.cfg.Shards)
 		return
 	}
-	j, err := job.Load(c.Name, bytes.Clone(c.File), c.Pinned)
+	j, err := job.LoadIn(a.st.Format, c.Name, bytes.Clone(c.File), c.Pinned)
 	if err != nil {
 		a.end(Malformed, "%v", err)
 		return
@@ -73,7 +73,7 @@ func (a *applier) updateGeneration(c *UpdateGeneration) {
 		return
 	}
 	pins := job.WithEdition(registry.SetFixedEpoch(g.Pinned, c.FixedEpoch), c.Edition)
-	j, err := job.Load(g.Name, bytes.Clone(c.File), pins)
+	j, err := job.LoadIn(a.st.Format, g.Name, bytes.Clone(c.File), pins)
 	if err != nil {
 		a.end(Malformed, "%v", err)
 		return
@@ -82,6 +82,15 @@ func (a *applier) updateGeneration(c *UpdateGeneration) {
 		a.end(Refused, "another scope is another generation")
 		return
 	}
+	g = a.edit(c.ID)
+	g.Pinned = pins
+	a.replan(g, j)
+	a.Set(fileKey(g.ID), j.File)
+	a.end(Applied, "")
+}
+
+// replan gives a generation that is being edited another plan for the same state.
+func (a *applier) replan(g *Generation, j *plan.Plan) {
 	emitted := map[string]bool{}
 	for box := range a.outboxes(g) {
 		emitted[box.Outlet] = box.Emits
@@ -93,8 +102,6 @@ func (a *applier) updateGeneration(c *UpdateGeneration) {
 	ahead := j.SendsAhead() != g.Plan.SendsAhead()
 	triggered = triggered || ahead
 	before := g.Plan
-	g = a.edit(c.ID)
-	g.Pinned = pins
 	g.setPlan(j, a.cfg)
 	if g.queried && before.WorksForQueries() && !j.WorksForQueries() {
 		a.dropPreviews(g)
@@ -113,8 +120,6 @@ func (a *applier) updateGeneration(c *UpdateGeneration) {
 		box.FollowKeyTypes(before.Emit.SinksOf(box.Outlet))
 		box.FollowTargets(before.Emit.SinksOf(box.Outlet))
 	}
-	a.Set(fileKey(g.ID), j.File)
-	a.end(Applied, "")
 }
 
 func (a *applier) dropGeneration(c *DropGeneration) {

@@ -148,7 +148,7 @@ func (l *loader) generation(name, value *registry.Reader) {
 	file, _, err := l.v.Get(fileKey(g.ID))
 	if err == nil && value.Err == nil {
 		var j *plan.Plan
-		j, err = job.Load(g.Name, bytes.Clone(file), g.Pinned)
+		j, err = job.LoadIn(l.st.Format, g.Name, bytes.Clone(file), g.Pinned)
 		if err == nil {
 			g.setPlan(j, l.cfg)
 		}

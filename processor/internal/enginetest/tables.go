@@ -48,6 +48,7 @@ type Versions struct {
 	Job     *job.Job
 	Input   uint16 // that is read next
 	Life    uint32 // the incarnation of its topic
+	Rules   uint32 // as in plan.Plan
 	Private bool   // as in decode.Layout
 	Schemas Numbered
 	Deltas  []crdt.Delta
@@ -85,6 +86,7 @@ func (v *Versions) Read(region crdt.RegionID, records ...log.Record) *Versions {
 func (v *Versions) Fold(region crdt.RegionID, records []log.Record, size int) (told []string, deltas []crdt.Delta) {
 	const shards = 3
 	stage := v.Job.First().Stage()
+	stage.Plan.Rules = v.Rules
 	in := &stage.Inputs[v.Input]
 	feed, source := batcher.New(stage.Plan, crdt.GenerationID{}, region, shards), crdt.Source{Input: v.Input, Region: region, Topic: in.Topic, Incarnation: v.Life}
 	layout := input.DeclaredLayout(in)

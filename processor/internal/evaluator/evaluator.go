@@ -101,7 +101,7 @@ func New(stage *plan.Stage, source crdt.Source, layout decode.Layout) (k Evaluat
 	}
 	if in.Table {
 		k.patcher = newPatcher(stage, int(source.Input))
-		err = k.openTable(stage.Body.(*plan.Select), source, layout)
+		err = k.openTable(stage, source, layout)
 	} else {
 		err = k.openDecoder(source, layout)
 	}

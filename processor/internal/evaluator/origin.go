@@ -1,6 +1,7 @@
 package evaluator
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -113,7 +114,7 @@ func (k *Evaluator) refuseConnector(o origin) string {
 // judgeTruncate is judgeVersion for a truncate. It is dated as a delete is.
 func (k *Evaluator) judgeTruncate(r *log.Record, l *Result) outcome.Decision {
 	invalid := outcome.Decision{Outcome: crdt.Invalid, Time: crdt.MinTime}
-	if !k.input.Truncates() {
+	if !k.input.Truncates() || (k.table.unplaced && !origin(k.row.Values[k.origin:]).ownsTopic(k.input.Topic)) {
 		invalid.Reason = "the source table was truncated, and the job is from a release that did not store which rows are older. " + replayRemedy
 		return invalid
 	}
@@ -140,6 +141,12 @@ func (o origin) place(r *log.Record) rows.Place {
 		}
 	}
 	return p
+}
+
+// ownsTopic reports whether a topic is named after the change's table, and so has no other table's rows.
+func (o origin) ownsTopic(topic string) bool {
+	table, schema := o[originTable].Text(), cmp.Or(o[originSchema].Text(), o[originDatabase].Text())
+	return table == "" || topic == table || strings.HasSuffix("."+topic, "."+schema+"."+table)
 }
 
 func (o origin) isBinlog() bool { return o[originFile].Text() != "" }

@@ -2,6 +2,7 @@ package evaluator_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -10,6 +11,8 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/internal/enginetest"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/migrate"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 const capturedTable = `{name: t, %s sources: [{stage: t}], select: {n: n},
@@ -106,8 +109,34 @@ func TestATruncateThatCannotBeOrderedIsInvalid(t *testing.T) {
 	row := captured{op: "c", id: 1, source: inWAL("t", 10)}.record()
 	capturedAt(t, format.Newest, "").Read("a", row, captured{op: "t", source: `"connector":"oracle","scn":"20"`}.record()).
 		Want("1=1", "invalid the source table was truncated, and the change has neither")
-	capturedAt(t, format.Defaults-1, "").Read("a", row, captured{op: "t", source: inWAL("t", 20)}.record()).
-		Want("1=1", "invalid the source table was truncated, and the job is from a release")
+}
+
+func TestATruncateDeletesRowsThatWereStoredBeforeAnUpgrade(t *testing.T) {
+	change := func(op, table string, id int, at int64) log.Record {
+		return captured{op: op, id: id, source: inWAL(table, int(at)), clocks: [3]int64{at, at, at}}.record()
+	}
+	upgraded := func() *enginetest.Versions {
+		v := storedAndLoadedIn(t, format.Previous).Read("a", change("c", "t", 1, 10), change("c", "t", 2, 10), change("c", "t", 3, 40))
+		v.Job, v.Rules = storedAndLoadedIn(t, format.Newest).Job, format.Newest
+		return v
+	}
+	upgraded().Read("a", change("c", "t", 4, 20), change("t", "t", 0, 30), change("u", "t", 2, 50)).Want("1=- 2=2 3=3 4=-")
+
+	const stops = "invalid the source table was truncated, and the job is from a release"
+	upgraded().Read("a", change("t", "t_2027", 0, 30)).Want("1=1 2=2 3=3", stops)
+	storedAndLoadedIn(t, format.Previous).Read("a", change("c", "t", 1, 10), change("t", "t", 0, 30)).Want("1=1", stops)
+}
+
+func storedAndLoadedIn(t *testing.T, inForce uint32) *enginetest.Versions {
+	v := capturedAt(t, format.Newest, "")
+	pins := slices.DeleteFunc(v.Job.Builtins(), func(p job.Pinned) bool { return p.Name == plan.FilePin })
+	if inForce == format.Previous {
+		pins = append(pins, job.Pinned{Name: migrate.BeforeRaise, Version: 1})
+	}
+	j, err := job.ParsePinned("job.yaml", v.Job.File, pins)
+	v.Check(err)
+	v.Job = j.First()
+	return v
 }
 
 // inTransaction returns a change of PostgreSQL, in the transaction after a commit.

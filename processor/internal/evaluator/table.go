@@ -21,6 +21,7 @@ import (
 // table is an evaluator's extra state for an input with `table: true`. Each of its records is a version of one row: its values, or its delete.
 type table struct {
 	lookedUp bool // by a temporal join
+	unplaced bool // it may have versions from before a crdt.Cutover, which don't say of which table they are
 	// Where the envelope's own fields lie in the evaluator's row, behind those of the input.
 	oldKey []twinField // of Debezium: the key's fields before an update
 	ranked int         // of another job's rows: the first of rowMembers
@@ -66,9 +67,10 @@ type Version struct {
 const OldKeyRank = -1
 
 // openTable makes the evaluator read the versions of a table.
-func (k *Evaluator) openTable(body *plan.Select, source crdt.Source, layout decode.Layout) (err error) {
+func (k *Evaluator) openTable(stage *plan.Stage, source crdt.Source, layout decode.Layout) (err error) {
+	body := stage.Body.(*plan.Select)
 	t := &table{lookedUp: body.Join != nil && body.Join.Kind == plan.Lookup, ownTimes: plan.HasOwnTimes(k.input)}
-	t.ofChange = datesChanges(k.input)
+	t.ofChange, t.unplaced = datesChanges(k.input), stage.Plan != nil && stage.Plan.Rules != 0
 	read := *k.input
 	read.Fields, read.Envelope = slices.Clone(read.Fields), plan.NoEnvelope
 	switch k.input.Envelope {

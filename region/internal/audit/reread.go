@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -44,6 +45,8 @@ type recount struct {
 	above  int64 // slots up to this time may lack records that can't be read any more
 	// clocks has the prefixes of the stages that lack ticks. They hold a row for each region, and no other slot depends on them.
 	clocks []string
+	// upgraded has the sources whose first records were judged by the rules of an earlier release, with the greatest time of those.
+	upgraded map[crdt.Source]int64
 }
 
 // reading is what is read of a source.
@@ -52,10 +55,12 @@ type reading struct {
 	from   crdt.Point
 	whole  bool // from is its first point
 	stops  []int64
+	// cutover is the offset before which an earlier release has judged the records, or 0.
+	cutover int64
 }
 
 func (c *recount) run(ctx context.Context, shards []keyspace.ShardID) (err error) {
-	c.copies = map[keyspace.ShardID]*partCopy{}
+	c.copies, c.upgraded = map[keyspace.ShardID]*partCopy{}, map[crdt.Source]int64{}
 	for _, id := range shards {
 		x, err := c.openLeader(ctx, c.region.RegionID(), c.part(id))
 		if err == nil {
@@ -120,7 +125,11 @@ func (c *recount) plan(ctx context.Context) (list []reading) {
 		if cutover, at := unrecountable(reg, c.id, in, source); cutover > max(start, first.Point.Offset) {
 			start, timestamp, why = cutover, at, "the earlier records were counted by a previous version of the job"
 		}
-		r := reading{source, first.Point, start <= first.Point.Offset, slices.Compact(slices.Sorted(slices.Values(stops[source])))}
+		r := reading{source: source, from: first.Point, whole: start <= first.Point.Offset, stops: stops[source]}
+		if at.Follow(c.spec.Plan.Rules); at.Cutover.Offset > max(start, first.Point.Offset) {
+			r.cutover, r.stops = at.Cutover.Offset, append(r.stops, at.Cutover.Offset)
+		}
+		r.stops = slices.Compact(slices.Sorted(slices.Values(r.stops)))
 		if !r.whole {
 			if lead := in.MaxLead(at.Lead.Most); lead != plan.NoMaxFuture { // as for a replay: no record that is gone was stamped after the first that is left
 				latest = min(latest, after(timestamp, lead))
@@ -190,9 +199,12 @@ func (c *recount) read(ctx context.Context, r reading) error {
 	err := c.o.Logs.Reread(ctx, c.id, r.source, r.from, r.stops, func(at crdt.Point, deltas []crdt.Delta) error {
 		c.out.done.Add(at.Offset - done)
 		done = at.Offset
+		if at.Offset <= r.cutover {
+			c.upgraded[r.source] = at.Newest(c.spec.Plan.Sources()[r.source.Input].Bound)
+		}
 		for _, id := range lists.SortedKeys(c.copies) {
 			held := c.copies[id].head.Points[r.source]
-			if !r.whole || held.Offset != at.Offset || held == at || held == at.End() {
+			if !r.whole || held.Offset != at.Offset || held.Agrees(at) || held.Agrees(at.End()) {
 				continue
 			}
 			if held.Chain == at.Chain && held.Answers != at.Answers {
@@ -274,6 +286,17 @@ func (c *recount) rangeOf(x *partCopy) digest.Range {
 	return c.asked.Within(digest.Range{Above: max(x.head.Horizon, c.above), Through: crdt.MaxTime})
 }
 
+// excuseUpgraded leaves out the slots with records from before an upgrade, and reports whether there are any. Today's rules give most of them
+// the same cells, so they are compared until one differs.
+func (c *recount) excuseUpgraded() bool {
+	some := len(c.upgraded) > 0
+	for _, source := range slices.SortedFunc(maps.Keys(c.upgraded), crdt.CompareSources) {
+		c.lacks(&c.spec.Plan.Sources()[source.Input], c.upgraded[source], "the earlier records were counted by the rules of an earlier release")
+	}
+	clear(c.upgraded)
+	return some
+}
+
 func (c *recount) compare(ctx context.Context) (err error) {
 	view, err := c.store.View()
 	if err != nil {
@@ -286,14 +309,18 @@ func (c *recount) compare(ctx context.Context) (err error) {
 	}
 	for _, id := range lists.SortedKeys(c.copies) {
 		x := c.copies[id]
-		found, err := digest.Compare(x.pages(ctx, x.inParts), func(r digest.Range, limit int) (digest.Page, error) {
+		recounted := func(r digest.Range, limit int) (digest.Page, error) {
 			cells, err := view.Iter(c.stored(id), r.Above, r.Through)
 			if err != nil {
 				return digest.Page{}, err
 			}
 			p, err := digest.Read(rows.Trimmed(c.spec.Plan, r.Above, cells), r, limit, x.inParts, describer(c.spec.Plan, 0, cells))
 			return p, errors.Join(err, cells.Close())
-		}, c.rangeOf(x), budget)
+		}
+		found, err := digest.Compare(x.pages(ctx, x.inParts), recounted, c.rangeOf(x), budget)
+		if len(found.Differences) > 0 && c.excuseUpgraded() {
+			found, err = digest.Compare(x.pages(ctx, x.inParts), recounted, c.rangeOf(x), budget)
+		}
 		if c.out.add(c.part(id), found, x.holder, theLog); err != nil {
 			c.out.gap(c.part(id).gap(theLog, reason(err)))
 		}

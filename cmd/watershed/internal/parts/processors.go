@@ -135,14 +135,15 @@ func (n *Node) job(id crdt.GenerationID) (*plan.Plan, error) {
 	if r == nil {
 		return nil, errors.New("the node is still starting and has not loaded its jobs yet; retry shortly")
 	}
-	reg := r.State(0).Registry()
+	first := r.State(0)
+	reg := first.Registry()
 	for _, e := range reg.Jobs() {
 		if e.Generation == id {
-			j, err := job.Load(e.Name, e.File, e.Pinned)
+			j, err := job.LoadIn(first.Format, e.Name, e.File, e.Pinned)
 			if err != nil {
 				return nil, err
 			}
-			predecessor, err := reg.Predecessor(id)
+			predecessor, err := reg.Predecessor(first.Format, id)
 			return j.From(reg.Generation(id).Start).After(predecessor), err
 		}
 	}

@@ -3224,6 +3224,7 @@ type JobAssignment struct {
 	Name            string                 `protobuf:"bytes,9,opt,name=name,proto3" json:"name,omitempty"`                                               // of the generation in metrics: its job's while it serves
 	Ancestors       []byte                 `protobuf:"bytes,10,opt,name=ancestors,proto3" json:"ancestors,omitempty"`                                    // registry.AppendAncestors; empty unless the generation has converted another's state
 	Original        *Original              `protobuf:"bytes,11,opt,name=original,proto3" json:"original,omitempty"`                                      // unset unless a rescale has made the generation
+	Format          uint32                 `protobuf:"varint,12,opt,name=format,proto3" json:"format,omitempty"`                                         // that is in force; unset for the previous one
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -3333,6 +3334,13 @@ func (x *JobAssignment) GetOriginal() *Original {
 		return x.Original
 	}
 	return nil
+}
+
+func (x *JobAssignment) GetFormat() uint32 {
+	if x != nil {
+		return x.Format
+	}
+	return 0
 }
 
 // Original is a worker.Original.
@@ -4455,7 +4463,7 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x126\n" +
 	"\x04jobs\x18\x02 \x03(\v2\".watershed.region.v1.JobAssignmentR\x04jobs\x12\x19\n" +
 	"\blease_ms\x18\x03 \x01(\x03R\aleaseMs\x12\x12\n" +
-	"\x04more\x18\x04 \x01(\bR\x04more\"\xb1\x03\n" +
+	"\x04more\x18\x04 \x01(\bR\x04more\"\xc9\x03\n" +
 	"\rJobAssignment\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\fR\n" +
@@ -4470,7 +4478,8 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x04name\x18\t \x01(\tR\x04name\x12\x1c\n" +
 	"\tancestors\x18\n" +
 	" \x01(\fR\tancestors\x129\n" +
-	"\boriginal\x18\v \x01(\v2\x1d.watershed.region.v1.OriginalR\boriginalB\v\n" +
+	"\boriginal\x18\v \x01(\v2\x1d.watershed.region.v1.OriginalR\boriginal\x12\x16\n" +
+	"\x06format\x18\f \x01(\rR\x06formatB\v\n" +
 	"\t_start_ms\"Z\n" +
 	"\bOriginal\x12\x1e\n" +
 	"\n" +

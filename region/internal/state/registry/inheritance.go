@@ -193,12 +193,12 @@ func (a Ancestor) Cutover() map[crdt.Source]int64 {
 }
 
 // Predecessor returns that of a live generation's plan, or nil.
-func (r *Registry) Predecessor(id crdt.GenerationID) (*plan.Predecessor, error) {
-	return Predecessor(r.Ancestors(id))
+func (r *Registry) Predecessor(inForce uint32, id crdt.GenerationID) (*plan.Predecessor, error) {
+	return Predecessor(inForce, r.Ancestors(id))
 }
 
 // Predecessor returns the first of a generation's Ancestors as its plan needs it, or nil if it has none.
-func Predecessor(ancestors []Ancestor) (*plan.Predecessor, error) {
+func Predecessor(inForce uint32, ancestors []Ancestor) (*plan.Predecessor, error) {
 	if len(ancestors) == 0 {
 		return nil, nil
 	}
@@ -207,11 +207,11 @@ func Predecessor(ancestors []Ancestor) (*plan.Predecessor, error) {
 	if len(a.Entry.File) == 0 {
 		return p, nil
 	}
-	loaded, err := job.Load(a.Entry.Name, a.Entry.File, a.Entry.Pinned)
+	loaded, err := job.LoadIn(inForce, a.Entry.Name, a.Entry.File, a.Entry.Pinned)
 	if err != nil {
 		return nil, err
 	}
-	earlier, err := Predecessor(ancestors[1:])
+	earlier, err := Predecessor(inForce, ancestors[1:])
 	p.Plan = loaded.From(a.Start).After(earlier)
 	return p, err
 }

@@ -42,7 +42,7 @@ func FuzzAncestors(f *testing.F) {
 	f.Fuzz(func(t *testing.T, encoded []byte) {
 		r := Reader{Reader: wire.Reader{B: encoded}}
 		if ancestors := r.Ancestors(); r.Done() == nil {
-			_, _ = Predecessor(ancestors) // it must not panic
+			_, _ = Predecessor(format.Newest, ancestors) // it must not panic
 		}
 	})
 }

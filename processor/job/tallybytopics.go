@@ -10,8 +10,8 @@ import (
 	"github.com/watershed-db/watershed/internal/unicode15"
 )
 
-// format19Tally is the tally whose state a job from before format 20 has. It has one row, for the tables that the topics are named after.
-func format19Tally(tables []*yaml.Node) tallyForm {
+// tallyByTopics is the tally whose state a job of 0.7.0 has. It has one row, for the tables that the topics are named after.
+func tallyByTopics(tables []*yaml.Node) tallyForm {
 	ofJob := strings.ReplaceAll(strings.Join(lists.Map(tables, isCollection), " || "), "'", "''")
 	return tallyForm{announces: ofJob, weights: func(idField string) (id, hash string) {
 		id = fmt.Sprintf(`int(split(%s, ":", 0))`, idField)
@@ -19,8 +19,8 @@ func format19Tally(tables []*yaml.Node) tallyForm {
 	}}
 }
 
-// format19Fields are read by the tables of such a job. Its meaning has their types, if a table has a schema.
-var format19Fields = []string{"$envelope.source.sequence", "$envelope.source.lsn", "$envelope.transaction.total_order"}
+// fieldsOfTallyByTopics are read by the tables of such a job. Its meaning has their types, if a table has a schema.
+var fieldsOfTallyByTopics = []string{"$envelope.source.sequence", "$envelope.source.lsn", "$envelope.transaction.total_order"}
 
 // isCollection returns the condition by which the end of a transaction names a table. Its topic is PREFIX.SCHEMA.TABLE, or ends with TABLE.
 func isCollection(table *yaml.Node) string {
