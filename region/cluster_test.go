@@ -248,9 +248,6 @@ func (c *cluster) apply(i int, file string) *watershedv1.ApplyJobResponse {
 	until(c.t, "apply", func(ctx context.Context) (err error) {
 		jobs := watershedv1.NewJobServiceClient(c.conn(i))
 		out, err = jobs.Apply(ctx, &watershedv1.ApplyJobRequest{File: []byte(onAllShards(file))})
-		if strings.Contains(fmt.Sprint(err), "needs storage format") { // in such a format every job runs on all shards
-			out, err = jobs.Apply(ctx, &watershedv1.ApplyJobRequest{File: []byte(file)})
-		}
 		return err
 	})
 	return out

@@ -17,9 +17,6 @@ import (
 func TestAChangedHavingNeedsNoLog(t *testing.T) {
 	t.Parallel()
 	regions := newClustersWith(t, 1, 2, func(*Options) {}, "a", "b")
-	for _, c := range regions {
-		c.raised()
-	}
 	first := regions[0].apply(0, toyJob).GetJob().GetGeneration()
 	a, b := regions[0].feed(first, 0), regions[1].feed(first, 0)
 	a.send(0, 500, "x", "x", "y")
@@ -48,9 +45,6 @@ func TestARegionConvertsItsStateAgainIfItIsLost(t *testing.T) {
 // convertsAgain gives the catalog what a restore of the copier leaves: a cutover in b's log, and no state that belongs to it.
 func convertsAgain(t *testing.T, copier crdt.RegionID) {
 	regions := newClustersWith(t, 1, 2, func(o *Options) { o.Parts.Logs.(*fakeLogs).partitions.Store(1) }, "a", "b")
-	for _, c := range regions {
-		c.raised()
-	}
 	first := regions[0].apply(0, toyJob).GetJob().GetGeneration()
 	b := regions[1].feed(first, 0)
 	b.send(0, 500, "x", "y")

@@ -2,7 +2,6 @@ package region
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,12 +12,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/group"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/shard"
 )
 
 // flip has a shard handed to a region, by way of this one.
@@ -91,47 +86,12 @@ func TestAFlipThereAndBackLeavesRegionsAgreedOnOwnerAndState(t *testing.T) {
 	}
 }
 
-// inBothCatalogFormats runs a test with a registry that is copied beside the owned log, and with one in it.
-func inBothCatalogFormats(t *testing.T, shards int, test func(t *testing.T, regions []*cluster, copied bool)) {
-	t.Parallel()
-	for _, inForce := range []uint32{format.Catalog - 1, shard.Format} {
-		t.Run(fmt.Sprint("format ", inForce), func(t *testing.T) {
-			t.Parallel()
-			regions, _ := newPairAt(t, inForce, shards, func(*Options) {})
-			test(t, regions, inForce < format.Catalog)
-		})
-	}
-}
-
 // What is meant to be entered while shard 0 goes to and fro is taken by whoever owns it, at the first try, and stays.
-func TestTheRegistryIsHandedOver(t *testing.T) { inBothCatalogFormats(t, 1, testHandingOver) }
-
-// checkHold checks that before shard 0 goes, the other region has the whole of a copied registry, and nothing is entered any more.
-func checkHold(t *testing.T, a, b *cluster) {
-	here := a.nodes[0].node.local.Get(0)
-	release, err := a.nodes[0].node.owners.Shard(0).Hold(t.Context(), "b")
-	if err != nil {
-		t.Fatal(err)
-	}
-	at := here.State().Registry().Position()
-	if got := b.nodes[0].node.local.Get(0).State().Registry().Position(); got != at {
-		t.Errorf("the next owner has %d of %d entries", got, at)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-	_, err = here.Propose(ctx, &registry.JobDelete{Epoch: uint64(here.State().Epoch()), Name: "toy"})
-	cancel()
-	if got := here.State().Registry().Position(); !errors.Is(err, group.ErrUnavailable) || got != at {
-		t.Errorf("an entry while the registry is handed over: %v, %d entries", err, got)
-	}
-	release()
-}
-
-func testHandingOver(t *testing.T, regions []*cluster, copied bool) {
+func TestTheRegistryIsHandedOver(t *testing.T) {
+	t.Parallel()
+	regions, _ := newPair(t, 1, func(*Options) {})
 	a := regions[0]
 	a.apply(0, toyJob)
-	if copied {
-		checkHold(t, a, regions[1])
-	}
 	var entering sync.WaitGroup
 	entered := make(chan struct{})
 	for _, c := range regions {
@@ -169,13 +129,10 @@ func testHandingOver(t *testing.T, regions []*cluster, copied bool) {
 	}
 }
 
-// A region is lost before the other has taken a job that it had acknowledged. When it is back the job is in both. A copied registry
-// loses it if the new owner has entered anything since, and then nothing is left of it.
+// A region is lost before the other has taken a job that it had acknowledged. When it is back the job is in both.
 func TestALostOwnersLastJobEndsUpInBothRegions(t *testing.T) {
-	inBothCatalogFormats(t, 2, testLostOwner)
-}
-
-func testLostOwner(t *testing.T, regions []*cluster, copied bool) {
+	t.Parallel()
+	regions, _ := newPair(t, 2, func(*Options) {})
 	a, b := regions[0], regions[1]
 	named := func(name string) string { return strings.Replace(toyJob, "name: toy", "name: "+name, 1) }
 	a.apply(0, named("first"))
@@ -196,17 +153,13 @@ func testLostOwner(t *testing.T, regions []*cluster, copied bool) {
 			})
 		}
 	}
-	last := []string{"first", "kept", "lost", "next"}
-	if copied {
-		last = []string{"first", "kept", "next"}
-	}
 	jobs("first")
 	for _, x := range []struct {
 		lost, next string
 		want       []string
 	}{
 		{"kept", "", []string{"first", "kept"}},
-		{"lost", "next", last},
+		{"lost", "next", []string{"first", "kept", "lost", "next"}},
 	} {
 		b.stop(0)
 		a.apply(0, named(x.lost))

@@ -2,71 +2,148 @@ package region
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
-	"github.com/watershed-db/watershed/keyspace"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/job"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// TestANewDeploymentBeginsAtTheNewestFormat: without anybody asking for it, in all its regions.
-func TestANewDeploymentBeginsAtTheNewestFormat(t *testing.T) {
-	t.Parallel()
-	for _, c := range newClusters(t, 1, 3, "a", "b") {
-		c.raised()
-	}
-}
+// inPreviousFormat founds a region as the previous release has left it: it stays in that format until it is raised.
+func inPreviousFormat(o *Options) { o.foundingFormat = format.Previous }
 
-// raised waits until the newest format is in force. A job that is applied earlier pins older versions.
-func (c *cluster) raised() {
+// awaitFormat waits until a format is in force in all shards of the first node.
+func (c *cluster) awaitFormat(want uint32) {
 	c.t.Helper()
-	until(c.t, "the newest format in force in region "+c.config.Region, func(context.Context) error {
-		for i := range c.config.Shards {
-			if format := c.nodes[0].node.env.Router.State(keyspace.ShardID(i)).Format; format != shard.Format {
-				return fmt.Errorf("shard %d is at format %d", i, format)
+	until(c.t, fmt.Sprint("format ", want, " in region ", c.config.Region), func(context.Context) error {
+		for _, r := range c.nodes[0].node.local.All() {
+			if inForce := r.State().Format; inForce != want {
+				return fmt.Errorf("shard %d is at format %d", r.Shard(), inForce)
 			}
 		}
 		return nil
 	})
 }
 
-// A checkpoint has the state of shard 0 as the last of all, so its note on the format may be ahead of
-// other shards.
-func TestAShardRestoredAtAnOlderFormatIsRaisedToShardZeros(t *testing.T) {
+// raise puts the newest format in force in the region, once all regions say that they know it.
+func (c *cluster) raise() {
+	c.t.Helper()
+	until(c.t, "the raise", func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+		defer cancel()
+		_, err := watershedv1.NewClusterServiceClient(c.conn(0)).Raise(ctx, &watershedv1.RaiseRequest{Format: format.Newest})
+		return err
+	})
+}
+
+func TestANewDeploymentHasTheNewestFormatBeforeAllItsRegionsExist(t *testing.T) {
 	t.Parallel()
-	silent := listen(t, "127.0.0.1:0") // a region that is yet to come keeps the format down
+	silent := listen(t, "127.0.0.1:0")
 	t.Cleanup(func() { _ = silent.Close() })
-	c := newClustersWith(t, 1, 2, func(o *Options) {
+	c := newClustersWith(t, 1, 3, func(o *Options) {
 		o.Config.Regions = append(slices.Clone(o.Config.Regions), config.Region{Name: "b", Member: 2, GRPC: []string{silent.Addr().String()}})
 	}, "a")[0]
-	r := c.nodes[0].node.env.Router
-	until(t, "shard 0 to note that all shards are raised", func(ctx context.Context) error {
-		kept := r.State(0).Note("beginning")
-		if kept.Revision == 0 {
-			return errors.New("the region is not founded yet")
-		}
-		value := fmt.Sprintf(`{"version":1,"begins":%d,"given":%[1]d}`, shard.Format)
-		res, err := r.Propose(ctx, 0, &shard.Note{Name: "beginning", Revision: kept.Revision, Value: []byte(value)})
-		if err == nil && res.Code != shard.Applied {
-			err = fmt.Errorf("%v: %s", res.Code, res.Reason)
+	c.awaitFormat(format.Newest)
+}
+
+// A checkpoint has the state of shard 0 as the last of all, so other shards may be behind it.
+func TestAllShardsOfAllRegionsFollowOneThatIsRaised(t *testing.T) {
+	t.Parallel()
+	regions := newClustersWith(t, 1, 2, inPreviousFormat, "a", "b")
+	for _, c := range regions {
+		c.awaitFormat(format.Previous)
+	}
+	until(t, "the raise of one shard", func(ctx context.Context) error {
+		_, err := regions[0].nodes[0].node.env.Router.Propose(ctx, 0, &shard.Raise{Format: format.Newest})
+		return err
+	})
+	for _, c := range regions {
+		c.awaitFormat(format.Newest)
+	}
+}
+
+// enterAsThePreviousRelease gives the catalog a job whose file is not marked as one of this release.
+func (c *cluster) enterAsThePreviousRelease(name, file string) {
+	c.t.Helper()
+	j, err := job.Load(name, []byte(file), job.BuiltinsAt(format.Previous))
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	until(c.t, "the previous release's job", func(ctx context.Context) error {
+		r := c.nodes[0].node.env.Router
+		apply := &registry.JobApply{Epoch: uint64(r.State(0).Epoch()), Name: name, File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}
+		result, err := r.Propose(ctx, 0, apply)
+		if err == nil && !result.Code.Accepted() {
+			err = fmt.Errorf("%v: %s", result.Code, result.Reason)
 		}
 		return err
 	})
-	if format := r.State(1).Format; format != 1 {
-		t.Fatalf("shard 1 is at format %d already", format)
+}
+
+func TestUntilTheRaiseNoJobFileIsWritten(t *testing.T) {
+	t.Parallel()
+	c := newClustersWith(t, 1, 1, inPreviousFormat, "a")[0]
+	c.awaitFormat(format.Previous)
+	second := strings.Replace(toyJob, "name: toy", "name: second", 1)
+	c.enterAsThePreviousRelease("toy", toyJob)
+	c.enterAsThePreviousRelease("second", second)
+	ctx, jobs, lifecycle := t.Context(), watershedv1.NewJobServiceClient(c.conn(0)), watershedv1.NewLifecycleServiceClient(c.conn(0))
+	apply := func(files ...string) (*watershedv1.ApplyJobResponse, error) {
+		if len(files) == 1 {
+			return jobs.Apply(ctx, &watershedv1.ApplyJobRequest{File: []byte(files[0])})
+		}
+		together := lists.Map(files, func(f string) *watershedv1.JobFile { return &watershedv1.JobFile{File: []byte(f)} })
+		return jobs.Apply(ctx, &watershedv1.ApplyJobRequest{Together: together})
 	}
-	for _, command := range shard.Raising(shard.Format) {
-		if _, err := r.Propose(t.Context(), 0, command); err != nil {
-			t.Fatal(err)
+	command := fmt.Sprint("watershed upgrade --to ", format.Newest)
+	refused := func(_ any, err error) {
+		t.Helper()
+		if status.Code(err) != codes.FailedPrecondition || !strings.Contains(err.Error(), command) {
+			t.Errorf("got %v, want a refusal that names %s", err, command)
 		}
 	}
-	until(t, "shard 1 to follow", func(context.Context) error {
-		if format := r.State(1).Format; format != shard.Format {
-			return fmt.Errorf("it is at format %d", format)
+	changed, third := toyJob+"retention: 1000h\n", strings.Replace(toyJob, "name: toy", "name: third", 1)
+	refused(apply(changed))
+	refused(apply(third))
+	refused(apply(toyJob, third))
+	refused(apply(summingViews(1)))
+	refused(lifecycle.Replay(ctx, &watershedv1.ReplayRequest{Name: "toy"}))
+	refused(c.nodes[0].node.server.Workflows.Submit(ctx, &registry.JobApply{Name: "third", File: []byte(third)})) // as the previous release sends it
+	if out, err := jobs.Validate(ctx, &watershedv1.ValidateJobRequest{File: []byte(third)}); !strings.Contains(out.GetFindings().GetRefusal(), command) {
+		t.Errorf("the validation gives %v, %v", out, err)
+	}
+	for _, files := range [][]string{{toyJob}, {toyJob, second}} {
+		if out, err := apply(files...); err != nil || out.GetChanged() || !slices.Equal(out.GetRegions(), []string{"a"}) {
+			t.Errorf("%d unchanged files give %v, %v", len(files), out, err)
 		}
-		return nil
-	})
+	}
+	if entries := lists.Filter(c.nodes[0].node.env.Router.State(0).Registry().After(0), func(e registry.Entry) bool { return e.File != nil }); len(entries) != 2 {
+		t.Errorf("%d entries have a file, want the first two", len(entries))
+	}
+
+	for _, rate := range []*int64{new(int64(0)), nil} {
+		if _, err := lifecycle.SetRate(ctx, &watershedv1.SetRateRequest{Name: "toy", Rate: rate}); err != nil {
+			t.Error(err)
+		}
+	}
+	if _, err := jobs.Delete(ctx, &watershedv1.DeleteJobRequest{Name: "second"}); err != nil {
+		t.Error(err)
+	}
+	c.table(0, "name: visits\ntype: counter\n")
+
+	c.raise()
+	if out, err := apply(changed, third); !out.GetChanged() {
+		t.Errorf("after the raise: %v, %v", out, err)
+	}
 }

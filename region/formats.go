@@ -1,6 +1,7 @@
 package region
 
 import (
+	"context"
 	"fmt"
 	"maps"
 
@@ -18,7 +19,6 @@ import (
 	"github.com/watershed-db/watershed/region/probe"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/shard"
-	"github.com/watershed-db/watershed/region/workflow"
 )
 
 // FolderVersion is the version of everything in a data folder.
@@ -31,13 +31,22 @@ func Formats() map[string]int {
 		"data folder": FolderVersion, "checkpoint": checkpoint.FormatVersion, "placement": placement.Version, "probe": probe.Version,
 		"probe envelope": probe.EnvelopeVersion,
 		"room":           probe.DiskReportVersion, "addresses": peering.AddressesVersion, "sink cursor": emission.CursorVersion,
-		"beginning": workflow.BeginningVersion, "messages between nodes": router.Version, "messages between regions": peer.Version,
+		"messages between nodes": router.Version, "messages between regions": peer.Version,
 		"readings": coordinator.EmptyRangesVersion, "checkpoint manifest": checkpoint.ManifestVersion,
 	}
 	for _, of := range []map[string]int{crdt.Formats(), keyspace.Formats(), group.Formats(), shard.Formats()} {
 		maps.Copy(all, of)
 	}
 	return all
+}
+
+// found implements carrier.Options.Found.
+func (n *Node) found(ctx context.Context) error {
+	inForce := n.o.foundingFormat
+	if inForce == 0 {
+		inForce = n.server.Workflows.FoundingFormat(ctx)
+	}
+	return n.server.Workflows.Found(ctx, inForce)
 }
 
 // checkPins refuses to run with a live job that uses what this build does not have.

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/timing"
 	"github.com/watershed-db/watershed/region/config"
@@ -24,7 +23,7 @@ func (n *Node) observeFreshness(ctx context.Context) freshness.Observation {
 	first := n.local.Get(0)
 	st, own := first.State(), n.logs.Of(n.o.Config.RegionID())
 	runs := func(g *shard.Generation) bool { return !st.Paused(g) && !g.Dormant() }
-	observable := n.o.Parts.Ends != nil && st.Format >= format.Absence // otherwise brokers or peers are never asked
+	observable := n.o.Parts.Ends != nil // otherwise brokers or peers are never asked
 	o := freshness.Observation{
 		Ready:      n.server.NotReady() == "",
 		Progress:   progressOf(st),

@@ -58,7 +58,6 @@ import (
 	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/service"
-	"github.com/watershed-db/watershed/region/workflow"
 )
 
 var (
@@ -130,6 +129,9 @@ type Options struct {
 	StatFS func(path string) (limit.Space, error)
 	// Clock is what leases between regions are measured by; nil for the machine's.
 	Clock owner.Clock
+
+	foundingFormat uint32 // of a new region, for tests; 0 lets it decide
+	inPhases       bool   // see service.Options
 }
 
 // Node is one node of a region.
@@ -286,7 +288,7 @@ func (n *Node) wire() (err error) {
 	}
 	n.carrier = carrier.New(carrier.Options{
 		Deployment: c.Deployment, Self: c.Node, Router: n.env.Router, Conns: n.env.Conns, Founding: founded, Restored: n.admission.Restored(),
-		Found: func(ctx context.Context) error { return workflow.FoundFormat(ctx, n.env.Router) },
+		Found: n.found,
 		Unfit: n.unfitToLead, Log: n.reachesLog, Logger: n.o.Logger.Named("carrier"),
 	})
 	leads := n.newCoordinator(first)
@@ -296,7 +298,7 @@ func (n *Node) wire() (err error) {
 		Logger: n.o.Logger.Named("service"), Registerer: n.metrics.Node, Readers: n.readers, Bounds: n.bounds, Admission: n.admission,
 		Functions: n.o.Parts.Functions, Folds: n.o.Parts.Folds, Targets: n.o.Parts.checkSink, Fits: n.o.Parts.fitSink,
 		CancelStatement: n.cancelStatement, Places: n.o.Parts.placeOf, Guard: n.env.Guard, ProbeKey: n.prober.Key(), Stalls: n.openStalls(first, leads), Memory: n.bufferMemory,
-		ReadMemory: n.readMemory,
+		ReadMemory: n.readMemory, InPhases: n.o.inPhases,
 	}
 	o.Rules, o.Topics = n.rules, n.o.Parts.Topics
 	o.TrySink, o.Check = n.o.Parts.trySink, n.check

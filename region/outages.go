@@ -10,7 +10,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/log"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/internal/absence"
@@ -75,7 +74,7 @@ func (n *Node) readLogs() ([]string, []log.Partition) {
 func (n *Node) askAboutLogs(ctx context.Context, region crdt.RegionID) (*peerv1.LogsResponse, error) {
 	first := n.local.Get(0)
 	st := first.State()
-	if st.Format < format.Absence || st.Removed() || st.Registry().Live() == 0 || !slices.Contains(st.Members(first.Config()), region) {
+	if st.Removed() || st.Registry().Live() == 0 || !slices.Contains(st.Members(first.Config()), region) {
 		return nil, nil
 	}
 	needsEnds := func(r *replica.Replica) bool { return absence.NeedsEnds(r.State(), region) }

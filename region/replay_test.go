@@ -19,12 +19,12 @@ import (
 // changedToy has the cells of toyJob, and another meaning.
 var changedToy = strings.Replace(toyJob, "max_future: none", "max_future: none\n    where: v > 0", 1)
 
-// beginReplay asks for a replay until the format that has them is in force.
+// beginReplay asks for a replay until the job has started.
 func (c *cluster) beginReplay(in *watershedv1.ReplayRequest) (out *watershedv1.ReplayResponse, err error) {
 	c.t.Helper()
 	until(c.t, "replay", func(ctx context.Context) error {
 		out, err = watershedv1.NewLifecycleServiceClient(c.conn(0)).Replay(ctx, in)
-		if status.Code(err) == codes.Unavailable || strings.Contains(fmt.Sprint(err), "watershed upgrade") {
+		if status.Code(err) == codes.Unavailable {
 			return err
 		}
 		return nil

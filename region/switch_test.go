@@ -15,16 +15,13 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/coordinator"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/router"
-	"github.com/watershed-db/watershed/region/shard"
 )
 
 // untrimmedLogs have lost no record.
@@ -74,45 +71,18 @@ func (g *gate) set(shut bool) {
 	}
 }
 
-// newPairAt starts the regions a and b with one node each, behind gates that are open, and returns when a format is in force. They
-// stay at that format.
-func newPairAt(t *testing.T, inForce uint32, shards int, adjust func(*Options)) ([]*cluster, map[string]*gate) {
+// newPair starts the regions a and b with one node each, behind gates that are open.
+func newPair(t *testing.T, shards int, adjust func(*Options)) ([]*cluster, map[string]*gate) {
 	t.Helper()
 	gates := map[string]*gate{}
 	regions := newClustersWith(t, 1, shards, func(o *Options) {
 		adjust(o)
-		if o.Listeners.GRPC != nil { // regions raise their format once they have met
-			gates[o.Config.Region] = &gate{Listener: o.Listeners.GRPC, shut: true}
+		if o.Listeners.GRPC != nil {
+			gates[o.Config.Region] = &gate{Listener: o.Listeners.GRPC}
 			o.Listeners.GRPC = gates[o.Config.Region]
 		}
 	}, "a", "b")
-	for _, c := range regions {
-		r := c.nodes[0].node.env.Router
-		until(t, "the format that "+c.config.Region+" begins at", func(ctx context.Context) error {
-			kept := r.State(0).Note("beginning")
-			if kept.Revision == 0 {
-				return errors.New("the region is not founded yet")
-			}
-			value := fmt.Appendf(nil, `{"version":1,"begins":%d,"given":1}`, inForce)
-			res, err := r.Propose(ctx, 0, &shard.Note{Name: "beginning", Revision: kept.Revision, Value: value})
-			if err == nil && !res.Code.Accepted() {
-				err = fmt.Errorf("%v: %s", res.Code, res.Reason)
-			}
-			return err
-		})
-	}
-	for _, g := range gates {
-		g.set(false)
-	}
 	owns(t, regions[0], 0, "a", "a", "b")
-	for _, c := range regions {
-		until(t, "the format in "+c.config.Region, func(context.Context) error {
-			if !lists.All(c.nodes[0].node.local.All(), func(r *replica.Replica) bool { return r.State().Format == inForce }) {
-				return errors.New("it is another")
-			}
-			return nil
-		})
-	}
 	return regions, gates
 }
 
@@ -125,13 +95,11 @@ type switchRig struct {
 	feeds [2][]*feed // by generation, then by region
 }
 
-func newSwitchRig(t *testing.T) *switchRig { return newSwitchRigAt(t, shard.Format) }
-
-func newSwitchRigAt(t *testing.T, inForce uint32) *switchRig {
+func newSwitchRig(t *testing.T) *switchRig {
 	t.Helper()
 	r := &switchRig{t: t}
 	var regions []*cluster
-	regions, r.gates = newPairAt(t, inForce, 2, func(o *Options) {
+	regions, r.gates = newPair(t, 2, func(o *Options) {
 		o.Parts.Logs.(*fakeLogs).partitions.Store(1)
 		o.Parts.Logs, o.StallAfter = untrimmedLogs{o.Parts.Logs}, 250*time.Millisecond
 	})
@@ -396,16 +364,6 @@ func TestASwitchThatAForcedSuccessorNeverHeardOfStands(t *testing.T) {
 	r.readBoth(2500)
 	r.closed(r.a, "old", "new")
 	r.closed(r.b, "old", "new")
-}
-
-func TestBeforeFormat19ASwitchThatASuccessorNeverHeardOfIsUndone(t *testing.T) {
-	t.Parallel()
-	r := newSwitchRigAt(t, format.Catalog-1)
-	before := r.lineage(r.a).At
-	r.switchAloneAndForce()
-	r.await(r.b, "the timeline, entered again", func(l registry.Lineage) bool { return registry.Earlier(before, l.At) })
-	r.a.start(0, Listeners{})
-	r.await(r.a, "the timeline of b", unswitched)
 }
 
 func TestAHoldEndsWithoutASwitchIfARegionDoesNotAnswer(t *testing.T) {

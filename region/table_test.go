@@ -16,7 +16,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/shard"
 )
 
 // table makes a table and returns what a session knows of it.
@@ -143,12 +142,6 @@ func startFromOldDisks(t *testing.T, alone bool) {
 	all := newClusters(t, 1, 1, "a", "b")
 	all[0].table(0, "name: visits\ntype: counter\n")
 	a, b := scribe{all[0], "visits"}, scribe{all[1], "visits"}
-	until(t, "the newest format", func(context.Context) error {
-		if format := a.nodes[0].node.env.Router.State(0).Format; format < shard.Format {
-			return fmt.Errorf("in force is %d", format)
-		}
-		return nil
-	})
 	written := 0
 	write := func(n int) {
 		for range n {

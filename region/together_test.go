@@ -10,15 +10,11 @@ import (
 	"testing"
 
 	"github.com/hashicorp/go-hclog"
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/config"
-	"github.com/watershed-db/watershed/region/shard"
 )
 
 // afterAudit is a logger that holds up the call which has entered view-2, once for each function that it is given.
@@ -50,23 +46,11 @@ func newFiveViews(t *testing.T, regions ...string) fiveViews {
 	return fiveViews{c, watershedv1.NewJobServiceClient(c.conn(0)), midway}
 }
 
-// newFiveViewsAt is newFiveViews in one region with an earlier format, where a file is entered in phases.
-func newFiveViewsAt(t *testing.T, inForce uint32) fiveViews {
-	absent := listen(t, "127.0.0.1:0") // a region that is yet to come keeps the format down
-	empty := grpc.NewServer()
-	go func() { _ = empty.Serve(absent) }()
-	t.Cleanup(empty.Stop)
+// newFiveViewsInPhases is newFiveViews in one region, which enters the file as if it were too large for one command.
+func newFiveViewsInPhases(t *testing.T) fiveViews {
 	midway := make(chan func(), 1)
-	c := newClustersWith(t, 1, 1, func(o *Options) {
-		o.Logger = afterAudit{o.Logger, midway}
-		o.Config.Regions = append(slices.Clone(o.Config.Regions), config.Region{Name: "b", Member: 2, GRPC: []string{absent.Addr().String()}})
-	}, "a")[0]
-	for _, command := range shard.Raising(inForce) {
-		until(t, "the raise", func(ctx context.Context) error {
-			_, err := c.nodes[0].node.env.Router.Propose(ctx, 0, command)
-			return err
-		})
-	}
+	c := newClustersWith(t, 1, 1, func(o *Options) { o.Logger, o.inPhases = afterAudit{o.Logger, midway}, true }, "a")[0]
+	until(t, "the catalog", c.nodes[0].node.server.Workflows.Sync)
 	return fiveViews{c, watershedv1.NewJobServiceClient(c.conn(0)), midway}
 }
 
@@ -107,7 +91,6 @@ const allFiveRun = "1 running, 2 running, 3 running, 4 running, 5 running"
 func TestAllJobsOfAFileRunAsSoonAsOneIsEntered(t *testing.T) {
 	t.Parallel()
 	f := newFiveViews(t, "a", "b")
-	f.raised()
 	f.apply(0, summingViews(3))
 	midway := errors.New("the call was not held up")
 	f.must(nil, f.applyAround(t.Context(), func() { midway = f.are(allFiveRun) }))
@@ -121,7 +104,7 @@ func TestAllJobsOfAFileRunAsSoonAsOneIsEntered(t *testing.T) {
 func TestAJobIsEnteredWithThePipeThatCopiesItsTopicOrNotAtAll(t *testing.T) {
 	t.Parallel()
 	c := newClustersWith(t, 1, 1, func(o *Options) { o.Config.Limits.Jobs = 3 }, "a")[0]
-	c.raised()
+	until(t, "the catalog", c.nodes[0].node.server.Workflows.Sync)
 	jobs := watershedv1.NewJobServiceClient(c.conn(0))
 	const script = `CREATE TABLE t (k VARCHAR PRIMARY KEY, n INT) WITH (connector = 'kafka', topic = '%s') FORMAT UPSERT ENCODE JSON;
 		CREATE MATERIALIZED VIEW all_%[1]s AS SELECT k, n FROM t`
@@ -138,7 +121,7 @@ func TestAJobIsEnteredWithThePipeThatCopiesItsTopicOrNotAtAll(t *testing.T) {
 
 func TestAFileWhoseThirdResultIsRefusedLeavesNothing(t *testing.T) {
 	t.Parallel()
-	f := newFiveViewsAt(t, format.Undo)
+	f := newFiveViewsInPhases(t)
 	before := f.apply(0, summingViews(3)).GetResults()
 	err := f.applyAround(t.Context(), func() {
 		f.takeThird()
@@ -158,7 +141,7 @@ func TestAFileWhoseThirdResultIsRefusedLeavesNothing(t *testing.T) {
 
 func TestAResultThatAnotherCallerHasStartedIsNotTakenBack(t *testing.T) {
 	t.Parallel()
-	f := newFiveViewsAt(t, format.Undo)
+	f := newFiveViewsInPhases(t)
 	err := f.applyAround(t.Context(), func() {
 		f.takeThird()
 		f.must(watershedv1.NewLifecycleServiceClient(f.conn(0)).SetRate(t.Context(), &watershedv1.SetRateRequest{Name: "view-2"}))
@@ -177,7 +160,7 @@ func TestAResultThatAnotherCallerHasStartedIsNotTakenBack(t *testing.T) {
 // To other calls, one that is held up is like one whose node has died.
 func TestApplyingAgainStartsWhatWasLeftPausedButEndsNoPauseOfAUser(t *testing.T) {
 	t.Parallel()
-	f := newFiveViewsAt(t, format.Undo)
+	f := newFiveViewsInPhases(t)
 	f.must(nil, f.applyAround(t.Context(), func() {
 		f.must(f.jobs.Apply(t.Context(), &watershedv1.ApplyJobRequest{File: []byte(summingViews(5))}))
 		f.must(nil, f.are(allFiveRun))
@@ -188,7 +171,7 @@ func TestApplyingAgainStartsWhatWasLeftPausedButEndsNoPauseOfAUser(t *testing.T)
 
 func TestAFileIsCompletedEvenIfItsCallerLeaves(t *testing.T) {
 	t.Parallel()
-	f := newFiveViewsAt(t, format.Undo)
+	f := newFiveViewsInPhases(t)
 	ctx, leave := context.WithCancel(t.Context())
 	left := make(chan struct{})
 	err := f.applyAround(ctx, func() {
@@ -200,14 +183,4 @@ func TestAFileIsCompletedEvenIfItsCallerLeaves(t *testing.T) {
 	}
 	close(left)
 	until(t, "all five jobs", func(context.Context) error { return f.are(allFiveRun) })
-}
-
-func TestBesideOlderBuildsNoResultIsPausedOrTakenBack(t *testing.T) {
-	t.Parallel()
-	f := newFiveViewsAt(t, format.Undo-1)
-	err := f.applyAround(t.Context(), f.takeThird)
-	if !strings.Contains(fmt.Sprint(err), "view-1: entered\n  view-2: entered\n  view-3: not applied") {
-		t.Error(err)
-	}
-	f.must(nil, f.are("1 running, 2 running, 3 running"))
 }

@@ -179,7 +179,7 @@ func foundWithThePreviousRelease(t *testing.T) *upgradeRun {
 	return u
 }
 
-// awaitFormat waits for a witness too: what needs a format is refused until all regions have it.
+// awaitFormat waits for a witness too: jobs are refused until all regions have the newest format.
 func (d *deployment) awaitFormat(format int) {
 	d.t.Helper()
 	for region := range d.Regions {
@@ -244,6 +244,20 @@ func (u *upgradeRun) changesItsCatalog() {
 	}
 }
 
+// refusesChanges checks that the present build's nodes write no job file before the raise, whichever command line asks.
+func (u *upgradeRun) refusesChanges() {
+	u.t.Helper()
+	for build, region := range map[string]string{u.old: west, u.now: east} {
+		_, err := u.tryBuild(build, region, "job", "apply", writeJob(u.t, fmt.Sprintf(idleJob, "early")))
+		if want := fmt.Sprint("watershed upgrade --to ", format.Newest); !strings.Contains(fmt.Sprint(err), want) {
+			u.t.Errorf("a new job before the raise: %v; want a refusal that names %s", err, want)
+		}
+		u.ok(build, region, "job", "apply", writeJob(u.t, fmt.Sprintf(idleJob, "unchanged")))
+	}
+	u.ok(u.now, east, "job", "pause", "unchanged")
+	u.ok(u.now, west, "job", "resume", "unchanged")
+}
+
 // roll restarts some nodes of a region with a build, one after the other. Each build's command line writes meanwhile.
 func (u *upgradeRun) roll(build, region string, nodes ...int) {
 	u.t.Helper()
@@ -265,6 +279,7 @@ func TestARollingUpgradeFromThePreviousReleaseIsUndoneAndThenCompleted(t *testin
 		}
 		u.applyTo("job", fmt.Sprintf(idleJob, "deleted"), "idle")
 		u.ok(u.old, west, "job", "delete", "deleted")
+		u.applyTo("job", fmt.Sprintf(idleJob, "unchanged"))
 		u.writeAll(u.old, east, "first")
 		u.writeAll(u.old, west, "second")
 	})
@@ -288,6 +303,7 @@ func TestARollingUpgradeFromThePreviousReleaseIsUndoneAndThenCompleted(t *testin
 		if in, said := u.inForce(u.now, east); in != previousFormat {
 			t.Errorf("the format is raised without the command: %s", said)
 		}
+		u.refusesChanges()
 	})
 	u.step(4, func() {
 		await(t, settleWithin, "the raise, which is refused while a node is slow to answer", func() (bool, string) {

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
@@ -17,7 +16,6 @@ import (
 type writers struct {
 	jobs    []*plan.Plan // those whose rows have revisions
 	regions int          // that hold data, or did: the topics keep the duplicates of a removed region's rows
-	format  uint32
 }
 
 // writersFor returns the jobs besides one, including some that are about to be applied.
@@ -28,11 +26,8 @@ func (c *Coordinator) writersFor(j *plan.Plan, before ...*plan.Plan) writers {
 func writersIn(st *shard.State, founders, witnesses []crdt.RegionID, j *plan.Plan, before ...*plan.Plan) writers {
 	running := lists.Map(st.Generations(), func(g *shard.Generation) *plan.Plan { return g.Plan })
 	jobs := lists.Filter(slices.Concat(before, running), func(p *plan.Plan) bool { return p.Name != j.Name && !p.Needs().Owner })
-	regions := len(st.Regions().List(founders, witnesses))
-	if st.Format >= format.Chains {
-		regions += st.Regions().Removals() - len(lists.Filter(witnesses, st.Regions().Removed))
-	}
-	return writers{jobs: jobs, regions: regions, format: st.Format}
+	removed := st.Regions().Removals() - len(lists.Filter(witnesses, st.Regions().Removed))
+	return writers{jobs: jobs, regions: len(st.Regions().List(founders, witnesses)) + removed}
 }
 
 // WantsUniqueRows reports whether a new generation is to pin plan.UniqueRowsPin, as if some other jobs were applied before it.
@@ -144,13 +139,8 @@ func (w writers) remedy(j *plan.Plan, flags string) string {
 // duplicateWarnings tells of topics that every region writes, if the job counts their rows less safely than it could.
 func (w writers) duplicateWarnings(j *plan.Plan) []string {
 	warnings := lists.Map(w.withoutDeduplication(j), func(c chain) string {
-		if w.format < format.Chains {
-			return fmt.Sprintf("job %s writes all its rows to topic %s in every region, and this job counts them once for each region: "+
-				"put format %d in force with watershed upgrade", c.writer, c.topic, format.Chains)
-		}
 		return fmt.Sprintf("this job takes each row of job %s only from topic %s in the row's home region. So rows wait while a region is lost, "+
-			"and are missing if it is removed before they are read. Any from before format %d count once for each region. %s",
-			c.writer, c.topic, format.Chains, w.remedy(j, ""))
+			"and are missing if it is removed before they are read. %s", c.writer, c.topic, w.remedy(j, ""))
 	})
 	return slices.Concat(warnings, w.pipeWarnings(j), w.rankWarnings(j))
 }
@@ -169,7 +159,7 @@ func (w writers) rankWarnings(j *plan.Plan) (warnings []string) {
 		switch stage, _ := j.ReaderOf(in.Index); {
 		case writer.Revises() || stage.Needs().Versions:
 		case in.Envelope == plan.Upsert && !in.RanksRevisions:
-			remedy = fmt.Sprintf("With format %d in force, a replay corrects that: watershed job replay %s --job FILE", format.SinkWriters, j.Name)
+			remedy = fmt.Sprintf("A replay corrects that: watershed job replay %s --job FILE", j.Name)
 		default:
 			continue
 		}
@@ -217,9 +207,6 @@ func WrittenEverywhere(st *shard.State, topic string) bool {
 
 // RowsLostWith names the jobs that may miss rows of other jobs once a region is removed, each with its remedy. st is shard 0.
 func RowsLostWith(st *shard.State, founders, witnesses []crdt.RegionID, region string) (lost []string) {
-	if st.Format < format.Chains {
-		return nil
-	}
 	for _, g := range lists.Filter(st.Generations(), st.Serves) {
 		w := writersIn(st, founders, witnesses, g.Plan)
 		for _, c := range w.withoutDeduplication(g.Plan) {

@@ -5,12 +5,10 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/members"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/shard"
 )
 
 func TestAReaderIsToldHowToCountAnotherJobsRowsOnce(t *testing.T) {
@@ -49,34 +47,32 @@ func TestAReaderIsToldHowToCountAnotherJobsRowsOnce(t *testing.T) {
 	for _, c := range []struct {
 		reader  *plan.Plan
 		regions int
-		format  uint32
 		want    string
 	}{
-		{load("log", ""), 1, format.Chains, ""},
-		{load("log", "", job.UniqueRows()), 2, format.Chains, ""},
-		{load("log", ""), 2, format.Chains, "watershed job switch of-log --to REPLAY"},
-		{load("log", ""), 2, format.Chains - 1, "once for each region"},
-		{load("log", ", emit: {sinks: [{kafka: {topic: out, form: append}}]}"), 2, format.Chains, "a source with unique"},
-		{load("filtered", ", emit: {sinks: [{kafka: {topic: out, form: append}}]}"), 2, format.Chains, "each row of job filter only from topic filtered"},
-		{load("piped", ""), 2, format.Chains, "each row of job filter only from topic piped"},
-		{load("one", ""), 2, format.Chains, ""},
-		{load("two", ""), 2, format.Chains, "pipe to-two forwards all rows of job filter in each of a, b"},
-		{load("behind-two", ""), 2, format.Chains, "pipe to-two forwards all rows of job filter in each of a, b"},
-		{load("two", ", scope: region"), 2, format.Chains, ""},
-		{load("events", ""), 2, format.Chains, ""},
-		{load("other", ""), 2, format.Chains, ""},
-		{load("last", ""), 2, format.Chains, "envelope: upsert"},
-		{load("ranked", ""), 2, format.Chains, "envelope: rows"},
-		{table("last", ""), 2, format.SinkWriters, ""},
-		{table("last", "", job.Pinned{Name: plan.UpsertRevisionsPin}), 2, format.SinkWriters, "watershed job replay table"},
-		{table("recent", ""), 2, format.SinkWriters, "With scope: region"},
-		{table("recent", ""), 1, format.SinkWriters, ""},
-		{table("recent", ", scope: region"), 2, format.SinkWriters, ""},
+		{load("log", ""), 1, ""},
+		{load("log", "", job.UniqueRows()), 2, ""},
+		{load("log", ""), 2, "watershed job switch of-log --to REPLAY"},
+		{load("log", ", emit: {sinks: [{kafka: {topic: out, form: append}}]}"), 2, "a source with unique"},
+		{load("filtered", ", emit: {sinks: [{kafka: {topic: out, form: append}}]}"), 2, "each row of job filter only from topic filtered"},
+		{load("piped", ""), 2, "each row of job filter only from topic piped"},
+		{load("one", ""), 2, ""},
+		{load("two", ""), 2, "pipe to-two forwards all rows of job filter in each of a, b"},
+		{load("behind-two", ""), 2, "pipe to-two forwards all rows of job filter in each of a, b"},
+		{load("two", ", scope: region"), 2, ""},
+		{load("events", ""), 2, ""},
+		{load("other", ""), 2, ""},
+		{load("last", ""), 2, "envelope: upsert"},
+		{load("ranked", ""), 2, "envelope: rows"},
+		{table("last", ""), 2, ""},
+		{table("last", "", job.Pinned{Name: plan.UpsertRevisionsPin}), 2, "watershed job replay table"},
+		{table("recent", ""), 2, "With scope: region"},
+		{table("recent", ""), 1, ""},
+		{table("recent", ", scope: region"), 2, ""},
 	} {
-		w := writers{jobs: append([]*plan.Plan{writer, filter, expiring}, pipes...), regions: c.regions, format: c.format}
+		w := writers{jobs: append([]*plan.Plan{writer, filter, expiring}, pipes...), regions: c.regions}
 		got := strings.Join(append(w.formWarnings(c.reader), w.duplicateWarnings(c.reader)...), "\n")
 		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
-			t.Errorf("%s in %d regions at format %d: %q, want %q", c.reader.Name, c.regions, c.format, got, c.want)
+			t.Errorf("%s in %d regions: %q, want %q", c.reader.Name, c.regions, got, c.want)
 		}
 	}
 }
@@ -85,7 +81,6 @@ func TestAWitnessHasWrittenNoDuplicates(t *testing.T) {
 	f := newFixture(t)
 	f.c.o.Members = []crdt.RegionID{"a", "b"}
 	f.c.o.Witnesses = []crdt.RegionID{"added", "removed"}
-	f.must(&shard.Raise{Format: format.Chains})
 	f.must(&members.Tell{At: registry.GenerationOf(1, 9), Regions: []registry.RegionStage{
 		{Region: "added", Stage: registry.Member}, {Region: "b", Stage: registry.Removed}, {Region: "removed", Stage: registry.Removed},
 	}})

@@ -148,6 +148,7 @@ func newFixture(t *testing.T, others ...crdt.RegionID) *fixture {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { m.Close() })
+		m.Apply(1, shard.Encode(&shard.Raise{Format: format.Newest}))
 		f.shards.machines = append(f.shards.machines, m)
 	}
 	f.c = New(Options{
@@ -413,7 +414,7 @@ func TestALeaderSplitsSourcesAmongItsOwnDeploymentsWorkers(t *testing.T) {
 	}
 	source := crdt.Source{Region: "a", Topic: "events", Partition: 3}
 	one.reports <- &regionv1.WorkerReport{Deployment: "d", Worker: "w1", Sources: []*regionv1.SourceReport{{
-		Generation: id[:], Source: crdt.AppendSource(nil, source), LogEnd: 500, Stopped: "records are gone",
+		Generation: id[:], Source: crdt.AppendSource(nil, source), LogEnd: 500, Stopped: "records are gone", StopCause: string(log.OtherCause),
 	}}}
 	one.awaitSources(t, 3)
 	stopped := f.shards.State(0).Registry().Stopped(id)
@@ -573,7 +574,6 @@ func TestTheCodeOfAStopDecidesWhetherItsSourceIsCheckedAgain(t *testing.T) {
 	f := newFixture(t)
 	f.logs.set("events", log.Topic{ID: log.TopicID{1}, Partitions: 2})
 	id := f.apply("")
-	f.propose(&shard.Raise{Format: format.StopCauses})
 	f.run()
 	f.await("sources", func() bool { return f.sources(id) == 2 })
 	w := f.work("w1", "d")
@@ -591,8 +591,7 @@ func TestTheCodeOfAStopDecidesWhetherItsSourceIsCheckedAgain(t *testing.T) {
 	}
 }
 
-// A source goes on that was stopped, once its worker has found that the log fits again. While the older build may still read the registry,
-// where another region has another history of it, or when a seal was proposed, it stays stopped.
+// A source goes on that was stopped, once its worker has found that the log fits again. Where another region has another history of it, or when a seal was proposed, it stays stopped.
 func TestAStoppedSourceResumesOnceItsLogFitsAgain(t *testing.T) {
 	f := newFixture(t)
 	f.logs.set("events", log.Topic{ID: log.TopicID{1}, Partitions: 3})
@@ -605,8 +604,6 @@ func TestAStoppedSourceResumesOnceItsLogFitsAgain(t *testing.T) {
 	for p, reason := range []string{"check events/0 at 7: log was rewritten: another record", "its history in region b is another one than here", "log was cut"} {
 		f.propose(&shard.SourceStopped{Generation: id, Source: source(int32(p)), Reason: reason})
 	}
-	w.awaitSources(t, 0)
-	f.propose(&shard.Raise{Format: format.Resume})
 	w.awaitSources(t, 2)
 	f.propose(&seals.Freeze{Log: source(2)})
 	w.awaitSources(t, 1)

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/inherit"
@@ -28,17 +27,13 @@ func (c *Coordinator) decideCopy(ctx context.Context, reg *registry.Registry, g 
 		first, rest = c.decideWithoutOriginal(reg, g, known, missing)
 		return first, rest, nil
 	}
-	sealedFor := g.ID // the copy brings the logs that were sealed before it began
-	if c.o.Shards.State(0).Format < format.History {
-		sealedFor = original.ID
-	}
 	from, decided := reg.Inheritance(g.ID).From(g.Plan), reg.Decided(original.ID)
 	for _, s := range missing {
 		was := s
 		was.Input = uint16(from[s.Input])
 		i, found := slices.BinarySearchFunc(decided, was, func(d registry.Decided, s crdt.Source) int { return crdt.CompareSources(d.Source, s) })
 		switch {
-		case from[s.Input] == plan.NoInput || sealBefore(reg, sealedFor, s) != nil:
+		case from[s.Input] == plan.NoInput || sealBefore(reg, g.ID, s) != nil: // the copy brings the logs that were sealed before it began
 			rest = append(rest, s)
 		case found:
 			point := inherit.Point(decided[i].Point, &original.Plan.Sources()[was.Input], &g.Plan.Sources()[s.Input])

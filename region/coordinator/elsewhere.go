@@ -149,12 +149,7 @@ func localInputs(j *plan.Plan, remote map[string]bool) []plan.Input {
 
 // decideNoSources records that all topics of a generation are remote, so that no window waits for this region.
 func (c *Coordinator) decideNoSources(ctx context.Context, reg *registry.Registry, g *shard.Generation) {
-	switch {
-	case reg.HasDecided(g.ID):
-	case c.o.Shards.State(0).Format < shard.NoSourcesFormat:
-		c.warnings.add(g.ID, fmt.Sprintf("none of the job's topics exists in %s: no window closes until one does, or until you run `watershed upgrade --to %d`",
-			c.o.Region, shard.NoSourcesFormat))
-	default:
+	if !reg.HasDecided(g.ID) {
 		c.propose(ctx, 0, &shard.SourcesDecided{Generation: g.ID})
 	}
 }

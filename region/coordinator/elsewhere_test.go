@@ -117,14 +117,10 @@ func TestARegionGoesWithoutATopicOnlyOnProof(t *testing.T) {
 	}
 }
 
-func TestARegionWithoutSourcesWaitsForTheFormatAndReadsATopicThatAppears(t *testing.T) {
+func TestARegionWithoutSourcesReadsATopicThatAppears(t *testing.T) {
 	f := twoRegions(t, topicsByName{}, topicsByName{"events": {Partitions: 1}})
 	id := f.apply("")
-	if f.look(3); f.sources(id) != -1 || !strings.Contains(fmt.Sprint(f.c.Warnings(id)), "watershed upgrade") {
-		t.Errorf("in an old format: %d sources, %q", f.sources(id), f.c.Warnings(id))
-	}
-	f.propose(&shard.Raise{Format: shard.NoSourcesFormat})
-	if f.look(1); f.sources(id) != 0 || len(f.c.Warnings(id)) > 0 {
+	if f.look(3); f.sources(id) != 0 || len(f.c.Warnings(id)) > 0 {
 		t.Errorf("%d sources, %q", f.sources(id), f.c.Warnings(id))
 	}
 	declares := func(c shard.Command) bool { _, ok := c.(*shard.AddSources); return ok }

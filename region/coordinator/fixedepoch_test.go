@@ -15,9 +15,6 @@ const ownersEpoch = 1<<16 | 1
 // a test leaves behind stands for one in a region that is cut off, since all regions get the same registry.
 func newFixedEpochFixture(t *testing.T) *fixture {
 	f := newFixture(t)
-	for i := range f.shards.Shards() {
-		f.send(keyspace.ShardID(i), &shard.Raise{Format: shard.Format})
-	}
 	f.send(0, f.emittedFrom("every-region", ""))
 	return f
 }

@@ -55,7 +55,6 @@ func TestASourceWaitsOnlyForThePipesUpstreamOfIt(t *testing.T) {
 func TestALostRegionsPipesAreNotTakenOver(t *testing.T) {
 	f, p := newFixture(t, "b"), pipeOf(t, 1, "events", "out", 0)
 	id, source := f.apply(""), crdt.Source{Region: "b", Topic: "events"}
-	f.propose(&shard.Raise{Format: shard.Format})
 	f.propose(&shard.AddGeneration{ID: id, Name: "toy", File: jobFile("")})
 	f.propose(&shard.AddGeneration{ID: p.id, Name: p.job.Name, File: p.job.File, Pinned: job.BuiltinsOf(p.job)})
 	for _, g := range []crdt.GenerationID{id, p.id} {

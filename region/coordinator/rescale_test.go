@@ -13,7 +13,6 @@ import (
 
 func TestARescaleWritesSideOutputsOnTheOldGenerationsWorkerAndFromItsOffset(t *testing.T) {
 	f := newStamped(t)
-	f.must(&shard.Raise{Format: shard.Format})
 	from := f.begin(registry.Generation{Start: crdt.MinTime}, "window:", "side_outputs: {late: {topic: late}}\nwindow:")
 	e, _ := f.c.registry().Job("toy")
 	both, other := crdt.Source{Region: "a", Topic: "events"}, crdt.Source{Region: "a", Topic: "events", Partition: 1}

@@ -86,7 +86,6 @@ func (c *Coordinator) decide(ctx context.Context, reg *registry.Registry) {
 		}
 		jobs[e.Generation] = g
 		plans = append(plans, g.Plan)
-		_ = c.recordWhole(ctx, g, unreadUntil(c.o.Shards.State(0), g)) // the next look tries again
 		for _, topic := range topicsOf(g.Plan) {
 			wanted[topic] = true
 		}

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -37,7 +36,6 @@ func TestAReplayOfStagesIsWholeAsMuchLaterAsItsWindowsReach(t *testing.T) {
 func TestAReplayIsNeverWholeIfItsTableLacksRecordsThatTheJobHasRead(t *testing.T) {
 	for first, want := range map[int64]int64{50: registry.NeverWhole, 100: crdt.MinTime} {
 		f := newStamped(t)
-		f.must(&shard.Raise{Format: format.Repair})
 		table := []string{"key: {k: k}", "key: [k]\n    table: true\n    envelope: debezium", "aggregates: {n: count()}", "", "window: {tumbling: 1s}", "select: {v: v}"}
 		serving, replay := f.begin(registry.Generation{Start: crdt.MinTime}, table...), f.begin(registry.Generation{Start: crdt.MinTime}, table...)
 		s := crdt.Source{Region: "a", Topic: "events"}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -171,15 +170,6 @@ func readUntil(state *shard.State, g *shard.Generation, s crdt.Source, offset in
 	return until, lead
 }
 
-// unreadUntil returns what a region records of sealed logs and removed regions while an older build may decide a switch. This one
-// compares the generations when it decides, since a replay may yet inherit those records.
-func unreadUntil(state *shard.State, g *shard.Generation) int64 {
-	if state.Format >= format.History {
-		return crdt.MinTime
-	}
-	return switching.UnreadUntil(state, g)
-}
-
 // errUnrecorded says that shard 0 has not taken a WholeFrom.
 var errUnrecorded = errors.New("the start time of the job's first complete window could not be saved yet; this is retried. Windows before that time may lack events")
 
@@ -204,7 +194,7 @@ func (c *Coordinator) recordLost(ctx context.Context, g *shard.Generation, first
 	if len(state.Siblings(g)) == 0 {
 		return nil
 	}
-	until := unreadUntil(state, g)
+	until := int64(crdt.MinTime)
 	for _, d := range first {
 		span := spans[partitionOf(d.Source)]
 		if g.IsClock(d.Source) {

@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -37,16 +35,11 @@ func (l stampedLogs) Fetch(_ context.Context, _ log.Partition, offset int64, _ i
 
 const epoch = 1<<16 | 1
 
-// newStamped returns a fixture whose shards take lineages. Its topic has one partition, with the offsets from 100 to 200.
+// newStamped returns a fixture whose topic has one partition, with the offsets from 100 to 200.
 func newStamped(t *testing.T, others ...crdt.RegionID) *fixture {
 	f := newFixture(t, others...)
 	f.logs.set("events", log.Topic{ID: log.TopicID{1}, Partitions: 1})
 	f.c.o.Logs = stampedLogs{fakeLogs: f.logs}
-	for i := range f.shards.Shards() {
-		if _, err := f.shards.Propose(t.Context(), keyspace.ShardID(i), &shard.Raise{Format: format.Lineages}); err != nil {
-			t.Fatal(err)
-		}
-	}
 	return f
 }
 
@@ -136,17 +129,18 @@ func TestAReplayIsWholeOnlyAfterWhatItCannotRead(t *testing.T) {
 			func(f *fixture, first crdt.GenerationID) { f.read(first, "a", 190, 190_000) }, 130_001},
 		"only their reader knows their times": {50_000, nil, func(f *fixture, first crdt.GenerationID) { f.read(first, "a", 190, 177_000) }, 177_001},
 		"records are lost before its start":   {150_000, []string{"none", "20s"}, nothing, crdt.MinTime},
+		// A replay may yet inherit the records of these two, so the switch compares the generations itself.
 		"a log is sealed": {150_000, []string{"none", "20s"}, func(f *fixture, first crdt.GenerationID) {
 			end := f.read(first, "a", 190, 166_000)
 			f.must(&registry.SealLog{Epoch: epoch, Seal: registry.Seal{Log: end.Source, Ends: []registry.SealedAt{{Generation: first, SourcePoint: end}}, First: 190}})
-		}, 166_001},
+		}, crdt.MinTime},
 		"a region is removed": {150_000, []string{"none", "20s"}, func(f *fixture, first crdt.GenerationID) {
 			s := crdt.Source{Region: "b", Topic: "events"}
 			f.must(&shard.AddSources{Generation: first, Origin: "b", Sources: []crdt.SourcePoint{{Source: s, Point: crdt.FirstPoint(s, 0)}}})
 			f.read(first, "b", 10, 188_000)
 			f.must(&registry.ChangeRegion{Epoch: epoch, Region: "b", Stage: registry.Leaving})
 			f.must(&registry.ChangeRegion{Epoch: epoch, Region: "b", Stage: registry.Removed})
-		}, 188_001},
+		}, crdt.MinTime},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newStamped(t, "b")

@@ -7,12 +7,9 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/shard"
 )
 
 // Committed knows three groups.
@@ -47,11 +44,6 @@ func TestAStartupIsAnOffsetThatReplaysKeep(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newStamped(t)
-			for i := range f.shards.Shards() {
-				if _, err := f.shards.Propose(t.Context(), keyspace.ShardID(i), &shard.Raise{Format: format.Lossless}); err != nil {
-					t.Fatal(err)
-				}
-			}
 			now := time.Now().UnixMilli()
 			f.c.o.Logs = stampedLogs{f.logs, now + c.zero}
 			file := []string{"max_future: none", "startup: " + c.startup}

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/phrases"
 	"github.com/watershed-db/watershed/log"
@@ -65,9 +64,8 @@ func Unfit(state *shard.State, of crdt.Source) bool {
 // resume restarts a source that was stopped because of its log, after its worker has found that the log fits again. (A
 // worker that has not heard of the stop yet also reports that it reads the source.)
 func (c *Coordinator) resume(ctx context.Context, t Task) {
-	state := c.o.Shards.State(0)
-	reason, mends := stopped(state.Registry(), t)
-	if state.Format < format.Resume || !mends {
+	reason, mends := stopped(c.registry(), t)
+	if !mends {
 		return
 	}
 	if c.propose(ctx, 0, &shard.SourceResumed{Generation: t.Generation, Source: t.Source}) {
@@ -81,9 +79,5 @@ func (c *Coordinator) stop(ctx context.Context, t Task, reason string, cause log
 		return
 	}
 	c.o.Logger.Error("a source is stopped: the partition no longer matches what was read from it", "source", t.Source, "reason", phrases.ForLog(c.o.Logger, reason))
-	command := &shard.SourceStopped{Generation: t.Generation, Source: t.Source, Reason: shorten(reason)}
-	if c.o.Shards.State(0).Format >= format.StopCauses {
-		command.Cause = string(cause)
-	}
-	c.propose(ctx, 0, command)
+	c.propose(ctx, 0, &shard.SourceStopped{Generation: t.Generation, Source: t.Source, Reason: shorten(reason), Cause: string(cause)})
 }

@@ -37,11 +37,6 @@ func tableJob(t *testing.T, members string) *plan.Plan {
 // enter applies a job or a pipe in the newest format.
 func (f *fixture) enter(j *plan.Plan) crdt.GenerationID {
 	f.t.Helper()
-	for _, m := range f.shards.machines {
-		if _, err := f.shards.Propose(f.t.Context(), m.Config().Shard, &shard.Raise{Format: shard.Format}); err != nil {
-			f.t.Fatal(err)
-		}
-	}
 	res := f.propose(&registry.JobApply{Epoch: 1<<16 | 1, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)})
 	if res.Code != shard.Applied {
 		f.t.Fatalf("%+v", res)

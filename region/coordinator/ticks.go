@@ -10,7 +10,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -64,7 +63,7 @@ func (c *Coordinator) tickLoop(ctx context.Context) {
 		var err error
 		if state := c.o.Shards.State(0); slices.ContainsFunc(state.Generations(), needsTicks) {
 			err = c.tick(ctx)
-			if err == nil && state.Format >= format.ShortClock && time.Since(bounded) > boundEvery {
+			if err == nil && time.Since(bounded) > boundEvery {
 				bounded = time.Now()
 				c.boundTicks(ctx)
 			}
@@ -75,7 +74,7 @@ func (c *Coordinator) tickLoop(ctx context.Context) {
 	}
 }
 
-// boundTicks keeps the topic from growing for ever, as earlier builds have let it.
+// boundTicks keeps the topic from growing for ever.
 func (c *Coordinator) boundTicks(ctx context.Context) {
 	logs, ok := c.o.Logs.(Ticker)
 	if !ok || c.readOnlyLog() != "" || c.o.Shards.State(0).ReadsTicksAsData() {

@@ -10,7 +10,6 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/shard"
 )
 
 // The fixture's logs begin at offset 100.
@@ -18,11 +17,6 @@ func TestAnUncheckedRegionBeginsATableOverATrimmedTopicOnlyOnceThatIsAccepted(t 
 	const epoch = 1<<16 | 1
 	f := newFixture(t)
 	f.logs.set("users", log.Topic{Partitions: 1})
-	for _, m := range f.shards.machines {
-		if _, err := f.shards.Propose(t.Context(), m.Config().Shard, &shard.Raise{Format: shard.Format}); err != nil {
-			t.Fatal(err)
-		}
-	}
 	j := tableJob(t, "topic: users, envelope: upsert, key: [id]")
 	begin := registry.JobBegin{Lineage: registry.Lineage{Job: j.Name, Unchecked: []crdt.RegionID{"a"},
 		Generations: []registry.Generation{{Number: 1, Name: j.Name, Rate: registry.Unlimited, Start: crdt.MinTime}}}}

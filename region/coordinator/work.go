@@ -14,7 +14,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
@@ -55,10 +54,9 @@ type SourceStatus struct {
 	Idle     bool
 	Waits    string // why it is not idle
 	Stopped  string
-	Cause    log.Cause // of Stopped
-	Copied   bool      // another region's source, read from the copy of its log
-	Reads    bool      // its log fits and is being read
-	Expired  uint64
+	Cause    log.Cause              // of Stopped
+	Copied   bool                   // another region's source, read from the copy of its log
+	Reads    bool                   // its log fits and is being read
 	Suspect  *int64                 // the offset of a record that is proved to end the processor; nil for none
 	LeftOut  []*watershedv1.LeftOut // see regionv1.SourceReport; nobody changes them
 	Answered int64                  // the offset that its function has reached within a long poll
@@ -190,7 +188,7 @@ func (c *Coordinator) report(ctx context.Context, name string, r *regionv1.Worke
 		task := Task{crdt.GenerationID(sr.GetGeneration()), source}
 		known := c.take(task, SourceStatus{name, sr.GetLogEnd(), sr.GetOffset(), max(sr.GetRead(), sr.GetOffset()), sr.GetIdle(),
 			shorten(sr.GetWaits()), sr.GetStopped(), causeOf(sr),
-			source.Region != c.o.Region, sr.GetReads(), sr.GetExpired(), sr.Suspect, leftOut(source, sr.GetLeftOut()), sr.GetAnswered(), sr.GetFails(),
+			source.Region != c.o.Region, sr.GetReads(), sr.Suspect, leftOut(source, sr.GetLeftOut()), sr.GetAnswered(), sr.GetFails(),
 			boundSight(sr.GetSight()), boundHalt(sr.GetHalt())})
 		if known && sr.GetUnanswered() {
 			c.unanswered(name, task)
@@ -390,8 +388,7 @@ func tasksOf(state *shard.State) []Task {
 		}
 		for _, sp := range liveSources(reg, e.Generation) {
 			t := Task{e.Generation, sp.Source}
-			if why, mends := stopped(reg, t); why == "" ||
-				state.Format >= format.Resume && mends && !state.Seals().Frozen(registry.LogOf(t.Source)) {
+			if why, mends := stopped(reg, t); why == "" || mends && !state.Seals().Frozen(registry.LogOf(t.Source)) {
 				out = append(out, t)
 			}
 		}

@@ -152,7 +152,7 @@ func (s *Shard) isMember(region crdt.RegionID) bool {
 func (s *Shard) warnIfNotAdmitted(region crdt.RegionID) {
 	if s.o.Replica.Config().Shard == 0 && !s.isMember(region) && s.unadmitted.Due(string(region)) {
 		s.logger.Warn("a region is running but not admitted, so its records and writes are not counted here",
-			"peer", region, "remedy", "watershed region add "+string(region)+" --wait")
+			"peer", region, "remedy", "watershed region add "+string(region))
 	}
 }
 

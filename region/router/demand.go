@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/flush"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
@@ -74,7 +73,7 @@ type place struct {
 // demand by keys only in Wait, so that the caller can do other work while the other nodes answer.
 func (r *Router) Demand(ctx context.Context, d flush.Demand) *Demanded {
 	a := &Demanded{router: r, demand: d, since: time.Now()}
-	if d.Follow && !r.sendsFollows() || d.Lasts() && !r.watches.isNew(d, a.since) {
+	if d.Follow && r.o.TellRegions == nil || d.Lasts() && !r.watches.isNew(d, a.since) {
 		return a
 	}
 	read := toRead(d)
@@ -94,11 +93,6 @@ func (r *Router) Demand(ctx context.Context, d flush.Demand) *Demanded {
 // FollowForPeer tells all workers of the region that another region reads a job's rows in a shard. It does not wait.
 func (r *Router) FollowForPeer(ctx context.Context, id keyspace.ShardID, generation crdt.GenerationID) {
 	r.Demand(ctx, flush.Demand{Generation: generation, Shard: int(id), Follow: true, Remote: true})
-}
-
-// sendsFollows reports whether a follow matters to any worker. In an older format all jobs are followed anyway.
-func (r *Router) sendsFollows() bool {
-	return r.o.TellRegions != nil && r.State(0).Format >= format.Watches
 }
 
 func toRead(d flush.Demand) *regionv1.UnflushedRequest_Read {

@@ -31,6 +31,7 @@ type batchMember struct {
 	plan      *plan.Plan // once it is admitted
 	warnings  []string
 	beginning beginning
+	unchanged bool                          // it was admitted before the raise, and so has the file that runs
 	before    []byte                        // the file that ran under its name then, if any
 	out       *watershedv1.ApplyJobResponse // once it is entered
 	stands    string                        // what the call has done to it so far; "" for nothing
@@ -187,6 +188,9 @@ func (b batch) admit(ctx context.Context) error {
 		m.before = live.File
 		m.plan = j
 		m.warnings, m.beginning = found.warnings, found.beginning
+		if m.unchanged = found.beforeRaise; m.unchanged {
+			return nil
+		}
 		return b.sureRefusal(j)
 	})
 	if err != nil {

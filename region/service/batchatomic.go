@@ -7,7 +7,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/plan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -17,15 +16,11 @@ import (
 )
 
 // enterAtomically gives the registry all members, and the pipes that copy their topics, in one command. So nothing is left to do if
-// this node dies. It does nothing, and returns false, if a region lacks the format or the files are too large.
+// this node dies. It does nothing, and returns false, if the files are too large.
 func (b batch) enterAtomically(ctx context.Context) (entered bool, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, phaseWithin)
 	defer cancel()
-	inLineage := slices.ContainsFunc(b.members, func(m *batchMember) bool { return m.beginning.inLineage() })
 	expected := b.members[0].service.expected
-	if !inLineage && expected == nil && b.Workflows.CommonFormat(ctx) < format.Completion { // either has needed a later format
-		return false, nil
-	}
 	plans, notes, err := b.withAdmittedCopies(ctx)
 	if err != nil {
 		return false, b.reworded(nothingApplied, err, "")
@@ -43,7 +38,7 @@ func (b batch) enterAtomically(ctx context.Context) (entered bool, _ error) {
 	var proposed registry.Command = command
 	if expected != nil { // the registry refuses one that is too large
 		proposed = &registry.JobSwap{JobBatch: *command, Expected: expected}
-	} else if !command.Fits() {
+	} else if !command.Fits() || b.o.InPhases {
 		return false, nil
 	}
 	before := b.o.Router.State(0).Registry()

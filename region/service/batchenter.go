@@ -13,7 +13,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/router"
@@ -21,7 +20,7 @@ import (
 )
 
 // A batch that the registry can't take as one command is entered in two phases. The first does all that can be refused, and can be taken
-// back, since new jobs read nothing yet. The second starts those. Before format.Undo new jobs start at once, and nothing is taken back.
+// back, since new jobs read nothing yet. The second starts those.
 
 const (
 	// phaseWithin is how long a node goes on with a phase. That outlasts a takeover of the registry.
@@ -36,6 +35,12 @@ const (
 
 // enter gives the registry all members or none, even if the caller leaves. If it can do neither, its error says what stands.
 func (b batch) enter(ctx context.Context) error {
+	if lists.All(b.members, func(m *batchMember) bool { return m.unchanged }) {
+		return b.each(func(m *batchMember) (err error) {
+			m.out, err = m.service.applyUnchanged(ctx, m.plan, m.warnings)
+			return err
+		})
+	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	go func() {
@@ -59,11 +64,8 @@ func (b batch) enter(ctx context.Context) error {
 
 func (b batch) enterInPhases(ctx context.Context) error {
 	position := b.o.Router.State(0).Registry().Position()
-	undoable := b.undoable(ctx)
-	if err := b.prepare(ctx, undoable); err != nil {
-		if undoable {
-			b.takeBack(ctx, position)
-		}
+	if err := b.prepare(ctx); err != nil {
+		b.takeBack(ctx, position)
 		return b.account(err)
 	}
 	if err := b.start(ctx); err != nil {
@@ -72,23 +74,16 @@ func (b batch) enterInPhases(ctx context.Context) error {
 	return nil
 }
 
-// undoable reports whether all regions can take a job back.
-func (b batch) undoable(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, phaseWithin)
-	defer cancel()
-	return b.Workflows.CommonFormat(ctx) >= format.Undo
-}
-
 // prepare enters the new members first, since a change of a running job takes effect at once.
-func (b batch) prepare(ctx context.Context, pauses bool) error {
+func (b batch) prepare(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, phaseWithin)
 	defer cancel()
 	fresh := lists.Filter(b.members, func(m *batchMember) bool { return m.before == nil })
 	running := lists.Filter(b.members, func(m *batchMember) bool { return m.before != nil })
 	for i, m := range slices.Concat(fresh, running) {
-		err := m.prepare(ctx, pauses)
+		err := m.prepare(ctx)
 		for i > 0 && b.triesAgain(ctx, err) { // before the first, the caller decides
-			err = m.prepare(ctx, pauses)
+			err = m.prepare(ctx)
 		}
 		if err != nil {
 			return b.reworded(m.file.Job+": ", err, "")
@@ -109,14 +104,10 @@ func (b batch) triesAgain(ctx context.Context, err error) bool {
 	return router.Temporary(b.o.Router.Status(err)) && clock.Sleep(ctx, batchPause)
 }
 
-func (m *batchMember) prepare(ctx context.Context, pauses bool) error {
+func (m *batchMember) prepare(ctx context.Context) error {
 	s := m.service
-	submit := s.Workflows.Apply
-	if pauses {
-		submit = s.Workflows.Prepare
-	}
 	before, _ := s.o.Router.State(0).Registry().Serving(m.plan.Name)
-	result, err := submit(ctx, m.plan)
+	result, err := s.Workflows.Prepare(ctx, m.plan)
 	unknown := err != nil && status.Code(err) != codes.InvalidArgument && !bytes.Equal(m.before, m.plan.File)
 	switch {
 	case unknown:

@@ -7,7 +7,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/job"
@@ -131,9 +130,6 @@ func (s catalogService) Declare(ctx context.Context, in *watershedv1.DeclareRequ
 	if err != nil {
 		return nil, err
 	}
-	if err := s.needDeclarations(ctx); err != nil {
-		return nil, err
-	}
 	result, err := s.Workflows.Submit(ctx, command)
 	if err != nil {
 		return nil, err
@@ -196,10 +192,7 @@ func (s *Server) conditionOf(ctx context.Context, jobs []*watershedv1.ExpectedJo
 		}
 		all = append(all, registry.Expected{Name: name, File: digest})
 	}
-	if all == nil {
-		return nil, nil
-	}
-	return all, s.needDeclarations(ctx)
+	return all, nil
 }
 
 // digestOf checks a name and what a request expects under it.
@@ -212,12 +205,4 @@ func digestOf(name string, expected []byte) (digest registry.Digest, _ error) {
 	}
 	copy(digest[:], expected)
 	return digest, nil
-}
-
-func (s *Server) needDeclarations(ctx context.Context) error {
-	if s.Workflows.CommonFormat(ctx) < format.Declarations {
-		return status.Errorf(codes.FailedPrecondition,
-			"this change needs storage format %d, which is not in force in every region: run `watershed upgrade --to %[1]d`", format.Declarations)
-	}
-	return nil
 }

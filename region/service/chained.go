@@ -8,8 +8,8 @@ import (
 )
 
 // withUniqueRows adds job.UniqueRows to the pins of a new generation that aggregates other jobs' appended rows.
-func (s jobService) withUniqueRows(pins []job.Pinned, j *plan.Plan, inForce uint32) []job.Pinned {
-	if inForce < job.UniqueRows().Format() || !s.o.Coordinator.WantsUniqueRows(j, s.before...) {
+func (s jobService) withUniqueRows(pins []job.Pinned, j *plan.Plan) []job.Pinned {
+	if !s.o.Coordinator.WantsUniqueRows(j, s.before...) {
 		return pins
 	}
 	return append(slices.Clip(pins), job.UniqueRows())

@@ -70,7 +70,7 @@ func (s *Server) AllRegions(ctx context.Context) (out []*watershedv1.Region) {
 func (s *Server) ownShards() *watershedv1.Region {
 	self, _ := s.o.Member(s.o.Region)
 	out := &watershedv1.Region{
-		Name: self.Name, Member: uint32(self.Member), Reachable: true, Witness: self.Witness, Begins: s.Workflows.InitialFormat(),
+		Name: self.Name, Member: uint32(self.Member), Reachable: true, Witness: self.Witness, Begins: workflow.FoundedFormat(s.o.Router.State(0)),
 	}
 	s.o.Rules().Report(out)
 	if s.o.Kafka.TLS == nil && s.o.Kafka.SASL == nil {

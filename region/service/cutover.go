@@ -19,7 +19,7 @@ func (a replayAsk) prepareCutover(l registry.Lineage, replay *registry.Generatio
 	if replay.CopyOf != (crdt.GenerationID{}) {
 		replay.Seek = l.Serving().Seek
 	}
-	if !a.cutovers || !stateless || a.in.FromMs != nil {
+	if !stateless || a.in.FromMs != nil {
 		return
 	}
 	retained := a.start(l)

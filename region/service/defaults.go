@@ -6,7 +6,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/plan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/absence"
@@ -33,13 +32,6 @@ func (s lifecycleService) SetDefaults(ctx context.Context, in *watershedv1.SetDe
 	}
 	if err := s.refuseWitness(); err != nil {
 		return nil, err
-	}
-	switch inForce := s.Workflows.CommonFormat(ctx); {
-	case inForce < format.Absence:
-		return nil, errOutageFormat
-	case inForce < d.Format():
-		return nil, status.Errorf(codes.FailedPrecondition, "%s needs format %d in all regions (watershed upgrade); until then, choose %s",
-			absence.Advised, d.Format(), absence.DefaultsText(d))
 	}
 	result, err := s.Workflows.Submit(ctx, &registry.SetDefaults{Defaults: d})
 	if err != nil {

@@ -25,13 +25,14 @@ type findings struct {
 	reason             string    // of the refusal, if there are problems; "" if no program can act on them
 	tooNew             bool      // as in watershedv1.Findings
 	denied             error     // the status for a caller who lacks a grant
+	beforeRaise        bool      // the newest format is not in force in every region
 	beginning          beginning // of a new job
 }
 
 // needsReplay is the error of a file that is wrong only with the versions that its job runs with.
 type needsReplay struct{ error }
 
-// tooNew is the error of a file that this build can't read, or that needs a newer format in force.
+// tooNew is the error of a file that this build can't read.
 type tooNew struct{ error }
 
 func (e tooNew) Unwrap() error { return e.error }

@@ -9,7 +9,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/plan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -36,13 +35,10 @@ func (c replayCall) borrow(ctx context.Context, j *plan.Plan, id crdt.Generation
 	for _, origin := range unreadable(st, serving) {
 		var some []registry.Borrowed
 		var err error
-		switch {
-		case !st.Missed(origin):
-			err = fmt.Errorf("the replay can't reread the earlier records of a partition in region %s, because an operator has sealed that partition (marked it as ended)", origin)
-		case c.Workflows.CommonFormat(ctx) < format.History:
-			err = fmt.Errorf("reading the records of region %s from a mirrored topic needs storage format %d: run `watershed upgrade --to %[2]d`", origin, format.History)
-		default:
+		if st.Missed(origin) {
 			some, err = c.o.Coordinator.Borrow(ctx, j, serving, origin)
+		} else {
+			err = fmt.Errorf("the replay can't reread the earlier records of a partition in region %s, because an operator has sealed that partition (marked it as ended)", origin)
 		}
 		if err != nil {
 			c.out.Warnings = append(c.out.Warnings,
@@ -60,7 +56,7 @@ func (s *Server) checkBorrowed(ctx context.Context, in *watershedv1.SwitchReques
 	st := s.o.Router.State(0)
 	l, _ := st.Registry().Lineage(in.GetName())
 	replay, replays := l.Replay()
-	if !replays || replay.Label() != in.GetTo() || in.GetForce() || st.Format < format.History {
+	if !replays || replay.Label() != in.GetTo() || in.GetForce() {
 		return nil
 	}
 	to, serving := st.Generation(replay.ID), st.Generation(l.Serving().ID)

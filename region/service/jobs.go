@@ -29,6 +29,7 @@ import (
 	"github.com/watershed-db/watershed/region/internal/switching"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/workflow"
 )
 
 // jobService serves the registry of jobs: its jobs, or its pipes.
@@ -65,8 +66,8 @@ func (s jobService) checkParsed(ctx context.Context, name string, j *plan.Plan) 
 	if err != nil {
 		return nil, findingsOf(err)
 	}
-	format, regions := s.Workflows.Formats(ctx)
-	if j, err = s.pin(ctx, name, j, format, regions); err != nil {
+	raised, regions := s.Workflows.Raised(ctx)
+	if j, err = s.pin(ctx, name, j, regions); err != nil {
 		return nil, findingsOf(err)
 	}
 	ofShards, err := checkParallelism(s.o.Router.State(0), j, s.o.Shards)
@@ -101,30 +102,24 @@ func (s jobService) checkParsed(ctx context.Context, name string, j *plan.Plan) 
 	if err != nil {
 		return nil, findings{problems: []string{name + ": " + err.Error()}, warnings: warnings}
 	}
-	return j, findings{warnings: warnings, uncallable: found.uncallable, crossing: crossing}
+	return j, findings{warnings: warnings, uncallable: found.uncallable, crossing: crossing, beforeRaise: !raised}
 }
 
 // pin parses a checked job file again with the versions of built-ins that the job will run with. A running job keeps the
-// versions that it has pinned; a new one gets the newest that every node of every region has.
-func (s jobService) pin(ctx context.Context, name string, j *plan.Plan, format uint32, regions []*watershedv1.Region) (*plan.Plan, error) {
-	if err := s.checkScope(j, format, regions); err != nil {
+// versions that it has pinned; a new one gets the newest.
+func (s jobService) pin(ctx context.Context, name string, j *plan.Plan, regions []*watershedv1.Region) (*plan.Plan, error) {
+	if err := s.checkScope(j, regions); err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	pins, why := job.BuiltinsAt(format), "not every region has the newest format in force (watershed upgrade), and"
+	pins := job.BuiltinsAt(format.Newest)
 	live, runs := s.o.Router.State(0).Registry().Serving(j.Name)
 	if runs && !s.replay {
-		pins, why = withNewSinks(live.Pinned, pins), "the job runs with older versions of what it uses ("+s.anew()+" begins with the newest), and"
+		pins = withNewSinks(live.Pinned, pins)
 	} else if runs {
 		pins = withSharedSinks(pins, live, j)
 	}
 	if !runs || s.replay {
-		pins = s.withUniqueRows(pins, j, format)
-	}
-	if s.pipes && !job.PinsAPipe(pins) {
-		return nil, tooNew{fmt.Errorf("%s: pipes (topic-to-topic jobs) need the newest format, which is not in force in every region: run watershed upgrade to raise the storage format", name)}
-	}
-	if (!runs || s.replay) && hasEditions(format) {
-		pins = job.WithEdition(pins, true)
+		pins = s.withUniqueRows(pins, j)
 	}
 	pinned, err := job.Load(name, j.File, pins)
 	if err == nil {
@@ -132,16 +127,13 @@ func (s jobService) pin(ctx context.Context, name string, j *plan.Plan, format u
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
 		pinned.Review.Warnings = append(job.KeptTopics(pinned, j), pinned.Review.Warnings...)
-		return pinned, cmp.Or(checkFormat(name, pinned, format), s.checkFile(ctx, pinned))
+		return pinned, s.checkFile(ctx, pinned)
 	}
-	if err := checkFormat(name, j, format); err != nil && (!runs || s.replay) {
-		return nil, err
-	}
-	err = fmt.Errorf("%s: %s with those versions the job file is invalid:\n%w", name, why, err)
 	if runs && !s.replay {
-		return nil, needsReplay{err}
+		return nil, needsReplay{fmt.Errorf("%s: the job runs with older versions of what it uses (%s begins with the newest), and with those versions the job file is invalid:\n%w",
+			name, s.anew(), err)}
 	}
-	return nil, tooNew{err}
+	return nil, err
 }
 
 // Validate implements the service.
@@ -182,6 +174,9 @@ func (s jobService) validate(ctx context.Context, name string, file []byte) (*wa
 		out.Findings.Refusal = status.Convert(cmp.Or(s.sureRefusal(j), found.beginning.refusal)).Message()
 		out.CopyOf = found.beginning.upstream
 	}
+	if j != nil && found.beforeRaise && (s.replay || s.checkUnchanged(j) != nil) {
+		out.Findings.Refusal = status.Convert(workflow.ErrNotRaised).Message()
+	}
 	return out, nil
 }
 
@@ -211,6 +206,12 @@ func (s jobService) admit(ctx context.Context, name string, file []byte) (*plan.
 	if j == nil {
 		return nil, found, found.refusal(codes.InvalidArgument)
 	}
+	if found.beforeRaise {
+		if err := s.Workflows.Sync(ctx); err != nil {
+			return nil, found, err
+		}
+		return j, found, s.checkUnchanged(j)
+	}
 	if err := s.missingFunctionsElsewhere(ctx, name, j).refusal(codes.FailedPrecondition); err != nil {
 		return nil, found, err
 	}
@@ -232,6 +233,13 @@ func (s jobService) apply(ctx context.Context, name string, file []byte) (*water
 	if err != nil {
 		return nil, err
 	}
+	if found.beforeRaise {
+		out, err := s.applyUnchanged(ctx, j, found.warnings)
+		if err == nil {
+			s.awaitRegions(ctx, j, out)
+		}
+		return out, err
+	}
 	if err := s.roomForJob(j.Name); err != nil {
 		return nil, err
 	}
@@ -248,8 +256,7 @@ func (s jobService) apply(ctx context.Context, name string, file []byte) (*water
 		return nil, err
 	}
 	// A duplicate may be of a prepared job that this node has yet to hear of, or that has just been taken back.
-	st := s.o.Router.State(0)
-	if l, _ := st.Registry().Lineage(j.Name); l.Prepared() || (result.Code == shard.Duplicate && st.Format >= format.Undo) {
+	if l, _ := s.o.Router.State(0).Registry().Lineage(j.Name); l.Prepared() || result.Code == shard.Duplicate {
 		if err := s.startPrepared(ctx, out); err != nil {
 			return nil, err
 		}
@@ -302,7 +309,7 @@ func (s jobService) awaitRegions(ctx context.Context, j *plan.Plan, out *watersh
 	id := crdt.GenerationID(out.Job.Generation)
 	out.Regions, out.Missing = s.Workflows.AwaitEntry(ctx, func(r *registry.Registry) uint64 {
 		e, ok := r.Serving(j.Name)
-		if !ok || e.Generation != id || !slices.Equal(e.File, j.File) {
+		if !ok || e.Generation != id || !sourcemap.Same(e.File, j.File) {
 			return 0
 		}
 		return max(e.Position, r.PositionOf(r.LineageOf(e).At))

@@ -1,7 +1,6 @@
 package service
 
 import (
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
@@ -31,9 +30,6 @@ func (s *Server) sourcesOf(e registry.Entry, states []*shard.State, stands map[k
 		}
 		src.Troubled = (!work.Reads || work.Fails) && work.Waits != ""
 		src.Expired = expired[at.Source]
-		if states[0].Format < format.Expiry {
-			src.Expired = work.Expired
-		}
 		src.Idle = src.Idle || job.PinsAPipe(e.Pinned) && work.Idle // the shards keep no idle flags of a pipe
 		src.Read = src.Point.GetOffset()
 		if src.Read >= work.Offset { // transaction markers may follow the last record read

@@ -11,7 +11,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
@@ -81,10 +80,6 @@ func (s clusterService) AddNode(ctx context.Context, in *watershedv1.AddNodeRequ
 		func(t *placement.Table, o placement.Observed) (*placement.Table, error) {
 			if in.GetBySelf() {
 				return t.Announce(n)
-			}
-			if inForce := s.o.Router.State(0).Format; t.Removes(n.ID) && inForce < format.TakeBack {
-				return nil, fmt.Errorf("node %s: %w. Adding it again needs storage format %d, and %d is in force: use another id, or run `watershed upgrade --to %[3]d`",
-					n.ID, placement.ErrGone, format.TakeBack, inForce)
 			}
 			return t.Add(n, o)
 		})

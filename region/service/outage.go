@@ -11,7 +11,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/plan"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
@@ -27,9 +26,6 @@ const (
 	missedWithin, takenWithin = 2 * logwatch.Noticed, 3 * time.Second
 	awayPause                 = 100 * time.Millisecond
 )
-
-var errOutageFormat = status.Errorf(codes.FailedPrecondition,
-	"this needs format %d (watershed upgrade); until then, apply each job with emit.unreachable", format.Absence)
 
 func (s *Server) refuseWitness() error {
 	if s.o.Witness() {
@@ -70,9 +66,6 @@ func (s clusterService) RegionAway(ctx context.Context, in *watershedv1.RegionAw
 			in.GetRegion(), strings.Join(holders, ", "))
 	}
 	first, region := s.o.Router.State(0), crdt.RegionID(in.GetRegion())
-	if first.Format < format.Absence {
-		return nil, errOutageFormat
-	}
 	if err := s.declareAway(ctx, region); err != nil {
 		return nil, err
 	}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -181,7 +180,7 @@ func (s *Server) trialSpec(ref jobRef, j *plan.Plan, sink sinks.Sink) emit.Spec 
 		Shard: uint32(shards - 1), Shards: shards, Sinks: []sinks.Sink{sink},
 	}
 	// Another region in the target is no obstacle if the owner would take it over.
-	spec.SharedTarget = s.o.Router.State(0).Format >= format.SinkWriters && j.FallsBackToOwner(sinks.OutletOf(sink))
+	spec.SharedTarget = j.FallsBackToOwner(sinks.OutletOf(sink))
 	if shared, ok := sharing.In(s.o.Router.State(0), ref.lineage).Sink(spec.Generation, sinks.OutletOf(sink)); ok {
 		spec.Began = shared.Began
 	}

@@ -14,7 +14,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/job"
@@ -28,6 +27,7 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/ways"
 	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/workflow"
 )
 
 // errNoEdit ends an edit of a Lineage that has nothing to enter.
@@ -65,12 +65,18 @@ func (s lifecycleService) replay(ctx context.Context, in *watershedv1.ReplayRequ
 	if err != nil {
 		return nil, err
 	}
-	if _, replays := l.Replay(); (!replays || l.Rescaling()) && c.needless(l) { // also where no format has replays
+	_, replays := l.Replay()
+	replays = replays && !l.Rescaling()
+	if !replays && c.needless(l) {
 		return c.out, nil
+	}
+	raised, _ := s.Workflows.Raised(ctx)
+	if !raised && !replays { // a replay that runs may still get another rate
+		return nil, workflow.ErrNotRaised
 	}
 	var ofShards []string
 	changed, unreadable := job.LoadJob(c.fileName(), in.GetFile())
-	if !in.GetDryRun() {
+	if raised && !in.GetDryRun() {
 		if unreadable == nil && changed.Name == l.Job {
 			ofShards = s.widenForChange(ctx, changed)
 		}
@@ -78,7 +84,7 @@ func (s lifecycleService) replay(ctx context.Context, in *watershedv1.ReplayRequ
 	}
 	for again := true; again; {
 		l, err = s.Workflows.SwapLineage(ctx, l.Job, func(l *registry.Lineage, _ *registry.Generation) (command registry.Command, err error) {
-			command, again, err = c.next(ctx, l)
+			command, again, err = c.next(ctx, l, raised)
 			return command, err
 		})
 		switch {
@@ -213,7 +219,7 @@ func (c replayCall) needless(l registry.Lineage) bool {
 }
 
 // next returns the next command that the request needs, or errNoEdit, and whether another may follow. It fills in the answer.
-func (c replayCall) next(ctx context.Context, l *registry.Lineage) (_ registry.Command, more bool, err error) {
+func (c replayCall) next(ctx context.Context, l *registry.Lineage, raised bool) (_ registry.Command, more bool, err error) {
 	c.out.Reset()
 	if yields(l.Rescale) && c.in.GetDryRun() {
 		*l = l.Without(l.Rescale.To)
@@ -240,6 +246,8 @@ func (c replayCall) next(ctx context.Context, l *registry.Lineage) (_ registry.C
 	after := l.Clone()
 	switch {
 	case j == nil, slices.Contains(after.Generations, plan.replay):
+	case plan.begins() && !raised:
+		return nil, false, workflow.ErrNotRaised
 	case plan.begins():
 		begin, err := c.begin(ctx, &after, j, plan)
 		if err != nil {
@@ -283,8 +291,7 @@ func (c replayCall) ask(ctx context.Context, l registry.Lineage) (replayAsk, err
 	}); err != nil {
 		return a, status.Errorf(codes.Unavailable, "job %s has not started in %s yet: try again later", l.Job, c.o.Region)
 	}
-	a.inherits = len(unreadable(c.o.Router.State(0), a.serving)) > 0 && c.Workflows.CommonFormat(ctx) >= format.History
-	a.cutovers = c.Workflows.CommonFormat(ctx) >= format.Cutovers
+	a.inherits = len(unreadable(c.o.Router.State(0), a.serving)) > 0
 	a.serving = c.withLeastHorizon(ctx, a.serving)
 	return a, nil
 }
@@ -365,7 +372,7 @@ func (c replayCall) begin(ctx context.Context, l *registry.Lineage, j *plan.Plan
 	warnings, err := c.shareSinks(ctx, l, j)
 	c.out.Warnings = append(c.out.Warnings, warnings...)
 	if err == nil && c.in.GetThenSwitch() != nil {
-		err = cmp.Or(c.checkReaders(ctx, j, c.in.GetThenSwitch()), c.forecast(ctx, *l, j, crdt.MinTime))
+		err = cmp.Or(c.checkReaders(ctx, j, c.in.GetThenSwitch()), c.forecast(*l, j, crdt.MinTime))
 	}
 	begin := &registry.JobBegin{Lineage: *l}
 	begin.JobApply = registry.JobApply{Name: plan.replay.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}

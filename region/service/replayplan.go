@@ -25,8 +25,7 @@ type replayAsk struct {
 	anew     *plan.Plan        // the newest translation of the serving generation's SQL, or nil
 	reg      *registry.Registry
 	now      int64
-	inherits bool // the job keeps records that only a copy can give a replay, and every region has the format for that
-	cutovers bool // every region has format.Cutovers
+	inherits bool // the job keeps records that only a copy can give a replay
 }
 
 // replayPlan is what a request for a replay comes to.
@@ -105,7 +104,7 @@ func (a replayAsk) checkStartups() error {
 	return nil
 }
 
-// copies reports whether the replay can begin with all cells of the serving generation as they are, which needs no format.Inheritance: the file changes
+// copies reports whether the replay can begin with all cells of the serving generation as they are: the file changes
 // only what is made of cells. If the log can't give all records any more, an unchanged first stage is enough. Verdicts are not copied, so
 // they rule it out.
 func (a replayAsk) copies(start int64) bool {

@@ -2,14 +2,12 @@ package service
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/plan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -29,11 +27,7 @@ func (c replayCall) chooseWays(ctx context.Context, a replayAsk, l registry.Line
 	if p.abandons() {
 		l = l.Without(p.abandon)
 	}
-	hasFormat := c.Workflows.CommonFormat(ctx) >= format.Inheritance
-	if c.in.GetKeepState() && !hasFormat {
-		return status.Errorf(codes.FailedPrecondition, "--keep-state needs storage format %d in every region: run `watershed upgrade --to %[1]d`", format.Inheritance)
-	}
-	change := c.change(ctx, a, l, p.replay, hasFormat)
+	change := c.change(ctx, a, l, p.replay)
 	inputs, err := change.Choose()
 	if err != nil {
 		return status.Errorf(codes.Unavailable, "the rows of the job's tables could not be compared with their topics: %v", err)
@@ -47,14 +41,14 @@ func (c replayCall) chooseWays(ctx context.Context, a replayAsk, l registry.Line
 		c.out.Inputs = append(c.out.Inputs, inputWay(a.job, i, in.Way, in.Reason()))
 	}
 	regions := lists.Filter(change.State.Members(c.o.Router.Replica(0).Config()), a.job.Scope.RunsIn)
-	if h, needed := change.Record(inputs, &p.replay, c.o.RegionID(), regions, a.now); needed && hasFormat {
+	if h, needed := change.Record(inputs, &p.replay, c.o.RegionID(), regions, a.now); needed {
 		p.inheritance = &h
 	}
 	return nil
 }
 
 // change gathers what decides the ways. g is the new generation, if it were to read all its topics.
-func (c replayCall) change(ctx context.Context, a replayAsk, l registry.Lineage, g registry.Generation, hasFormat bool) ways.Change {
+func (c replayCall) change(ctx context.Context, a replayAsk, l registry.Lineage, g registry.Generation) ways.Change {
 	regions := func(names []string) []crdt.RegionID {
 		return lists.Map(names, func(name string) crdt.RegionID { return crdt.RegionID(name) })
 	}
@@ -70,8 +64,6 @@ func (c replayCall) change(ctx context.Context, a replayAsk, l registry.Lineage,
 		change.NoCopy = "the state of a fold can't be copied"
 	case a.job.Last().Stateless || a.serving.Plan.Last().Stateless:
 		change.NoCopy = "there is no state to copy"
-	case !hasFormat:
-		change.NoCopy = fmt.Sprintf("a copy needs storage format %d: run `watershed upgrade --to %[1]d`", format.Inheritance)
 	}
 	change.Starts, change.Silent = c.logStarts(ctx, a.job, change.Without)
 	change.CaughtUp = func(before registry.Offsets) error { return c.checkCaughtUp(ctx, a.serving, before) }
@@ -79,16 +71,14 @@ func (c replayCall) change(ctx context.Context, a replayAsk, l registry.Lineage,
 		_, err := c.o.Coordinator.Borrow(ctx, a.job, a.serving, origin)
 		return err == nil
 	}
-	if hasFormat {
-		change.NeededRows = func(input int, before registry.Offsets) (uint64, error) {
-			count, err := c.oldRows(ctx, a.serving.ID, input, before)
-			return count.Needed, err
-		}
+	change.NeededRows = func(input int, before registry.Offsets) (uint64, error) {
+		count, err := c.oldRows(ctx, a.serving.ID, input, before)
+		return count.Needed, err
 	}
 	l.Generations = append(slices.Clone(l.Generations), g)
 	change.Suffices = func(wholeFrom int64) ways.Sufficiency {
 		switch {
-		case c.forecast(ctx, l, a.job, wholeFrom) != nil && c.forecast(ctx, l, a.job, crdt.MinTime) == nil:
+		case c.forecast(l, a.job, wholeFrom) != nil && c.forecast(l, a.job, crdt.MinTime) == nil:
 			return ways.TooLittle
 		case c.in.GetThenSwitch().GetAfterMs() == switching.Earliest, wholeFrom >= registry.NeverWhole:
 			return ways.Acceptable
@@ -100,7 +90,7 @@ func (c replayCall) change(ctx context.Context, a replayAsk, l registry.Lineage,
 
 // forecast returns why the switch to a Lineage's last generation would be refused, if that began now with a file and lacked the events
 // before a time. It goes by this node's replica of shard 0.
-func (c replayCall) forecast(ctx context.Context, l registry.Lineage, j *plan.Plan, wholeFrom int64) error {
+func (c replayCall) forecast(l registry.Lineage, j *plan.Plan, wholeFrom int64) error {
 	first := c.o.Router.Replica(0)
 	st, extents := first.State(), map[crdt.GenerationID]switching.Extent{}
 	for _, part := range l.Generations[:len(l.Generations)-1] {
@@ -115,7 +105,7 @@ func (c replayCall) forecast(ctx context.Context, l registry.Lineage, j *plan.Pl
 		x.WholeFrom, _ = st.Registry().WholeFrom(g.ID)
 		extents[g.ID] = x
 	}
-	return c.Workflows.ForecastSwitch(ctx, l, j, wholeFrom, extents, c.in.GetThenSwitch())
+	return c.Workflows.ForecastSwitch(l, j, wholeFrom, extents, c.in.GetThenSwitch())
 }
 
 // recordedWays returns the ways of a generation for which nothing is left to choose.

@@ -12,7 +12,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
@@ -58,8 +57,6 @@ func (s *Server) rescale(ctx context.Context, in *watershedv1.RescaleRequest, re
 		return nil, status.Error(codes.InvalidArgument, "a rescale is cancelled without a parallelism")
 	case !in.GetCancel() && (count < 1 || count > s.o.Shards):
 		return nil, status.Errorf(codes.InvalidArgument, "the parallelism is %d; expected 1 to %d, the deployment's number of shards", count, s.o.Shards)
-	case s.Workflows.CommonFormat(ctx) < format.Parallelism:
-		return nil, status.Errorf(codes.FailedPrecondition, "a rescale needs storage format %d in every region: run `watershed upgrade --to %[1]d`", format.Parallelism)
 	}
 	c := rescaleCall{s, in, &watershedv1.RescaleResponse{}, reason}
 	l, err := s.Workflows.SwapLineage(ctx, in.GetName(), func(l *registry.Lineage, only *registry.Generation) (registry.Command, error) {
@@ -201,7 +198,7 @@ func (c replayCall) planReread(ctx context.Context, a replayAsk, l registry.Line
 	} else if from > old.Start {
 		p.replay.Start = from
 	}
-	change := c.change(ctx, a, l, p.replay, true)
+	change := c.change(ctx, a, l, p.replay)
 	change.Suffices = func(int64) ways.Sufficiency { return ways.TooLittle }
 	starts, err := change.RereadAll()
 	if len(starts) > 0 {

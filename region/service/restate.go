@@ -9,7 +9,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/emission"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -28,9 +27,6 @@ func (s *Server) restate(ctx context.Context, topic, region string, origin, loca
 	}
 	first := s.o.Router.Replica(0)
 	st := first.State()
-	if st.Format < format.Restating { // the mirror keeps the request until then
-		return status.Errorf(codes.FailedPrecondition, "restating the keys of topic %.100q needs format %d, in force is %d: run `watershed upgrade`", topic, format.Restating, st.Format)
-	}
 	x := outbox.Restatement{Region: crdt.RegionID(region), Topic: topic, Theirs: origin, Ours: local}
 	if region == s.o.Region || !slices.Contains(st.Members(first.Config()), x.Region) { // a removed region's topic can't be read any more
 		return nil

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -35,12 +34,8 @@ func running(j *plan.Plan, regions []string) []string {
 	return lists.Filter(regions, func(name string) bool { return j.Scope.RunsIn(crdt.RegionID(name)) })
 }
 
-// checkScope returns why a job can't run where its file says. common is the format of all regions that have answered.
-func (s jobService) checkScope(j *plan.Plan, common uint32, regions []*watershedv1.Region) error {
-	if j.Scope.Regional && common < format.Scopes {
-		return tooNew{fmt.Errorf("a regional %s needs storage format %d, which is not in force in every region: upgrade all nodes, and run `watershed upgrade --to %[2]d`",
-			j.Kind(), format.Scopes)}
-	}
+// checkScope returns why a job can't run where its file says.
+func (s jobService) checkScope(j *plan.Plan, regions []*watershedv1.Region) error {
 	holders := lists.Map(s.Workflows.Holders(), func(r config.Region) string { return r.Name })
 	for _, region := range j.Scope.Regions {
 		if !slices.Contains(holders, string(region)) {

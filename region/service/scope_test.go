@@ -5,18 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/processor/plan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
-
-func TestARegionalJobIsRefusedWhileARegionHasAnOlderFormat(t *testing.T) {
-	err := jobService{}.checkScope(&plan.Plan{Scope: plan.Scope{Regional: true}}, format.Scopes-1, nil)
-	if !strings.Contains(fmt.Sprint(err), "run `watershed upgrade --to") {
-		t.Errorf("got %v", err)
-	}
-}
 
 // The server has no connections, so it can't ask the regions again.
 func TestTargetsAreCheckedWithTheReportsThatTheCallerHas(t *testing.T) {

@@ -142,6 +142,8 @@ type Options struct {
 	Memory     budget.Memory // if set, it is charged for what watches hold
 	ReadMemory budget.Memory // if set, it bounds the rows that reads gather
 	Bounds     *limit.Set    // exports the port's bounds
+	// InPhases enters every batch as one is that is too large for a single command, for tests.
+	InPhases bool
 }
 
 // Server serves a node's gRPC port.

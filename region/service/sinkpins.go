@@ -1,11 +1,9 @@
 package service
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/job"
@@ -50,18 +48,4 @@ func (s *Server) keepTopics(name string, changed *plan.Plan) (*plan.Plan, error)
 		return changed, nil
 	}
 	return job.KeepTopics(name, changed, running)
-}
-
-// hasEditions reports whether a format in force lets a new generation have today's defaults only by plan.EditionPin.
-func hasEditions(inForce uint32) bool { return inForce >= format.Editions && inForce < format.Defaults }
-
-// checkFormat fails for a file that needs a later format than the one in force.
-func checkFormat(name string, j *plan.Plan, inForce uint32) error {
-	if needs := j.Review.SinkFormat; needs > max(inForce, 1) {
-		return tooNew{fmt.Errorf("%s: the job's use of `emit.sinks`, `side_outputs`, or a window's `every` or `count` needs storage format %d, which is not in force in every region: run `watershed upgrade --to %[2]d`", name, needs)}
-	}
-	if needs := j.Review.SyntaxFormat; needs > max(inForce, 1) {
-		return tooNew{fmt.Errorf("%s: the job file needs storage format %d, which is not in force in every region: run `watershed upgrade --to %[2]d`. The file uses at least one of these features: YAML aliases, an expression beyond %[3]d bytes, `edition`, `parallelism`, `partial: auto`, `scope`, `retention: forever` or `delivery`", name, needs, job.MaxExpressionBytes)}
-	}
-	return nil
 }

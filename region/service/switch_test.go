@@ -17,7 +17,7 @@ import (
 )
 
 // shardAt5500 returns a shard on which a job has read topic t of two regions up to that time.
-func shardAt5500(t *testing.T, j *plan.Plan, inForce uint32) (*shard.Machine, crdt.GenerationID) {
+func shardAt5500(t *testing.T, j *plan.Plan) (*shard.Machine, crdt.GenerationID) {
 	fatal := func(err error) { t.Errorf("fatal: %v", err) }
 	store, err := keyspace.Open(keyspace.Options{Dir: "store", FS: vfs.NewMem(), Fatal: fatal})
 	if err != nil {
@@ -29,7 +29,7 @@ func shardAt5500(t *testing.T, j *plan.Plan, inForce uint32) (*shard.Machine, cr
 	}
 	t.Cleanup(func() { m.Close() })
 	id := registry.GenerationOf(1, 1)
-	commands := []shard.Command{&shard.Raise{Format: inForce},
+	commands := []shard.Command{&shard.Raise{Format: format.Newest},
 		&shard.AddGeneration{ID: id, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}}
 	for _, region := range []crdt.RegionID{"a", "b"} {
 		s := crdt.Source{Region: region, Topic: "t"}
@@ -53,7 +53,7 @@ func TestAnExtentCountsAsClosedWhatTheFirstStageHasYetToFeed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m, id := shardAt5500(t, j, format.Stages)
+	m, id := shardAt5500(t, j)
 	x := extentOf(nil, m.State(), m.State().Generation(id))
 	if x.GetClosed() != 5000 || x.GetDue() != 5000 || x.GetWatermark() != crdt.MinTime || x.GetFinal() != crdt.MinTime {
 		t.Errorf("the first stage is at 5500, and has fed nothing: %v", x)
@@ -77,7 +77,7 @@ func TestARescaleDoesNotStopItsJobWhileASinkFails(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m, from := shardAt5500(t, j, format.Parallelism)
+	m, from := shardAt5500(t, j)
 	l, to := registry.PlainLineage(j.Name, from), registry.GenerationOf(1, 2)
 	l.At = to
 	l.Generations = append(l.Generations, registry.Generation{ID: to, Number: 2, Rate: registry.Unlimited, Start: crdt.MinTime})

@@ -3,13 +3,11 @@ package service
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"strings"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/keyspace/table"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -24,26 +22,24 @@ type tableService struct {
 	*Server
 }
 
-func (s tableService) parse(ctx context.Context, name string, file []byte) (d table.Def, problems []string) {
+func (s tableService) parse(name string, file []byte) (d table.Def, problems []string) {
 	name = cmp.Or(name, "table.yaml")
 	d, err := table.Parse(name, file)
 	if err != nil {
 		problems = strings.Split(err.Error(), "\n")
-	} else if d.Parts > 0 && s.Workflows.CommonFormat(ctx) < format.TableParts {
-		problems = []string{fmt.Sprintf("%s: parts need format %d, which is not in force in every region: run watershed upgrade", name, format.TableParts)}
 	}
 	return d, problems
 }
 
 // Validate implements the service.
 func (s tableService) Validate(ctx context.Context, in *watershedv1.ValidateTableRequest) (*watershedv1.ValidateTableResponse, error) {
-	d, problems := s.parse(ctx, in.GetFileName(), in.GetFile())
+	d, problems := s.parse(in.GetFileName(), in.GetFile())
 	return &watershedv1.ValidateTableResponse{Name: d.Name, Problems: problems}, nil
 }
 
 // Apply implements the service.
 func (s tableService) Apply(ctx context.Context, in *watershedv1.ApplyTableRequest) (*watershedv1.ApplyTableResponse, error) {
-	d, problems := s.parse(ctx, in.GetFileName(), in.GetFile())
+	d, problems := s.parse(in.GetFileName(), in.GetFile())
 	if problems != nil {
 		return nil, status.Error(codes.InvalidArgument, strings.Join(problems, "\n"))
 	}

@@ -11,7 +11,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
@@ -90,7 +89,7 @@ func (s jobService) begin(ctx context.Context, j *plan.Plan, found *findings) er
 	if b.copied == nil && b.missing == "" {
 		b.missing = c.MissingRows()
 	}
-	if hasTables && c.Silent != nil && !s.acceptsMissingHistory && s.Workflows.CommonFormat(ctx) >= format.Unchecked {
+	if hasTables && c.Silent != nil && !s.acceptsMissingHistory {
 		b.unchecked = slices.Sorted(slices.Values(c.Silent))
 	}
 	if upstreams == nil && c.Silent != nil {
@@ -177,8 +176,6 @@ func (s jobService) waysFrom(ctx context.Context, c *ways.Change, l registry.Lin
 		return nil, status.Errorf(codes.PermissionDenied, "job %s reads the state of job %s, which needs the role reader on that job and on all its topics", c.Job.Name, l.Job)
 	case !cleared:
 		return choose("a copy needs the role reader on job " + l.Job + " and on all its topics")
-	case s.Workflows.CommonFormat(ctx) < format.Upstreams:
-		return choose(fmt.Sprintf("a copy needs storage format %d: run `watershed upgrade --to %[1]d`", format.Upstreams))
 	case c.WhyNoCopy() != "":
 		return choose(c.WhyNoCopy())
 	}

@@ -6,7 +6,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -27,7 +26,7 @@ func (w *Runner) KeepAgreeing(ctx context.Context, changed func() <-chan struct{
 	backoff := clock.Backoff{First: agreeSoon, Last: agreeSeldom}
 	for ctx.Err() == nil {
 		next, state := changed(), w.Router.State(0)
-		acts := state.Owns() && state.Format >= format.Catalog
+		acts := state.Owns()
 		if reg := state.Registry(); acts && reg != agreed && w.unagreed(state).Empty() {
 			agreed = reg
 		}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
@@ -44,7 +43,7 @@ func (w *Runner) NewBatch(ctx context.Context, jobs []*plan.Plan) *registry.JobB
 	})}
 }
 
-// ApplyBatch submits a registry.JobBatch or JobSwap, and waits until this node has the entries that explain the result. It needs format.Completion.
+// ApplyBatch submits a registry.JobBatch or JobSwap, and waits until this node has the entries that explain the result.
 func (w *Runner) ApplyBatch(ctx context.Context, batch registry.Command) (shard.Result, error) {
 	result, err := w.Submit(ctx, batch)
 	if err != nil || result.Generation == (crdt.GenerationID{}) {
@@ -79,8 +78,7 @@ func (w *Runner) automaticParallelism(ctx context.Context, jobs ...*plan.Plan) i
 		records, known := w.Coordinator.Retained(ctx, j)
 		return known && records < autoscale.LargeBacklog
 	}
-	if slices.ContainsFunc(fresh, func(j *plan.Plan) bool { return j.Autoscales }) &&
-		(w.Router.State(0).Format >= format.SmallJobs || w.CommonFormat(ctx) >= format.SmallJobs) && lists.All(fresh, isSmall) {
+	if slices.ContainsFunc(fresh, func(j *plan.Plan) bool { return j.Autoscales }) && lists.All(fresh, isSmall) {
 		return 1
 	}
 	return autoscale.Few(w.Shards)

@@ -1,13 +1,11 @@
 package workflow
 
 import (
-	"context"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/plan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -19,7 +17,7 @@ var unbegun = crdt.GenerationID{0xff}
 
 // ForecastSwitch returns why a switch to a Lineage's last generation would be refused, although that has yet to begin. It supposes that
 // the generation has caught up, and lacks only the events before wholeFrom. extents has those of the others. in may be nil.
-func (w *Runner) ForecastSwitch(ctx context.Context, l registry.Lineage, j *plan.Plan, wholeFrom int64,
+func (w *Runner) ForecastSwitch(l registry.Lineage, j *plan.Plan, wholeFrom int64,
 	extents map[crdt.GenerationID]switching.Extent, in *watershedv1.SwitchRequest,
 ) error {
 	l = l.Clone()
@@ -30,7 +28,7 @@ func (w *Runner) ForecastSwitch(ctx context.Context, l registry.Lineage, j *plan
 	request.To = to.Label()
 	h, err := w.holdFor(l, request)
 	if err == nil {
-		err = w.allowFor(ctx, &h, request)
+		err = w.allowFor(&h, request)
 	}
 	if err != nil {
 		return err
@@ -41,7 +39,7 @@ func (w *Runner) ForecastSwitch(ctx context.Context, l registry.Lineage, j *plan
 	}
 	for i := range v.Generations {
 		if v.Generations[i].ID == l.Serving().ID {
-			h.ByOffset = plan.SwitchesByOffset(v.Generations[i].Job, j) && w.CommonFormat(ctx) >= format.Cutovers
+			h.ByOffset = plan.SwitchesByOffset(v.Generations[i].Job, j)
 		}
 		v.Generations[i].Extent = extents[v.Generations[i].ID]
 	}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -22,8 +21,8 @@ import (
 // movesWithin is how long a generation that follows a mirror's copy may stand still.
 const movesWithin = time.Second
 
-// allowFor adds to a hold what needs format.History.
-func (w *Runner) allowFor(ctx context.Context, h *registry.Hold, in *watershedv1.SwitchRequest) error {
+// allowFor adds to a hold the regions whose history is dropped, and whether the switch may make a seam.
+func (w *Runner) allowFor(h *registry.Hold, in *watershedv1.SwitchRequest) error {
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(in.GetDropHistory()))) {
 		_, listed := w.Member(name)
 		if _, entered := w.registry().Region(crdt.RegionID(name)); !listed && !entered {
@@ -31,14 +30,8 @@ func (w *Runner) allowFor(ctx context.Context, h *registry.Hold, in *watershedv1
 		}
 		h.Drop = append(h.Drop, crdt.RegionID(name))
 	}
-	st := w.Router.State(0)
-	if g := st.Generation(h.To); len(h.Drop) == 0 && g != nil && !g.Plan.Needs().Pairs {
-		return nil
-	}
-	h.Seams = st.Format >= format.History && w.CommonFormat(ctx) >= format.History
-	if len(h.Drop) > 0 && !h.Seams {
-		return refuse("--drop-history needs format %d, which is not in force in every region: run watershed upgrade", format.History)
-	}
+	g := w.Router.State(0).Generation(h.To)
+	h.Seams = len(h.Drop) > 0 || g == nil || g.Plan.Needs().Pairs
 	return nil
 }
 

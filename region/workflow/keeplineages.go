@@ -80,8 +80,6 @@ func (w *Runner) keep(ctx context.Context, l registry.Lineage, epoch uint64) {
 	next := l.Clone()
 	next.Hold = nil
 	switch tookOver := registry.EpochOf(l.At) < epoch; {
-	case tookOver && !registry.Drawn(l.At):
-		next = afterLostEdits(next, time.Now())
 	case tookOver && l.Rescale.Stopped():
 		now := time.Now()
 		next = switching.NewRescaler(l, now).TakeOver(now)

@@ -223,8 +223,8 @@ func (w *Runner) AddRegion(ctx context.Context, in *watershedv1.AddRegionRequest
 	if _, known := w.registry().Region(crdt.RegionID(r.Name)); r.Witness && !known {
 		return &watershedv1.AddRegionResponse{}, nil // it votes as soon as its nodes run
 	}
-	missing, err := w.stage(ctx, r.Name, registry.Member)
-	return &watershedv1.AddRegionResponse{Missing: w.mayUndo(missing, r.Name)}, err
+	_, err := w.stage(ctx, r.Name, registry.Member)
+	return &watershedv1.AddRegionResponse{}, err
 }
 
 // maxHeld bounds the entries that a region may ask about when it wants to be taken in.

@@ -175,37 +175,3 @@ func TestARegionThatCanNotLeaveIsTakenBack(t *testing.T) {
 		})
 	}
 }
-
-func TestAnAdditionNamesOnlyTheRegionsThatCouldUndoIt(t *testing.T) {
-	for name, x := range map[string]struct {
-		voters, silent, want []string
-	}{
-		"the new regions have not started": {voters: []string{"b"}, silent: []string{"c", "d"}},
-		"a member is cut off":              {voters: []string{"b"}, silent: []string{"b", "c", "d"}, want: []string{"b"}},
-		"the new region votes already":     {voters: []string{"b", "c"}, silent: []string{"c", "d"}, want: []string{"c"}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, x.voters...)
-				w.Regions = append(w.Regions[:2], config.Region{Name: "c", Added: true}, config.Region{Name: "d", Added: true})
-				if slices.Contains(x.voters, "c") { // the shards take it for a founder, which gets an entry only after it was leaving
-					if _, err := w.stage(t.Context(), "c", registry.Leaving); err != nil {
-						t.Fatal(err)
-					}
-				}
-				w.play = func(region string, _ proto.Message) (proto.Message, error) {
-					if slices.Contains(x.silent, region) {
-						return nil, errSilent
-					}
-					return nil, nil
-				}
-				for try := range 2 { // a repetition finds the entry, and must still ask the others
-					out, err := w.AddRegion(t.Context(), &watershedv1.AddRegionRequest{Region: "c"})
-					if err != nil || !slices.Equal(out.GetMissing(), x.want) {
-						t.Errorf("try %d: missing %v, want %v: %v", try, out.GetMissing(), x.want, err)
-					}
-				}
-			})
-		})
-	}
-}

@@ -7,7 +7,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -28,10 +27,6 @@ func (w *Runner) EditLineage(ctx context.Context, name string, edit func(l *regi
 func (w *Runner) SwapLineage(ctx context.Context, name string,
 	edit func(l *registry.Lineage, only *registry.Generation) (registry.Command, error),
 ) (registry.Lineage, error) {
-	if w.CommonFormat(ctx) < format.Lineages {
-		return registry.Lineage{}, status.Errorf(codes.FailedPrecondition,
-			"this operation needs format %d, which is not in force in every region: run watershed upgrade", format.Lineages)
-	}
 	if err := w.Calls.CatchUp(ctx); err != nil {
 		return registry.Lineage{}, err
 	}

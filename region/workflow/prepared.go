@@ -19,7 +19,7 @@ import (
 
 var errOvertaken = status.Error(codes.Aborted, "another client changed the job while it was being applied: try again")
 
-// Prepare is Apply, except that a new job reads nothing until Start. It needs format.Undo.
+// Prepare is Apply, except that a new job reads nothing until Start.
 func (w *Runner) Prepare(ctx context.Context, j *plan.Plan) (shard.Result, error) {
 	result, err := w.Submit(ctx, beginning(j, w.parallelism(ctx, j), 0))
 	if err != nil || result.Reason != registry.ErrEdited.Error() { // else the job is not new
@@ -57,7 +57,7 @@ func (w *Runner) Start(ctx context.Context, name string, id crdt.GenerationID) (
 }
 
 // TakeBack undoes the entry after a position that gave a generation its file. It returns the file that the job has again, or nil if it
-// was new and is gone. It needs format.Undo.
+// was new and is gone.
 func (w *Runner) TakeBack(ctx context.Context, j *plan.Plan, id crdt.GenerationID, after uint64) (earlier []byte, _ error) {
 	var own, replaced registry.Entry
 	err := w.hear(ctx, func(r *registry.Registry) (found bool) {

@@ -41,22 +41,23 @@ func (w *Runner) raise(ctx context.Context, format uint32) error {
 	var raising errgroup.Group
 	raising.SetLimit(raiseAtOnce)
 	for i := range w.Shards {
-		id := keyspace.ShardID(i)
-		raising.Go(func() error {
-			for _, c := range shard.Raising(format) {
-				result, err := w.Router.Propose(ctx, id, c)
-				if err != nil {
-					return err
-				}
-				if o := result.Code; o != shard.Applied && o != shard.Duplicate {
-					return status.Errorf(codes.Internal, "shard %d: %v: %s", id, o, result.Reason)
-				}
-			}
-			w.Logger.Info("format in force", "shard", id, "format", format)
-			return nil
-		})
+		raising.Go(func() error { return w.raiseShard(ctx, keyspace.ShardID(i), format) })
 	}
 	return raising.Wait()
+}
+
+func (w *Runner) raiseShard(ctx context.Context, id keyspace.ShardID, format uint32) error {
+	for _, c := range shard.Raising(format) {
+		result, err := w.Router.Propose(ctx, id, c)
+		if err != nil {
+			return err
+		}
+		if !result.Code.Accepted() {
+			return status.Errorf(codes.Internal, "shard %d: %v: %s", id, result.Code, result.Reason)
+		}
+	}
+	w.Logger.Info("format in force", "shard", id, "format", format)
+	return nil
 }
 
 // checkWithout fails for a name that is not one of another region.

@@ -17,7 +17,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/timing"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
@@ -71,13 +70,7 @@ func (w *Runner) Submit(ctx context.Context, command shard.Command) (shard.Resul
 // Sync returns when this node has every change of the catalog that was acknowledged before the call. A command that may find nothing
 // to do begins with it: that answer would be wrong from a region that lags, or from an owner that was deposed.
 func (w *Runner) Sync(ctx context.Context) error {
-	if w.Router.State(0).Format < format.Catalog {
-		return nil
-	}
 	result, err := w.Submit(ctx, &registry.Offer{})
-	if status.Code(err) == codes.InvalidArgument || errors.Is(err, shard.ErrInvalid) { // the owner's format is not raised yet
-		return nil
-	}
 	if err != nil {
 		return err
 	}
@@ -142,6 +135,12 @@ var errSuperseded = errors.New("this region no longer owns the catalog, and does
 func (w *Runner) Enter(ctx context.Context, command shard.Command) (shard.Result, error) {
 	if err := w.Calls.CatchUp(ctx); err != nil {
 		return shard.Result{}, err
+	}
+	if err := w.awaitFounding(ctx); err != nil {
+		return shard.Result{}, err
+	}
+	if writesFileTooEarly(w.Router.State(0), command) {
+		return shard.Result{}, ErrNotRaised
 	}
 	command, err := w.prepare(command)
 	if err != nil {

@@ -13,7 +13,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -57,12 +56,12 @@ func (w *Runner) Switch(ctx context.Context, in *watershedv1.SwitchRequest) (Swi
 		}
 		h, err := w.holdFor(l, in)
 		if err == nil {
-			err = w.allowFor(ctx, &h, in)
+			err = w.allowFor(&h, in)
 		}
 		if err != nil {
 			return Switched{}, err
 		}
-		h.ByOffset = w.switchesByOffset(ctx, l, h.To)
+		h.ByOffset = w.switchesByOffset(l, h.To)
 		forecast, err := w.forecast(ctx, l, h, in.GetForce())
 		switch {
 		case errors.Is(err, errEdited):
@@ -87,9 +86,9 @@ func (w *Runner) Switch(ctx context.Context, in *watershedv1.SwitchRequest) (Swi
 }
 
 // switchesByOffset reports whether a switch to a generation can make a cutover.
-func (w *Runner) switchesByOffset(ctx context.Context, l registry.Lineage, to crdt.GenerationID) bool {
+func (w *Runner) switchesByOffset(l registry.Lineage, to crdt.GenerationID) bool {
 	v, err := w.emptyView(l) // the forecast reports an error
-	return err == nil && v.SwitchesByOffset(to) && w.CommonFormat(ctx) >= format.Cutovers
+	return err == nil && v.SwitchesByOffset(to)
 }
 
 // boundaryOf returns the boundary of the switch between two Lineages, and whether there was one.
@@ -175,8 +174,6 @@ func (w *Runner) holdFor(l registry.Lineage, in *watershedv1.SwitchRequest) (h r
 		return h, invalid("the time to keep the replaced generation is negative, or more than ten years")
 	case in.GetUndo() == (in.GetTo() != ""), in.GetUndo() && in.AfterMs != nil:
 		return h, invalid("a switch needs either a generation, or undo without a generation and a time")
-	case w.Router.State(0).Format < format.Lineages:
-		return h, refuse("a switch needs format %d, which is not in force: run watershed upgrade", format.Lineages)
 	case !in.GetUndo() && !known:
 		return h, status.Errorf(codes.NotFound, "job %s has no version %.128q, only %v: watershed job replay %[1]s starts a new one", l.Job, in.GetTo(),
 			lists.Map(l.Generations, registry.Generation.Label))

@@ -10,7 +10,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
@@ -49,9 +48,6 @@ func TestASwitchThatCannotBeMadeHoldsNothingAndSaysWhatToDo(t *testing.T) {
 			t.Fatal(err)
 		}
 		return registry.JobApply{Name: name, File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}
-	}
-	if err := w.raise(t.Context(), format.Lineages); err != nil {
-		t.Fatal(err)
 	}
 	const file = "name: j\nsources: [{topic: in, format: json, time: {field: ts, unit: ms}, key: [k], aggregates: {n: count()}}]\nwindow: {tumbling: 1s}\n"
 	enter(new(application("j", job.LoadJob, file)))

@@ -158,7 +158,7 @@ func (w *Runner) unread(ctx context.Context, region string) []string {
 }
 
 // unreadOf describes what jobs have not read of a region's logs. A leaving region has stopped reading. It reports where its
-// logs end; an older build can't, and was asked beforehand.
+// logs end.
 //
 // A leaving region still writes the topics that every region has whole, so those would never end. chainedRows names the jobs that need them.
 func unreadOf(jobs []*watershedv1.Job, region string, leaves bool, everywhere func(topic string) bool) (out []string) {

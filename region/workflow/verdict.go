@@ -12,7 +12,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/phrases"
 	"github.com/watershed-db/watershed/keyspace"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
@@ -82,9 +81,6 @@ func (w *Runner) openCase(ctx context.Context, v registry.Verdict) error {
 			return fmt.Errorf("every region must agree to skip a record that crashes the UDF process, and region %s does not respond. This is retried automatically", r.Name)
 		}
 	}
-	if w.CommonFormat(ctx) < format.Verdicts {
-		return fmt.Errorf("skipping a record that crashes the UDF process needs storage format %d in every region: run `watershed upgrade --to %[1]d`", format.Verdicts)
-	}
 	_, err := w.enterVerdict(ctx, v)
 	return err
 }
@@ -153,8 +149,8 @@ func (w *Runner) reportCase(ctx context.Context, id []byte, from *uint32) (*peer
 // Skip lets a generation go past the records that halt one of its sources, up to and including an offset. It returns the regions that
 // have yet to hear of it.
 func (w *Runner) Skip(ctx context.Context, id crdt.GenerationID, s crdt.Source, offset int64) (missing []string, _ error) {
-	if w.CommonFormat(ctx) < format.Skips {
-		return nil, status.Errorf(codes.FailedPrecondition, "skipping a record needs storage format %d in every region: run `watershed upgrade --to %[1]d`", format.Skips)
+	if raised, _ := w.Raised(ctx); !raised {
+		return nil, ErrNotRaised
 	}
 	result, err := w.Submit(ctx, &registry.EnterVerdict{Verdict: registry.NewSkip(id, s, offset, time.Now().UnixMilli())})
 	if err != nil {

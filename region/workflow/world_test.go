@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/failover/ownedtable"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
@@ -60,6 +61,9 @@ func newWorld(t *testing.T, others ...string) *world {
 		}
 		t.Cleanup(func() { m.Close() })
 		w.machines = append(w.machines, m)
+	}
+	if err := w.Found(t.Context(), format.Newest); err != nil {
+		t.Fatal(err)
 	}
 	return w
 }

@@ -222,9 +222,7 @@ func (t *topic) translate(ctx context.Context, g *group, local, origin commits, 
 }
 
 func (t *topic) commit(ctx context.Context, g *group, local commits, to offsets, mark string) error {
-	if t.encodes.Load() {
-		mark = encodeMark(mark)
-	}
+	mark = encodeMark(mark)
 	if local.are(to, mark) {
 		return nil
 	}

@@ -202,10 +202,7 @@ func TestTranslatedOffsetsStayWithinTheTopicWhileTheOriginIsLost(t *testing.T) {
 		event(w.eu)
 		w.flow(1000)
 		w.pass(2)
-		mark := w.eu.mirror.mark()
-		if w.eu.mirror.encodes.Load() {
-			mark = encodeMark(mark)
-		}
+		mark := encodeMark(w.eu.mirror.mark())
 		if got := w.eu.committed("app"); !got.are(slices.Repeat(offsets{want}, len(w.eu.topics[sinkTopic])), mark) {
 			t.Errorf("the offsets are %v, want %d", got, want)
 		}

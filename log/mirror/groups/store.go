@@ -44,7 +44,7 @@ type report struct {
 	Groups  []record  `json:"groups"`
 
 	Untranslated []Status `json:"untranslated,omitempty"`
-	// Decodes says that the writer knows marks in base64, which the previous release checks. Encodes says that it writes them.
+	// Decodes and Encodes say that the writer reads and writes marks in base64. Mirrors of the previous release check both.
 	Decodes bool `json:"decodes,omitempty"`
 	Encodes bool `json:"encodes,omitempty"`
 }

@@ -74,7 +74,6 @@ func (m *term) run(ctx context.Context) {
 		outputs, err := m.findOutputs(ctx)
 		known := err == nil
 		if known {
-			m.encodes.Store(outputs.Upgraded)
 			m.follow(ctx, running, outputs.Sinks)
 			m.keepOnly(outputs.Sinks)
 		}
@@ -210,7 +209,7 @@ func (m *term) publish(t *topic) {
 func (m *term) snapshot(now time.Time) (*report, []pairing) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	r := &report{Writer: m.id, Written: now, Untranslated: m.untranslated, Decodes: true, Encodes: m.encodes.Load()}
+	r := &report{Writer: m.id, Written: now, Untranslated: m.untranslated, Decodes: true, Encodes: true}
 	if m.err != nil && now.Sub(m.found) > StaleAfter {
 		r.Error = m.err.Error()
 		m.warn("new consumer groups can't be found", m.err)

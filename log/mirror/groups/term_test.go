@@ -36,22 +36,18 @@ func running(t *testing.T, test func(w *world, settle func(groups ...string) ([]
 	})
 }
 
-func TestMarksAreInBase64OnceNoMirrorWouldMistakeThem(t *testing.T) {
+func TestKafkaStreamsIgnoresAMarkAndAPlainOneIsRecognisedToo(t *testing.T) {
 	running(t, func(w *world, settle func(...string) ([]Status, error)) {
-		for _, upgraded := range []bool{false, true} {
-			w.eu.outputs.Upgraded = upgraded
-			if list, err := settle(); err != nil || len(list) != 1 || list[0].State != Current {
-				w.Fatalf("upgraded %t: %+v, %v", upgraded, list, err)
-			}
-			metadata := w.eu.committed("app")[0].Metadata
-			decoded, err := base64.StdEncoding.DecodeString(metadata)
-			if !upgraded {
-				if !strings.HasPrefix(metadata, "watershed-mirror:us:") {
-					w.Errorf("an earlier build would take %q for a consumer's", metadata)
-				}
-			} else if err != nil || decoded[0] <= 2 { // the versions of Kafka Streams' format
-				w.Errorf("Kafka Streams would not ignore %q: %v", metadata, err)
-			}
+		if list, err := settle(); err != nil || len(list) != 1 || list[0].State != Current {
+			w.Fatalf("%+v, %v", list, err)
+		}
+		metadata := w.eu.committed("app")[0].Metadata
+		decoded, err := base64.StdEncoding.DecodeString(metadata)
+		if err != nil || decoded[0] <= 2 { // the versions of Kafka Streams' format
+			w.Errorf("Kafka Streams would not ignore %q: %v", metadata, err)
+		}
+		if (commits{0: {Metadata: string(decoded)}}).own() {
+			w.Errorf("%q is taken for a consumer's", decoded)
 		}
 	})
 }

@@ -35,8 +35,6 @@ type Sink struct {
 type Outputs struct {
 	Sinks  []Sink
 	Others []string // those that are not flat, or that only one region writes
-	// Upgraded says that the deployment can't go back to a build that knows only plain marks.
-	Upgraded bool
 }
 
 // Nodes are those of the mirror's region.
@@ -82,7 +80,6 @@ type Translator struct {
 	latest     atomic.Pointer[report] // nil while it stands by
 	failing    atomic.Bool            // it can't store its state, or find all groups
 	problem    atomic.Pointer[string] // why it can't store its state; nil if it can
-	encodes    atomic.Bool            // its marks are in base64
 }
 
 // New returns a Translator.
@@ -146,7 +143,6 @@ func (t *Translator) standBy(ctx context.Context) (last report, pairings []pairi
 // lead translates until another mirror has written a report after last.
 func (t *Translator) lead(ctx context.Context, last report, pairings []pairing) {
 	defer t.latest.Store(nil)
-	t.encodes.Store(last.Encodes)
 	term := newTerm(t, last.Groups, pairings)
 	defer clock.Beside(ctx, term.run)()
 	for round := range clock.Rounds(ctx, t.c.Interval) {

@@ -180,7 +180,7 @@ func newWorld(t *testing.T, seed uint64, keys int) *world {
 	w.us.other, w.eu.other = w.eu, w.us
 	for _, s := range w.sites() {
 		s.broker = &broker{topics: map[string][][]log.Record{}, members: map[string]bool{}}
-		s.outputs = Outputs{Sinks: []Sink{{sinkTopic, keys > 0}}, Upgraded: true}
+		s.outputs = Outputs{Sinks: []Sink{{sinkTopic, keys > 0}}}
 		s.recreate()
 	}
 	w.us.restart()
@@ -215,7 +215,6 @@ func (s *site) restart() {
 	var pairings []pairing
 	_, _ = t.load(s.w.Context(), reportPartition, &last) // without them it must still be safe
 	_, _ = t.load(s.w.Context(), pairingsPartition, &pairings)
-	t.encodes.Store(s.w.random.IntN(2) == 0) // each kind of mark must be recognised after the other
 	s.term = newTerm(t, last.Groups, pairings)
 	s.mirror = s.term.open(Sink{sinkTopic, s.w.keys > 0})
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/state/registrylog"
@@ -29,11 +28,10 @@ const (
 type seen struct {
 	revision uint64
 	position uint64
-	format   uint32
 }
 
 func seenIn(st *shard.State) seen {
-	return seen{st.Ownership().Revision, st.Registry().Position(), st.Format}
+	return seen{st.Ownership().Revision, st.Registry().Position()}
 }
 
 // Run follows the owned log until ctx ends. It is a task of shard 0's leader, in a region with data.
@@ -44,7 +42,7 @@ func (r *Registrar) Run(ctx context.Context) {
 	)
 	for ctx.Err() == nil {
 		changed, now := r.o.Replica.Reconfigured(), seenIn(r.o.Replica.State())
-		if now == last || now.format < format.Catalog {
+		if now == last {
 			_ = clock.Await(ctx, changed) // the loop ends with the context
 			continue
 		}

@@ -9,7 +9,7 @@ import (
 )
 
 // Offer sends the owner those entries of the registry that the owned log lacks, until ctx ends: entries that the log has lost in a
-// fork, that have bypassed it, or that are from before format.Catalog. It is a task of shard 0's leader, in a region with data.
+// fork, or that have bypassed it. It is a task of shard 0's leader, in a region with data.
 func (r *Registrar) Offer(ctx context.Context) {
 	backoff := clock.Backoff{First: offerSoon, Last: offerSeldom}
 	for ctx.Err() == nil {

@@ -58,7 +58,7 @@ func (s *Summary) judgeAdmission(r *region) {
 	}
 	if len(ignoring) > 0 {
 		s.find(serving, "admission", critical, r.about(nil), "Region %s is running but not admitted, so its records and writes are not counted in %s",
-			r.name, and(ignoring)).Command = "watershed region add " + r.name + " --wait"
+			r.name, and(ignoring)).Command = "watershed region add " + r.name
 	}
 }
 

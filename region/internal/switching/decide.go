@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -312,10 +311,6 @@ func (v View) warnings(to *Generation, h registry.Hold, after int64) (list []str
 	old := v.before(to, after)
 	if old != to && after != crdt.MinTime && old.Rate == 0 && !old.Retired && old.Final < old.floor(after) {
 		list = append(list, fmt.Sprintf("%s is paused, and its windows up to the boundary may still get records: watershed job resume %[1]s", old.Label()))
-	}
-	if old != to && after != crdt.MinTime && !h.ByOffset && plan.SwitchesByOffset(old.Job, to.Job) {
-		list = append(list, fmt.Sprintf("the job switches by event time instead of by offset, since format %d is not in force in every region "+
-			"(watershed upgrade): a later record with a time before the boundary can be missed", format.Cutovers))
 	}
 	if old != to && !old.gridless() && !to.gridless() && after != crdt.MinTime && old.floor(old.Closed) < after && to.Closed >= after {
 		list = append(list, fmt.Sprintf("%s has not closed all its windows up to the boundary: if it is stuck, switch again with an earlier --at",

@@ -94,22 +94,20 @@ func TestAJoinWithAnotherIntervalGetsASeamOrSaysThatItTears(t *testing.T) {
 			{as: b, topic: b, format: json, time: ts, key: [k]}], `+rest)
 	}
 	for name, c := range map[string]struct {
-		next      string
-		oldFormat bool
-		seams     int
-		says      string
+		next  string
+		seams int
+		says  string
 	}{
-		"shorter":            {next: "join: {type: left, between: [0s, 4s]}", seams: 1},
-		"longer":             {next: "join: {type: left, between: [-1s, 12s]}", seams: 1},
-		"inner":              {next: "join: {between: [0s, 4s]}"},
-		"before the upgrade": {next: "join: {type: left, between: [0s, 4s]}", oldFormat: true, says: "watershed upgrade"},
-		"in a window":        {next: "join: {type: left}, window: {tumbling: 5s}", says: "only one of"},
-		"another condition":  {next: "join: {type: left, between: [0s, 8s], on: a.v > b.v}", says: "on or where has changed"},
+		"shorter":           {next: "join: {type: left, between: [0s, 4s]}", seams: 1},
+		"longer":            {next: "join: {type: left, between: [-1s, 12s]}", seams: 1},
+		"inner":             {next: "join: {between: [0s, 4s]}"},
+		"in a window":       {next: "join: {type: left}, window: {tumbling: 5s}", says: "only one of"},
+		"another condition": {next: "join: {type: left, between: [0s, 8s], on: a.v > b.v}", says: "on or where has changed"},
 	} {
 		v := replayed(t, tens, tens, 35*second)
 		v.Generations[0].Job = join("join: {type: left, between: [0s, 8s]}")
 		v.Generations[1].Job = join(c.next)
-		d, err := v.Decide(registry.Hold{To: v2, After: registry.NextWindow, Seams: !c.oldFormat}, now)
+		d, err := v.Decide(registry.Hold{To: v2, After: registry.NextWindow, Seams: true}, now)
 		said := d.Tear + strings.Join(d.Warnings, "")
 		if err != nil || len(d.Lineage.Seams) != c.seams || !strings.Contains(said, c.says) || (said == "") != (c.says == "") {
 			t.Fatalf("%s: %v, seams %v, and %q", name, err, d.Lineage.Seams, said)

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -94,8 +93,6 @@ func (v View) sew(l *registry.Lineage, to *Generation, h registry.Hold, after in
 	case v.pastSeams(to, after) > after:
 		return "the last change of the join's interval lasts until " + timeText(v.pastSeams(to, after))
 	case !needed:
-	case !h.Seams:
-		return fmt.Sprintf("the join's interval has changed, and format %d is not in force in every region (watershed upgrade)", format.History)
 	case to.floor(after) != after || seam.Back(to.sliced())/to.sliced().Window.Every > keyspace.MaxSlices:
 		return "the join's interval has changed, and its slices are too unlike (give the new file the same join.every)"
 	default:

@@ -35,7 +35,7 @@ func TestASwitchOfStagesOrSelectsSaysWhatItCannotKeep(t *testing.T) {
 		"stages":                     {old: staged, new: staged},
 		"one sink for both kinds":    {old: plain, new: staged, want: "only the first have a shard"},
 		"a table that lacks rows":    {old: staged, new: staged, wholeFrom: registry.NeverWhole, want: "lacks rows of a table"},
-		"a select":                   {old: fmt.Sprintf(selects, "1s"), new: fmt.Sprintf(selects, "1s"), want: "by event time instead of by offset"},
+		"a select":                   {old: fmt.Sprintf(selects, "1s"), new: fmt.Sprintf(selects, "1s")},
 		"a select that waits longer": {old: fmt.Sprintf(selects, "1s"), new: fmt.Sprintf(selects, "2s"), want: "out_of_orderness has changed"},
 	} {
 		v := replayed(t, tens, tens, 35*second)

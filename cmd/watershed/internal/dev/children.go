@@ -13,6 +13,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log/kafka"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/config"
@@ -88,8 +90,7 @@ func (d *Deployment) runNode(ctx context.Context, r *regionLayout, n nodeLayout)
 	return d.await(ctx, p, func(ctx context.Context) error { return ready(ctx, local(n.HTTP)) })
 }
 
-// awaitFormat waits until a region has raised its format to the one that a new deployment begins with. It does so when all
-// regions are up.
+// awaitFormat waits until a region has the newest format, without which no job can be changed. It raises that of an existing folder.
 func (d *Deployment) awaitFormat(ctx context.Context, r *regionLayout) error {
 	conn, err := d.dial(local(r.Nodes[0].GRPC))
 	if err != nil {
@@ -98,26 +99,28 @@ func (d *Deployment) awaitFormat(ctx context.Context, r *regionLayout) error {
 	defer conn.Close()
 	late, cancel := context.WithTimeout(ctx, d.options.ReadyWithin)
 	defer cancel()
-	for {
-		top, err := watershedv1.NewClusterServiceClient(conn).Topology(late, &watershedv1.TopologyRequest{})
-		for _, is := range top.GetRegions() {
-			if err == nil && is.GetName() == r.Name && begun(is) {
-				return nil
-			}
+	for cluster := watershedv1.NewClusterServiceClient(conn); ; {
+		top, _ := cluster.Topology(late, &watershedv1.TopologyRequest{}) // without an answer it is asked again
+		own, _ := lists.Find(top.GetRegions(), func(is *watershedv1.Region) bool { return is.GetName() == r.Name })
+		if hasNewestFormat(own) {
+			return nil
+		}
+		if own.GetBegins() == format.Previous {
+			_, _ = cluster.Raise(late, &watershedv1.RaiseRequest{Format: format.Newest}) // it is refused until all nodes are up
 		}
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-late.Done():
-			d.event("region %s has not raised its format within %s; it works anyway (see watershed upgrade)", r.Name, d.options.ReadyWithin)
+			d.event("region %s has not raised its format within %s; until it has, no job can be changed (see watershed upgrade)", r.Name, d.options.ReadyWithin)
 			return nil
 		case <-time.After(readyEvery):
 		}
 	}
 }
 
-func begun(r *watershedv1.Region) bool {
-	return r.GetBegins() > 0 && !slices.ContainsFunc(r.GetShards(), func(s *watershedv1.Shard) bool { return s.GetFormat() < r.GetBegins() })
+func hasNewestFormat(r *watershedv1.Region) bool {
+	return r.GetBegins() >= format.Newest && lists.All(r.GetShards(), func(s *watershedv1.Shard) bool { return s.GetFormat() >= format.Newest })
 }
 
 // ready returns nil if a node is ready, and otherwise what it is waiting for.

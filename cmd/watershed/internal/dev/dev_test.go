@@ -23,6 +23,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/internal/poll"
 	"github.com/watershed-db/watershed/log/embedded"
@@ -101,7 +102,7 @@ type topology struct {
 }
 
 func (t topology) Topology(context.Context, *watershedv1.TopologyRequest) (*watershedv1.TopologyResponse, error) {
-	return &watershedv1.TopologyResponse{Regions: []*watershedv1.Region{{Name: t.region, Begins: 1}}}, nil
+	return &watershedv1.TopologyResponse{Regions: []*watershedv1.Region{{Name: t.region, Begins: format.Newest}}}, nil
 }
 
 // serveTopology answers on a node's gRPC port until ctx ends.

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/region"
 )
@@ -17,13 +16,13 @@ const (
 	cursorsRefused = time.Minute
 )
 
-// keepCursorsApart moves the cursors of sinks to their own topic when the region's format allows that.
-func (n *Node) keepCursorsApart(ctx context.Context, env *region.Env) error {
-	n.kafka.keepCursorsApart(ctx, func() uint32 { return env.Router.State(0).Format }, cursorsEvery)
+// keepCursorsApart moves the cursors of sinks to their own topic, as soon as the cluster allows that.
+func (n *Node) keepCursorsApart(ctx context.Context, _ *region.Env) error {
+	n.kafka.keepCursorsApart(ctx)
 	return nil
 }
 
-func (k *cluster) keepCursorsApart(ctx context.Context, inForce func() uint32, every time.Duration) {
+func (k *cluster) keepCursorsApart(ctx context.Context) {
 	ok := k.await(ctx)
 	client, err := k.asKafka()
 	if err != nil { // Pulsar has no cursors, and a part must not end before its node
@@ -31,14 +30,12 @@ func (k *cluster) keepCursorsApart(ctx context.Context, inForce func() uint32, e
 		return
 	}
 	for told := false; ok; {
-		pause := every
-		if inForce() >= format.CursorTopic {
-			if err := client.UseCursorTopic(ctx); err != nil && ctx.Err() == nil {
-				if !told {
-					k.logger.Warn("cursors stay beside the rows, so lag tools show sinks as lagging", "topic", kafka.CursorTopic, "error", err)
-				}
-				told, pause = true, cursorsRefused
+		pause := cursorsEvery
+		if err := client.UseCursorTopic(ctx); err != nil && ctx.Err() == nil {
+			if !told {
+				k.logger.Warn("cursors stay beside the rows, so lag tools show sinks as lagging", "topic", kafka.CursorTopic, "error", err)
 			}
+			told, pause = true, cursorsRefused
 		}
 		ok = clock.Sleep(ctx, pause)
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/mirror"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -106,7 +105,7 @@ func (n *Node) work(ctx context.Context, env *region.Env) error {
 		EmptyInterval: n.config.Worker.EmptyInterval.D(), Tasks: n.config.Worker.Tasks, Buffers: env.Buffers, Pacer: env.Pacer,
 		Followed: func() bool {
 			st := env.Router.State(0)
-			return alwaysFollowed(&n.config, st.Registry().RegionAt(), st.Format)
+			return alwaysFollowed(&n.config, st.Registry().RegionAt())
 		},
 		RoundTrip: func() (longest time.Duration) {
 			for _, r := range n.config.Regions {
@@ -135,16 +134,10 @@ func (n *Node) work(ctx context.Context, env *region.Env) error {
 	return w.Run(ctx)
 }
 
-// alwaysFollowed reports whether a flush interval is set, or other regions may read without this node hearing of it: a shard's leader may
-// run an older build, or the node's file may lack a region. regionAt is the registry's last entry about a region.
-func alwaysFollowed(c *config.Config, regionAt crdt.GenerationID, inForce uint32) bool {
-	if c.Worker.FlushInterval != 0 {
-		return true
-	}
-	if len(c.Regions) > 1 {
-		return inForce < format.Watches
-	}
-	return regionAt != crdt.GenerationID{}
+// alwaysFollowed reports whether a flush interval is set, or other regions may read without this node hearing of it, since the node's
+// file lacks them. regionAt is the registry's last entry about a region.
+func alwaysFollowed(c *config.Config, regionAt crdt.GenerationID) bool {
+	return c.Worker.FlushInterval != 0 || len(c.Regions) <= 1 && regionAt != crdt.GenerationID{}
 }
 
 // Formats returns the versions of what the parts store, by name.

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/config"
 )
 
@@ -15,13 +14,13 @@ func TestRecordsGatherLongerOnlyWithoutAFlushIntervalAndWhereAllReadersAreKnown(
 	several, set := config.Config{Regions: make([]config.Region, 2)}, single
 	set.Worker.FlushInterval = config.Duration(40 * time.Millisecond)
 	var none crdt.GenerationID
-	if alwaysFollowed(&single, none, 1) || alwaysFollowed(&several, crdt.GenerationID{1}, format.Watches) {
+	if alwaysFollowed(&single, none) || alwaysFollowed(&several, crdt.GenerationID{1}) {
 		t.Error("a single region is followed, or regions that report their readers")
 	}
-	if !alwaysFollowed(&several, none, format.Watches-1) || !alwaysFollowed(&single, crdt.GenerationID{1}, format.Watches) {
-		t.Error("other regions do not follow beside older builds, or if the file lacks them")
+	if !alwaysFollowed(&single, crdt.GenerationID{1}) {
+		t.Error("other regions do not follow if the file lacks them")
 	}
-	if !alwaysFollowed(&set, none, format.Watches) {
+	if !alwaysFollowed(&set, none) {
 		t.Error("an interval that is set does not hold")
 	}
 }

@@ -26,12 +26,12 @@ func NewUpgrade() *cobra.Command {
 		Use:   "upgrade",
 		Short: "Show the storage formats that the nodes support, or raise a region's format",
 		Long: "Show which storage formats each node of each region supports, and which one is active. With --to, permanently activate\n" +
-			"a format in the endpoint's region: features that need the format start to work, and older builds no longer start. The\n" +
+			"a format in the endpoint's region: jobs can be created and changed again, and older builds no longer start. The\n" +
 			"other regions follow automatically, and the command waits up to 10 seconds for them. Every node of every region must be up\n" +
 			"and support the format, because the regions exchange what they write. --without excludes a region that is gone; it must\n" +
-			"not come back with an older build. A new deployment begins with the newest format that all its nodes support.\n" +
+			"not come back with an older build. A new deployment begins with the newest format.\n" +
 			"docs/upgrade.md describes the whole procedure.",
-		Example:           "  watershed upgrade --endpoint 127.0.0.1:7401\n  watershed upgrade --to 2 --endpoint 127.0.0.1:7401",
+		Example:           "  watershed upgrade --endpoint 127.0.0.1:7401\n  watershed upgrade --to 20 --endpoint 127.0.0.1:7401",
 		Args:              cli.ExactArgs(0),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {

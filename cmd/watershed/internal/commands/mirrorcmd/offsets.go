@@ -15,7 +15,6 @@ import (
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/parts"
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/log/mirror"
@@ -95,7 +94,7 @@ func (n *mirrorNodes) call(ask func(mirrorv1.MirrorServiceClient) error) error {
 func (n *mirrorNodes) Outputs(ctx context.Context) (outputs groups.Outputs, err error) {
 	err = n.call(func(node mirrorv1.MirrorServiceClient) error {
 		out, err := node.Sinks(ctx, new(mirrorv1.SinksRequest))
-		outputs = groups.Outputs{Others: out.GetOthers(), Upgraded: out.GetFormat() >= format.CommitMarks}
+		outputs = groups.Outputs{Others: out.GetOthers()}
 		outputs.Sinks = lists.Map(out.GetSinks(), func(s *mirrorv1.Sink) groups.Sink { return groups.Sink{Topic: s.GetTopic(), Upsert: s.GetUpsert()} })
 		return err
 	})

@@ -221,9 +221,7 @@ each finish
 each grow
 if [[ -e founded/.defaults && $# == 0 ]]; then
   await watershed region ready --output table
-  await watershed job defaults --unreachable partial=3s # which nodes of an older build keep
-  watershed job defaults --unreachable partial=auto >/dev/null ||
-    echo "rows wait 3 s for a region that is down: after the upgrade, run watershed job defaults --unreachable partial=auto" >&2
+  await watershed job defaults --unreachable partial=auto
   rm founded/.defaults
   echo "while a region is away, sinks get partial rows, which are completed later: see watershed job defaults"
 fi
