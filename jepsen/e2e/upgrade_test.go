@@ -83,7 +83,7 @@ func TestARollingUpgradeWorksUnderEventsAndWrites(t *testing.T) {
 		restart(r.nodes[i])
 		traffic(when)
 	}
-	page := readProcedure(t, "upgrade.md", "The way", map[string]string{"E": r.nodes[0].GRPC, "N": fmt.Sprint(newest + 1)})
+	page := readProcedure(t, "upgrade.md", "A rolling upgrade", map[string]string{"E": r.nodes[0].GRPC, "N": fmt.Sprint(newest + 1)})
 
 	traffic("the old build")
 	change(0, next, "one node of the next build")
