@@ -30,6 +30,8 @@ type Gap struct {
 	// Closed says that an earlier version has decided the item, and Filled that it had a value, which a delete has not. Time and Offset are its.
 	Closed, Filled bool
 	Time, Offset   int64
+	// Failed says that the version has given the item, but that its expression has failed. Such a gap is Closed, and nothing fills it.
+	Failed bool
 }
 
 // The flags of an encoded Gap.
@@ -38,6 +40,7 @@ const (
 	gapClosed
 	gapFilled
 	gapDoubtful
+	gapFailed
 )
 
 // CutPatch cuts the items of a version's list into the header of its Patch, which may be nil, and the row's values. It is for Watershed's
@@ -67,13 +70,13 @@ func (p *Patch) Read(header, values []byte) (err error) {
 		p.Items = append(p.Items, r.patchItem())
 	}
 	for last := -1; len(r.B) > 0 && !r.Failed(); {
-		item, flags := int(r.below(uint64(len(p.Items)))), r.below(2*gapDoubtful)
+		item, flags := int(r.below(uint64(len(p.Items)))), r.below(2*gapFailed)
 		g := Gap{Item: item, Optional: flags&gapOptional != 0, Closed: flags&gapClosed != 0, Filled: flags&gapFilled != 0, Fallback: r.patchItem()}
-		g.Doubtful = flags&gapDoubtful != 0
+		g.Doubtful, g.Failed = flags&gapDoubtful != 0, flags&gapFailed != 0
 		if g.Closed {
 			g.Time, g.Offset = r.Varint(), r.Varint()
 		}
-		if item <= last || (g.Filled && !g.Closed) {
+		if item <= last || (g.Filled && !g.Closed) || (g.Failed && (g.Filled || !g.Closed)) {
 			r.Fail("a gap that is out of order, or filled by no version")
 		}
 		p.Gaps, last = append(p.Gaps, g), item
@@ -103,6 +106,7 @@ func (p *Patch) AppendHeader(b []byte) []byte {
 	h = AppendValues(h, p.Items[len(p.Items)-p.Operands:]...)
 	for _, g := range p.Gaps {
 		flags := wire.Flag(g.Optional, gapOptional) | wire.Flag(g.Closed, gapClosed) | wire.Flag(g.Filled, gapFilled) | wire.Flag(g.Doubtful, gapDoubtful)
+		flags |= wire.Flag(g.Failed, gapFailed)
 		h = appendItem(append(appendUvarint(h, uint64(g.Item)), flags), g.Fallback)
 		if g.Closed {
 			h = appendVarint(appendVarint(h, g.Time), g.Offset)
@@ -132,12 +136,54 @@ func (p *Patch) Open() (items []int) {
 	return items
 }
 
+// Fail notes that the expression of an item has failed, unless the item is a gap.
+func (p *Patch) Fail(item int) {
+	if at, isGap := slices.BinarySearchFunc(p.Gaps, item, func(g Gap, item int) int { return g.Item - item }); !isGap {
+		p.Items[item] = Null()
+		p.Gaps = slices.Insert(p.Gaps, at, Gap{Item: item, Closed: true, Failed: true})
+	}
+}
+
+// FailFilter notes that the table's filter has failed. The row might be rejected, so that many of its first items lose their values.
+// One more operand, with a doubtful gap, stands for the filter.
+func (p *Patch) FailFilter(items int) {
+	for item := range min(items, len(p.Items)) {
+		p.Fail(item)
+	}
+	p.Gaps = append(p.Gaps, Gap{Item: len(p.Items), Doubtful: true, Closed: true, Failed: true})
+	p.Items, p.Operands = append(p.Items, Null()), p.Operands+1
+}
+
+// Failed reports whether an expression or the filter has failed.
+func (p *Patch) Failed() bool {
+	return slices.ContainsFunc(p.Gaps, func(g Gap) bool { return g.Failed })
+}
+
+// TakeFailures removes what Fail and FailFilter have noted, and returns it. The items stay null.
+func (p *Patch) TakeFailures() (items []int, filter bool) {
+	p.Gaps = slices.DeleteFunc(p.Gaps, func(g Gap) bool {
+		if g.Failed && g.Doubtful {
+			filter = true
+		} else if g.Failed {
+			items = append(items, g.Item)
+		}
+		return g.Failed
+	})
+	if filter && p.Operands > 0 {
+		p.Items, p.Operands = p.Items[:len(p.Items)-1], p.Operands-1
+	}
+	return items, filter
+}
+
 // Inherit gives one of p's gaps the item of an earlier version, unless it has a later one. It reports whether that changes p, which then
 // shares the item's bytes.
 func (p *Patch) Inherit(g *Gap, earlier *Patch) bool {
+	if g.Failed {
+		return false
+	}
 	offer := earlier.Gap(g.Item)
-	if offer == nil {
-		offer = &Gap{Closed: true, Filled: g.Item < len(earlier.Items), Time: earlier.Time, Offset: earlier.Offset}
+	if offer == nil || offer.Failed {
+		offer = &Gap{Closed: true, Filled: offer == nil && g.Item < len(earlier.Items), Time: earlier.Time, Offset: earlier.Offset}
 	}
 	v := g.Fallback
 	if offer.Filled {

@@ -41,6 +41,13 @@ func (c *Cell) Overflowed(col int) bool {
 	return ok && x.overflowed
 }
 
+// OutOfRange reports whether a column's result is null because no float can hold it.
+func (c *Cell) OutOfRange(col int) bool {
+	a := &c.cols[col]
+	hasResult := (a.n > 0 && (a.op == OpSum || a.op == OpAvg)) || (a.n > 1 && a.op == OpStddev)
+	return hasResult && c.Result(col).IsNull()
+}
+
 // Cut reports whether a column's list has ended at its limit of bytes, while the cell has further records that may belong in it.
 func (c *Cell) Cut(col int) bool {
 	k, ok := c.cols[col].ext.(*ranking)

@@ -14,11 +14,13 @@ import (
 	"github.com/watershed-db/watershed/processor/rows/over"
 )
 
-// Failed is the Outcome of rows for which derive or having fails.
+// Failed is the Outcome of rows for which derive or having fails, in a job that defines the result as null.
 const Failed = "failed"
 
 // ErrWithheld is the error of a run in which a row would be truncated or wrongly null.
 var ErrWithheld = errors.New("a row can't be computed")
+
+var errFailsInTable = errors.New("an expression fails for a row of a table")
 
 // rowsOf calls emit for each row that a stage makes of its slots.
 func (r *Run) rowsOf(ctx context.Context, stage *job.Job, from job.Stream, emit func(*job.Row) error) error {
@@ -51,7 +53,13 @@ func (r *Run) rowsOf(ctx context.Context, stage *job.Job, from job.Stream, emit 
 }
 
 // withhold remembers the first row that exceeds a limit. The run fails after that row's stage, so no later one computes without it.
+// A row for which an expression fails is only left out, which the user may accept.
 func (r *Run) withhold(stage *job.Job, w rows.Withheld) {
+	if w.Limit == rows.FailedExpression {
+		why := cmp.Or(w.Why, errFailsInTable)
+		r.leaveOut(LeftOut{Outcome: crdt.Invalid.String(), Reason: why.Error()}, stage, stage, w.Key, w.End)
+		return
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.mu.withheld == nil {

@@ -60,3 +60,33 @@ func TestAListOfTooManyValuesIsNotNull(t *testing.T) {
 		}
 	}
 }
+
+func TestARowForWhichSQLFailsIsNeitherNullNorUnmatched(t *testing.T) {
+	const sums = " FROM e GROUP BY k"
+	records := record(1, "x", 0, 1) + record(2, "7", 2, 1)
+	for query, want := range map[string]struct{ rows, leftOut int }{
+		"SELECT k, 6 / sum(n) AS x" + sums:                                                         {1, 1},
+		"SELECT k, coalesce(max(v)::int, 0) AS x" + sums:                                           {1, 1},
+		"SELECT k, sum(n * 5e307::float) + sum(1e308::float) AS x" + sums:                          {1, 1},
+		"SELECT count(*) AS c, sum(1e308::float + n) AS x FROM e ":                                 {0, 1},
+		"SELECT k, 6 / sum(n) AS x" + sums + " HAVING x IS NOT NULL":                               {1, 1},
+		"SELECT k, 6 / sum(n) AS x" + sums + " HAVING sum(n) <> 0 AND x > 1":                       {1, 0},
+		"SELECT k, 6 / nullif(sum(n), 0) AS x" + sums:                                              {2, 0},
+		"SELECT k, 6 / n AS x FROM p ":                                                             {1, 1},
+		"SELECT k FROM p WHERE v::int > 9":                                                         {0, 1},
+		"SELECT a.k, b.n FROM p a LEFT JOIN p b ON a.k = b.k AND 6 / (a.n + b.n) > 0":              {1, 1},
+		"SELECT k FROM p a WHERE NOT EXISTS (SELECT 1 FROM p b WHERE b.k = a.k AND a.n / b.n > 1)": {1, 1},
+	} {
+		r, err := New(everywhere(t, inSQL(t, "", query), records))
+		if err == nil {
+			_, err = r.Read(t.Context())
+		}
+		given := 0
+		if err == nil {
+			err = r.Rows(func(*job.Row) error { given++; return nil })
+		}
+		if left := r.LeftOut(); err != nil || given != want.rows || len(left) != want.leftOut {
+			t.Errorf("%s\ngives %d rows, leaves out %+v, and has the error %v", query, given, left, err)
+		}
+	}
+}

@@ -16,7 +16,7 @@ import (
 // converting does. It is not safe for concurrent use.
 type Conversion struct {
 	// Failures counts the stored records on which an expression of the new plan has failed. As in a replay, such an event does not count,
-	// and such a value of a table's row is null.
+	// and such a row of a table is withheld; see plan.Input.MarksFailures.
 	Failures int
 
 	old, new *plan.Plan

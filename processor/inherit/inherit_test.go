@@ -343,6 +343,28 @@ func TestAnUnchangedValueKeepsARowOnItsSideOfAChangedFilter(t *testing.T) {
 	}
 }
 
+func TestACopyWithholdsTheRowsForWhichAnExpressionFails(t *testing.T) {
+	zero := func(_ string, offset int64) log.Record {
+		return log.Record{Offset: offset, Timestamp: offset + 1, Value: []byte(`{"op":"u","after":{"k":1,"n":0,"city":"c0"}}`)}
+	}
+	const failingFilter = ", where: 'div(1, n) > 0'"
+	for files, want := range map[[2]string]rows.Certainty{
+		{rowsOf("", "a: n"), rowsOf("", "a: 'div(1, n)'")}:                         rows.Failed,
+		{rowsOf("", "a: n"), rowsOf(failingFilter, "a: n")}:                        rows.Failed,
+		{rowsOf(failingFilter, "a: n, b: city"), rowsOf(failingFilter, "b: city")}: rows.Failed,
+		{rowsOf("", "a: 'div(1, n)', b: city"), rowsOf("", "a: 'div(1, n)'")}:      rows.Failed,
+		{rowsOf("", "a: 'div(1, n)', b: city"), rowsOf("", "b: city")}:             rows.Known,
+	} {
+		old, changed, _ := load(t, files)
+		var cell record.Cell
+		check(t, cell.Read(state{}.readFrom(t, old, zero, 1).converted(t, old, changed, []int{0}).cells[0].Cell))
+		patcher := rows.NewPatcher(changed.ReaderOf(0))
+		if got, err := patcher.Resolve(&cell); err != nil || got != want {
+			t.Errorf("%q: certainty %v, %v", files, got, err)
+		}
+	}
+}
+
 func TestRowsWithoutPositionsAreKeptOnlyOnRequestAndTruncatedByTheirTimes(t *testing.T) {
 	file := rowsOf("", "a: n")
 	_, changed, _ := load(t, [2]string{file, file})

@@ -60,6 +60,7 @@ func (s *slotRecords) convertVersion(name, encoded []byte, cell record.Cell) err
 	if s.old.FollowsSweeps && len(old.Items) >= sweepItems {
 		head, old.Items = crdt.AppendValues(nil, old.Items[:sweepItems]...), old.Items[sweepItems:]
 	}
+	failed, filterFails := old.TakeFailures()
 	exists := !rows.Deletes(&cell) || cell.Patch != nil // though the old filter may reject it
 	passed, err := s.resolve(&cell, &old)
 	if err != nil {
@@ -68,13 +69,21 @@ func (s *slotRecords) convertVersion(name, encoded []byte, cell record.Cell) err
 	hasValues := !rows.Deletes(&cell) || len(old.Items) > 0
 	if !rows.Deletes(&cell) && !s.defersFilter(&old) {
 		passes, err := s.passes(stored{s.key, old.Items})
-		if s.failed(err); !passes {
+		s.failed(err)
+		filterFails = filterFails || err != nil || (!passes && len(failed) > 0) // the filter may have read a failed value
+		if !passes && !filterFails {
 			rows.MakeDelete(&cell)
 		}
 	}
+	if filterFails && !s.new.MarksFailures && !rows.Deletes(&cell) {
+		rows.MakeDelete(&cell)
+	}
 	cell.Patch, cell.Values = nil, nil
 	if !rows.Deletes(&cell) || (hasValues && s.patching != nil && s.patching.KeepsFiltered) {
-		patch := s.convertPatch(&old, passed)
+		patch := s.convertPatch(&old, passed, failed)
+		if filterFails && !rows.Deletes(&cell) {
+			s.failFilter(patch)
+		}
 		if rows.Deletes(&cell) && s.patching.Withholds {
 			patch.Time, patch.Offset = cell.Time, cell.Offset
 			s.patching.Withhold(patch)
@@ -119,7 +128,7 @@ func (s *slotRecords) resolve(cell *record.Cell, p *crdt.Patch) (passed bool, er
 	if err != nil {
 		return false, err
 	}
-	if s.patching != nil && (!s.patching.resolves || p.Open() != nil || rows.Deletes(cell) || certainty == rows.Unknown) {
+	if s.patching != nil && (!s.patching.resolves || p.Open() != nil || rows.Deletes(cell) || certainty >= rows.Unknown) {
 		return !rows.Deletes(&resolved), nil
 	}
 	*cell = resolved
@@ -144,8 +153,8 @@ func gapOf(p *crdt.Patch, r recipe) *crdt.Gap {
 	return nil
 }
 
-// convertPatch computes the new items. One that is made of a gap is a gap too.
-func (s *slotRecords) convertPatch(old *crdt.Patch, passed bool) *crdt.Patch {
+// convertPatch computes the new items. One that is made of a gap is a gap too, and one that is made of a failed item has failed.
+func (s *slotRecords) convertPatch(old *crdt.Patch, passed bool, failed []int) *crdt.Patch {
 	out, recipes := &crdt.Patch{}, s.values
 	if s.patching != nil {
 		recipes = slices.Clone(s.patching.items)
@@ -168,8 +177,21 @@ func (s *slotRecords) convertPatch(old *crdt.Patch, passed bool) *crdt.Patch {
 		}
 		s.failed(err)
 		out.Items = append(out.Items, v)
+		fails := (err != nil && gapOf(old, r) == nil) || slices.ContainsFunc(r.reads, func(item int) bool { return slices.Contains(failed, item) })
+		if fails && s.new.MarksFailures {
+			out.Fail(i)
+		}
 	}
 	return out
+}
+
+// failFilter notes in a converted version that the filter fails.
+func (s *slotRecords) failFilter(p *crdt.Patch) {
+	if s.patching == nil {
+		p.FailFilter(len(s.values))
+	} else {
+		p.FailFilter(len(s.patching.items))
+	}
 }
 
 // withSpanOf gives the cell of some versions the span of another, of which a record.Cell has only the end.

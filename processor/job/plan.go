@@ -45,7 +45,7 @@ func (j *Job) otherBody() plan.Body {
 
 func (j *Job) windows() *plan.Windows {
 	return &plan.Windows{Window: j.Window, Trigger: j.Trigger, Lateness: j.Lateness, Aggregates: j.Aggregates, Derived: j.Derived, Having: j.Having,
-		Show: j.show, Clamps: j.clamps, SQLNumbers: j.sqlNumbers()}
+		Show: j.show, Clamps: j.clamps, SQLNumbers: j.sqlNumbers(), Strict: j.sqlNulls}
 }
 
 // Meaning returns the hash of what the file means: equal for two files exactly if no log gives them different results.

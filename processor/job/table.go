@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/expr"
+	"github.com/watershed-db/watershed/processor/migrate"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -55,6 +56,7 @@ func (p *parser) table(n *yaml.Node, m map[string]strict.Pair, what string, in *
 	}
 	in.IdleAfter = tableIdleAfter
 	in.TableRules = p.job.versions.of("table")
+	in.MarksFailures = p.job.sqlNulls && !p.job.versions.has(migrate.BeforeRaise)
 	in.Unwraps = in.TableRules > 1 && in.Envelope == plan.Upsert && in.Format == recordformat.JSON
 	p.without(m, "a table", "a source without table: true; a table has one row for each key", "explode", "process", "unique")
 	p.without(m, "a table", "none: a table is read from its first record, in the order of its log", "startup", "processing_time")

@@ -94,6 +94,8 @@ type Input struct {
 	TableRules uint16
 	// Patches says that the table keeps the values that an update leaves out; see Patching. KeepsDeletes says that its deletes never expire.
 	Patches, KeepsDeletes bool
+	// MarksFailures says that a version for which an expression fails says so, and that its row is withheld. Otherwise the value is null.
+	MarksFailures bool
 	// Alternatives are groups of Fields of which the job takes the first that is not null.
 	Alternatives [][]int
 	// LargeRows says that the job has pinned LargeRowsPin.

@@ -22,6 +22,8 @@ type Windows struct {
 	Show       []int         // the values of a row, as indexes into the aggregates and then the derived values; nil for all of them
 	Clamps     []Clamp
 	SQLNumbers bool // a sum of floats is a column of floats
+	// Strict says that a row is withheld if a value or Having fails, since SQL has no result for it. Otherwise these are null and false.
+	Strict bool
 }
 
 // Aggregate is one aggregate of a job: what a column of its cells holds.

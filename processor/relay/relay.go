@@ -29,7 +29,7 @@ type Relay struct {
 	// LeftOut, if set, is told of each row, or item of an exploded list, that Add leaves out, as when an expression fails. It must not
 	// keep the row.
 	LeftOut func(row *rows.Row, why string)
-	// Withheld, if set, is told instead of LeftOut if a limit is the cause.
+	// Withheld, if set, is told instead of LeftOut if a limit is the cause, or if an expression of SQL fails for a row that is no event.
 	Withheld func(rows.Withheld)
 	// Wants, if set, chooses the slots that Add and Withdraw gather. It must not keep the slot's key.
 	Wants func(shard keyspace.ShardID, slot crdt.Slot) bool
@@ -55,6 +55,7 @@ type Relay struct {
 	named    bool  // a selected row takes the name of the row that it is made of
 	meets    bool  // the rows meet those of other inputs, in a join or a union
 	joins    bool
+	strict   bool      // a row for which an expression fails is withheld
 	timed    bool      // the next stage has over, or reads by event time, so even global rows have times
 	keys     plan.Keys // of the fed stage
 
@@ -142,7 +143,7 @@ func New(p *plan.Plan, e plan.Edge, fromShard keyspace.ShardID, shards int) *Rel
 	if !to.Inherits {
 		r.lag = e.Lag
 	}
-	r.joins = to.Needs().Pairs
+	r.joins, r.strict = to.Needs().Pairs, p.SQLNulls && e.LikeTable
 	r.given.Column = in.FirstAggregate
 	if w := from.Cells().Window; w.Kind == keyspace.Session {
 		r.gap = w.Size
@@ -233,7 +234,7 @@ func (r *Relay) relay(row *rows.Row, withdraw bool) {
 	r.made = 0
 	for item := range list.Items() {
 		if rank++; r.made > maxRelayed {
-			r.withhold(row, withdraw, fmt.Sprintf("the items of %s from number %d on: the keys and texts of those before take more than %d bytes",
+			r.withhold(row, withdraw, rows.RowCut, fmt.Sprintf("the items of %s from number %d on: the keys and texts of those before take more than %d bytes",
 				r.input.Explode, rank, maxRelayed))
 			return
 		}
@@ -256,10 +257,10 @@ func (r *Relay) leaveOut(row *rows.Row, withdraw bool, why string) {
 	}
 }
 
-// withhold is leaveOut for a row that exceeds a limit.
-func (r *Relay) withhold(row *rows.Row, withdraw bool, why string) {
+// withhold is leaveOut for a row that is withheld.
+func (r *Relay) withhold(row *rows.Row, withdraw bool, limit rows.Caveat, why string) {
 	if !withdraw && r.Withheld != nil {
-		r.Withheld(rows.Withheld{Key: row.Key, End: row.End, Limit: rows.RowCut, Why: errors.New(why)})
+		r.Withheld(rows.Withheld{Key: row.Key, End: row.End, Limit: limit, Why: errors.New(why)})
 	}
 }
 
@@ -293,15 +294,18 @@ func (r *Relay) relayOne(row *rows.Row, rank int, withdraw bool) {
 	if r.input.ByEvent {
 		r.loadEvent(row, rank)
 	}
-	passes, why, oversized := r.evaluator.EvaluateFields(&r.evaluation)
+	passes, why, flaw := r.evaluator.EvaluateFields(&r.evaluation)
 	if passes {
 		made := r.made
 		why = r.weigh()
 		r.total += r.made - made + itemBytes
 	}
 	switch {
-	case why != "" && (passes || oversized):
-		r.withhold(row, withdraw, why)
+	case why != "" && (passes || flaw == evaluator.Oversized):
+		r.withhold(row, withdraw, rows.RowCut, why)
+		return
+	case flaw == evaluator.Failing && r.strict:
+		r.withhold(row, withdraw, rows.FailedExpression, why)
 		return
 	case why != "":
 		r.leaveOut(row, withdraw, why)

@@ -14,6 +14,7 @@ const (
 	SlowJoin
 	UnknownValue
 	AssumedFilter
+	FailedExpression
 
 	// CaveatKinds is how many there are.
 	CaveatKinds = iota
@@ -35,13 +36,15 @@ var caveatTexts = [CaveatKinds]string{
 		"value: give the table REPLICA IDENTITY FULL, and write the row again or take a new snapshot",
 	AssumedFilter: "a table's filter reads an unchanged value that the job has not stored before it was changed, so the row stays on its side " +
 		"of the filter: take a new snapshot of the table",
+	FailedExpression: "an expression fails, as by a division by zero, an overflow or a cast: correct the data, " +
+		"or guard the expression with NULLIF, CASE or TRY_CAST",
 }
 
 // String says what is missing, and what to do.
 func (c Caveat) String() string { return caveatTexts[c] }
 
 // Cuts reports whether rows are withheld for it.
-func (c Caveat) Cuts() bool { return c < BeforeTable || c == UnknownValue }
+func (c Caveat) Cuts() bool { return c < BeforeTable || c == UnknownValue || c == FailedExpression }
 
 // Note tells the span's Caveat, if it has one.
 func (s *Span) Note(c Caveat, end int64) {

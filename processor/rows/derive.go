@@ -1,6 +1,8 @@
 package rows
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -8,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// Failure is an expression that has failed over a row's aggregates.
+// Failure is an expression that has failed over a row's aggregates, in a job that defines its result as null.
 type Failure struct {
 	Err    error
 	Hidden bool // it has hidden the row; else a value is null
@@ -35,6 +37,9 @@ func (k *walk) derive() (hidden bool, failure error) {
 	plan.Fit(k.record[:first], k.Columns)
 
 	var ofValue, ofHaving error
+	if len(k.overflow) > 0 {
+		ofValue = fmt.Errorf("%s is out of the range of a float", k.Columns[k.overflow[0]].Name)
+	}
 	for i, d := range k.Derived {
 		v, err := d.Program.Eval(k.record)
 		if err != nil {
@@ -62,12 +67,44 @@ func (k *walk) derive() (hidden bool, failure error) {
 		k.noteLack(havingSlot, k.Having, err)
 	}
 	switch {
+	case ofValue == nil && ofHaving == nil:
+	case k.Strict && !k.span.Lenient:
+		k.noteFailures(cmp.Or(ofValue, ofHaving))
 	case hidden && ofHaving != nil:
 		return true, Failure{ofHaving, true}
 	case !hidden && ofValue != nil:
 		return false, Failure{ofValue, false}
 	}
 	return hidden, nil
+}
+
+// failedValue stands for a value that can't be computed. Any expression that reads it fails.
+var failedValue = crdt.Unusable("no value")
+
+// noteFailures adds to the row's lacks what depends on a failure. It evaluates the row again, so that a value which CASE or having
+// guards does not count.
+func (k *walk) noteFailures(why error) {
+	record, first := slices.Clone(k.record), k.Keys+len(k.Aggregates)
+	fails := func(p *expr.Program) bool {
+		v, err := p.Eval(record)
+		return err != nil || v.IsUnusable()
+	}
+	for _, slot := range k.overflow {
+		record[slot] = failedValue
+	}
+	for i, d := range k.Derived {
+		if fails(d.Program) {
+			record[first+i] = failedValue
+		}
+	}
+	for slot, v := range record {
+		if v.IsUnusable() && (k.Show == nil || slices.Contains(k.Show, slot-k.Keys)) {
+			k.lacks.add(slot, FailedExpression, why)
+		}
+	}
+	if k.Having != nil && fails(k.Having) {
+		k.lacks.add(havingSlot, FailedExpression, why)
+	}
 }
 
 // havingSlot stands for the outcome of having among a row's lacks.

@@ -86,7 +86,7 @@ func (out *Output) HandOn(time int64) {
 	in.Err = out.Emit(row)
 }
 
-// LeaveOut tells of rows that can't be made. If a limit is the cause, they are withheld.
+// LeaveOut tells of rows that can't be made. If a limit is the cause, or if it WithholdsFailed, they are withheld.
 func (out *Output) LeaveOut(why error) {
 	in := out.in
 	if in.Err != nil || out.Withdraws {
@@ -94,9 +94,23 @@ func (out *Output) LeaveOut(why error) {
 	}
 	if limit, exceeds := LimitOf(why); exceeds {
 		in.Span.Withhold(Withheld{Key: in.Key, End: in.End, Limit: limit, Why: why})
+	} else if out.WithholdsFailed() {
+		in.Span.Withhold(Withheld{Key: in.Key, End: in.End, Limit: FailedExpression, Why: why})
 	} else if in.Span.LeftOut != nil {
 		in.Span.LeftOut(in.Key, in.End, why)
 	}
+}
+
+// WithholdsFailed reports whether a row for which an expression fails is withheld. One that is made of an event is skipped, like an
+// invalid event, since no later record can mend it.
+func (out *Output) WithholdsFailed() bool {
+	stage := out.in.stage
+	for input := range stage.Inputs {
+		if !stage.LikeTable(input) {
+			return false
+		}
+	}
+	return stage.Plan.SQLNulls && !out.in.Span.Lenient
 }
 
 // Keep returns a copy of some bytes that outlives their page.

@@ -33,6 +33,8 @@ const (
 	Assumed
 	// Unknown says that the version leaves out a value which the row or its filter needs, and which no earlier one tells.
 	Unknown
+	// Failed says that an expression or the filter fails for the version; see plan.Input.MarksFailures.
+	Failed
 )
 
 // Resolve makes a version's cell a plain one with its final values, or a delete if the input's Where rejects these.
@@ -46,6 +48,9 @@ func (p *Patcher) Resolve(c *record.Cell) (_ Certainty, err error) {
 	if err != nil || len(p.patch.Gaps) == 0 {
 		return Known, err
 	}
+	if p.patch.Failed() {
+		return Failed, nil
+	}
 	if err := p.loadFields(); err != nil {
 		return Known, err
 	}
@@ -58,9 +63,14 @@ func (p *Patcher) Resolve(c *record.Cell) (_ Certainty, err error) {
 		certainty = Unknown
 	}
 	for i, kept := range p.plan.Kept {
-		if p.plan.Mixed[i] && p.hasGap(p.plan.Reads[i]) {
-			p.patch.Items[i] = p.eval(kept)
+		if !p.plan.Mixed[i] || !p.hasGap(p.plan.Reads[i]) {
+			continue
 		}
+		v, err := kept.Eval(p.fields)
+		if err != nil || v.Kind() == crdt.KindBig {
+			v, certainty = crdt.Null(), p.afterFailure(certainty)
+		}
+		p.patch.Items[i] = expr.Item(v)
 	}
 	c.Values = crdt.AppendValues(nil, p.patch.Values()...)
 	return certainty, nil
@@ -100,6 +110,9 @@ func (p *Patcher) accepts() (accepted bool, certainty Certainty) {
 		}
 	}
 	v, err := p.plan.Where.Eval(p.truths)
+	if err != nil {
+		certainty = p.afterFailure(certainty)
+	}
 	return err == nil && v == crdt.Bool(true), certainty
 }
 
@@ -131,16 +144,15 @@ func (p *Patcher) hasGap(fields []int) bool {
 	return slices.ContainsFunc(fields, func(f int) bool { return p.patch.Gap(p.plan.ItemOf[f]) != nil })
 }
 
-// eval returns null for an expression that fails, as in any update of a table.
-func (p *Patcher) eval(program *expr.Program) crdt.Value {
-	v, err := program.Eval(p.fields)
-	if err != nil || v.Kind() == crdt.KindBig {
-		return crdt.Null()
+// afterFailure returns the certainty of a version for which an expression has failed. An unknown value may be the cause.
+func (p *Patcher) afterFailure(before Certainty) Certainty {
+	if before == Unknown || !p.stage.Inputs[p.input].MarksFailures {
+		return before
 	}
-	return expr.Item(v)
+	return Failed
 }
 
-// resolveIn is Resolve for a row of one of a span's windows, which has a key. A version that is Unknown is withheld, and becomes a delete.
+// resolveIn is Resolve for a row of one of a span's windows, which has a key. A version that is Unknown or Failed is withheld, and becomes a delete.
 func (p *Patcher) resolveIn(span *Span, key []byte, end int64, c *record.Cell) (withheld bool, _ error) {
 	if c.Patch == nil {
 		return false, nil
@@ -152,8 +164,11 @@ func (p *Patcher) resolveIn(span *Span, key []byte, end int64, c *record.Cell) (
 	case Unknown:
 		MakeDelete(c)
 		span.Withhold(Withheld{Key: key, End: end, Limit: UnknownValue})
+	case Failed:
+		MakeDelete(c)
+		span.Withhold(Withheld{Key: key, End: end, Limit: FailedExpression})
 	}
-	return certainty == Unknown, err
+	return certainty >= Unknown, err
 }
 
 // inherit fills the gaps of a version from an earlier one. With onlyOpen, those that are closed stay as they are. A damaged cell is left to

@@ -61,7 +61,9 @@ type Span struct {
 	Hidden bool
 	// AnyOrder says that the rows of a key and window need not be sorted by their names.
 	AnyOrder bool
-	// Derived, if set, is told of each row that has derive or having. failure is nil, or a Failure. It must not keep the key.
+	// Lenient withholds no row for an expression that fails, and tells of no float that is out of range, as format.Previous requires.
+	Lenient bool
+	// Derived, if set, is told of each row that has derive, having or a failure. That is nil, or a Failure. It must not keep the key.
 	Derived func(key []byte, end int64, failure error)
 	// Lost, if set, is told of each session that is left out because it may have lost its first cells. It may keep the key.
 	Lost func(key []byte, end int64)
@@ -69,12 +71,12 @@ type Span struct {
 	Caveat func(c Caveat, end int64)
 	// EmptyKey says that the walk has all slots of the key without members. Only then is a Maker's Total made of none.
 	EmptyKey bool
-	// Withheld, if set, is told of the rows that exceed a limit.
+	// Withheld, if set, is told of the rows that are given to nobody.
 	Withheld func(Withheld)
 	// Slow, if set, is told of each million pairs that a join compares for one key, with the end of the window. They may give no row for
 	// a long time. Its error ends the walk.
 	Slow func(end int64) error
-	// LeftOut, if set, is told of each row of a join for which an expression fails. It must not keep the key.
+	// LeftOut, if set, is told of each row of a join for which an expression fails, unless it is withheld. It must not keep the key.
 	LeftOut func(key []byte, end int64, why error)
 }
 
@@ -280,6 +282,7 @@ type walk struct {
 	events []Event
 
 	lacks    lacks // of the present row
+	overflow []int // its slots whose floats are out of range
 	filtered bool  // having is not true of it
 }
 
@@ -329,7 +332,7 @@ func (k *walk) make(start, end int64, key []byte, cell *crdt.Cell) error {
 		}
 	}
 	filtered, failure := k.derive()
-	if k.span.Derived != nil && (k.Derived != nil || k.Having != nil) {
+	if k.span.Derived != nil && (k.Derived != nil || k.Having != nil || failure != nil) {
 		k.span.Derived(key, end, failure)
 	}
 	k.filtered = filtered
@@ -359,13 +362,15 @@ func (k *walk) make(start, end int64, key []byte, cell *crdt.Cell) error {
 
 // takeResults puts the results of a cell into the walk's record, and notes those that exceed a limit.
 func (k *walk) takeResults(cell *crdt.Cell, end int64) {
-	k.lacks.slots = k.lacks.slots[:0]
+	k.lacks.slots, k.overflow = k.lacks.slots[:0], k.overflow[:0]
 	for i := range k.Aggregates {
 		v := cell.Result(i)
 		k.record[k.Keys+i] = v
 		switch {
 		case v.IsNull() && cell.Overflowed(i):
 			k.lacks.add(k.Keys+i, TopKCut, nil)
+		case v.IsNull() && !k.span.Lenient && cell.OutOfRange(i):
+			k.overflow = append(k.overflow, k.Keys+i)
 		case v.Kind() == crdt.KindList && cell.Cut(i):
 			k.lacks.add(k.Keys+i, ListCut, nil)
 		}

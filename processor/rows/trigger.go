@@ -61,7 +61,7 @@ func (m *Maker) countAndTest(key []byte, sets crdt.Sets, cells [][]byte) (record
 		return records, records > 0, nil
 	}
 	span := Everything()
-	span.Hidden = true
+	span.Hidden, span.Lenient = true, !m.FiresWithheld
 	if m.FiresWithheld {
 		span.Withheld = func(Withheld) { shown = true }
 	}

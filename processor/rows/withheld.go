@@ -5,10 +5,11 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/processor/expr"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// Withheld tells of a row that exceeds a limit or has an UnknownValue, or of several such rows of a key. It would be truncated or wrongly null, so it is given
-// to nobody: it is Hidden, or is not made at all.
+// Withheld tells of a row that exceeds a limit, or has an UnknownValue or a FailedExpression, or of several such rows of a key. It would be
+// truncated or wrongly null, so it is given to nobody: it is Hidden, or is not made at all.
 type Withheld struct {
 	Key   []byte // borrowed; it may lack the name of a row
 	End   int64  // of the window
@@ -62,4 +63,13 @@ func (l *lacks) add(slot int, limit Caveat, why error) {
 		l.limit, l.why = limit, why
 	}
 	l.slots = append(l.slots, slot)
+}
+
+// MayGiveFailed reports whether a Lenient span may have rows of a stage that any other one withholds.
+func MayGiveFailed(s *plan.Stage) bool {
+	if join := s.Join(); join != nil {
+		return s.Plan.SQLNulls && join.On != nil && join.Type != plan.Inner && s.LikeTable(0) && s.LikeTable(1)
+	}
+	w := s.Aggregation()
+	return w.Strict && (w.Derived != nil || w.Having != nil)
 }

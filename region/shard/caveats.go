@@ -114,7 +114,7 @@ func (s *Snapshot) shardSpan(g *StageView, span job.Span) job.Span {
 		span.Horizon = max(span.Horizon, s.Started(g.Generation).StageAt(g.Number()).FirstHorizon())
 	}
 	span.Withheld = func(row rows.Withheld) { s.NoteWithheld(g, row) }
-	span.Derived = s.noteFailures(g)
+	span.Derived, span.Lenient = s.noteFailures(g), s.isLenient()
 	span.Caveat = func(kind rows.Caveat, end int64) { s.NoteCaveat(g, kind, end) }
 	return span
 }

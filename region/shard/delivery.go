@@ -126,12 +126,12 @@ func (a *applier) rowsBefore(g *StageView) outbox.RowsBefore {
 		}
 		end, maker := marks[0].End, rows.NewMaker(g.Spec)
 		span := outbox.SpanOf(end-1, end)
-		span.Horizon = g.Horizon
+		span.Horizon, span.Lenient = g.Horizon, a.st.isLenient()
 		if g.Spec.Window.Kind == keyspace.Session {
 			cells := g.finder(view)
 			for i := 0; i < len(marks) && err == nil; i++ {
 				key, _, _ := outbox.DirtyRow{Key: marks[i].Key}.Session()
-				err = maker.SessionOver(key, end, rows.Span{Horizon: g.Horizon}, cells.lookup, onlyEnding(end, each))
+				err = maker.SessionOver(key, end, rows.Span{Horizon: g.Horizon, Lenient: span.Lenient}, cells.lookup, onlyEnding(end, each))
 			}
 			return errors.Join(err, cells.close())
 		}

@@ -207,6 +207,9 @@ func (a *applier) raiseFormat(c *Raise) {
 		}
 	}
 	a.followRules()
+	if c.Format == format.Newest {
+		a.refeedFailed()
+	}
 	a.Set(formatKey(), appendUvarint([]byte{registry.RecordVersion}, uint64(c.Format)))
 	a.end(Applied, "")
 }

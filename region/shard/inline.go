@@ -179,6 +179,7 @@ func newInlineRound(a *applier, from *OutletView, pass *carry.Pass) *inlineRound
 	r.prefix = func() *rows.Prefix { return from.at(a.before.Generation(from.ID).SourcePoints()).upTo }
 
 	r.span.EmptyKey = from.Shards.Of(nil) == a.cfg.Shard
+	r.span.Lenient = a.st.isLenient()
 	r.span.Caveat = func(rows.Caveat, int64) { r.unusual = true }
 	r.span.LeftOut = func([]byte, int64, error) { r.unusual = true }
 	r.span.Derived = func(_ []byte, _ int64, failure error) { r.unusual = r.unusual || failure != nil }

@@ -63,9 +63,6 @@ func (s *Snapshot) NoteLeftOut(g *StageView, key []byte, end int64, why error) {
 // noteFailures returns the rows.Span.Derived of one read. A row whose expressions fail no more is forgotten: a divisor is often zero only
 // until the next record comes.
 func (s *Snapshot) noteFailures(g *StageView) func(key []byte, end int64, failure error) {
-	if g.Spec.Aggregation().Derived == nil && g.Spec.Aggregation().Having == nil {
-		return nil
-	}
 	kind := leftOutKind{generation: g.ID, stage: g.Spec.Original().Number, derived: true}
 	l := s.leftOut
 	l.mu.Lock()

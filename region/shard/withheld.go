@@ -179,6 +179,10 @@ type suspects struct {
 
 // NoteWithheld tells the reader of g, and the shard's leader, of a withheld row of the stage that g shows.
 func (s *Snapshot) NoteWithheld(g *StageView, row rows.Withheld) {
+	if row.Limit == rows.FailedExpression && row.Why != nil && s.isLenient() {
+		s.NoteLeftOut(g, row.Key, row.End, row.Why)
+		return
+	}
 	if g.Withholds != nil {
 		g.Withholds(row)
 	}
@@ -200,6 +204,26 @@ func (s *Snapshot) NoteWithheld(g *StageView, row rows.Withheld) {
 	}
 	x.Add(row)
 	all.of[id] = x
+}
+
+// isLenient is rows.Span.Lenient.
+func (s *State) isLenient() bool { return s.Format < format.Newest }
+
+// refeedFailed follows the raise that ends isLenient. A later stage may hold rows that are withheld from here on, and no difference would
+// ever take them back. So their feeders replace all that they have fed.
+func (a *applier) refeedFailed() {
+	for _, g := range a.st.Generations() {
+		for _, stage := range g.Plan.Stages {
+			if !rows.MayGiveFailed(stage) {
+				continue
+			}
+			for box := range a.outboxesOf(a.edit(g.ID), stage.Number) {
+				if box.Feeds > 0 {
+					box.Rewind(box.Horizon)
+				}
+			}
+		}
+	}
 }
 
 // TakeSuspects returns the withheld rows that the replica has come across since the last call.

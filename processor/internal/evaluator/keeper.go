@@ -99,6 +99,9 @@ func (k *Evaluator) keep(l *Result) (reason string) {
 			if !omitted && !k.nulls(p, err, l) {
 				return k.because(err)
 			}
+			if !omitted && k.input.MarksFailures {
+				k.table.failed = append(k.table.failed, i)
+			}
 			v = crdt.Null()
 		}
 		l.Args[i] = v

@@ -13,18 +13,35 @@ import (
 // Fields returns the values of the input's fields, to be set before EvaluateFields.
 func (k *Evaluator) Fields() []crdt.Value { return k.row.Values }
 
+// Flaw says what is wrong with a row that is left out.
+type Flaw uint8
+
+// The flaws.
+const (
+	Unfit     Flaw = iota // it lacks what the stage requires, such as an id
+	Oversized             // it exceeds a limit
+	Failing               // an expression fails
+)
+
 // EvaluateFields evaluates where, and puts key and arguments into l. They are valid until the next call. reason says why the row is left
-// out, if not by where, and oversized that this is a limit.
-func (k *Evaluator) EvaluateFields(l *Result) (passes bool, reason string, oversized bool) {
+// out, if not by where.
+func (k *Evaluator) EvaluateFields(l *Result) (passes bool, reason string, _ Flaw) {
 	k.lists = borrowed.Release(k.lists)
 	k.oversized = false
-	passes, reason = k.element(l)
-	if reason != "" {
-		failure, ok := errors.AsType[*expr.EvalError](k.cause)
-		_, deep := errors.AsType[tooDeep](k.cause)
-		k.oversized, k.cause = k.oversized || deep || (ok && failure.TooLarge()), nil
+	if passes, reason = k.element(l); reason == "" {
+		return passes, "", Unfit
 	}
-	return passes, reason, k.oversized
+	failure, fails := errors.AsType[*expr.EvalError](k.cause)
+	_, rejected := errors.AsType[*expr.ArgumentError](k.cause)
+	_, deep := errors.AsType[tooDeep](k.cause)
+	k.cause = nil
+	switch {
+	case k.oversized || deep || (fails && failure.TooLarge()):
+		return passes, reason, Oversized
+	case fails || rejected:
+		return passes, reason, Failing
+	}
+	return passes, reason, Unfit
 }
 
 // MadeLists reports whether the last arguments may be lists in the evaluator's memory.

@@ -36,7 +36,7 @@ type table struct {
 	scope    string      // keeps the rows and sweeps of a regional job apart from other regions'; else empty
 	life     int64       // with FollowsRebuilds: the incarnation of the topic, in the bits above an epoch; else 0
 	identity []byte      // of another job's row
-
+	failed   []int       // the kept values of the present version whose expressions have failed
 }
 
 // twinField is a field of the input, and the slot behind the input's fields where another value of it is read.
@@ -147,7 +147,7 @@ func (k *Evaluator) judgeVersion(r *log.Record, l *Result) outcome.Decision {
 		v.Time = k.commitTime(r, v.Time)
 	}
 	l.Moves = v.Time != crdt.MinTime && !k.input.Clock
-	l.Version.nulled = false
+	l.Version.nulled, k.table.failed = false, k.table.failed[:0]
 	k.dateVersion(r, &l.Version, v.Time, deletes, rejected)
 	if k.input.RanksRevisions {
 		l.Version.Revision = revisionIn(r.Headers)
@@ -190,12 +190,16 @@ func (k *Evaluator) rejects() bool {
 	return err == nil && v.Kind() == crdt.KindBool && !v.Bool()
 }
 
-// nulls reports whether an expression that has failed counts as null, and then raises a doubt. So it is in a table's update, whose row
+// nulls reports whether a record counts although an expression has failed, and then raises a doubt. So a table's update does, whose row
 // would otherwise keep its old values. A field that can't be read as its column's type still makes its record invalid.
 func (k *Evaluator) nulls(p *expr.Program, failure error, l *Result) bool {
 	unreadable := func(f *expr.Node) bool { return k.row.Values[f.Slot].IsUnusable() }
 	if k.input.TableRules < 2 || expr.Tree(p).IsColumn() || expr.IsNoTime(failure) || slices.ContainsFunc(expr.Tree(p).Fields(), unreadable) {
 		return false
+	}
+	if k.input.MarksFailures {
+		k.row.Doubt("an expression fails, so the table's row is withheld: " + failure.Error())
+		return true
 	}
 	k.row.Doubt("an expression fails, and is null in the table's row: " + failure.Error())
 	l.Version.nulled = true
@@ -259,12 +263,14 @@ func (k *Evaluator) evaluateVersion(l *Result, deletes, rejected bool) (reason s
 			return k.because(err)
 		}
 	}
+	filterFails := false
 	if !deletes && !rejected && !k.patcher.defersWhere() {
 		passes, err := k.holds(k.input.Where)
 		if err != nil && !k.nulls(k.input.Where, err, l) {
 			return k.because(err)
 		}
-		rejected = !passes
+		filterFails = err != nil && k.input.MarksFailures
+		rejected = !passes && !filterFails
 	}
 	l.Version.Deletes = deletes || rejected
 	if reason = k.primaryKey(l); reason != "" {
@@ -275,14 +281,38 @@ func (k *Evaluator) evaluateVersion(l *Result, deletes, rejected bool) (reason s
 		k.keepFiltered(l)
 	} else if !deletes {
 		l.Undecided = k.patcher.defersWhere()
-		if reason = k.keep(l); reason == "" {
-			reason = k.addPatch(l)
-		}
+		reason = k.keepVersion(l, filterFails)
 	}
 	if reason == "" && k.view.Op == "u" {
 		k.deleteOldKey(l)
 	}
 	return reason
+}
+
+// keepVersion evaluates the values of a version that is no delete. It returns why the record is invalid, or nothing.
+func (k *Evaluator) keepVersion(l *Result, filterFails bool) (reason string) {
+	if filterFails {
+		clear(l.Args)
+	} else if reason = k.keep(l); reason != "" {
+		return reason
+	}
+	if reason = k.addPatch(l); reason != "" || (!filterFails && len(k.table.failed) == 0) {
+		return reason
+	}
+	var p crdt.Patch
+	if err := p.Read(l.Version.Patch, crdt.AppendValues(nil, l.Args...)); err != nil {
+		return k.because(err)
+	}
+	for _, item := range k.table.failed {
+		p.Fail(item)
+	}
+	if filterFails && k.patcher != nil {
+		p.FailFilter(len(l.Args) + len(k.patcher.Operands))
+	} else if filterFails {
+		p.FailFilter(len(l.Args))
+	}
+	l.Version.Patch = p.AppendHeader(nil)
+	return ""
 }
 
 // primaryKey encodes the key of a version. That of another job's row is followed by the hash of its identity.

@@ -84,6 +84,41 @@ func TestANullThatMayBeAnUnchangedArrayIsNeverGuessed(t *testing.T) {
 	}
 }
 
+func TestARowIsWithheldWhileAnExpressionFailsForIt(t *testing.T) {
+	const failing, unknown = "failing", "unknown"
+	for _, c := range []struct {
+		where, selected string
+		updates         []string
+		want            string
+	}{
+		{"n >= 0", "div(6, n)", []string{`"n":2`, `"n":0`}, failing},
+		{"n >= 0", "div(6, n)", []string{`"n":0`, `"n":2`}, "1=3"},
+		{"div(6, n) > 0", "s", []string{`"n":0,"s":"secret"`}, failing},
+		{"div(6, n) > 0", "s", []string{`"n":2,"s":"a"`, `"n":0,"s":` + toast, `"n":2,"s":` + toast}, `1="a"`},
+		{"n >= 0", "int(s)", []string{`"n":0,"s":"7"`, `"n":0,"s":"x"`, `"n":1,"s":` + toast}, unknown},
+		{"n >= 0", "div(len(s), n)", []string{`"n":1,"s":"ab"`, `"n":0,"s":` + toast}, failing},
+		{"n >= 0", "div(len(s), n)", []string{`"n":0,"s":"ab"`, `"n":1,"s":` + toast}, "1=2"},
+	} {
+		source := "{topic: t, table: true, format: json, envelope: debezium, key: [id], where: '" + c.where + "'}"
+		v := &enginetest.Versions{T: t, Job: enginetest.ParseJob(t, "{name: t, nulls: sql, sources: ["+source+"], select: {v: '"+c.selected+"'}}")}
+		v.Read("a", updates(c.updates...)...)
+		span, got := job.Everything(), ""
+		span.Withheld = func(w rows.Withheld) {
+			got = map[rows.Caveat]string{rows.FailedExpression: failing, rows.UnknownValue: unknown}[w.Limit]
+		}
+		for v.Rewind(); v.Next(); {
+			if strings.Contains(string(v.Cell()), "secret") {
+				t.Errorf("%+v: the state has a value that the filter may reject", c)
+			}
+		}
+		v.Rewind()
+		v.Check(v.Job.Rows(span, v, func(row *job.Row) error { got += "1=" + string(row.Values[0].AppendJSON(nil)); return nil }))
+		if got != c.want {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}
+
 // avroChanges returns the schema of changes whose rows have an id and some more fields.
 func avroChanges(fields string) string {
 	return enginetest.AvroOf(`{"name":"op","type":"string"},{"name":"after","type":["null",{"type":"record","name":"V","fields":[{"name":"id","type":"long"},` + fields + `]}]},` +

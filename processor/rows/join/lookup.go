@@ -92,5 +92,6 @@ func (j *lookupJoin) meetsVersion(version *record.Cell) bool {
 		return false
 	}
 	j.in.Fail(rows.DecodeKept(j.side(j.join.Table), version))
-	return j.meets()
+	meets, _ := j.meets()
+	return meets
 }

@@ -78,12 +78,17 @@ func (j *pairer) fits() (bool, error) {
 }
 
 // meets is fits for a pair that would be a row, and tells of an error.
-func (j *pairer) meets() bool {
+func (j *pairer) meets() (bool, error) {
 	fits, err := j.fits()
 	if err != nil {
 		j.out.LeaveOut(fmt.Errorf("join.on: %w", err))
 	}
-	return fits
+	return fits, err
+}
+
+// mayMeet reports whether a pair for which `on` has failed keeps its records from being singles, as a withheld partner does.
+func (j *pairer) mayMeet(failure error) bool {
+	return failure != nil && j.in.KeepsWithheld && j.out.WithholdsFailed()
 }
 
 // parted reports whether a seam keeps a record of an input from a partner.
@@ -103,8 +108,11 @@ func (j *pairer) pairWith(input int, own, partner *rows.Kept) bool {
 		return true
 	}
 	copy(j.side(1-input), partner.Values)
-	if j.parted(input, own, partner) || !j.meets() {
+	if j.parted(input, own, partner) {
 		return false
+	}
+	if meets, err := j.meets(); !meets {
+		return j.mayMeet(err)
 	}
 	first, second := own, partner
 	if input == 1 {

@@ -164,7 +164,8 @@ func (j *rangeJoin) isSingle(l *leg, k *rows.Kept, m rows.Moment) bool {
 // matches reports whether the pair meets the join's conditions. A join with pairs reports an error where its pair belongs.
 func (j *rangeJoin) matches(l *leg) bool {
 	if !l.Pairs {
-		return j.meets()
+		meets, _ := j.meets()
+		return meets
 	}
 	fits, _ := j.fits()
 	return fits

@@ -161,7 +161,7 @@ func (j *legJoin) search(l *leg, run []rows.Kept, limit int) (rejected int) {
 			if err != nil && tells {
 				j.out.LeaveOut(fmt.Errorf("join.on: %w", err))
 			}
-			if !fits || j.parted(l.input, &run[i], &partners[k]) {
+			if !(fits || j.mayMeet(err)) || j.parted(l.input, &run[i], &partners[k]) {
 				rejected++
 				return false, nil
 			}

@@ -175,6 +175,9 @@ func (a *aggregation) resultOf(cell *crdt.Cell, col int) (crdt.Value, error) {
 	if (v.IsNull() && cell.Overflowed(col)) || (v.Kind() == crdt.KindList && cell.Cut(col)) {
 		return v, a.tooManyValues()
 	}
+	if v.IsNull() && cell.OutOfRange(col) {
+		return v, sql.Errorf(a.at, outOfRange, "smaller values", "%s is out of the range of a float", a.at.Name)
+	}
 	return v, nil
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/rows"
+	"github.com/watershed-db/watershed/region/shard"
 )
 
 // collected is a first stage with a list of each group's values, which three large ones take beyond its limit.
@@ -91,5 +92,42 @@ func TestEveryShardOfTheLastStageLearnsOfRowsThatAnEdgeWithholds(t *testing.T) {
 				t.Errorf("in format %d shard %d knows of a limit: %t, %v", inForce, id, lacks, limit)
 			}
 		}
+	}
+}
+
+func TestARowIsWithheldWhileSQLFailsForItFromTheRaiseOn(t *testing.T) {
+	const sums = table + `, sums: {sources: [{stage: in, key: [g], aggregates: {v: sum(v)}}]`
+	for name, c := range map[string]struct {
+		first, last string
+		blocked     int
+	}{
+		"a derived value": {sums + `, derive: {q: "div(6, v)"}}`, `sources: [{stage: sums, key: [g]}], select: {q: q}`, 0},
+		"a later select":  {sums + `}`, `sources: [{stage: sums, key: [g]}], select: {q: "div(6, v)"}`, 0},
+		"a later sum":     {sums + `, derive: {q: "div(6, v)"}}`, `sources: [{stage: sums, aggregates: {q: sum(q), n: count()}}]`, 3},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRegionAt(t, format.Previous, 3, fileOf(c.first, c.last+", nulls: sql"), usualLimits)
+			expect := func(when string, know, blocked int) {
+				t.Helper()
+				r.flush()
+				r.pass(time.Minute)
+				if k, b := r.lacking(); k != know || b != blocked {
+					t.Fatalf("%s %d shards know, %d are blocked, and they have %q", when, k, b, r.rowsIn(2))
+				}
+			}
+			r.put(0, 1000, 1, 1, 2)
+			r.put(0, 1000, 2, 2, 0)
+			expect("before the raise", 0, 0)
+			for id := range keyspace.ShardID(3) {
+				r.apply(id, &shard.Raise{Format: format.Newest})
+			}
+			r.put(0, 2000, 3, 3, 0)
+			expect("after the raise", 3, c.blocked)
+			r.check()
+			r.put(0, 3000, 2, 2, 3)
+			r.put(0, 3000, 3, 3, 6)
+			expect("after the correction", 0, 0)
+			r.check()
+		})
 	}
 }

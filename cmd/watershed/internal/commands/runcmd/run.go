@@ -48,7 +48,6 @@ type runOptions struct {
 	script                   jobfile.Flags
 	view                     string
 	label                    string // before the messages about one of several jobs
-	inSQL                    bool   // the job that runs
 	bounds                   memoryFlags
 	cli.OutputFlags
 }
@@ -133,7 +132,6 @@ func run(ctx context.Context, o *runOptions, stdout, stderr io.Writer) error {
 
 // runFile runs one job.
 func (o *runOptions) runFile(ctx context.Context, file *sqljob.File, cfg bounded.Config, format output.Format, stdout, stderr io.Writer) error {
-	o.inSQL = sqljob.IsSQL(file.Name)
 	flat, err := o.setJob(&cfg, file)
 	if err != nil {
 		return err
@@ -229,10 +227,6 @@ func (o *runOptions) whyIncomplete(r *bounded.Run, left []bounded.LeftOut, missi
 	}
 	if l, ok := lists.Find(left, func(l bounded.LeftOut) bool { return l.Stage != "" && l.Outcome != bounded.Failed }); ok {
 		return l.Stage + " has dropped rows"
-	}
-	// In YAML that null is what derive promises, and scripts rely on it.
-	if l, ok := lists.Find(left, func(l bounded.LeftOut) bool { return l.Outcome == bounded.Failed }); ok && o.inSQL {
-		return "an expression has failed in " + l.Stage + ", and its result is NULL"
 	}
 	return cmp.Or(r.Lacks(), r.Misspelled())
 }
