@@ -32,11 +32,13 @@ func TestASecondJobForTheRowsOfATableIsRefused(t *testing.T) {
 	refused(file("second", "in", "xmin: min(x)", "u"), `can't have a column "xmin"`)
 	c.apply(0, file("second", "in", "n: sum(x)", "u"))
 	refused(file("second", "in", "n: sum(x)", "t"), "and job first both write to table t")
-	if w := c.apply(0, file("third", "other", "n: count()", "t")).GetWarnings(); !strings.Contains(fmt.Sprint(w), "and job first both write to table t") {
-		t.Errorf("a job that may have other keys is applied with %q", w)
+	refused(file("third", "other", "n: count()", "t"), "or the option shared")
+	c.apply(0, file("third", "other", "n: count()", "t, shared: true"))
+	if w := c.apply(0, file("fourth", "other", "n: sum(x)", "s.t")).GetWarnings(); !strings.Contains(fmt.Sprint(w), "and job first both write to table t") {
+		t.Errorf("a job that may have another table is applied with %q", w)
 	}
 	shown, err := jobs.Show(t.Context(), &watershedv1.ShowJobRequest{Name: "first"})
-	if w := shown.GetJob().GetWarnings(); !strings.Contains(fmt.Sprint(w), "and job third both write to table t") {
+	if w := shown.GetJob().GetWarnings(); !strings.Contains(fmt.Sprint(w), "and job fourth both write to table t") {
 		t.Errorf("the first job has the warnings %q, %v", w, err)
 	}
 }

@@ -35,6 +35,7 @@ type MySQLSink struct {
 	Database string // "": the one in the target's DSN
 	Table    string
 	Flat     *Flat
+	Shared   bool `json:",omitempty"` // other jobs may write the same keys
 }
 
 // Kind implements Sink.
@@ -54,13 +55,13 @@ func (s MySQLSink) overlap(sink Sink, place func(Sink) string) Overlap {
 	if !ok || s.Table != other.Table || s.Target() != other.Target() && (place(s) == "" || place(s) != place(other)) {
 		return Overlap{}
 	}
-	return Overlap{Text: "table " + s.Table + ": each replaces the other's row of a key; give it a table of its own", Replaces: true}
+	return Overlap{Text: "table " + s.Table + ": each replaces the other's row of a key; " + ownTableOrShared, Replaces: true, Shared: s.Shared || other.Shared}
 }
 
 func parseMySQL(f Field, j *Job) described {
-	m := f.Fields(append([]string{"target", "table", "form", "columns", "key"}, databaseFields...)...)
+	m := f.Fields(append([]string{"target", "table", "form", "columns", "key", "shared"}, databaseFields...)...)
 	server, named := targetName(m["target"])
-	s := MySQLSink{Server: server}
+	s := MySQLSink{Server: server, Shared: m["shared"].Flag()}
 	if !f.IsMapping() || m["form"].Choice("upsert") == "" {
 		return nil
 	}

@@ -38,6 +38,7 @@ type PostgresSink struct {
 	Table    string
 	Append   bool  // each version is a row; else the table has the current rows
 	Flat     *Flat `json:",omitempty"` // nil, unless the file names a form
+	Shared   bool  `json:",omitempty"` // other jobs may write the same keys
 
 	// These say how the table is looked up. They are no part of the Target, so a job that gains them can keep its table.
 	SearchPath string `json:",omitempty"` // schemas between commas, in place of the connection's
@@ -103,7 +104,7 @@ func (s PostgresSink) overlap(sink Sink, place func(Sink) string) Overlap {
 		return Overlap{}
 	}
 	table := "table " + s.Table
-	sure := sameName && s.Names()[0] == other.Names()[0] && append(mine, "public")[0] == append(theirs, "public")[0]
+	sure := s.Names()[0] == other.Names()[0] && append(mine, "public")[0] == append(theirs, "public")[0]
 	if !sure {
 		table += ", unless their search paths differ"
 	}
@@ -114,7 +115,7 @@ func (s PostgresSink) overlap(sink Sink, place func(Sink) string) Overlap {
 		}
 		return o
 	}
-	return Overlap{Text: table + ": each replaces the other's row of a window and key; give it a table of its own", Replaces: sure}
+	return Overlap{Text: table + ": each replaces the other's row of a window and key; " + ownTableOrShared, Replaces: sure, Shared: s.Shared || other.Shared}
 }
 
 func intersect(a, b []string) bool {
@@ -140,7 +141,7 @@ var secretName = sync.OnceValue(func() *regexp.Regexp { // every start would tak
 })
 
 func parsePostgres(f Field, j *Job) described {
-	m := f.Fields(append([]string{"target", "dsn", "table", "mode", "form", "columns", "key", "search_path", "fold_case"}, databaseFields...)...)
+	m := f.Fields(append([]string{"target", "dsn", "table", "mode", "form", "columns", "key", "search_path", "fold_case", "shared"}, databaseFields...)...)
 	var s PostgresSink
 	ok := false
 	switch dsn := m["dsn"]; {
@@ -177,7 +178,7 @@ func parsePostgres(f Field, j *Job) described {
 	if len(parts) == 2 {
 		s.Schema = parts[0]
 	}
-	s.FoldCase = m["fold_case"].Flag()
+	s.FoldCase, s.Shared = m["fold_case"].Flag(), m["shared"].Flag()
 	s.parseSearchPath(m["search_path"])
 	s.checkNames(f, flatColumns(f, j))
 	if !ok || !given {

@@ -62,9 +62,14 @@ type Overlap struct {
 	Text string // the target, what becomes of the rows, and what to do; empty if the sinks share nothing
 	// Replaces says that a row of one is sure to replace the other's row of the same window and key.
 	Replaces bool
-	Topic    string // the target, if it is one. What becomes of its rows depends on the jobs
-	Union    string // any other target that is sure to get the rows of both, and to keep them all. Text may be empty
+	// Shared says that a job's author has declared that as meant.
+	Shared bool
+	Topic  string // the target, if it is one. What becomes of its rows depends on the jobs
+	Union  string // any other target that is sure to get the rows of both, and to keep them all. Text may be empty
 }
+
+// ownTableOrShared is the remedy for a table that two jobs write.
+const ownTableOrShared = "give it a table of its own, or the option shared if that is meant"
 
 // OverlapOf compares the sinks of two jobs. place tells where a sink's target is, since it may have several names, or returns "".
 func OverlapOf(a, b Sink, place func(Sink) string) Overlap {

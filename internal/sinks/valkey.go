@@ -39,6 +39,7 @@ type ValkeySink struct {
 	Prefix  string // of the keys' names
 	Windows bool   // each window has its own key; else a key holds the row of its newest window
 	TTL     int64  // how long a row stays after its window's end, in ms; 0: for ever
+	Shared  bool   `json:",omitempty"` // other jobs may write the same keys
 	// Addressed says that names leave out the member row where they can, and escape only quotes and backslashes.
 	// It follows from the job's pins, so the keys of a running job keep their names.
 	Addressed bool
@@ -77,7 +78,8 @@ func (s ValkeySink) overlap(sink Sink, place func(Sink) string) Overlap {
 	}
 	switch {
 	case s.Prefix == other.Prefix && s.Windows == other.Windows:
-		return Overlap{Text: "the keys " + s.Prefix + ":*: each replaces the other's rows; give it a prefix of its own", Replaces: true}
+		return Overlap{Replaces: true, Shared: s.Shared || other.Shared,
+			Text: "the keys " + s.Prefix + ":*: each replaces the other's rows; give it a prefix of its own, or the option shared if that is meant"}
 	case strings.HasPrefix(s.Prefix, other.Prefix+":"), strings.HasPrefix(other.Prefix, s.Prefix+":"):
 		return Overlap{Text: "the keys " + max(s.Prefix, other.Prefix) + ":*: their names may meet; give it a prefix of its own"}
 	}
@@ -93,9 +95,9 @@ const maxTTL = 3650 * 24 * 3600_000
 var prefixPattern = regexp.MustCompile(`^[A-Za-z0-9._-]+(:[A-Za-z0-9._-]+)*$`)
 
 func parseValkey(f Field, j *Job) described {
-	m := f.Fields("target", "prefix", "keep", "ttl")
+	m := f.Fields("target", "prefix", "keep", "ttl", "shared")
 	name, ok := targetName(m["target"])
-	s := ValkeySink{Server: name, Prefix: j.Name, Windows: m["keep"].Choice("latest", "windows") == "windows"}
+	s := ValkeySink{Server: name, Prefix: j.Name, Windows: m["keep"].Choice("latest", "windows") == "windows", Shared: m["shared"].Flag()}
 	s.Addressed = j.Versions[valkeyAddresses.Name] >= valkeyAddresses.Version
 	if prefix := m["prefix"]; prefix.Given() {
 		const expected = "letters, digits, ., _ and -, with : between such parts"

@@ -16,9 +16,15 @@ func TestTwoJobsThatWriteToOnePlaceAreDetected(t *testing.T) {
 	for _, c := range []struct{ mine, theirs, topic, want string }{
 		{table, table, "in", "sure: emit.sinks[0] and job j both write to table t: each replaces"},
 		{table, "{postgres: {target: db, table: public.t}}", "in", "sure: "},
-		{table, table, "elsewhere", "maybe: emit.sinks[0] and job j both write to table t: each replaces"},
+		{table, table, "elsewhere", "sure: emit.sinks[0] and job j both write to table t: each replaces"},
+		{"{postgres: {target: db, table: t, shared: true}}", table, "elsewhere", ""},
+		{"{postgres: {target: db, table: t, shared: true}}", table, "in", "sure: "},
+		{"{mysql: {target: db, table: t}}", "{mysql: {target: db, table: t}}", "elsewhere", "sure: "},
+		{"{mysql: {target: db, table: t}}", "{mysql: {target: db, table: t, shared: true}}", "elsewhere", ""},
+		{"{valkey: {target: c, prefix: p}}", "{valkey: {target: c, prefix: p}}", "elsewhere", "sure: "},
+		{"{valkey: {target: c, prefix: p, shared: true}}", "{valkey: {target: c, prefix: p}}", "elsewhere", ""},
 		{table, "{postgres: {target: db, table: s.t}}", "in", "maybe: emit.sinks[0] and job j both write to table t, unless"},
-		{table, "{postgres: {dsn: 'env:D', table: t}}", "in", "maybe: "},
+		{table, "{postgres: {dsn: 'env:D', table: t}}", "in", "sure: "},
 		{table, "{postgres: {dsn: 'env:E', table: t}}", "in", ""},
 		{table, "{postgres: {target: db, table: T}}", "in", ""},
 		{"{postgres: {target: db, table: r.t}}", "{postgres: {target: db, table: s.t}}", "in", ""},
@@ -76,6 +82,18 @@ func TestTwoJobsMayShareATopicUnlessRowsAreDoubledOrReplaced(t *testing.T) {
 		o := c.mine.Overlaps(c.theirs, func(sinks.Sink) string { return "" })[0]
 		if o.Replaces != (c.harm != "") || !strings.Contains(o.Text, c.harm) {
 			t.Errorf("%s\nbeside\n%s\n%+v, want %q", c.mine.File, c.theirs.File, o, c.harm)
+		}
+	}
+}
+
+func TestTwoJobsMayShareATableIfAConstantKeepsTheirKeysApart(t *testing.T) {
+	file := func(source, channel string) *Job {
+		return mustParse(t, fmt.Sprintf("{name: j, sources: [{topic: %s, format: json, time: ts, key: {channel: %q, k: k}, aggregates: {n: count()}}], "+
+			"window: {tumbling: 1m}, emit: {sinks: [{postgres: {target: db, table: t}}]}}", source, channel))
+	}
+	for channel, apart := range map[string]bool{`"shop"`: true, `"web"`: false, `"Web"`: false, "channel": false} {
+		if got := file("a", `"web"`).Overlaps(file("b", channel), func(sinks.Sink) string { return "" }); (got == nil) != apart {
+			t.Errorf("beside the channel %s: %+v", channel, got)
 		}
 	}
 }

@@ -3,14 +3,17 @@ package plan
 import (
 	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/processor/expr"
 )
 
 // Overlap is a target that two jobs write to.
 type Overlap struct {
 	Text string // what becomes of their rows, and what to do
-	// Replaces says that rows would be overwritten or doubled. In a table, the jobs then have the same windows and key, and read the same topic.
+	// Replaces says that rows would be overwritten or doubled.
 	Replaces bool
 }
 
@@ -23,7 +26,10 @@ func (p *Plan) Overlaps(other *Plan, place func(sinks.Sink) string) (list []Over
 	for i, mine := range p.Emit.Sinks {
 		for _, theirs := range other.Emit.Sinks {
 			o := sinks.OverlapOf(mine, theirs, place)
-			replaces := o.Replaces && p.sharesRows(other)
+			if o.Replaces && p.Meaning() != other.Meaning() && (o.Shared || p.keysDiffer(other)) {
+				continue
+			}
+			replaces := o.Replaces && (!apart || p.sharesRows(other)) // one name may stand for a database in each region
 			if o.Union != "" && !apart && p.Meaning() == other.Meaning() {
 				o.Text, replaces = fmt.Sprintf("%s: %s; give it a target of its own", o.Union, sameRows), true
 			}
@@ -61,6 +67,36 @@ func (p *Plan) sendsVersions(s sinks.Sink) bool {
 // hasKeyOf reports whether the keys of two jobs have the same names.
 func (p *Plan) hasKeyOf(other *Plan) bool {
 	return slices.Equal(slices.Sorted(slices.Values(p.Last().Key)), slices.Sorted(slices.Values(other.Last().Key)))
+}
+
+// keysDiffer reports whether no row of a job can have the key of another job's: a member is a constant in both, with different values.
+func (p *Plan) keysDiffer(other *Plan) bool {
+	a, b := p.Last(), other.Last()
+	if !slices.Equal(a.Key, b.Key) {
+		return false
+	}
+	for member := range a.Key {
+		mine, theirs := a.constantsOfKey(member), b.constantsOfKey(member)
+		if mine != nil && theirs != nil && !slices.ContainsFunc(mine, func(text string) bool { return slices.Contains(theirs, text) }) {
+			return true
+		}
+	}
+	return false
+}
+
+// constantsOfKey returns the texts that a member of the stage's key can be, or nil if it is not a constant text in every input.
+func (s *Stage) constantsOfKey(member int) (texts []string) {
+	for _, in := range s.Inputs {
+		if member >= len(in.Key) || in.Key[member] == nil || expr.Slots(in.Key[member]) != nil {
+			return nil
+		}
+		v, err := in.Key[member].Eval(nil)
+		if err != nil || v.Kind() != crdt.KindText {
+			return nil
+		}
+		texts = append(texts, strings.ToLower(strings.TrimSpace(v.Text()))) // a database's collation may ignore case and padding
+	}
+	return texts
 }
 
 // sharesRows reports whether two jobs make rows of the same windows and keys from one topic.
