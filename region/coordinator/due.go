@@ -25,8 +25,9 @@ func (c *Coordinator) Due(ctx context.Context) (list []stall.Observation) {
 			continue
 		}
 		if len(state.Registry().Decided(g.ID)) == 0 {
-			list = slices.Concat(list, c.warnings.undescribed(g), c.warnings.unbegun(g), c.forbidden(g))
+			list = slices.Concat(list, c.warnings.undescribed(g), c.forbidden(g))
 		}
+		list = append(list, c.warnings.unbegun(g)...)
 		for _, origin := range g.Origins() {
 			for at := range g.Sources(origin) {
 				log, task := registry.LogOf(at.Source), Task{g.ID, at.Source}

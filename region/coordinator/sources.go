@@ -198,14 +198,6 @@ func (c *Coordinator) decideJob(ctx context.Context, reg *registry.Registry, g *
 		c.decideNoSources(ctx, reg, g)
 		return nil
 	}
-	lost, err := c.lostRows(ctx, reg, g)
-	if err != nil {
-		return err
-	}
-	if c.warnings.setLostRows(id, lost); lost != "" {
-		c.warnings.add(id, lost)
-		return nil
-	}
 	decided, whole := liveSources(reg, id), true
 	var missing []crdt.Source
 	for _, in := range inputs {
@@ -231,7 +223,14 @@ func (c *Coordinator) decideJob(ctx context.Context, reg *registry.Registry, g *
 		c.topics.clear()
 		return nil
 	}
-	if first = append(first, copied...); err != nil || len(first) == 0 {
+	if err != nil {
+		return err
+	}
+	lost, err := c.lostRows(ctx, reg, g, known, first)
+	if c.warnings.setLostRows(id, lost); lost != "" {
+		c.warnings.add(id, lost)
+	}
+	if first = append(first, copied...); err != nil || lost != "" || len(first) == 0 {
 		return err
 	}
 	slices.SortFunc(first, func(a, b registry.Decided) int { return crdt.CompareSources(a.Source, b.Source) })

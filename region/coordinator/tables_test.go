@@ -56,6 +56,7 @@ func TestACompactedTopicIsReadThroughACopyThatTheRegionMakes(t *testing.T) {
 		t.Errorf("with a copy: %q, %v", warnings, err)
 	}
 	id := f.enter(j)
+	f.acceptLoss(j.Name)
 	f.run()
 	warned := func(id crdt.GenerationID, part string) func() bool {
 		return func() bool { return strings.Contains(strings.Join(f.c.Warnings(id), "\n"), part) }

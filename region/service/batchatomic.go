@@ -29,7 +29,7 @@ func (b batch) enterAtomically(ctx context.Context) (entered bool, _ error) {
 	for i := range command.Jobs {
 		m, ok := lists.Find(b.members, func(m *batchMember) bool { return m.plan.Name == command.Jobs[i].Name && m.beginning.inLineage() })
 		if ok && !command.Fits() {
-			return false, status.Errorf(codes.InvalidArgument, "%sjob %s copies a view or has tables in a region that does not answer, "+
+			return false, status.Errorf(codes.InvalidArgument, "%sjob %s copies a view or accepts missing history, "+
 				"and so many jobs can't be applied together with it: apply it separately", nothingApplied, m.plan.Name)
 		} else if ok {
 			m.beginning.enter(&command.Jobs[i])

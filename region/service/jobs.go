@@ -225,7 +225,7 @@ func (s jobService) admit(ctx context.Context, name string, file []byte) (*plan.
 	if err := cmp.Or(s.checkApplied(j), s.checkFormerReaders(ctx, j), found.beginning.refusal); err != nil {
 		return j, found, err
 	}
-	return j, found, s.acceptHistory(ctx, j.Name)
+	return j, found, s.acceptHistory(ctx, j)
 }
 
 func (s jobService) apply(ctx context.Context, name string, file []byte) (*watershedv1.ApplyJobResponse, error) {

@@ -363,6 +363,7 @@ func (c replayCall) begin(ctx context.Context, l *registry.Lineage, j *plan.Plan
 		}
 	}
 	l.Generations = append(l.Generations, plan.replay)
+	l.AcceptsLoss = l.AcceptsLoss || (readsTables(j) && (c.in.GetAcceptMissingHistory() || c.in.GetKeepState()))
 	if plan.inheritance != nil {
 		l.Inheritances = append(l.Inheritances, *plan.inheritance)
 	}

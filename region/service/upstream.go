@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
@@ -38,22 +39,22 @@ type beginning struct {
 	upstream    string              // the job that it copies, or ""
 	first       registry.Generation // with CopyOf and Start
 	inheritance registry.Inheritance
-	copied      []string        // the topics of the inputs that it copies
-	missing     string          // says which history neither that copy nor Kafka has
-	unchecked   []crdt.RegionID // as in registry.Lineage
-	refusal     error           // unless the caller accepts that
+	copied      []string // the topics of the inputs that it copies
+	missing     string   // says which history neither that copy nor Kafka has
+	acceptsLoss bool     // as in registry.Lineage
+	refusal     error    // unless the caller accepts that
 	warnings    []string
 }
 
 // inLineage reports whether the job needs a Lineage to begin like this.
-func (b beginning) inLineage() bool { return b.upstream != "" || b.unchecked != nil }
+func (b beginning) inLineage() bool { return b.upstream != "" || b.acceptsLoss }
 
 // enter puts the beginning into the command that begins the job.
 func (b beginning) enter(c *registry.JobBegin) {
 	if b.upstream != "" {
 		c.CopyFrom(b.first, b.inheritance)
 	}
-	c.Lineage.Unchecked = b.unchecked
+	c.Lineage.AcceptsLoss = b.acceptsLoss
 }
 
 // begin decides the beginning of a valid job, unless that runs already, and adds its warnings to what was found.
@@ -74,7 +75,7 @@ func (s jobService) begin(ctx context.Context, j *plan.Plan, found *findings) er
 			upstreams = append(upstreams, reg.LineageOf(e))
 		}
 	}
-	hasTables := slices.ContainsFunc(j.UserSources(), func(in plan.Input) bool { return in.Halts })
+	hasTables := readsTables(j)
 	if upstreams == nil && !hasTables {
 		return nil
 	}
@@ -89,9 +90,7 @@ func (s jobService) begin(ctx context.Context, j *plan.Plan, found *findings) er
 	if b.copied == nil && b.missing == "" {
 		b.missing = c.MissingRows()
 	}
-	if hasTables && c.Silent != nil && !s.acceptsMissingHistory {
-		b.unchecked = slices.Sorted(slices.Values(c.Silent))
-	}
+	b.acceptsLoss = hasTables && s.acceptsMissingHistory && (b.missing != "" || c.Silent != nil)
 	if upstreams == nil && c.Silent != nil {
 		b.warnings = append(b.warnings, unknownStarts(c.Silent))
 	}
@@ -107,15 +106,20 @@ func (s jobService) begin(ctx context.Context, j *plan.Plan, found *findings) er
 }
 
 // acceptHistory lets the regions begin a running job whose tables they have found incomplete, if the caller accepts that.
-func (s jobService) acceptHistory(ctx context.Context, name string) error {
-	if l, _ := s.o.Router.State(0).Registry().Lineage(name); !s.acceptsMissingHistory || l.Unchecked == nil {
+func (s jobService) acceptHistory(ctx context.Context, j *plan.Plan) error {
+	st := s.o.Router.State(0)
+	if l, runs := st.Registry().Lineage(j.Name); !runs || !s.acceptsMissingHistory || l.AcceptsLoss || !readsTables(j) || st.Format < format.Newest {
 		return nil
 	}
-	_, err := s.Workflows.EditLineage(ctx, name, func(l *registry.Lineage, _ *registry.Generation) error {
-		l.Unchecked = nil
+	_, err := s.Workflows.EditLineage(ctx, j.Name, func(l *registry.Lineage, _ *registry.Generation) error {
+		l.AcceptsLoss = true
 		return nil
 	})
 	return err
+}
+
+func readsTables(j *plan.Plan) bool {
+	return slices.ContainsFunc(j.UserSources(), func(in plan.Input) bool { return in.Halts })
 }
 
 // refuse returns the error for a beginning that lacks history.

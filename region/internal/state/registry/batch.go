@@ -18,7 +18,7 @@ const (
 // JobBatch applies several jobs, all or none.
 type JobBatch struct {
 	Epoch uint64     // of the owner
-	Jobs  []JobBegin // each is taken as a JobApply, unless it is new and has a start, an upstream or unchecked regions
+	Jobs  []JobBegin // each is taken as a JobApply, unless it is new and has a start or an upstream, or AcceptsLoss
 }
 
 // AppendBody appends the command's encoding.
@@ -85,7 +85,7 @@ func (c *JobBatch) entries(r *Registry, d Deployment) (head Entry, rest []Entry,
 	for _, j := range c.Jobs {
 		j.Epoch = c.Epoch
 		e, err := j.JobApplyTagged.Entry(r, d)
-		if errors.Is(err, ErrNeedsStart) || (err == nil && e.Op == JobAdded && (j.Lineage.Copying() || j.Lineage.Unchecked != nil)) {
+		if errors.Is(err, ErrNeedsStart) || (err == nil && e.Op == JobAdded && (j.Lineage.Copying() || j.Lineage.AcceptsLoss)) {
 			e, err = j.Entry(r, d)
 		}
 		if errors.As(err, new(NoChange)) {

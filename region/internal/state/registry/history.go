@@ -36,8 +36,8 @@ type Seam struct {
 
 // Format returns the format that must be in force for the Lineage.
 func (l Lineage) Format() uint32 {
-	if l.Unchecked != nil {
-		return format.Unchecked
+	if l.AcceptsLoss {
+		return format.Newest
 	}
 	if l.Rescale != nil {
 		return format.Parallelism

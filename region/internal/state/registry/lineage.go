@@ -42,9 +42,8 @@ type Lineage struct {
 	EpochLift uint64
 	// Upstream is the generation of another job that the first one is a CopyOf, for as long as that is needed.
 	Upstream crdt.GenerationID
-	// Unchecked are the regions that did not tell where their topics begin when the job was applied, in order. Each checks that its
-	// tables are whole before it begins the first generation.
-	Unchecked []crdt.RegionID
+	// AcceptsLoss says that the job's tables may begin with topics that have lost records. Otherwise a region leaves those unread.
+	AcceptsLoss bool
 }
 
 // Generation is a generation's part in its job's Lineage.
@@ -177,14 +176,13 @@ func (l Lineage) check() error {
 	return cmp.Or(l.checkRescale(), l.checkUpstream())
 }
 
-// uncheckedVersion is the first byte of a Lineage with Unchecked regions. The encoding of the rest follows them.
-const uncheckedVersion = 6
+// acceptsLossMark precedes the encoding of a Lineage that AcceptsLoss.
+const acceptsLossMark = 6
 
 // AppendTo appends the encoding.
 func (l Lineage) AppendTo(b []byte) []byte {
-	if l.Unchecked != nil {
-		b = AppendRegions(append(b, uncheckedVersion), l.Unchecked)
-		l.Unchecked = nil
+	if l.AcceptsLoss {
+		b, l.AcceptsLoss = append(b, acceptsLossMark), false
 	}
 	version := l.version()
 	b = l.appendFields(append(b, version))
@@ -237,19 +235,16 @@ func (l Lineage) appendFields(b []byte) []byte {
 
 // Lineage decodes what AppendTo wrote. It shares no bytes with the buffer.
 func (r *Reader) Lineage() Lineage {
-	var unchecked []crdt.RegionID
-	if len(r.B) > 0 && r.B[0] == uncheckedVersion {
+	accepts := len(r.B) > 0 && r.B[0] == acceptsLossMark
+	if accepts {
 		r.Byte()
-		if unchecked = r.Regions(); len(unchecked) == 0 {
-			r.Fail("an empty list of unchecked regions")
-		}
 	}
-	l := r.checkedLineage()
-	l.Unchecked = unchecked
+	l := r.unmarkedLineage()
+	l.AcceptsLoss = accepts
 	return l
 }
 
-func (r *Reader) checkedLineage() (l Lineage) {
+func (r *Reader) unmarkedLineage() (l Lineage) {
 	if len(r.B) == 0 || r.B[0] < historyVersion || r.B[0] > upstreamVersion {
 		r.RecordVersion()
 		return r.lineageFields()
