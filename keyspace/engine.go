@@ -154,11 +154,11 @@ func openEngine(dir string, o engineOptions) (*engine, error) {
 func listenerOf(e *engine, o engineOptions) *pebble.EventListener {
 	return &pebble.EventListener{
 		// A database that can't write stops its process: an fsync that failed is never retried, and another replica leads.
-		BackgroundError: o.fatal,
+		BackgroundError: func(err error) { o.fatal(databaseError{err}) },
 		DiskSlow: func(i pebble.DiskSlowInfo) {
 			o.logger.Warn("disk is slow", "operation", i.OpType.String(), "path", i.Path, "for", i.Duration)
 		},
-		DataCorruption: func(i pebble.DataCorruptionInfo) { o.fatal(&DamageError{File: i.Path, Err: i.Details}) },
+		DataCorruption: func(i pebble.DataCorruptionInfo) { o.fatal(&DamageError{File: i.Path, Err: databaseError{i.Details}}) },
 		FlushEnd: func(pebble.FlushInfo) {
 			e.unflushed.reset()
 			clock.Wake(o.filed)
@@ -189,7 +189,7 @@ func getCopy(r snapshot, key []byte) ([]byte, error) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read key %x: %w", key, err)
+		return nil, fmt.Errorf("read a key of %d bytes: %w", len(key), err)
 	}
 	b = append([]byte{}, b...)
 	return b, closer.Close()
@@ -360,27 +360,4 @@ func (m *metaTable) write(w slotWriter) (err error) {
 		}
 	}
 	return nil
-}
-
-// pebbleLogger forwards the database's messages. A fatal one ends the process through fatal.
-type pebbleLogger struct {
-	hclog.Logger
-	fatal func(error)
-}
-
-// Infof implements pebble.Logger.
-func (l pebbleLogger) Infof(format string, args ...any) {
-	if l.IsTrace() {
-		l.Trace(fmt.Sprintf(format, args...))
-	}
-}
-
-// Errorf implements pebble.Logger.
-func (l pebbleLogger) Errorf(format string, args ...any) { l.Error(fmt.Sprintf(format, args...)) }
-
-// Fatalf implements pebble.Logger. It does not return: the database relies on it.
-func (l pebbleLogger) Fatalf(format string, args ...any) {
-	err := fmt.Errorf("database: "+format, args...)
-	l.fatal(err)
-	panic(fmt.Sprintf("keyspace: Options.Fatal returned from %v", err))
 }

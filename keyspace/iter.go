@@ -342,7 +342,7 @@ func (c *dbCursor) readKey(ok bool) {
 	}
 	rest := c.iter.Key()[len(c.prefix):]
 	if len(rest) < timeSize+classSize {
-		c.err = fmt.Errorf("%w: the key %x is too short for a state entry; a replica with this damage must be rebuilt with `watershed shard rebuild`", ErrCorrupt, c.iter.Key())
+		c.err = fmt.Errorf("%w: a key of %d bytes is too short for a state entry; a replica with this damage must be rebuilt with `watershed shard rebuild`", ErrCorrupt, len(c.iter.Key()))
 		return
 	}
 	c.time, c.tail = readTime(rest), rest[timeSize:]

@@ -136,7 +136,7 @@ func AppendDataKey(b []byte, c Copy, s crdt.Slot) []byte {
 // ParseDataKey decodes the key of a slot, or of one of its parts. The slot's Key shares key's bytes. It fails with ErrKey.
 func ParseDataKey(key []byte) (c Copy, s crdt.Slot, err error) {
 	bad := func() (Copy, crdt.Slot, error) {
-		return Copy{}, crdt.Slot{}, fmt.Errorf("%w: corrupt state store: the key %x of a state entry can't be decoded", ErrKey, key)
+		return Copy{}, crdt.Slot{}, fmt.Errorf("%w: corrupt state store: the key of a state entry can't be decoded", ErrKey)
 	}
 	b := key
 	if len(b) < 1+generationSize+1 || b[0] != rowData {

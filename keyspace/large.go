@@ -58,7 +58,7 @@ type partRow struct {
 func (o *operand) takeParts(rows []partRow, prefix, tail []byte) ([]partRow, error) {
 	rest, parts, err := crdt.PartCell(o.cell)
 	if err != nil {
-		return nil, fmt.Errorf("%w: slot %x: %w", ErrCorrupt, tail, err)
+		return nil, fmt.Errorf("%w: a large state entry: %w", ErrCorrupt, err)
 	}
 	for part, cell := range parts {
 		if cell != nil {

@@ -272,7 +272,7 @@ func eachSum(runs []run, visit func(tail []byte, o operand) error) error {
 		for sum.parts = 0; len(next) > 0 && (sum.parts == 0 || bytes.Equal(next[0].tail, tail)); next.siftDown(0) {
 			h, r := &next[0], &runs[next[0].run]
 			if err := sum.add(r.operand(h.at)); err != nil {
-				return fmt.Errorf("merge an update into state entry %x: %w", tail, err)
+				return fmt.Errorf("merge an update into a state entry: %w", err)
 			}
 			h.at++
 			if h.at < len(r.summands) {

@@ -1,6 +1,10 @@
 package phrases
 
-import "fmt"
+import (
+	"fmt"
+	"regexp"
+	"runtime"
+)
 
 // Logger is what a log line's text depends on.
 type Logger interface{ IsDebug() bool }
@@ -18,3 +22,22 @@ func ForLog(to Logger, quoting any) string {
 	}
 	return Of(fmt.Sprint(quoting), logNote)
 }
+
+// arguments matches those of a call in a stack trace. They are machine words, and a record's number may be one.
+var arguments = regexp.MustCompile(`(?m)\([^()]*\)$`)
+
+// OfPanic returns the fields of a log line about a recovered panic and its stack trace. Only the level debug gets any value.
+func OfPanic(to Logger, recovered any, stack []byte) []any {
+	if to.IsDebug() {
+		return []any{"panic", recovered, "stack", string(stack)}
+	}
+	what := fmt.Sprintf("a %T (%s)", recovered, panicNote)
+	if e, ok := recovered.(runtime.Error); ok {
+		what = numbers.ReplaceAllString(e.Error(), "N") // an index may be a record's
+	}
+	return []any{"panic", what, "stack", string(arguments.ReplaceAll(stack, []byte("(...)")))}
+}
+
+const panicNote = "details withheld: set log.level to debug"
+
+var numbers = regexp.MustCompile(`\b[0-9]+\b`)

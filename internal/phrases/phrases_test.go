@@ -3,6 +3,7 @@ package phrases
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -23,6 +24,23 @@ func TestOnlyADebugLogQuotesAnError(t *testing.T) {
 	}
 	if got := ForLog(debug(true), err); got != err.Error() {
 		t.Errorf("a debug log gets %q", got)
+	}
+}
+
+func TestOnlyADebugLogQuotesAPanic(t *testing.T) {
+	const stack = "goroutine 7 [running]:\nrows.(*walk).make(0xc000012345, {0x100f, 0x4})\n\t/src/rows.go:12 +0x1d\n"
+	outOfRange := func(index int) (recovered any) {
+		defer func() { recovered = recover() }()
+		return []int{}[index]
+	}
+	for _, recovered := range []any{errors.New("card 4111"), outOfRange(4111)} {
+		got := fmt.Sprint(OfPanic(debug(false), recovered, []byte(stack)))
+		if strings.Contains(got, "4111") || strings.Contains(got, "0x100f") || !strings.Contains(got, "rows.(*walk).make(...)\n\t/src/rows.go:12") {
+			t.Errorf("the log gets %s", got)
+		}
+		if got := fmt.Sprint(OfPanic(debug(true), recovered, []byte(stack))); !strings.Contains(got, "4111") {
+			t.Errorf("a debug log gets %s", got)
+		}
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/phrases"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/router"
@@ -54,7 +55,7 @@ var errBug = status.Error(codes.Internal, "internal error in the node: see its l
 func (s *Server) finish(method string, began time.Time, err *error) {
 	if p := recover(); p != nil {
 		s.metrics.panics.Inc()
-		s.o.Logger.Error("a call panicked", "method", method, "panic", p, "stack", string(debug.Stack()))
+		s.o.Logger.Error("a call panicked", append([]any{"method", method}, phrases.OfPanic(s.o.Logger, p, debug.Stack())...)...)
 		*err = errBug
 	}
 	*err = s.o.Router.Status(*err)

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/watershed-db/watershed/internal/phrases"
 )
 
 // maxShared bounds the results that one shared keeps. Beyond it, a caller's result is kept for nobody else.
@@ -53,7 +55,7 @@ func (s *shared[V]) get(ctx context.Context, key string, compute func() V) (valu
 func (s *shared[V]) run(compute func() V) (_ V, err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			s.logger.Error("making a report panicked", "panic", p, "stack", string(debug.Stack()))
+			s.logger.Error("making a report panicked", phrases.OfPanic(s.logger, p, debug.Stack())...)
 			err = errBug
 		}
 	}()

@@ -142,7 +142,7 @@ func (s *Snapshot) markedRows(g *StageView, marks []rows.ChangeMark, each func(*
 	for _, m := range marks {
 		key, start, ok := outbox.DirtyRow{Key: m.Key}.Session()
 		if !ok {
-			return fmt.Errorf("%w: internal error: a changed row of a job with session windows has the key %x, which is not a session's key", ErrInvalid, m.Key)
+			return fmt.Errorf("%w: internal error: a changed row of a job with session windows has a key that is not a session's", ErrInvalid)
 		}
 		err := s.SessionOver(g, key, end, rows.Span{}, func(row *rows.Row) error {
 			if row.Start != start || row.End != end { // its present bounds have a mark of their own

@@ -20,6 +20,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/pace"
+	"github.com/watershed-db/watershed/internal/phrases"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	"github.com/watershed-db/watershed/region/internal/activity"
 	"github.com/watershed-db/watershed/region/internal/ddl"
@@ -149,7 +150,7 @@ func (s *Server) serve(serving context.Context, conn net.Conn, known func()) {
 	defer known()
 	defer func() {
 		if p := recover(); p != nil {
-			s.o.Logger.Error("a connection panicked", "panic", p, "stack", string(debug.Stack()))
+			s.o.Logger.Error("a connection panicked", phrases.OfPanic(s.o.Logger, p, debug.Stack())...)
 		}
 	}()
 	ctx, cancel := context.WithCancel(serving)

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/phrases"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -100,7 +101,7 @@ func (f *feed) run(ctx context.Context, sub *query.Subscription, caller query.Se
 	defer close(f.events)
 	defer func() {
 		if p := recover(); p != nil {
-			server.o.Logger.Error("a subscription panicked", "panic", p, "stack", string(debug.Stack()))
+			server.o.Logger.Error("a subscription panicked", phrases.OfPanic(server.o.Logger, p, debug.Stack())...)
 			f.err = errorf(internalError, "", "internal error: the subscription has failed; see the node's log")
 		}
 	}()

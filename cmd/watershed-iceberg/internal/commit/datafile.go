@@ -39,8 +39,8 @@ func dataFiles(t *table.Table, files []source.File) ([]iceberg.DataFile, error) 
 			Schema: schema, Spec: spec, PartitionValues: partition, Properties: t.Properties(), FormatVersion: t.Metadata().Version(),
 			Format: iceberg.ParquetFile, Content: iceberg.EntryContentData, Metadata: f.Footer, FilePath: f.URL, FileSize: f.Size,
 		})
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", f.URL, err)
+		if err != nil { // its text may quote the least and the greatest value of a column
+			return nil, fmt.Errorf("%s: the statistics in its Parquet footer don't fit the Iceberg table's schema: check that no other program has replaced the file", f.URL)
 		}
 		all = append(all, described)
 	}

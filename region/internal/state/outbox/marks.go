@@ -204,7 +204,7 @@ func readRecord(view *keyspace.View, key []byte, read func(*registry.Reader)) er
 	r := &registry.Reader{Reader: wire.Reader{B: value}}
 	read(r)
 	if err := r.Done(); err != nil {
-		return fmt.Errorf("%w: record %x of a sink's pending output: %w", registry.ErrState, key, err)
+		return fmt.Errorf("%w: a record of a sink's pending output: %w", registry.ErrState, err)
 	}
 	return nil
 }

@@ -142,7 +142,7 @@ func scanStored(view *keyspace.View, prefix []byte, after uint64, slots bool, fa
 			index, n := binary.Uvarint(value)
 			name := key[len(prefix):]
 			if n <= 0 || len(name) < least {
-				*failed = fmt.Errorf("%w: mark %x", registry.ErrState, key)
+				*failed = fmt.Errorf("%w: a mark of %d bytes", registry.ErrState, len(key))
 				return false
 			}
 			return index <= after || yield(stored{readTime(name), name[endSize:], slots, index})

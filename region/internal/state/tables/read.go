@@ -51,7 +51,7 @@ func (s View) decode(of table.Type, row []byte, x *StagedCopy, r stored) (table.
 		err = fmt.Errorf("corrupt table data: the stored value does not have the table's type, %s. Report this as a bug", of)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w: value %x: %w", registry.ErrState, row, err)
+		return nil, fmt.Errorf("%w: a table's value: %w", registry.ErrState, err)
 	}
 	return v, nil
 }
@@ -266,11 +266,11 @@ func (s View) Digest() (crdt.Hash, error) {
 		for _, row := range part {
 			of, ok := table.TypeOf(row.Value)
 			if !ok {
-				return fmt.Errorf("%w: the table value with key %x has an unknown type. To replace a damaged replica, use `watershed shard rebuild`", registry.ErrState, row.Row)
+				return fmt.Errorf("%w: a table's value has an unknown type. To replace a damaged replica, use `watershed shard rebuild`", registry.ErrState)
 			}
 			v, err := table.Decode(of, row.Value)
 			if err != nil {
-				return fmt.Errorf("%w: value %x: %w", registry.ErrState, row.Row, err)
+				return fmt.Errorf("%w: a table's value: %w", registry.ErrState, err)
 			}
 			if v.Fold(sessions); !v.Empty(sessions.Floor()) {
 				_, _ = h.Write(wire.AppendBytes(wire.AppendBytes(nil, row.Row), v.Append(nil)))

@@ -223,7 +223,7 @@ func (s *Step) merged(x *StagedCopy, row []byte) table.Value {
 	}
 	v, _, err := joinRows(of, s.State, x, r)
 	if err != nil {
-		s.Fail(fmt.Errorf("%w: value %x: %w", registry.ErrState, row, err))
+		s.Fail(fmt.Errorf("%w: a table's value: %w", registry.ErrState, err))
 		return nil
 	}
 	return v

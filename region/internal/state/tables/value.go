@@ -59,7 +59,7 @@ func (s *Step) value(row []byte, of table.Type) (v table.Value, ok bool) {
 	}
 	v, ok, err := joinRows(of, s.State, x, r)
 	if err != nil {
-		s.Fail(fmt.Errorf("%w: value %x: %w", registry.ErrState, row, err))
+		s.Fail(fmt.Errorf("%w: a table's value: %w", registry.ErrState, err))
 		return nil, false
 	}
 	return v, ok
