@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/watershed-db/watershed/internal/unicode15"
+	"github.com/watershed-db/watershed/internal/quoted"
 )
 
 // Each is the path element that means every element of an array. No field has this name.
@@ -136,7 +136,7 @@ func (p hasher) hash(t *Type, w *Want) Hash {
 	}
 	h := sha256.New()
 	t.describe(h)
-	fmt.Fprint(h, unicode15.Sprintf("%q %q %t\n", t.Aliases, t.Fallback, t.ByName()))
+	write(h, "%q %q %t\n", t.Aliases, t.Fallback, t.ByName())
 	for _, b := range t.Branches {
 		fmt.Fprintf(h, "or %x\n", p.hash(b, w))
 	}
@@ -145,9 +145,9 @@ func (p hasher) hash(t *Type, w *Want) Hash {
 	}
 	for _, m := range w.Members {
 		if t.Kind == Map {
-			fmt.Fprint(h, unicode15.Sprintf("%q %x\n", m.Name, p.hash(t.Items, m)))
+			write(h, "%q %x\n", m.Name, p.hash(t.Items, m))
 		} else if f := t.Field(m.Name); f != nil {
-			fmt.Fprint(h, unicode15.Sprintf("%q %q %q %d %t %d %x\n", f.Name, f.Aliases, f.spelled, f.Number, f.Optional, t.Rivals(f), p.hash(f.Type, m)))
+			write(h, "%q %q %q %d %t %d %x\n", f.Name, f.Aliases, f.spelled, f.Number, f.Optional, t.Rivals(f), p.hash(f.Type, m))
 		}
 	}
 	p[pinned{t, w}] = Hash(h.Sum(nil))
@@ -168,8 +168,13 @@ func (t *Type) Rivals(f *Field) (numbers []int32) {
 	return numbers
 }
 
+// write adds a line with quoted texts to a hash.
+func write(to io.Writer, format string, args ...any) {
+	fmt.Fprint(to, quoted.Stable(fmt.Sprintf(format, args...)))
+}
+
 func (t *Type) describe(to io.Writer) {
-	fmt.Fprint(to, unicode15.Sprintf("%s %q %q %d %d %q %d\n", kindNames[t.Kind], t.Logical, t.Name, t.Size, t.Scale, t.Symbols, t.Numbers))
+	write(to, "%s %q %q %d %d %q %d\n", kindNames[t.Kind], t.Logical, t.Name, t.Size, t.Scale, t.Symbols, t.Numbers)
 }
 
 // Written returns the hash of all that a writer's type says about the bytes of its records.
@@ -186,7 +191,7 @@ func (t *Type) Written() Hash {
 		t := queue[i]
 		t.describe(h)
 		for _, f := range t.Fields {
-			fmt.Fprint(h, unicode15.Sprintf("%q %d %t %d %d\n", f.Name, f.Number, f.Optional, t.Rivals(&f), number(f.Type)))
+			write(h, "%q %d %t %d %d\n", f.Name, f.Number, f.Optional, t.Rivals(&f), number(f.Type))
 		}
 		for _, b := range t.Branches {
 			fmt.Fprintf(h, "or %d\n", number(b))

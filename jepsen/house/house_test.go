@@ -89,7 +89,7 @@ var may = map[string][]string{
 	"processor/decode":          {"internal/recordformat", "processor/decimal", "internal/strict", "processor/times", "internal/schema", "crdt"},
 	"processor/times":           {"crdt"},
 	"internal/zone":             {},
-	"internal/unicode15":        {},
+	"internal/quoted":           {},
 	"processor/pipe":            {"processor/deadletter", "processor/rowheader", "processor/plan", "crdt", "log", "processor", "processor/decode", "processor/job", "processor/sheet", "processor/internal/evaluator", "processor/internal/fieldstats", "internal/recordformat"},
 	"processor/bounded":         {"processor/rows/join", "processor/rows/over", "processor/expr", "crdt/wire", "keyspace", "processor/plan", "processor/rows", "processor/times", "processor/fold", "processor/dump", "internal/schema", "crdt", "log", "processor", "processor/job", "processor/decode", "processor/sheet", "internal/strict", "processor/outcome", "processor/batcher", "processor/input", "processor/internal/fieldstats", "processor/internal/evaluator", "processor/relay", "internal/recordformat"},
 	"processor/worker":          {"internal/schema", "processor/deadletter", "processor/rowheader", "processor/meter", "internal/loan", "processor/flush", "processor/plan", "processor/decode", "crdt", "keyspace", "crdt/wire", "log", "processor", "processor/job", "processor/pipe", "processor/sheet", "processor/batcher", "processor/internal/evaluator", "processor/internal/fieldstats", "processor/outcome", "processor/input"},
@@ -370,7 +370,7 @@ var may = map[string][]string{
 }
 
 // everywhere may be imported by every room: they import nothing themselves.
-var everywhere = []string{"internal/poll", "internal/phrases", "internal/special", "internal/locked", "internal/borrowed", "internal/budget", "internal/cache", "internal/income", "internal/beat", "internal/pace", "internal/format", "internal/aggregate", "internal/long", "internal/leftout", "internal/lease", "internal/hang", "internal/clock", "internal/cputime", "internal/durable", "internal/lists", "internal/mutant", "internal/offsets", "internal/prefetch", "internal/stack", "internal/timing", "internal/transaction", "internal/unicode15"}
+var everywhere = []string{"internal/poll", "internal/phrases", "internal/special", "internal/locked", "internal/borrowed", "internal/budget", "internal/cache", "internal/income", "internal/beat", "internal/pace", "internal/format", "internal/aggregate", "internal/long", "internal/leftout", "internal/lease", "internal/hang", "internal/clock", "internal/cputime", "internal/durable", "internal/lists", "internal/mutant", "internal/offsets", "internal/prefetch", "internal/stack", "internal/timing", "internal/transaction", "internal/quoted"}
 
 // longer lists the files that may pass the bound on lines, each with its reason.
 var longer = map[string]string{}

@@ -9,7 +9,6 @@ import (
 	"golang.org/x/text/encoding"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/unicode15"
 )
 
 // Delimited decodes CSV records in a Dialect: version 2 of the format. A record has a field for each column; extra empty
@@ -154,7 +153,7 @@ func (d *Delimited) take(column, slot int, text []byte, row *Row) {
 	if v, ok := d.value(d.columns[column].Type, text); ok {
 		row.set(slot, v)
 	} else {
-		row.spoil(slot, unicode15.Sprintf("%.40q, %s (%s)", text, mistyped, typeNames[d.columns[column].Type]))
+		row.spoil(slot, fmt.Sprintf("%.40q, %s (%s)", text, mistyped, typeNames[d.columns[column].Type]))
 	}
 }
 

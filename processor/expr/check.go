@@ -13,7 +13,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/unicode15"
 )
 
 // Scope says what the names in an expression mean.
@@ -238,7 +237,7 @@ func (c *check) unscaled(n ast.Node) *Node {
 		if !utf8.ValidString(n.Value) {
 			return c.fail(at, "UTF-8", "a text that is not UTF-8")
 		}
-		return literal(crdt.Text(n.Value), Text, unicode15.Quote(n.Value))
+		return literal(crdt.Text(n.Value), Text, strconv.Quote(n.Value))
 	case *ast.UnaryNode:
 		return c.unary(at, n)
 	case *ast.BinaryNode:

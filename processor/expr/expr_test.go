@@ -178,20 +178,15 @@ func TestTextsStayBounded(t *testing.T) {
 }
 
 // Unicode 16.0 has added U+A7CB as the upper case of U+0264, and the digits from U+10D40 on.
-func TestFunctionsFollowUnicode15(t *testing.T) {
+func TestFunctionsKnowRecentCharacters(t *testing.T) {
 	for _, src := range []string{
-		`upper("a\u0264") == "A\u0264"`,
-		`lower("\u00c4\ua7cb") == "\u00e4\ua7cb"`,
-		`not ("\ua7cb" matches "(?i)\u0264")`,
-		`extract("\U00010d40\u0663", "\\p{Nd}") == "\u0663"`,
+		`upper("a\u0264") == "A\ua7cb"`,
+		`lower("\u00c4\ua7cb") == "\u00e4\u0264"`,
+		`"\ua7cb" matches "(?i)\u0264"`,
+		`extract("\U00010d40\u0663", "\\p{Nd}") == "\U00010d40"`,
 	} {
 		if got := evaluate(src); got != "true" {
 			t.Errorf("%s gives %s", src, got)
-		}
-	}
-	for _, src := range []string{"a\ua7cb + 1", "a.\ua7cb", `"" matches "\\p{Garay}"`} {
-		if _, _, err := compile(src); err == nil {
-			t.Errorf("%s is accepted, which earlier builds could not load", src)
 		}
 	}
 }

@@ -10,11 +10,9 @@ import (
 	"github.com/expr-lang/expr/conf"
 	"github.com/expr-lang/expr/file"
 	"github.com/expr-lang/expr/parser"
-	"github.com/expr-lang/expr/parser/lexer"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/unicode15"
 )
 
 // Expected is what a message asks for where it knows nothing more exact.
@@ -88,9 +86,6 @@ func (c *Checker) Parse(source, where string) (_ Parsed, problem *Problem) {
 		}
 		c.LongExpressions = c.LongExpressions || length > MaxBytes
 	}
-	if name, found := laterName(source); found {
-		return Parsed{}, &Problem{name.From, where + ": a name has a character that is newer than Unicode 15.0", `$["NAME"]`, true}
-	}
 	tree, err := parser.ParseWithConfig(source, &conf.Config{MaxNodes: maxNodes, Functions: allNames})
 	if err == nil {
 		return Parsed{source, tree.Node}, nil
@@ -101,17 +96,6 @@ func (c *Checker) Parse(source, where string) (_ Parsed, problem *Problem) {
 	}
 	what, expected := explain(source, at.From, at.Message)
 	return Parsed{}, &Problem{at.From, where + ": " + what, expected, true}
-}
-
-// laterName finds a name that the parser reads only with Go's later tables of Unicode, so that older builds could not load the job.
-func laterName(source string) (lexer.Token, bool) {
-	if !strings.ContainsFunc(source, unicode15.Lacks) {
-		return lexer.Token{}, false
-	}
-	tokens, _ := lexer.Lex(file.NewSource(source)) // the parser reports the error
-	return lists.Find(tokens, func(t lexer.Token) bool {
-		return t.Kind == lexer.Identifier && strings.ContainsFunc(t.Value, unicode15.Lacks)
-	})
 }
 
 // allNames makes the parser read every call as a plain one, even if it has a built-in of that name.

@@ -9,7 +9,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/strict"
-	"github.com/watershed-db/watershed/internal/unicode15"
 )
 
 // Bounds of patterns. Matching takes time in proportion to the text's length times the pattern's size. regexp_replace may take that
@@ -33,7 +32,7 @@ func Pattern(source string) (*regexp.Regexp, *Problem) {
 		return nil, &Problem{At: Whole, What: "the regular expression is too large",
 			Expected: fmt.Sprintf("at most %d bytes, and %d parts with its repetitions written out", MaxPattern, MaxPatternSize)}
 	}
-	re, err := unicode15.Compile(source)
+	re, err := regexp.Compile(source)
 	if err != nil {
 		return nil, &Problem{At: Whole, What: strict.Shorten(strings.TrimPrefix(err.Error(), "error parsing regexp: ")), Expected: somePattern}
 	}

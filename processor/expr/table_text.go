@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/internal/unicode15"
 )
 
 // textFunctions are those of texts.
@@ -14,11 +13,11 @@ var textFunctions = []function{
 		doc: "the length of the string", sql: []string{"length", "char_length", "character_length"},
 	},
 	{
-		name: "lower", since: 1, usage: "lower(text)", takes: []Type{Text}, gives: Text, evaluate: textFunction(unicode15.ToLower),
+		name: "lower", since: 1, usage: "lower(text)", takes: []Type{Text}, gives: Text, evaluate: textFunction(strings.ToLower),
 		doc: "the string converted to lower case", sql: []string{"lower"},
 	},
 	{
-		name: "upper", since: 1, usage: "upper(text)", takes: []Type{Text}, gives: Text, evaluate: textFunction(unicode15.ToUpper),
+		name: "upper", since: 1, usage: "upper(text)", takes: []Type{Text}, gives: Text, evaluate: textFunction(strings.ToUpper),
 		doc: "the string converted to upper case", sql: []string{"upper"},
 	},
 	{

@@ -1,11 +1,11 @@
 package expr
 
 import (
+	"strconv"
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/unicode15"
 )
 
 // Type is what is known of a value before any record is seen: the kinds it may have.
@@ -114,7 +114,7 @@ func (n *Node) Canon() string {
 	case Literal:
 		return name
 	case Field:
-		return "$[" + strings.Join(lists.Map(n.Path, unicode15.Quote), "][") + "]"
+		return "$[" + strings.Join(lists.Map(n.Path, strconv.Quote), "][") + "]"
 	case Convert:
 		return n.Args[0].Canon()
 	case Coalesce:

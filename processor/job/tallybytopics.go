@@ -2,12 +2,12 @@ package job
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/unicode15"
 )
 
 // tallyByTopics is the tally whose state a job of 0.7.0 has. It has one row, for the tables that the topics are named after.
@@ -26,7 +26,7 @@ var fieldsOfTallyByTopics = []string{"$envelope.source.sequence", "$envelope.sou
 func isCollection(table *yaml.Node) string {
 	parts := strings.Split(textOf(table, "topic"), ".")
 	if len(parts) < 3 {
-		return "data_collections.data_collection endsWith " + unicode15.Quote("."+parts[len(parts)-1])
+		return "data_collections.data_collection endsWith " + strconv.Quote("."+parts[len(parts)-1])
 	}
-	return "data_collections.data_collection == " + unicode15.Quote(strings.Join(parts[len(parts)-2:], "."))
+	return "data_collections.data_collection == " + strconv.Quote(strings.Join(parts[len(parts)-2:], "."))
 }

@@ -2,12 +2,12 @@ package plan
 
 import (
 	"cmp"
+	"fmt"
 	"reflect"
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/schema"
-	"github.com/watershed-db/watershed/internal/unicode15"
 )
 
 // Encoding says how the records of an Avro or Protobuf source are written.
@@ -83,7 +83,7 @@ func (o *CSVOptions) describe(d *description, prefix string) {
 		value any
 	}{
 		{"separator", o.Separator != 0, o.Separator}, {"decimal", o.Decimal != 0, o.Decimal}, {"thousands", o.Thousands != 0, o.Thousands},
-		{"nulls", o.Nulls != nil, unicode15.Sprintf("%q", slices.Compact(slices.Sorted(slices.Values(o.Nulls))))},
+		{"nulls", o.Nulls != nil, fmt.Sprintf("%q", slices.Compact(slices.Sorted(slices.Values(o.Nulls))))},
 		{"encoding", o.Encoding != "", o.Encoding}, {"escape", o.Escape != 0, o.Escape}, {"quotes", o.Loose, "loose"},
 	} {
 		if it.given {

@@ -1,11 +1,11 @@
 package plan
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/recordformat"
-	"github.com/watershed-db/watershed/internal/unicode15"
 	"github.com/watershed-db/watershed/processor/expr"
 )
 
@@ -132,7 +132,7 @@ func (n *Nested) describe() string {
 	if n == nil {
 		return ""
 	}
-	return unicode15.Sprintf("(%s) %q %q %q", describeColumns(n.Parts), n.Clock.Unit, n.Clock.Layout, n.Clock.Zone)
+	return fmt.Sprintf("(%s) %q %q %q", describeColumns(n.Parts), n.Clock.Unit, n.Clock.Layout, n.Clock.Zone)
 }
 
 func (r *Reading) isSet() bool {

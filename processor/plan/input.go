@@ -8,7 +8,6 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/recordformat"
-	"github.com/watershed-db/watershed/internal/unicode15"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 )
@@ -263,7 +262,7 @@ func (t *Time) Form() string {
 	case t.Unit != "":
 		return "a number of " + t.Unit + " since 1970"
 	case t.Layout != "":
-		return unicode15.Sprintf("the layout %q", t.Layout)
+		return fmt.Sprintf("the layout %q", t.Layout)
 	case t.Reader > 1:
 		return "one such as 2024-03-05T09:00:00Z"
 	}
@@ -398,5 +397,5 @@ func (in *Input) pin(p *pins) {
 
 // describeColumns returns the canonical form of a list of columns.
 func describeColumns(columns []Column) string {
-	return strings.Join(lists.Map(columns, func(c Column) string { return unicode15.Sprintf("%q %s%s", c.Name, c.TypeName(), c.Nested.describe()) }), ", ")
+	return strings.Join(lists.Map(columns, func(c Column) string { return fmt.Sprintf("%q %s%s", c.Name, c.TypeName(), c.Nested.describe()) }), ", ")
 }

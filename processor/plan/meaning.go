@@ -4,10 +4,10 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/unicode15"
 	"github.com/watershed-db/watershed/processor/expr"
 )
 
@@ -25,11 +25,11 @@ type item struct {
 type description []item
 
 func (d *description) meaning(name, format string, args ...any) {
-	*d = append(*d, item{name, unicode15.Sprintf(format, args...), false})
+	*d = append(*d, item{name, fmt.Sprintf(format, args...), false})
 }
 
 func (d *description) inPlace(name, format string, args ...any) {
-	*d = append(*d, item{name, unicode15.Sprintf(format, args...), true})
+	*d = append(*d, item{name, fmt.Sprintf(format, args...), true})
 }
 
 // describe returns everything that a plan says.
@@ -163,7 +163,7 @@ func (p *Plan) Meaning() [32]byte {
 	fmt.Fprintln(h, "watershed job 1")
 	for _, it := range p.describe() {
 		if !it.inPlace {
-			fmt.Fprintln(h, unicode15.Quote(it.name), unicode15.Quote(it.value))
+			fmt.Fprintln(h, strconv.Quote(it.name), strconv.Quote(it.value))
 		}
 	}
 	return [32]byte(h.Sum(nil))

@@ -1,11 +1,11 @@
 package plan
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/unicode15"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/expr"
 )
@@ -57,7 +57,7 @@ func (s *Stage) PeakFilterText(input int) string {
 	}
 	var window description
 	window.slots(nil, &Windows{Window: f.Window})
-	return unicode15.Sprintf("%s %s %d %d %q %v", f.Op, FieldReading(in, in.Fields[f.Field]), f.low, f.high, canon(in.Where), window)
+	return fmt.Sprintf("%s %s %d %d %q %v", f.Op, FieldReading(in, in.Fields[f.Field]), f.low, f.high, canon(in.Where), window)
 }
 
 // SamePeakFilters reports whether the PeakFilters of two plans drop the same records of their topics.

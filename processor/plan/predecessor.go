@@ -1,12 +1,12 @@
 package plan
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/recordformat"
-	"github.com/watershed-db/watershed/internal/unicode15"
 )
 
 // NoInput stands in Predecessor.Inputs for an input that has taken no state.
@@ -49,5 +49,5 @@ func ReadingChanges(old, changed *Input) []string {
 // FieldReading returns a text that two fields share if they have the same value in every record that is valid for both.
 func FieldReading(in *Input, f Field) string {
 	unquotes := in.DatabaseTypes && HasImages(in.Envelope) && Column{Nested: f.Nested}.HasPart(Column.IsJSON)
-	return unicode15.Sprintf("%q %d %d %s %t %d %t %t %q %t", f.Name, f.Type, f.Scale, f.Nested.describe(), f.Exact, f.Own, f.Item, f.OfKey, in.Reading.InKey(f.Name), unquotes)
+	return fmt.Sprintf("%q %d %d %s %t %d %t %t %q %t", f.Name, f.Type, f.Scale, f.Nested.describe(), f.Exact, f.Own, f.Item, f.OfKey, in.Reading.InKey(f.Name), unquotes)
 }

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/unicode15"
 	"github.com/watershed-db/watershed/processor/expr"
 )
 
@@ -51,7 +50,7 @@ func (p *Process) describe(d *description, prefix string) {
 
 // describeTakes returns the canonical form of a function's arguments.
 func describeTakes(takes []Taken) string {
-	return strings.Join(lists.Map(takes, func(t Taken) string { return unicode15.Sprintf("%q %s %s", t.Name, t.Type, canon(t.Program)) }), ", ")
+	return strings.Join(lists.Map(takes, func(t Taken) string { return fmt.Sprintf("%q %s %s", t.Name, t.Type, canon(t.Program)) }), ", ")
 }
 
 // RecordID is the argument of a pipe's function that gets the record's id.

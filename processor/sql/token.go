@@ -6,8 +6,6 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
-
-	"github.com/watershed-db/watershed/internal/unicode15"
 )
 
 type tokenKind uint8
@@ -145,7 +143,7 @@ func (s *scanner) skipComment() {
 func isDigit(r rune) bool { return '0' <= r && r <= '9' }
 
 func inWord(r rune) bool {
-	return r == '_' || r == '$' || (unicode.IsLetter(r) || unicode.IsDigit(r) || unicode.IsMark(r)) && !unicode15.Lacks(r)
+	return r == '_' || r == '$' || unicode.IsLetter(r) || unicode.IsDigit(r) || unicode.IsMark(r)
 }
 
 func (s *scanner) token() token {

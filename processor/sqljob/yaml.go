@@ -8,7 +8,6 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/watershed-db/watershed/internal/unicode15"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -218,8 +217,8 @@ var (
 func quoted(s string, nested bool) string {
 	first, _ := utf8.DecodeRuneInString(s)
 	switch {
-	case strings.ContainsFunc(s, func(r rune) bool { return !unicode15.IsPrint(r) }):
-		return unicode15.Quote(s)
+	case strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }):
+		return strconv.Quote(s)
 	case duration.MatchString(s):
 		return s
 	case !unicode.IsLetter(first) && !strings.ContainsRune("_$(", first) || first == '_' && strings.ContainsAny(s, "0123456789"), // _1 is a number

@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"strconv"
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/unicode15"
 )
 
 // Event times lie in the years 1 to 9999.
@@ -352,5 +352,5 @@ func (f *Format) String() string {
 	case f.layout == "":
 		return "RFC 3339"
 	}
-	return unicode15.Quote(f.layout) + " in " + f.zone.String()
+	return strconv.Quote(f.layout) + " in " + f.zone.String()
 }

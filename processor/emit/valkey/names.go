@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/quoted"
 	"github.com/watershed-db/watershed/internal/sinks"
-	"github.com/watershed-db/watershed/internal/unicode15"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -188,7 +188,7 @@ func (l *layout) appendMember(b []byte, v crdt.Value, typed bool) []byte {
 		if l.sink.Addressed {
 			return append(append(append(b, '"'), escapes.Replace(text)...), '"')
 		}
-		return append(b, unicode15.Quote(text)...)
+		return append(b, quoted.Stable(strconv.Quote(text))...)
 	}
 	return append(b, text...)
 }

@@ -3,6 +3,7 @@ package column
 import (
 	"cmp"
 	"encoding/base64"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -11,7 +12,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/internal/special"
-	"github.com/watershed-db/watershed/internal/unicode15"
 	"github.com/watershed-db/watershed/processor/decimal"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/input"
@@ -256,7 +256,7 @@ func (c *conversion) spelled(v crdt.Value) crdt.Value {
 	case s == special.Placeholder:
 		return crdt.Unusable("Debezium's placeholder (the table needs REPLICA IDENTITY FULL)")
 	case c.ambiguous && isBase64(s):
-		return crdt.Unusable(unicode15.Sprintf("%.24q, maybe a decimal in base64 (say %s)", s,
+		return crdt.Unusable(fmt.Sprintf("%.24q, maybe a decimal in base64 (say %s)", s,
 			c.sourceMap.Either("decimals: base64, or decimals: text", "decimals = 'base64', or decimals = 'text'")))
 	}
 	if d, ok := v.AsDecimal(); ok {
@@ -265,7 +265,7 @@ func (c *conversion) spelled(v crdt.Value) crdt.Value {
 	if c.database.isSpecialNumber(v) {
 		return specialValue(v)
 	}
-	return crdt.Unusable(unicode15.Sprintf("%.40q, a text that is no number", s))
+	return crdt.Unusable(fmt.Sprintf("%.40q, a text that is no number", s))
 }
 
 func isBase64(s string) bool {

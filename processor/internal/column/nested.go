@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/unicode15"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/input"
@@ -181,7 +180,7 @@ func (c *conversion) part(of decode.Described, d decode.Document, name string, s
 	case v == c.tooLarge || *size > c.maxBytes:
 		return c.tooLarge
 	case v.IsUnusable() && name != "":
-		return crdt.Unusable(unicode15.Sprintf("%s in %.40q", v.Text(), name))
+		return crdt.Unusable(fmt.Sprintf("%s in %.40q", v.Text(), name))
 	}
 	return v
 }

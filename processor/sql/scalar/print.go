@@ -5,10 +5,10 @@ import (
 	"iter"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
-	"github.com/watershed-db/watershed/internal/unicode15"
 	"github.com/watershed-db/watershed/processor/sql"
 )
 
@@ -88,7 +88,7 @@ func (p *part) layOut(put func(piece string), descend func(arg *part)) {
 	case wordForm, numberForm:
 		put(p.name)
 	case textForm:
-		put(unicode15.Quote(p.name))
+		put(strconv.Quote(p.name))
 	case fieldForm:
 		put(spell(p.path))
 	case callForm:
@@ -176,9 +176,9 @@ func spell(path []string) string {
 		case plain:
 			b.WriteString("." + name)
 		case i == 0:
-			b.WriteString("$[" + unicode15.Quote(name) + "]")
+			b.WriteString("$[" + strconv.Quote(name) + "]")
 		default:
-			b.WriteString("[" + unicode15.Quote(name) + "]")
+			b.WriteString("[" + strconv.Quote(name) + "]")
 		}
 	}
 	return b.String()

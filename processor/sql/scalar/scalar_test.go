@@ -184,16 +184,6 @@ func TestAFieldIsQuotedWhereItMustBe(t *testing.T) {
 	}
 }
 
-// A job's text must not depend on the version of Go that translated it.
-func TestACharacterNewerThanUnicode15IsEscaped(t *testing.T) {
-	const newer = "é\U0001fae9"
-	text := Type{Kind: Text}
-	got := Call("concat", text, Quoted(newer), Field(text, newer, newer)).String()
-	if want := `concat("é\U0001fae9", $["é\U0001fae9"]["é\U0001fae9"])`; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
-}
-
 func TestEachPartKnowsItsPlaceInTheSQL(t *testing.T) {
 	const text = "CASE WHEN s = 'é' THEN 10 / i ELSE CAST(u AS BIGINT) % j END"
 	x, err := translate(text)

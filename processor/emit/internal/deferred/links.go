@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/unicode15"
+	"github.com/watershed-db/watershed/internal/quoted"
 )
 
 // Cell is the value of a column, as a text that the database reads.
@@ -57,9 +57,13 @@ func (k ForeignKey) parentOf(row []Cell) (place string, ok bool) {
 }
 
 func placeOf(schema, table string, key []Cell) string {
-	parts := lists.Map(key, func(c Cell) string { return unicode15.ToLower(unicode15.Sprintf("%q %q", c.Column, c.Text)) })
+	parts := lists.Map(key, func(c Cell) string { return spell(c.Column, string(c.Text)) })
 	slices.Sort(parts)
-	return hash(fmt.Append(nil, unicode15.ToLower(unicode15.Sprintf("%q %q", schema, table)), parts))
+	return hash(fmt.Append(nil, spell(schema, table), parts))
+}
+
+func spell(name, value string) string {
+	return strings.ToLower(quoted.Stable(fmt.Sprintf("%q %q", name, value)))
 }
 
 // address is where a link leads.

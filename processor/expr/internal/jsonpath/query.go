@@ -4,8 +4,6 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-
-	"github.com/watershed-db/watershed/internal/unicode15"
 )
 
 // Query is a path of SQL in its lax mode, which leads to any number of parts. A name looks into the items of an array, and an index takes
@@ -19,7 +17,7 @@ func ParseQuery(s string) (q Query, ok bool) {
 	s, ok = strings.CutPrefix(strings.TrimPrefix(s, "lax "), "$")
 	for ok && s != "" {
 		m := queryStep.FindStringSubmatch(s)
-		if m == nil || len(q) == maxSteps || strings.ContainsFunc(m[1], unicode15.Lacks) {
+		if m == nil || len(q) == maxSteps {
 			return nil, false
 		}
 		if m[3] == "" {
