@@ -2,6 +2,7 @@ package schema
 
 import (
 	"cmp"
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"strings"
@@ -100,10 +101,16 @@ func (all avroTypes) convert(n *avro.SchemaNode, namespace string) (*Type, error
 	return t, err
 }
 
+// logicalOf returns the logical type that is written in a type. The library also takes one from the enclosing field, which Avro ignores.
+func logicalOf(n *avro.SchemaNode) Logical {
+	name, _ := n.Props["logicalType"].(string)
+	return Logical(name)
+}
+
 // annotate applies the logical type of n, if version 1 knows it and Avro allows it on the type.
 // It is no method: every package that uses a Type would then compile the generic code in the library's types again.
 func annotate(t *Type, n *avro.SchemaNode) {
-	switch l := Logical(n.LogicalType); {
+	switch l := logicalOf(n); {
 	case l == Decimal && (t.Kind == Bytes || t.Kind == Fixed) && n.Scale >= 0 && n.Scale <= MaxScale:
 		t.Logical, t.Scale, t.Precision = l, n.Scale, n.Precision
 	case l == UUID && t.Kind == Fixed && t.Size == 16, l == Date && t.Kind == Int,
@@ -114,7 +121,7 @@ func annotate(t *Type, n *avro.SchemaNode) {
 
 // annotateMore applies what version 2 adds: Avro's other logical types, and those of Kafka Connect and Debezium.
 func annotateMore(t *Type, n *avro.SchemaNode) {
-	switch l := Logical(n.LogicalType); {
+	switch l := logicalOf(n); {
 	case l == Decimal && (t.Kind == Bytes || t.Kind == Fixed):
 		t.annotateDecimal(n.Scale)
 	case l == BigDecimal && t.Kind == Bytes, l == Duration && t.Kind == Fixed && t.Size == 12, l == TimeMillis && t.Kind == Int,
@@ -131,13 +138,21 @@ func avroField(f *avro.SchemaField) Field {
 	out := Field{Name: f.Name, Aliases: f.Aliases}
 	if f.HasDefault {
 		out.spelled = fmt.Sprintf("%#v", f.Default)
-		out.Default = sync.OnceValues(func() ([]byte, error) {
-			s, err := f.Type.Schema(avro.WithLaxNames(nil))
-			if err != nil {
-				return nil, err
-			}
-			return s.Encode(f.Default)
-		})
+		out.Default = sync.OnceValues(func() ([]byte, error) { return encodeDefault(&f.Type, f.Default) })
 	}
 	return out
+}
+
+// encodeDefault gives a union's default the first branch that fits, as Avro says. The library would choose the one that keeps the most keys.
+func encodeDefault(n *avro.SchemaNode, value any) ([]byte, error) {
+	for i := range n.Branches {
+		if b, err := encodeDefault(&n.Branches[i], value); err == nil {
+			return append(binary.AppendVarint(nil, int64(i)), b...), nil
+		}
+	}
+	s, err := n.Schema(avro.WithLaxNames(nil))
+	if err != nil {
+		return nil, err
+	}
+	return s.Encode(value)
 }

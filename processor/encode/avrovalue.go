@@ -1,6 +1,7 @@
 package encode
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"math/big"
@@ -64,15 +65,18 @@ func (e *exactValues) union(t *schema.Type, v any, path string) (_ any, err erro
 	for _, b := range t.Branches {
 		for tag, inner := range object {
 			if len(object) == 1 && b.Tagged(tag) {
-				object[tag], err = e.of(b, inner, path)
-				return v, err
+				inner, err = e.of(b, inner, path)
+				if b.Name != "" && tag != b.Name { // the library takes only a full name
+					tag, e.changed = b.Name, true
+				}
+				return map[string]any{tag: inner}, err
 			}
 		}
 	}
 	var kinds []schema.Kind
 	switch v.(type) {
 	case map[string]any:
-		kinds = []schema.Kind{schema.Record, schema.Map}
+		return e.object(t, object, path)
 	case []any:
 		kinds = []schema.Kind{schema.Array}
 	case string:
@@ -80,20 +84,54 @@ func (e *exactValues) union(t *schema.Type, v any, path string) (_ any, err erro
 	case json.Number:
 		kinds = []schema.Kind{schema.Int, schema.Long, schema.Float, schema.Double}
 	}
-	lacks := func(f schema.Field) bool {
-		_, ok := object[f.Name]
-		return !ok && f.Default == nil && f.Type.Kind != schema.Union
-	}
-	i := slices.IndexFunc(t.Branches, func(b *schema.Type) bool {
-		return slices.Contains(kinds, b.Kind) && !slices.ContainsFunc(b.Fields, lacks)
-	})
-	if i < 0 && object == nil {
+	i := slices.IndexFunc(t.Branches, func(b *schema.Type) bool { return slices.Contains(kinds, b.Kind) })
+	if i < 0 {
 		i = slices.IndexFunc(t.Branches, func(b *schema.Type) bool { return b.Logical.IsDecimal() || b.Logical == schema.VariableDecimal })
 	}
 	if i < 0 {
 		return v, nil
 	}
 	return e.of(t.Branches[i], v, path)
+}
+
+// object rewrites an object without a tag by the branch that keeps the most of its keys. A record goes before a map that keeps no more.
+// The library chooses so too, but a rewritten value is right for one branch alone, and so gets its tag.
+func (e *exactValues) object(t *schema.Type, object map[string]any, path string) (any, error) {
+	var best *schema.Type
+	most := -1
+	for _, b := range t.Branches {
+		if kept := keptBy(b, object); kept > most || (kept == most && best != nil && best.Kind == schema.Map) {
+			best, most = b, kept
+		}
+	}
+	if best == nil {
+		return object, nil
+	}
+	var within exactValues
+	v, err := within.of(best, object, path)
+	if !within.changed {
+		return v, err
+	}
+	e.changed = true
+	return map[string]any{cmp.Or(best.Name, "map"): v}, err
+}
+
+// keptBy returns how many of an object's keys a type keeps, or -1 if it can't hold the object.
+func keptBy(t *schema.Type, object map[string]any) (kept int) {
+	if t.Kind == schema.Map {
+		return len(object)
+	}
+	if t.Kind != schema.Record {
+		return -1
+	}
+	for _, f := range t.Fields {
+		if _, ok := object[f.Name]; ok {
+			kept++
+		} else if f.Default == nil && f.Type.Kind != schema.Union {
+			return -1
+		}
+	}
+	return kept
 }
 
 // maxDigits bounds the text of a decimal.

@@ -93,7 +93,7 @@ func inJSONTerms(err error) error {
 		where = fmt.Sprintf("field %.200s", e.Field)
 	}
 	switch {
-	case e.Err != nil && strings.Contains(e.Err.Error(), "invalid nil"):
+	case e.Err != nil && strings.Contains(e.Err.Error(), "cannot encode nil"):
 		return fmt.Errorf("%s is null, which its type does not allow: give it a value, or make its type a union with null", where)
 	case e.Err != nil:
 		return fmt.Errorf("%s does not fit its type: %w", where, e.Err)

@@ -29,18 +29,34 @@ func TestAMisfitIsNamedInTheTermsOfJSON(t *testing.T) {
 	}
 }
 
-// A running job must write the same bytes with every build. Version 1.12.1 of the library chooses the record.
-func TestAnObjectTakesTheFirstBranchThatItFits(t *testing.T) {
-	text := `[{"type":"map","values":"long"},{"type":"record","name":"S","fields":[{"name":"a","type":"long"}]}]`
-	s, err := schema.Parse(schema.Avro, []schema.File{{Name: "r.avsc", Text: `{"type":"record","name":"R","fields":[{"name":"k","type":` + text + `}]}`}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	convert, err := FromJSON(s, s.Types[0])
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got, err := convert(nil, []byte(`{"k":{"a":1}}`)); err != nil || string(got) != "\x00\x02\x02a\x02\x00" {
-		t.Errorf("got %x, %v; want the map", got, err)
+func TestAnObjectTakesTheBranchThatKeepsTheMostOfItsKeys(t *testing.T) {
+	const (
+		longs   = `{"type":"map","values":"long"}`
+		short   = `{"type":"record","name":"S","fields":[{"name":"a","type":"long"}]}`
+		tenths  = `{"type":"record","name":"T","fields":[{"name":"a","type":{"type":"bytes","logicalType":"decimal","precision":4,"scale":1}}]}`
+		precise = `{"type":"record","name":"P","fields":[{"name":"a","type":{"type":"bytes","logicalType":"decimal","precision":4,"scale":2}},
+			{"name":"b","type":"long"}]}`
+	)
+	for _, c := range []struct{ first, second, value, want string }{
+		{longs, short, `{"a":1}`, "\x02\x02"},
+		{longs, short, `{"map":{"a":1}}`, "\x00\x02\x02a\x02\x00"},
+		{longs, short, `{"S":{"a":1}}`, "\x02\x02"},
+		{longs, short, `{"n.S":{"a":1}}`, "\x02\x02"},
+		{short, longs, `{"z":1}`, "\x02\x02\x02z\x02\x00"},
+		{tenths, precise, `{"a":1.2}`, "\x00\x02\x0c"},
+		{tenths, precise, `{"a":1.2,"b":1}`, "\x02\x02\x78\x02"},
+	} {
+		text := `{"type":"record","name":"n.R","fields":[{"name":"k","type":[` + c.first + "," + c.second + `]}]}`
+		s, err := schema.Parse(schema.Avro, []schema.File{{Name: "r.avsc", Text: text}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		convert, err := FromJSON(s, s.Types[0])
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := convert(nil, []byte(`{"k":`+c.value+`}`)); err != nil || string(got) != c.want {
+			t.Errorf("%s: got %x, %v; want %x", c.value, got, err, c.want)
+		}
 	}
 }
