@@ -33,27 +33,20 @@ func compileAvro(files []File) (s *avro.Schema, err error) {
 	return s, nil
 }
 
-func parseAvro(files []File, version uint16, lenient bool) ([]*Type, error) {
-	compile := compileAvro
-	if lenient {
-		compile = CompileAvro
-	}
-	s, err := compile(files)
+func parseAvro(files []File) ([]*Type, error) {
+	s, err := CompileAvro(files)
 	if err != nil {
 		return nil, err
 	}
-	t, err := avroTypes{make(map[string]*Type), version}.convert(s.Root(), "")
+	t, err := avroTypes{}.convert(s.Root(), "")
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", files[len(files)-1].Name, err)
 	}
 	return []*Type{t}, nil
 }
 
-// avroTypes turns the library's types into ours.
-type avroTypes struct {
-	named   map[string]*Type // those that were defined so far
-	version uint16
-}
+// avroTypes turns the library's types into ours. It has the named ones that were defined so far.
+type avroTypes map[string]*Type
 
 func (all avroTypes) convert(n *avro.SchemaNode, namespace string) (*Type, error) {
 	kind := slices.Index(kindNames[:Union+1], n.Type)
@@ -62,20 +55,19 @@ func (all avroTypes) convert(n *avro.SchemaNode, namespace string) (*Type, error
 	}
 	if kind < 0 {
 		for _, name := range []string{namespace + "." + n.Type, n.Type} {
-			if t := all.named[name]; t != nil {
+			if t := all[name]; t != nil {
 				return t, nil
 			}
 		}
 		return nil, fmt.Errorf("the type %q is not defined", n.Type)
 	}
 	t := &Type{Kind: Kind(kind), Size: n.Size, Symbols: n.Symbols, Fallback: n.EnumDefault}
-	annotate(t, n)
 	if t.Kind == Record || t.Kind == Enum || t.Kind == Fixed {
 		t.Name, t.Aliases = n.Name, n.Aliases
 		if n.Namespace != "" && !strings.Contains(n.Name, ".") {
 			t.Name = n.Namespace + "." + n.Name
 		}
-		all.named[t.Name], namespace = t, t.Name[:max(0, strings.LastIndexByte(t.Name, '.'))]
+		all[t.Name], namespace = t, t.Name[:max(0, strings.LastIndexByte(t.Name, '.'))]
 	}
 	var err error
 	switch t.Kind {
@@ -95,8 +87,8 @@ func (all avroTypes) convert(n *avro.SchemaNode, namespace string) (*Type, error
 			t.Fields[i].Type, err = all.convert(&n.Fields[i].Type, namespace)
 		}
 	}
-	if err == nil && all.version > 1 && t.Logical == "" {
-		annotateMore(t, n)
+	if err == nil {
+		annotate(t, n)
 	}
 	return t, err
 }
@@ -107,24 +99,17 @@ func logicalOf(n *avro.SchemaNode) Logical {
 	return Logical(name)
 }
 
-// annotate applies the logical type of n, if version 1 knows it and Avro allows it on the type.
+// annotate applies the logical type of n, if Avro allows it on the type, or else that of Kafka Connect or Debezium. t has its fields.
 // It is no method: every package that uses a Type would then compile the generic code in the library's types again.
 func annotate(t *Type, n *avro.SchemaNode) {
 	switch l := logicalOf(n); {
 	case l == Decimal && (t.Kind == Bytes || t.Kind == Fixed) && n.Scale >= 0 && n.Scale <= MaxScale:
 		t.Logical, t.Scale, t.Precision = l, n.Scale, n.Precision
-	case l == UUID && t.Kind == Fixed && t.Size == 16, l == Date && t.Kind == Int,
-		t.Kind == Long && (l == TimestampMillis || l == TimestampMicros || l == TimestampNanos):
-		t.Logical = l
-	}
-}
-
-// annotateMore applies what version 2 adds: Avro's other logical types, and those of Kafka Connect and Debezium.
-func annotateMore(t *Type, n *avro.SchemaNode) {
-	switch l := logicalOf(n); {
 	case l == Decimal && (t.Kind == Bytes || t.Kind == Fixed):
 		t.annotateDecimal(n.Scale)
-	case l == BigDecimal && t.Kind == Bytes, l == Duration && t.Kind == Fixed && t.Size == 12, l == TimeMillis && t.Kind == Int,
+	case l == UUID && t.Kind == Fixed && t.Size == 16, l == Date && t.Kind == Int,
+		t.Kind == Long && (l == TimestampMillis || l == TimestampMicros || l == TimestampNanos),
+		l == BigDecimal && t.Kind == Bytes, l == Duration && t.Kind == Fixed && t.Size == 12, l == TimeMillis && t.Kind == Int,
 		t.Kind == Long && (l == TimeMicros || l == LocalMillis || l == LocalMicros || l == LocalNanos):
 		t.Logical = l
 	default:

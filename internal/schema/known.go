@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 )
 
-// wellKnown are the types of google.protobuf that need no file in version 1. A file does not replace them.
+// wellKnown are the types of google.protobuf that no file replaces.
 var wellKnown = func() map[string]*Type {
 	all := make(map[string]*Type)
 	add := func(name string, logical Logical, fields ...Field) {
@@ -84,9 +84,9 @@ var knownLogicals = map[string]Logical{"google.protobuf.Duration": Span, "google
 	"google.protobuf.ListValue": DynamicList, "google.type.Date": Date, "google.type.TimeOfDay": TimeOfDay, "google.type.Decimal": TextDecimal,
 	"confluent.type.Decimal": VariableDecimal}
 
-// knownTypes are the types that need no file in version 2.
+// knownTypes are the types that need no file.
 var knownTypes = sync.OnceValue(func() map[string]*Type {
-	l := linker{named: maps.Clone(wellKnown), version: 2}
+	l := linker{named: maps.Clone(wellKnown)}
 	span := *wellKnown["google.protobuf.Duration"]
 	l.named[span.Name] = &span
 	var files []File
@@ -94,7 +94,7 @@ var knownTypes = sync.OnceValue(func() map[string]*Type {
 		text, _ := KnownFile(name)
 		files = append(files, File{name, text})
 	}
-	if _, err := l.link(files, parseProtobufFile); err != nil {
+	if _, err := l.link(files); err != nil {
 		panic("schema: " + err.Error())
 	}
 	for name, logical := range knownLogicals {

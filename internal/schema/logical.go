@@ -9,20 +9,17 @@ import (
 // Logical says what the values of a type stand for. The names are part of hashes that are stored.
 type Logical string
 
-// The logical types of version 1. All others are read as the type that they annotate.
+// The logical types. All others are read as the type that they annotate.
 const (
 	Decimal         Logical = "decimal"
 	UUID            Logical = "uuid" // of a Fixed
-	Date            Logical = "date" // of an Int, and from version 2 on google.type.Date
+	Date            Logical = "date" // of an Int, or google.type.Date
 	TimestampMillis Logical = "timestamp-millis"
 	TimestampMicros Logical = "timestamp-micros"
 	TimestampNanos  Logical = "timestamp-nanos"
 	Timestamp       Logical = "timestamp" // google.protobuf.Timestamp
 	Wrapper         Logical = "wrapper"   // google.protobuf.Int64Value and the like
-)
 
-// The logical types that version 2 adds.
-const (
 	BigDecimal      Logical = "big-decimal"            // of Bytes, which hold digits and scale
 	VariableDecimal Logical = "variable-scale-decimal" // a Record with the fields value and scale
 	BrokenDecimal   Logical = "decimal without a usable scale"

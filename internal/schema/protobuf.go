@@ -90,16 +90,9 @@ func Imports(f File) []string {
 
 // parseProtobuf resolves names itself, and leaves types that no file defines Unknown. The library's linker would need every
 // import, including those for options, which registries and jobs seldom have.
-func parseProtobuf(files []File, version uint16, lenient bool) ([]*Type, error) {
-	l, parse := linker{named: maps.Clone(wellKnown), version: version}, parseProtobufFile
-	if lenient {
-		parse = parseFlawedFile
-	}
-	if version == 1 {
-		return l.link(files, parse)
-	}
-	l.named = maps.Clone(knownTypes())
-	top, err := l.link(files, parse)
+func parseProtobuf(files []File) ([]*Type, error) {
+	l := linker{named: maps.Clone(knownTypes())}
+	top, err := l.link(files)
 	for _, m := range l.messages {
 		m.t.annotateMessage(knownTypes()[m.t.Name])
 	}
@@ -107,17 +100,17 @@ func parseProtobuf(files []File, version uint16, lenient bool) ([]*Type, error) 
 }
 
 // link returns the top-level messages of the last file.
-func (l *linker) link(files []File, parse func(File) (*descriptorpb.FileDescriptorProto, error)) (top []*Type, err error) {
+func (l *linker) link(files []File) (top []*Type, err error) {
 	tops := make(map[string][]*Type)
 	for _, f := range files {
-		d, err := parse(f)
+		d, err := parseFlawedFile(f)
 		if err != nil {
 			return nil, err
 		}
 		in := fileTraits{text: descriptorOf(f) == nil, explicit: d.GetSyntax() != "proto3" && presence(d.GetOptions()) != "IMPLICIT"}
 		top = l.declare(d.GetPackage(), d.GetMessageType(), d.GetEnumType(), in)
 		// For Java's clients a file that only passes on another has that one's messages.
-		if public := d.GetPublicDependency(); l.version > 1 && top == nil && len(public) == 1 && uint(public[0]) < uint(len(d.GetDependency())) {
+		if public := d.GetPublicDependency(); top == nil && len(public) == 1 && uint(public[0]) < uint(len(d.GetDependency())) {
 			top = tops[d.GetDependency()[public[0]]]
 		}
 		tops[f.Name] = top
@@ -163,7 +156,6 @@ func spelledOption(of options, name ...string) string {
 type linker struct {
 	named    map[string]*Type
 	messages []declared
-	version  uint16
 }
 
 // fileTraits is what holds for all messages of a file.
@@ -208,15 +200,14 @@ func (l *linker) declare(scope string, messages []*descriptorpb.DescriptorProto,
 
 // scalarKinds are the kinds by the numbers of descriptorpb.FieldDescriptorProto_Type.
 var scalarKinds = map[descriptorpb.FieldDescriptorProto_Type]Kind{1: Double, 2: Float, 3: Long, 4: Uint64, 5: Int, 6: Fixed64, 7: Fixed32, 8: Bool,
-	9: String, 10: Unknown, 12: Bytes, 13: Uint32, 15: Sfixed32, 16: Sfixed64, 17: Sint32, 18: Sint64}
+	9: String, 12: Bytes, 13: Uint32, 15: Sfixed32, 16: Sfixed64, 17: Sint32, 18: Sint64}
 
 func (l *linker) field(m declared, f *descriptorpb.FieldDescriptorProto) Field {
 	out := Field{Name: f.GetName(), Number: f.GetNumber(), Optional: m.explicit}
 	if own := presence(f.GetOptions()); own != "" {
 		out.Optional = own != "IMPLICIT"
 	}
-	group := l.version > 1 && f.GetType() == descriptorpb.FieldDescriptorProto_TYPE_GROUP
-	if kind, ok := scalarKinds[f.GetType()]; ok && f.Type != nil && !group {
+	if kind, ok := scalarKinds[f.GetType()]; ok && f.Type != nil {
 		out.Type = &Type{Kind: kind}
 	} else {
 		out.Type = l.find(m.t.Name, f.GetTypeName())

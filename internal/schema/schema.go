@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/watershed-db/watershed/internal/lists"
 )
@@ -39,58 +38,22 @@ func (f Format) String() string {
 // File is the text of a schema under the name by which others refer to it.
 type File struct{ Name, Text string }
 
-// Newest is the newest version of how schemas are read. Jobs pin it as format.avro and format.protobuf. Version 2 knows more logical types, and
-// more Protobuf types that need no file. Version 3 of these pins reads schemas as version 2 does, and differs in the values of decimals.
-const Newest = 2
-
 // Schema is a parsed schema. It is immutable and safe for concurrent use.
 type Schema struct {
 	Format Format
 	Files  []File // those that it refers to, then its own
 	// Types are the one type of an Avro schema, or the top-level messages of a Protobuf file in order.
 	Types []*Type
-
-	first func() *Schema // as version 1 reads it; nil if it is that one
 }
 
-// Parse reads the last of files, which may refer to those before it, with the newest version. It overlooks the flaws that Java's clients overlook.
-func Parse(format Format, files []File) (*Schema, error) {
-	s, err := parse(format, files, Newest, true)
-	if err != nil {
-		return nil, err
-	}
-	s.first = sync.OnceValue(func() *Schema {
-		first, err := parse(format, files, 1, true)
-		if err != nil {
-			return s // no build has ever read it otherwise
-		}
-		return first
-	})
-	return s, nil
-}
-
-// ParseFirst reads the schema of a job that has pinned version 1. Every build must refuse the same files for it, so it overlooks nothing.
-func ParseFirst(format Format, files []File) (*Schema, error) { return parse(format, files, 1, false) }
-
-// First returns a writer's schema for a job that has pinned version 1.
-func (s *Schema) First() *Schema {
-	if s.first == nil {
-		return s
-	}
-	return s.first()
-}
-
-func parse(format Format, files []File, version uint16, lenient bool) (s *Schema, err error) {
+// Parse reads the last of files, which may refer to those before it. It overlooks the flaws that Java's clients overlook.
+func Parse(format Format, files []File) (s *Schema, err error) {
 	size := 0
 	for _, f := range files {
 		size += len(f.Text)
 	}
-	most := MaxFiles
-	if lenient {
-		most = MaxReferences
-	}
-	if len(files) == 0 || len(files) > most || size > MaxBytes {
-		return nil, fmt.Errorf("the schema has %d files with %d bytes: want 1 to %d files with at most %d bytes in total", len(files), size, most, MaxBytes)
+	if len(files) == 0 || len(files) > MaxReferences || size > MaxBytes {
+		return nil, fmt.Errorf("the schema has %d files with %d bytes: want 1 to %d files with at most %d bytes in total", len(files), size, MaxReferences, MaxBytes)
 	}
 	// The parsers are libraries and the text comes from outside: a bug in them must not crash the process.
 	defer func() {
@@ -100,9 +63,9 @@ func parse(format Format, files []File, version uint16, lenient bool) (s *Schema
 	}()
 	s = &Schema{Format: format, Files: files}
 	if format == Avro {
-		s.Types, err = parseAvro(files, version, lenient)
+		s.Types, err = parseAvro(files)
 	} else {
-		s.Types, err = parseProtobuf(files, version, lenient)
+		s.Types, err = parseProtobuf(files)
 	}
 	if err != nil {
 		return nil, err
@@ -137,7 +100,7 @@ const (
 	Fixed64
 	Sfixed32
 	Sfixed64
-	Unknown // a Protobuf type that none of the files defines, or in version 1 a group
+	Unknown // a Protobuf type that none of the files defines
 )
 
 // kindNames are part of hashes that are stored.

@@ -119,7 +119,7 @@ func (a *diagnostics) timeAdvice(e *outcome.TimeError) string {
 	}
 	var fits []string
 	for _, unit := range []string{"s", "ms", "us", "ns"} {
-		f, err := times.UnitTime(unit)
+		f, err := times.NewClock(unit, "", time.UTC)
 		if err != nil || unit == a.input.Time.Unit {
 			continue
 		}

@@ -29,7 +29,6 @@ type avroDefault struct {
 // avroPlans makes the plans for one writer's schema.
 type avroPlans struct {
 	made   map[avroPlace]*avroPlan // unions can lead to one type on very many ways
-	first  bool                    // see Schemas
 	remark *Remark
 }
 
@@ -58,8 +57,8 @@ func (all *avroPlans) plan(writer, reader *schema.Type, want *schema.Want) *avro
 	case writer.Logical == schema.BrokenDecimal && want.Slot >= 0:
 		p.misfit = fmt.Errorf("field %s is a %s", want.Path, writer.Logical)
 	case (writer.Kind == schema.Int || writer.Kind == schema.Long) && want.Slot >= 0:
-		p.units = newTimeUnits(writer.Logical, p.reader.Logical, all.first)
-		if p.units.result != "" && !all.first {
+		p.units = newTimeUnits(writer.Logical, p.reader.Logical)
+		if p.units.result != "" {
 			all.remark = all.remark.withUnit(want.Slot, p.units.result)
 		}
 	case writer.Kind == schema.Record:

@@ -29,8 +29,7 @@ type Schemas struct {
 
 	JSON    bool // records that are not in the wire format are JSON
 	Connect bool // and are read as Connect reads them
-	First   bool // the job has pinned version 1 of the format; Reader and Writer are of that version
-	Exact   bool // decimals stay decimals, as they do from version 3 on; else they become floats
+	Exact   bool // decimals stay decimals; else they become floats
 	// SignedZeros makes -0 unusable.
 	SignedZeros bool
 }
@@ -137,7 +136,7 @@ func (d *Binary) Decode(record []byte, row *Row) error {
 func (d *Binary) typeOf(record []byte) (t, other *schema.Type, body []byte) {
 	t, written, body := d.last.Schema.TypesOf(record)
 	switch {
-	case d.First || t == written || written == nil:
+	case t == written || written == nil:
 		return t, nil, body
 	case t == nil || t.Kind == schema.Map:
 		return written, nil, body
@@ -157,9 +156,6 @@ func (d *Binary) lookUp(id int32) error {
 		}
 		if !known {
 			return ErrNotLookedUp
-		}
-		if r.Schema != nil && d.First {
-			r.Schema = r.Schema.First()
 		}
 		d.last.id, d.last.Registered = id, r
 	}
@@ -205,7 +201,7 @@ func (d *Binary) read(writer *schema.Type, previous *plan, record []byte, start 
 	row.Reset()
 	row.Remark = d.plan.remark
 	s := &d.scan
-	*s = scan{b: record, i: start, row: row, scratch: s.scratch[:0], steps: stepsFor(len(record)), first: d.First, exact: d.Exact, signedZeros: d.SignedZeros}
+	*s = scan{b: record, i: start, row: row, scratch: s.scratch[:0], steps: stepsFor(len(record)), exact: d.Exact, signedZeros: d.SignedZeros}
 	if d.plan.message != nil {
 		s.enter(d.plan.message)
 		s.message(d.plan.message, len(record))
@@ -229,11 +225,11 @@ func (d *Binary) planOf(writer *schema.Type) *plan {
 		reader = writer
 	}
 	if d.Format == schema.Avro {
-		all := avroPlans{made: make(map[avroPlace]*avroPlan), first: d.First}
+		all := avroPlans{made: make(map[avroPlace]*avroPlan)}
 		p.avro = all.plan(writer, reader, d.want)
 		p.remark = all.remark
 	} else {
-		p.message = protoPlanner{d.First}.message(writer, reader, d.want)
+		p.message = planMessage(writer, reader, d.want)
 		if !reader.Answers(writer) {
 			p.message.misfit = misfit(d.want, writer, reader)
 		}
@@ -263,7 +259,6 @@ type scan struct {
 	row         *Row
 	scratch     []byte // texts that are not in the record as they are
 	steps       int    // that are left
-	first       bool   // see Schemas
 	exact       bool   // the same
 	signedZeros bool   // the same
 	err         error

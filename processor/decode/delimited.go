@@ -11,12 +11,9 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-// Delimited decodes CSV records in a Dialect: version 2 of the format. A record has a field for each column; extra empty
+// Delimited decodes CSV records in a Dialect. A record has a field for each column; extra empty
 // fields at its end are ignored. Spaces may surround a quoted field or a number.
 type Delimited struct {
-	// WholeFractions lets a column of integers take 5.0, as version 3 does.
-	WholeFractions bool
-
 	dialect Dialect
 	columns []Column
 	slots   []int  // by column: index among the wanted fields, -1 if not wanted
@@ -187,7 +184,7 @@ func (d *Delimited) integer(text []byte) (crdt.Value, bool) {
 	}
 	// 1.23457E+11 is what a spreadsheet has left of a long id, and 1.000 may be a thousand.
 	fraction := len(text) - 1 - bytes.LastIndexAny(text, ".,")
-	if !d.WholeFractions || bytes.ContainsAny(text, "eE") || (fraction == 3 && d.dialect.separator() != ',') {
+	if bytes.ContainsAny(text, "eE") || (fraction == 3 && d.dialect.separator() != ',') {
 		return v, false
 	}
 	v, ok = raw.AsDecimal()

@@ -94,7 +94,7 @@ func (d Described) Time() crdt.Value {
 	if t, ok := special.TimeOf(v.Int(), time.Duration(unit.Nanos)); ok {
 		return crdt.Unusable(t.String())
 	}
-	toMicros := newTimeUnits(d.logical(), schema.LocalMicros, false)
+	toMicros := newTimeUnits(d.logical(), schema.LocalMicros)
 	us, state := toMicros.convert(v.Int())
 	if state == Unusable || !times.InRange(times.FloorDiv(us.Int(), 1000)) {
 		return crdt.Unusable(outOfRange)

@@ -121,10 +121,10 @@ func (s *scan) duration(slot int, b []byte) {
 }
 
 // float32 sets a field to the shortest decimal that stands for a 32-bit float, which is the literal that it was written as: 0.1, not
-// 0.10000000149011612. Version 1 takes the latter.
+// 0.10000000149011612.
 func (s *scan) float32(slot int, bits uint32) {
 	f := float64(math.Float32frombits(bits))
-	if small := f == math.Trunc(f) && math.Abs(f) <= 1<<24; !small && !s.first {
+	if small := f == math.Trunc(f) && math.Abs(f) <= 1<<24; !small {
 		var text [32]byte
 		f, _ = strconv.ParseFloat(borrow(strconv.AppendFloat(text[:0], f, 'e', -1, 32)), 64) // NaN and infinities stay
 	}
@@ -140,7 +140,7 @@ type timeUnits struct {
 
 // newTimeUnits returns the conversion between two logical types that count from the same origin. Either may be missing: a plain number is
 // taken as it is.
-func newTimeUnits(writer, reader schema.Logical, first bool) timeUnits {
+func newTimeUnits(writer, reader schema.Logical) timeUnits {
 	u := timeUnits{times: 1, by: 1, result: reader}
 	if writer.Unit().From == 0 {
 		writer = reader
@@ -148,7 +148,7 @@ func newTimeUnits(writer, reader schema.Logical, first bool) timeUnits {
 	switch {
 	case reader.Instant():
 		u.result = schema.TimestampMillis
-	case reader == "" && !first:
+	case reader == "":
 		u.result = writer
 	}
 	if from, to := writer.Unit().Nanos, u.result.Unit().Nanos; to > 0 {

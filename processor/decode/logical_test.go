@@ -128,11 +128,9 @@ func TestAFlawInAnotherFieldCostsNothing(t *testing.T) {
 		{[]string{`syntax = "proto3"; message R { int32 a = 1; required int32 b = 2 [default = 1]; enum E { X = 1; Y = 1; } far.Away c = 3; }`}, "\x08\x05"},
 	} {
 		format := map[bool]schema.Format{true: schema.Avro, false: schema.Protobuf}[c.texts[0][0] == '{']
-		for _, first := range []bool{false, true} {
-			d, row := binaryOf(t, Schemas{Format: format, Writers: knownIDs{7: {Schema: parsed(t, format, c.texts...)}}, First: first}, "a")
-			if got := told(d, row, append(schema.AppendHeader(nil, format, 7, []int{0}), c.record...)); got != "5" {
-				t.Errorf("%s: got %s", c.texts, got)
-			}
+		d, row := binaryOf(t, Schemas{Format: format, Writers: knownIDs{7: {Schema: parsed(t, format, c.texts...)}}}, "a")
+		if got := told(d, row, append(schema.AppendHeader(nil, format, 7, []int{0}), c.record...)); got != "5" {
+			t.Errorf("%s: got %s", c.texts, got)
 		}
 	}
 }

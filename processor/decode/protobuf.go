@@ -111,7 +111,7 @@ func (s *scan) field(f *protoField, number int32, wire protowire.Type) {
 		s.repeated(f.item, number, wire)
 	case f.kind == schema.Array || f.kind == schema.Unknown:
 		s.skipField(number, wire)
-	case f.kind == schema.Record && wire == protowire.StartGroupType && !s.first:
+	case f.kind == schema.Record && wire == protowire.StartGroupType:
 		s.group(f, number)
 	case wire != wireOf(f.kind):
 		s.broken("field " + f.want.Path + " is not of its type")

@@ -7,7 +7,7 @@ import (
 	"github.com/watershed-db/watershed/internal/schema"
 )
 
-// message reads the wanted fields of a Protobuf message.
+// planMessage reads the wanted fields of a Protobuf message.
 type message struct {
 	fields  []*protoField
 	misfit  error // a record that has this message is invalid
@@ -31,13 +31,8 @@ type protoField struct {
 	entries []*message // of a map, by the wanted members: each has the value as its only field
 }
 
-// protoPlanner makes the plans of messages.
-type protoPlanner struct {
-	first bool // see Schemas
-}
-
-// message finds the wanted fields by their names in the reader's type, and by their numbers in the writer's.
-func (p protoPlanner) message(writer, reader *schema.Type, want *schema.Want) *message {
+// planMessage finds the wanted fields by their names in the reader's type, and by their numbers in the writer's.
+func planMessage(writer, reader *schema.Type, want *schema.Want) *message {
 	m := new(message)
 	if l := reader.Logical; l == schema.Struct || l == schema.Dynamic || l == schema.DynamicList {
 		want = likeJSON(reader, want)
@@ -54,7 +49,7 @@ func (p protoPlanner) message(writer, reader *schema.Type, want *schema.Want) *m
 		if moved := writer.Field(r.Name); moved != nil && moved.Number != r.Number {
 			m.misfit = fmt.Errorf("the Protobuf field %s has the number %d in the record's schema, but %d in the job's schema: use the same field number in both", w.Path, moved.Number, r.Number)
 		}
-		f := p.field(m, written, r.Type, w)
+		f := planField(m, written, r.Type, w)
 		f.number, f.optional = r.Number, r.Optional
 		if reader.Logical != schema.Dynamic { // whose fields share a slot
 			f.rivals = reader.Rivals(r)
@@ -64,35 +59,35 @@ func (p protoPlanner) message(writer, reader *schema.Type, want *schema.Want) *m
 	return m
 }
 
-func (p protoPlanner) field(m *message, writer, reader *schema.Type, want *schema.Want) *protoField {
+func planField(m *message, writer, reader *schema.Type, want *schema.Want) *protoField {
 	f := &protoField{want: want, slots: want.Slots(), kind: reader.Kind}
-	if writer.Kind == schema.Unknown && !p.first && reader.Name != "" && reader.Answers(writer) {
+	if writer.Kind == schema.Unknown && reader.Name != "" && reader.Answers(writer) {
 		writer = reader // clients don't register all imports
 	}
-	if err := p.misfit(writer, reader, want); err != nil {
+	if err := protoMisfit(writer, reader, want); err != nil {
 		m.misfit = err
 		return &protoField{want: want, kind: schema.Unknown}
 	}
 	switch reader.Kind {
 	case schema.Record:
-		f.message = p.message(writer, reader, want)
+		f.message = planMessage(writer, reader, want)
 		if isValue(reader.Logical) && want.Slot >= 0 {
 			f.value = writer
 		}
 		if reader.Logical == schema.Wrapper && want.Slot >= 0 {
-			value := p.field(m, writer.Fields[0].Type, reader.Fields[0].Type, &schema.Want{Path: want.Path, Slot: want.Slot})
+			value := planField(m, writer.Fields[0].Type, reader.Fields[0].Type, &schema.Want{Path: want.Path, Slot: want.Slot})
 			value.number = 1
 			f.message.fields = append(f.message.fields, value)
 		}
 	case schema.Array:
 		if want.Item != nil && want.Item.Nothing() {
-			f.item = p.field(m, writer.Items, writer.Items, want.Item)
+			f.item = planField(m, writer.Items, writer.Items, want.Item)
 		} else if want.Item != nil {
-			f.item = p.field(m, writer.Items, reader.Items, want.Item)
+			f.item = planField(m, writer.Items, reader.Items, want.Item)
 		}
 	case schema.Map:
 		for i := 0; i < len(want.Members) && reader.ByName() && writer.ByName(); i++ {
-			value := p.field(m, writer.Items, reader.Items, want.Members[i])
+			value := planField(m, writer.Items, reader.Items, want.Members[i])
 			value.number, value.optional = 2, reader.Items.Kind == schema.Record
 			f.entries = append(f.entries, &message{fields: []*protoField{value}})
 		}
@@ -115,14 +110,14 @@ func (p protoPlanner) field(m *message, writer, reader *schema.Type, want *schem
 	return f
 }
 
-// misfit returns why what is wanted of a reader's type can't be read from a writer's, or nil.
-func (p protoPlanner) misfit(writer, reader *schema.Type, want *schema.Want) error {
+// protoMisfit returns why what is wanted of a reader's type can't be read from a writer's, or nil.
+func protoMisfit(writer, reader *schema.Type, want *schema.Want) error {
 	// The fields of most messages can be read whatever the message as a whole stands for.
 	whole := func(t *schema.Type) bool {
 		return want.Slot >= 0 || t.Logical == schema.Timestamp || t.Logical == schema.Wrapper
 	}
 	switch {
-	case writer.Kind == schema.Unknown && !p.first && !want.Nothing():
+	case writer.Kind == schema.Unknown && !want.Nothing():
 		return fmt.Errorf("field %s is %s, a Protobuf type which neither the registry nor the job's schema defines: add the type's definition to one of them", want.Path, writer)
 	case wireGroup(writer) != wireGroup(reader), writer.Logical != reader.Logical && (whole(writer) || whole(reader)):
 		return misfit(want, writer, reader)

@@ -44,8 +44,7 @@ func (c *compiler) arithmetic(n *Node, l, r evalFn) evalFn {
 		overflow: c.fault(n, OutOfRange, "integer overflow in %s", n.Name),
 		zero:     c.fault(n, ByZero, "%s by zero", n.Name),
 		finite:   c.fault(n, OutOfRange, "%s gives no finite number", n.Name),
-		long:     c.fault(n, BadValue, "+ makes a text of more than %d bytes", c.limit),
-		limit:    c.limit,
+		long:     c.fault(n, BadValue, "+ makes a text of more than %d bytes", MaxValue),
 	}
 	op := map[string]operator{"+": add, "-": subtract, "*": multiply, "/": divide, "%": modulo}[n.Name]
 	if n.Name == "+" && c.Scope.Digits && !c.Scope.Raw {
@@ -82,7 +81,6 @@ func (c *compiler) arithmetic(n *Node, l, r evalFn) evalFn {
 
 type arithmeticFaults struct {
 	types, overflow, zero, finite, long *EvalError
-	limit                               limit
 }
 
 // number returns v as an integer, a float or a decimal, converting an untyped text.
@@ -140,7 +138,7 @@ func add(x, y crdt.Value, f *arithmeticFaults) (crdt.Value, error) {
 		if !isText(x) || !isText(y) {
 			return crdt.Value{}, f.types
 		}
-		if len(x.Text())+len(y.Text()) > int(f.limit) {
+		if len(x.Text())+len(y.Text()) > MaxValue {
 			return crdt.Value{}, f.long
 		}
 		return crdt.Text(x.Text() + y.Text()), nil

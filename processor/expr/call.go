@@ -82,9 +82,6 @@ func (c *check) apply(at int, name string, args ...*Node) *Node {
 			out.Type |= arg.Type & Null
 		}
 	}
-	if f.within != nil {
-		out.evaluate = f.within(c.job.limit())
-	}
 	if f.prepare != nil {
 		if evaluate := f.prepare(c, out); evaluate != nil {
 			out.evaluate = evaluate

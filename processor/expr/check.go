@@ -61,19 +61,12 @@ type Use struct {
 
 // Checker checks and compiles the expressions of one job.
 type Checker struct {
-	Version     uint16                 // of the meaning of expressions
 	HasFunction func(name string) bool // the job may use a built-in function
 	IsAggregate func(name string) bool // for a hint where one is called as a function
 	// SQLNulls makes ==, != and in give null for a null operand, and lets null pass wherever a Use says NullFails.
 	SQLNulls bool
 	// SQLNumbers keeps the types of integers and floats through arithmetic and choices, and the digits of sums beyond 64 bits.
 	SQLNumbers bool
-	// WideDecimals lets decimal(x, s) give more than 64 bits, except of a record's field without a type.
-	WideDecimals bool
-	// FineQuotients rounds what is computed from a quotient of decimals only once, at the end.
-	FineQuotients bool
-	// LargeValues lets texts and lists have MaxLargeValue bytes.
-	LargeValues bool
 	// Totals names the sums among the members of rows. From the first expression on that reads one, integers beyond 64 bits are decimals
 	// in expressions over rows: what is derived from a sum may be read again.
 	Totals []string
@@ -109,9 +102,7 @@ func (k *Checker) Check(p Parsed, use Use) (*Program, []Problem) {
 	if c.problems != nil {
 		return nil, c.problems
 	}
-	g := compiler{Use: use, version: k.Version, sqlNulls: k.SQLNulls, sqlNumbers: k.SQLNumbers, wideDecimals: k.WideDecimals}
-	g.fineQuotients = k.FineQuotients
-	g.limit = k.limit()
+	g := compiler{Use: use, sqlNulls: k.SQLNulls, sqlNumbers: k.SQLNumbers}
 	if !use.Scope.Record {
 		k.readsTotals = k.readsTotals || tree.Has(func(n *Node) bool { return n.Op == Field && slices.Contains(k.Totals, n.Name) })
 		g.exactTotals = k.readsTotals
@@ -215,7 +206,7 @@ func (c *check) unscaled(n ast.Node) *Node {
 	literal := func(v crdt.Value, t Type, canon string) *Node {
 		return &Node{Op: Literal, Type: t, At: at, Name: canon, Value: v}
 	}
-	if id, ok := n.(*ast.IdentifierNode); ok && id.Value == "null" && c.job.Version > 1 {
+	if id, ok := n.(*ast.IdentifierNode); ok && id.Value == "null" {
 		return literal(crdt.Null(), Null, "nil")
 	}
 	if path, ok := pathOf(n); ok {

@@ -61,7 +61,7 @@ func equal(x, y crdt.Value) bool {
 	return crdt.Compare(x, y) == 0
 }
 
-// equalSpelled is equal from version 2 of expressions on: two untyped texts that spell numbers are equal where these are, and
+// equalSpelled is the equality of ==: two untyped texts that spell numbers are equal where these are, and
 // TRUE and True are true.
 func equalSpelled(x, y crdt.Value) bool {
 	if x.Kind() == crdt.KindRaw {
@@ -95,16 +95,9 @@ func word(s string) (b, ok bool) {
 	return false, false
 }
 
-func (c *compiler) equal() func(x, y crdt.Value) bool {
-	if c.version > 1 {
-		return equalSpelled
-	}
-	return equal
-}
-
 // truth makes a part that is used as a condition accept the words of an untyped column.
 func (c *compiler) truth(eval evalFn) evalFn {
-	if c.version < 2 || !c.Scope.Raw {
+	if !c.Scope.Raw {
 		return eval
 	}
 	return func(rec []crdt.Value) (crdt.Value, error) {
@@ -151,7 +144,7 @@ func order(x, y crdt.Value) (int, bool) {
 	return 0, false
 }
 
-// orderSpelled is order from version 2 of expressions on: two untyped texts have the order of the numbers that they spell,
+// orderSpelled is the order of <: two untyped texts have the order of the numbers that they spell,
 // or that of texts if neither spells one. A number and a text have no order, and neither has a number in another notation.
 func orderSpelled(x, y crdt.Value) (int, bool) {
 	if x.Kind() != crdt.KindRaw || y.Kind() != crdt.KindRaw {
@@ -166,13 +159,6 @@ func orderSpelled(x, y crdt.Value) (int, bool) {
 		return 0, false
 	}
 	return strings.Compare(x.Text(), y.Text()), true
-}
-
-func (c *compiler) order() func(x, y crdt.Value) (int, bool) {
-	if c.version > 1 {
-		return orderSpelled
-	}
-	return order
 }
 
 func ordering(l, r evalFn, order func(x, y crdt.Value) (int, bool), op string, f *EvalError) evalFn {

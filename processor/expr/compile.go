@@ -19,27 +19,24 @@ import (
 //     crdt.MaxDecimalDigits, except that / rounds.
 //   - An untyped text of a CSV file counts as a number where a number is asked for, and in comparisons with a number or with
 //     another untyped text; beside a text proper it is a text. + joins texts where one side is a text proper; two untyped ones
-//     are added. In version 1 of expressions two untyped texts compare as texts.
+//     are added.
 //   - Numbers compare exactly by size, texts by bytes. < <= > >= between other types are an error, == is false.
 
 // compiler turns the tree of one expression into closures.
 type compiler struct {
 	Use
-	version       uint16 // of expressions
-	sqlNulls      bool
-	sqlNumbers    bool
-	wideDecimals  bool
-	fineQuotients bool
-	limit         limit
-	exactTotals   bool             // only over a row
-	unwritten     map[*Node]evalFn // the microseconds of the calls that give times
+	sqlNulls     bool
+	sqlNumbers   bool
+	roundsAtOnce bool             // quotients have no guard places
+	exactTotals  bool             // only over a row
+	unwritten    map[*Node]evalFn // the microseconds of the calls that give times
 }
 
 func (c *compiler) compile(n *Node) evalFn {
 	if n.Op == Row {
 		return c.row(n).eval
 	}
-	if c.fineQuotients && n.UsesQuotient() {
+	if !c.roundsAtOnce && n.UsesQuotient() {
 		return c.roundedOnce(n)
 	}
 	return c.copying(n, c.refusingNull(n, c.padded(n, c.part(n, lists.Map(n.Args, c.compile)))))
@@ -101,11 +98,11 @@ func (c *compiler) binary(n *Node, l, r evalFn) evalFn {
 		return logic(c.truth(l), c.truth(r), op == "||", c.fault(n, BadValue, "%s of what is neither true nor false", op))
 	case "==", "!=":
 		if c.sqlNulls {
-			return equalityOrNull(l, r, c.equal(), op == "!=")
+			return equalityOrNull(l, r, equalSpelled, op == "!=")
 		}
-		return equality(l, r, c.equal(), op == "!=")
+		return equality(l, r, equalSpelled, op == "!=")
 	case "<", "<=", ">", ">=":
-		order := c.order()
+		order := orderSpelled
 		if x, y := c.unwritten[n.Args[0]], c.unwritten[n.Args[1]]; x != nil && y != nil { // times sort as their microseconds do
 			l, r = x, y
 		} else if allTimes(n.Args...) {
@@ -140,7 +137,7 @@ func (c *compiler) field(n *Node) evalFn {
 		}
 		return bigToFloat(v, tooBig)
 	}
-	if n.Texts != nil && !c.Scope.Record && c.version > 1 { // the row has kept the text, and not that it had no type
+	if n.Texts != nil && !c.Scope.Record { // the row has kept the text, and not that it had no type
 		member, notation := eval, *n.Texts
 		eval = func(rec []crdt.Value) (crdt.Value, error) {
 			v, err := member(rec)

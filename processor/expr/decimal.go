@@ -40,7 +40,7 @@ func checkDecimal(c *check, call *Node) evaluator {
 func (c *compiler) decimal(n *Node, x evalFn) evalFn {
 	scale := n.Scale
 	wrong, over := c.fault(n, NoNumber, "decimal of what is no number"), c.fault(n, OutOfRange, "decimal with %d places %s", scale, overflows)
-	wide := c.wideDecimals && (c.sqlNulls || !c.Scope.Record || n.Args[0].Numbers != 0)
+	wide := c.sqlNulls || !c.Scope.Record || n.Args[0].Numbers != 0 // a record's field without a type has 64 bits
 	if wide {
 		over = c.fault(n, OutOfRange, "decimal with %d places %s", scale, tooLong)
 	}

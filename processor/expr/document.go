@@ -97,7 +97,7 @@ func (p places) rewrite(v crdt.Value, f func(text string) (string, bool)) (_ crd
 // rewriting prepares a function that replaces each JSON in its argument. f fails only for what is too deep.
 func rewriting(f func(text string) (string, bool)) func(*check, *Node) evaluator {
 	return func(c *check, call *Node) evaluator {
-		p, l := c.places(call), c.job.limit()
+		p := c.places(call)
 		if !p.json {
 			call.Type = call.Type&Null | List
 		}
@@ -106,8 +106,8 @@ func rewriting(f func(text string) (string, bool)) func(*check, *Node) evaluator
 			switch {
 			case !ok:
 				return x, deepJSON
-			case len(v.Text()) > int(l):
-				return crdt.Null(), l.exceeded()
+			case len(v.Text()) > MaxValue:
+				return crdt.Null(), longerText
 			}
 			return v, ""
 		}
@@ -132,12 +132,12 @@ func sortKeyOfJSON(text string) (_ string, ok bool) {
 	return jsonpath.SortsLast + text, !jsonpath.TooDeep(text)
 }
 
-func (l limit) fnJSONSpaced(x, _, _ crdt.Value) (crdt.Value, string) {
+func fnJSONSpaced(x, _, _ crdt.Value) (crdt.Value, string) {
 	v := jsonpath.Read(x.Text())
 	if kind := v.Kind(); kind != "object" && kind != "array" {
 		return jsonText(v), ""
 	}
-	return l.text(v.Spaced())
+	return boundedText(v.Spaced())
 }
 
 // whyNoJSON returns the reason for a text that is not valid.
@@ -161,13 +161,13 @@ func prepareToJSON(c *check, call *Node) evaluator {
 	if len(call.Args) == 1 {
 		return nil
 	}
-	p, l := c.places(call), c.job.limit()
+	p := c.places(call)
 	return func(x, _, _ crdt.Value) (crdt.Value, string) {
 		b, reason := p.appendJSON(nil, x)
 		if reason != "" {
 			return x, reason
 		}
-		return l.text(string(b))
+		return boundedText(string(b))
 	}
 }
 
@@ -203,17 +203,17 @@ func (p places) appendJSON(b []byte, v crdt.Value) (_ []byte, reason string) {
 	return append(b, brackets[1]), reason
 }
 
-func (l limit) fnJSONPair(name, x, _ crdt.Value) (crdt.Value, string) {
+func fnJSONPair(name, x, _ crdt.Value) (crdt.Value, string) {
 	switch {
 	case name.IsNull():
 		return name, noName
 	case !IsJSON(x.Text()):
 		return x, whyNoJSON(x.Text())
 	}
-	return l.text("{" + string(crdt.AppendQuoted(nil, plain(name))) + ":" + x.Text() + "}")
+	return boundedText("{" + string(crdt.AppendQuoted(nil, plain(name))) + ":" + x.Text() + "}")
 }
 
-func (l limit) fnJSONConcat(list, _, _ crdt.Value) (crdt.Value, string) {
+func fnJSONConcat(list, _, _ crdt.Value) (crdt.Value, string) {
 	var values []jsonpath.Value
 	for item := range list.Items() {
 		if item.IsNull() {
@@ -225,5 +225,5 @@ func (l limit) fnJSONConcat(list, _, _ crdt.Value) (crdt.Value, string) {
 		}
 		values = append(values, v)
 	}
-	return l.text(jsonpath.Concat(values))
+	return boundedText(jsonpath.Concat(values))
 }

@@ -13,9 +13,7 @@ import (
 )
 
 // compile compiles an expression over the fields of a record, whose names are the result's slots.
-func compile(src string) (*Program, []string, error) { return compileIn(src, 2) }
-
-func compileIn(src string, version uint16) (*Program, []string, error) {
+func compile(src string) (*Program, []string, error) {
 	var fields []string
 	scope := Scope{What: "the record", Record: true, Raw: true, Field: func(path []string) (Binding, string) {
 		name := strings.Join(path, ".")
@@ -25,7 +23,7 @@ func compileIn(src string, version uint16) (*Program, []string, error) {
 		return Binding{Slot: slices.Index(fields, name), Type: Any, Texts: new(crdt.Notation)}, ""
 	}}
 	told := func(p Problem) error { return fmt.Errorf("expr:%d: %s; expected %s", p.At+1, p.What, p.Expected) }
-	c := Checker{Version: version, HasFunction: func(string) bool { return true }, IsAggregate: func(name string) bool { return name == "sum" }}
+	c := Checker{HasFunction: func(string) bool { return true }, IsAggregate: func(name string) bool { return name == "sum" }}
 	parsed, problem := c.Parse(src, "expr")
 	if problem != nil {
 		return nil, nil, told(*problem)
@@ -52,10 +50,8 @@ func record(fields []string) []crdt.Value {
 }
 
 // evaluate returns the value as JSON, "!reason" for a failure, "?message" for what does not compile.
-func evaluate(src string) string { return evaluateIn(src, 2) }
-
-func evaluateIn(src string, v uint16) string {
-	prog, fields, err := compileIn(src, v)
+func evaluate(src string) string {
+	prog, fields, err := compile(src)
 	if err != nil {
 		return "?" + err.Error()
 	}
@@ -172,7 +168,7 @@ func TestTextsStayBounded(t *testing.T) {
 			break
 		}
 	}
-	if !errors.Is(err, ErrEval) || len(v.Text()) > maxText {
+	if !errors.Is(err, ErrEval) || len(v.Text()) > MaxValue {
 		t.Errorf("a text of %d bytes, %v", len(v.Text()), err)
 	}
 }
@@ -300,30 +296,24 @@ func BenchmarkEval(b *testing.B) {
 	}
 }
 
-// What a running job has pinned keeps its meaning, and what is new has the right one.
-func TestPinnedExpressionVersionsKeepTheirMeaning(t *testing.T) {
+func TestUntypedTextsCompareAsWhatTheySpell(t *testing.T) {
 	bindings["raw9"], bindings["raw10"], bindings["raw007"] = crdt.Raw("9"), crdt.Raw("10"), crdt.Raw("007")
 	bindings["rawTRUE"], bindings["rawFalse"], bindings["rawy"] = crdt.Raw("TRUE"), crdt.Raw("False"), crdt.Raw("y")
 	bindings["grouped"], bindings["grouped2"] = crdt.Raw("9,000"), crdt.Raw("10,000")
 	bindings["comma"] = crdt.RawIn("1.101,25", crdt.NewNotation(',', '.'))
-	for _, c := range []struct{ src, first, second string }{
-		{`raw9 > raw10`, "true", "false"}, {`raw9 <= raw10`, "false", "true"}, {`raw9 > 10`, "false", "false"},
-		{`raw007 == "007"`, "true", "true"}, {`raw007 == "7"`, "false", "false"}, {`raw007 == 7`, "true", "true"},
-		{`raw10 == raw12`, "false", "false"}, {`raw007 in [raw10, 7]`, "true", "true"}, {`raw10 < "9"`, "true", "true"},
-		{`rawx < rawy`, "true", "true"}, {`rawx == rawx`, "true", "true"}, {`rawx > raw9`, "true", "!no order"},
-		{`rawx == raw9`, "false", "false"}, {`rawTRUE == true`, "false", "true"}, {`true != rawFalse`, "true", "true"},
-		{`rawFalse == false`, "false", "true"}, {`rawTRUE && true`, "!neither", "true"}, {`!rawFalse`, "!neither", "true"},
-		{`rawTRUE ? 1 : 2`, "!condition", "1"}, {`rawx || false`, "!neither", "!neither"}, {`comma * 2`, "2202.5", "2202.5"},
-		{`grouped < grouped2`, "false", "!no order"}, {`grouped == grouped`, "true", "true"}, {`comma > raw9`, "false", "true"}, {`comma + "x"`, `"1.101,25x"`, `"1.101,25x"`},
+	for _, c := range []struct{ src, want string }{
+		{`raw9 > raw10`, "false"}, {`raw9 <= raw10`, "true"}, {`raw9 > 10`, "false"},
+		{`raw007 == "007"`, "true"}, {`raw007 == "7"`, "false"}, {`raw007 == 7`, "true"},
+		{`raw10 == raw12`, "false"}, {`raw007 in [raw10, 7]`, "true"}, {`raw10 < "9"`, "true"},
+		{`rawx < rawy`, "true"}, {`rawx == rawx`, "true"}, {`rawx > raw9`, "!no order"},
+		{`rawx == raw9`, "false"}, {`rawTRUE == true`, "true"}, {`true != rawFalse`, "true"},
+		{`rawFalse == false`, "true"}, {`rawTRUE && true`, "true"}, {`!rawFalse`, "true"},
+		{`rawTRUE ? 1 : 2`, "1"}, {`rawx || false`, "!neither"}, {`comma * 2`, "2202.5"},
+		{`grouped < grouped2`, "!no order"}, {`grouped == grouped`, "true"}, {`comma > raw9`, "true"}, {`comma + "x"`, `"1.101,25x"`},
 	} {
-		for i, v := range []uint16{1, 2} {
-			want, got := []string{c.first, c.second}[i], evaluateIn(c.src, v)
-			if reason, fails := strings.CutPrefix(want, "!"); fails && got[0] == '!' && strings.Contains(got, reason) {
-				continue
-			}
-			if got != want {
-				t.Errorf("%s in version %d: %s, want %s", c.src, v, got, want)
-			}
+		got := evaluate(c.src)
+		if reason, fails := strings.CutPrefix(c.want, "!"); got != c.want && !(fails && got[0] == '!' && strings.Contains(got, reason)) {
+			t.Errorf("%s: %s, want %s", c.src, got, c.want)
 		}
 	}
 	if _, fields, err := compile("null ?? 1"); err != nil || len(fields) != 0 {

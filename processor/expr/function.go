@@ -34,8 +34,6 @@ type function struct {
 	micros  bool // it reads the microseconds of a text or a number
 
 	evaluate evaluator
-	// within takes the place of evaluate for a function whose result may be much larger than its arguments.
-	within func(limit) evaluator
 	// prepare looks at a call whose arguments are checked. It reads those that must be literals, and may narrow the call's type. If it
 	// returns an evaluator, that takes the place of evaluate.
 	prepare func(c *check, call *Node) evaluator

@@ -179,8 +179,8 @@ func fnJSONContains(x, y, _ crdt.Value) (crdt.Value, string) {
 	return crdt.Bool(contains), ""
 }
 
-func (l limit) fnToJSON(x, _, _ crdt.Value) (crdt.Value, string) {
-	return l.text(string(x.AppendJSON(nil)))
+func fnToJSON(x, _, _ crdt.Value) (crdt.Value, string) {
+	return boundedText(string(x.AppendJSON(nil)))
 }
 
 // QueryProblem returns what is wrong with a path that may lead to several values, or nil.
@@ -236,7 +236,7 @@ const (
 	wrongStep   = "has a path with a null, with more than 32 steps, or with a name for an item of an array"
 )
 
-func (l limit) fnJSONSet(x, list, to crdt.Value) (crdt.Value, string) {
+func fnJSONSet(x, list, to crdt.Value) (crdt.Value, string) {
 	v, value := jsonpath.Read(x.Text()), jsonpath.Read(to.Text())
 	switch {
 	case v.Kind() != "object" && v.Kind() != "array":
@@ -257,13 +257,13 @@ func (l limit) fnJSONSet(x, list, to crdt.Value) (crdt.Value, string) {
 	if !ok {
 		return list, wrongStep
 	}
-	return l.text(string(changed))
+	return boundedText(string(changed))
 }
 
-func (l limit) fnJSONStripNulls(x, _, _ crdt.Value) (crdt.Value, string) {
+func fnJSONStripNulls(x, _, _ crdt.Value) (crdt.Value, string) {
 	v := jsonpath.Read(x.Text())
 	if v == "" {
 		return x, whyNoJSON(x.Text())
 	}
-	return l.text(v.WithoutNulls())
+	return boundedText(v.WithoutNulls())
 }

@@ -59,7 +59,7 @@ func (c *compiler) in(n *Node, x evalFn, items []evalFn) evalFn {
 	if len(items) > 8 && !slices.ContainsFunc(n.Args[1:], func(item *Node) bool { return !item.isNumberOrText() }) {
 		return inSorted(x, items, c.sqlNulls)
 	}
-	return inTurn(x, items, c.equal(), c.sqlNulls)
+	return inTurn(x, items, equalSpelled, c.sqlNulls)
 }
 
 // isNumberOrText reports whether a part is a literal number, with or without a minus, or a literal text.

@@ -73,7 +73,7 @@ func fnSize(list, _, _ crdt.Value) (crdt.Value, string) {
 	return crdt.Int(n), ""
 }
 
-func (l limit) fnEntries(object, _, _ crdt.Value) (crdt.Value, string) {
+func fnEntries(object, _, _ crdt.Value) (crdt.Value, string) {
 	if !object.IsObject() {
 		return object, noObject
 	}
@@ -81,15 +81,15 @@ func (l limit) fnEntries(object, _, _ crdt.Value) (crdt.Value, string) {
 	for name, value := range object.Members() {
 		pairs = append(pairs, crdt.ListOf(crdt.Text(name), value))
 	}
-	return l.list(crdt.ListOf(pairs...))
+	return boundedList(crdt.ListOf(pairs...))
 }
 
-func (l limit) fnNumbered(list, _, _ crdt.Value) (crdt.Value, string) {
+func fnNumbered(list, _, _ crdt.Value) (crdt.Value, string) {
 	var pairs []crdt.Value
 	for item := range list.Items() {
 		pairs = append(pairs, crdt.ListOf(item, crdt.Int(int64(len(pairs)+1))))
 	}
-	return l.list(crdt.ListOf(pairs...))
+	return boundedList(crdt.ListOf(pairs...))
 }
 
 func fnPluck(list, index, _ crdt.Value) (crdt.Value, string) {
@@ -135,11 +135,11 @@ func fnWithout(list, x, _ crdt.Value) (crdt.Value, string) {
 	return crdt.ListOf(slices.DeleteFunc(slices.Collect(list.Items()), func(item crdt.Value) bool { return crdt.Compare(item, unwanted) == 0 })...), ""
 }
 
-func (l limit) fnChain(a, b, _ crdt.Value) (crdt.Value, string) {
+func fnChain(a, b, _ crdt.Value) (crdt.Value, string) {
 	if b.Kind() != crdt.KindList {
 		return b, noList
 	}
-	return l.list(crdt.ListOf(slices.AppendSeq(slices.Collect(a.Items()), b.Items())...))
+	return boundedList(crdt.ListOf(slices.AppendSeq(slices.Collect(a.Items()), b.Items())...))
 }
 
 func fnFlatten(list, _, _ crdt.Value) (crdt.Value, string) {
@@ -174,7 +174,7 @@ func fnFirstNull(list, _, _ crdt.Value) (crdt.Value, string) {
 	return crdt.Int(int64(slices.IndexFunc(slices.Collect(list.Items()), crdt.Value.IsNull))), ""
 }
 
-func (l limit) fnJoinItems(list, separator, forNull crdt.Value) (crdt.Value, string) {
+func fnJoinItems(list, separator, forNull crdt.Value) (crdt.Value, string) {
 	var texts []string
 	size := 0
 	for item := range list.Items() {
@@ -183,8 +183,8 @@ func (l limit) fnJoinItems(list, separator, forNull crdt.Value) (crdt.Value, str
 		}
 		text := plain(item)
 		size += len(text) + len(separator.Text())
-		if size > int(l) {
-			return crdt.Null(), l.exceeded()
+		if size > MaxValue {
+			return crdt.Null(), longerText
 		}
 		texts = append(texts, text)
 	}

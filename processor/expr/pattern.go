@@ -205,11 +205,10 @@ func prepareRegexpReplace(c *check, call *Node) evaluator {
 	if limit < 0 || limit > tooMany {
 		limit = tooMany
 	}
-	size := c.job.limit()
 	return func(x, _, _ crdt.Value) (crdt.Value, string) {
 		s, end := x.Text(), 0
-		if len(s) > int(size) {
-			return x, size.exceeded()
+		if len(s) > MaxValue {
+			return x, longerText
 		}
 		matches, ended := m.all(s, limit)
 		if !ended {
@@ -226,8 +225,8 @@ func prepareRegexpReplace(c *check, call *Node) evaluator {
 				if p.group >= 0 && match[2*p.group] >= 0 {
 					out.WriteString(s[match[2*p.group]:match[2*p.group+1]])
 				}
-				if out.Len()+len(s)-match[1] > int(size) {
-					return x, size.exceeded()
+				if out.Len()+len(s)-match[1] > MaxValue {
+					return x, longerText
 				}
 			}
 			end = match[1]

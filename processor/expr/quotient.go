@@ -16,7 +16,7 @@ func (n *Node) hasQuotient() bool {
 	return n.Numbers == Decimals && passes && (n.Name == "/" || slices.ContainsFunc(n.Args, (*Node).hasQuotient))
 }
 
-// UsesQuotient reports whether a part computes with a quotient of decimals, so that Checker.FineQuotients may change what it gives.
+// UsesQuotient reports whether a part computes with a quotient of decimals, which is then rounded only once, at the end.
 func (n *Node) UsesQuotient() bool {
 	numeric := n.Op == Binary || (n.Op == Call && slices.Contains([]string{decimalName, "round", "float", "sqrt", "sign", "quotient"}, n.Name))
 	return numeric && slices.ContainsFunc(n.Args, (*Node).hasQuotient)
@@ -25,7 +25,7 @@ func (n *Node) UsesQuotient() bool {
 // roundedOnce compiles a part that UsesQuotient. Where the guard places would make too many digits, it goes without them.
 func (c *compiler) roundedOnce(n *Node) evalFn {
 	plain := *c
-	plain.fineQuotients = false
+	plain.roundsAtOnce = true
 	coarse, fine := plain.compile(n), c.unrounded(n)
 	return func(rec []crdt.Value) (crdt.Value, error) {
 		v, err := fine(rec)

@@ -135,13 +135,12 @@ func (l *listIndex) find(list, x crdt.Value) (int64, bool) {
 // rowMaker is a compiled call of row.
 type rowMaker struct {
 	items    []Program
-	limit    limit
 	tooLarge *EvalError
 	whole    bool // a null item makes the row null
 }
 
 func (c *compiler) row(n *Node) *rowMaker {
-	m := &rowMaker{limit: c.limit, tooLarge: c.fault(n, BadValue, "a row of more than %d bytes, or more than %d lists deep,", c.limit, maxRowDepth)}
+	m := &rowMaker{tooLarge: c.fault(n, BadValue, "a row of more than %d bytes, or more than %d lists deep,", MaxValue, maxRowDepth)}
 	for _, arg := range n.Args {
 		item := Program{bare: -1}
 		switch {
@@ -165,7 +164,7 @@ func NullIfAnyIs(p *Program) *Program {
 	if p.row == nil {
 		return p
 	}
-	m := &rowMaker{items: p.row.items, limit: p.row.limit, tooLarge: p.row.tooLarge, whole: true}
+	m := &rowMaker{items: p.row.items, tooLarge: p.row.tooLarge, whole: true}
 	return &Program{source: p.source, tree: p.tree, eval: m.eval, row: m, bare: -1}
 }
 
@@ -183,7 +182,7 @@ func (m *rowMaker) evalInto(b []byte, rec []crdt.Value) (v crdt.Value, _ []byte,
 		} else if v, b, err = EvalInto(b, &m.items[i], rec); err != nil {
 			return v, b, err
 		}
-		if size += len(v.Text()); size > int(m.limit) || (v.Kind() == crdt.KindList && v.DeeperThan(maxRowDepth-1)) {
+		if size += len(v.Text()); size > MaxValue || (v.Kind() == crdt.KindList && v.DeeperThan(maxRowDepth-1)) {
 			return crdt.Value{}, b, m.tooLarge
 		}
 		if m.whole && Item(v).IsNull() {

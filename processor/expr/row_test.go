@@ -10,13 +10,13 @@ import (
 
 // Derived values could else double a row, or nest it deeper, one after the other.
 func TestARowIsBoundedInSizeAndDepth(t *testing.T) {
-	k := Checker{Version: 2, HasFunction: func(string) bool { return true }}
+	k := Checker{HasFunction: func(string) bool { return true }}
 	scope := Scope{Field: func([]string) (Binding, string) { return Binding{Type: Any | List}, "" }}
 	for _, x := range []struct {
 		source string
 		first  crdt.Value
 		steps  int
-	}{{"row(x)", crdt.Int(1), maxRowDepth}, {"row(x, x)", crdt.Text(strings.Repeat("x", maxText/5)), 2}} {
+	}{{"row(x)", crdt.Int(1), maxRowDepth}, {"row(x, x)", crdt.Text(strings.Repeat("x", MaxValue/5)), 2}} {
 		parsed, _ := k.Parse(x.source, "a")
 		p, problems := k.Check(parsed, Use{Scope: scope, Want: Any | List})
 		if problems != nil {
@@ -32,7 +32,7 @@ func TestARowIsBoundedInSizeAndDepth(t *testing.T) {
 }
 
 func TestAnIndexDoesNotAllocate(t *testing.T) {
-	k := Checker{Version: 2, HasFunction: func(string) bool { return true }}
+	k := Checker{HasFunction: func(string) bool { return true }}
 	parsed, _ := k.Parse("x[1]", "a")
 	p, problems := k.Check(parsed, Use{Scope: Scope{Field: func([]string) (Binding, string) { return Binding{Type: Any | List}, "" }}, Want: Any | List})
 	if problems != nil {

@@ -63,18 +63,18 @@ var encodings = map[string]encoding{
 }
 
 func prepareEncode(c *check, call *Node) evaluator {
-	e, l := pick(c, call, encodings), c.job.limit()
-	return func(x, _, _ crdt.Value) (crdt.Value, string) { return l.text(e.encode([]byte(x.Text()))) }
+	e := pick(c, call, encodings)
+	return func(x, _, _ crdt.Value) (crdt.Value, string) { return boundedText(e.encode([]byte(x.Text()))) }
 }
 
 func prepareDecode(c *check, call *Node) evaluator {
-	e, l := pick(c, call, encodings), c.job.limit()
+	e := pick(c, call, encodings)
 	return func(x, _, _ crdt.Value) (crdt.Value, string) {
 		b, err := e.decode(x.Text())
 		if err != nil {
 			return x, otherForm
 		}
-		return l.text(string([]rune(string(b)))) // a byte that is no UTF-8 becomes U+FFFD
+		return boundedText(string([]rune(string(b)))) // a byte that is no UTF-8 becomes U+FFFD
 	}
 }
 
@@ -134,23 +134,23 @@ func reverse(s string) string {
 	return string(runes)
 }
 
-func (l limit) repeat(s string, n int64, _ crdt.Value) (string, string) {
+func repeat(s string, n int64, _ crdt.Value) (string, string) {
 	if s == "" || n <= 0 {
 		return "", ""
 	}
-	if n > int64(int(l)/len(s)) {
-		return "", l.exceeded()
+	if n > int64(MaxValue/len(s)) {
+		return "", longerText
 	}
 	return strings.Repeat(s, int(n)), ""
 }
 
-func (l limit) fnTranslate(x, y, z crdt.Value) (crdt.Value, string) {
+func fnTranslate(x, y, z crdt.Value) (crdt.Value, string) {
 	if max(len(y.Text()), len(z.Text())) > MaxPattern {
 		return x, longPattern
 	}
 	from := []rune(y.Text())
 	to := []rune(z.Text())
-	return l.text(strings.Map(func(r rune) rune {
+	return boundedText(strings.Map(func(r rune) rune {
 		switch i := slices.Index(from, r); {
 		case i < 0:
 			return r

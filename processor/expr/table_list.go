@@ -100,8 +100,8 @@ var listFunctions = []function{
 	},
 	{
 		name: "entries", since: format.Imports, usage: "entries(object)", takes: []Type{aList}, gives: List,
-		within: func(l limit) evaluator { return l.fnEntries },
-		doc:    "the object's fields, as a list of (name, value) pairs", inSQL: "used by `UNNEST` of a map",
+		evaluate: fnEntries,
+		doc:      "the object's fields, as a list of (name, value) pairs", inSQL: "used by `UNNEST` of a map",
 	},
 	{
 		name: "size", since: format.Imports, usage: "size(list)", takes: []Type{aList}, gives: Number, numbers: Integers, evaluate: ofList(fnSize),
@@ -113,8 +113,8 @@ var listFunctions = []function{
 	},
 	{
 		name: "chain", since: format.Imports, usage: "chain(list, list)", takes: []Type{aList, aList}, gives: List,
-		within: func(l limit) evaluator { return ofList(l.fnChain) },
-		doc:    "the concatenation of two lists",
+		evaluate: ofList(fnChain),
+		doc:      "the concatenation of two lists",
 	},
 	{
 		name: "slice", since: format.MoreSQL, usage: "slice(list, first, last)", takes: []Type{aList, Number, Number}, gives: List, evaluate: ofList(fnSlice),
@@ -122,8 +122,8 @@ var listFunctions = []function{
 	},
 	{
 		name: "numbered", since: format.Imports, usage: "numbered(list)", takes: []Type{aList}, gives: List,
-		within: func(l limit) evaluator { return ofList(l.fnNumbered) },
-		doc:    "a list of (item, position) pairs, with positions that begin at 1", inSQL: "`UNNEST(...) WITH ORDINALITY`",
+		evaluate: ofList(fnNumbered),
+		doc:      "a list of (item, position) pairs, with positions that begin at 1", inSQL: "`UNNEST(...) WITH ORDINALITY`",
 	},
 	{
 		name: "pluck", since: format.Imports, usage: "pluck(list, index)", takes: []Type{aList, Number}, gives: List, evaluate: ofList(fnPluck),
@@ -160,7 +160,7 @@ var listFunctions = []function{
 	{
 		name: "join_items", since: format.Imports, usage: "join_items(list, separator)",
 		takes: []Type{aList, Text, Text}, optional: 1, gives: Text,
-		within: func(l limit) evaluator { return ofList(l.fnJoinItems) },
+		evaluate: ofList(fnJoinItems),
 		doc: "the items joined into one string, with the separator between them. Null items are skipped, unless a third argument gives a " +
 			"string to write in their place",
 		sql: []string{"array_join", "array_to_string"},

@@ -40,14 +40,14 @@ var textFunctions = []function{
 	{
 		name: "lpad", since: 8, usage: "lpad(text, length) or lpad(text, length, fill)",
 		takes: []Type{Text, Integer, Text}, optional: 1, gives: Text,
-		within: func(l limit) evaluator { return l.padding(true) },
-		doc:    "the string padded on the left to the given length, by default with spaces. A longer string is truncated", sql: []string{"lpad"},
+		evaluate: padding(true),
+		doc:      "the string padded on the left to the given length, by default with spaces. A longer string is truncated", sql: []string{"lpad"},
 	},
 	{
 		name: "rpad", since: 8, usage: "rpad(text, length) or rpad(text, length, fill)",
 		takes: []Type{Text, Integer, Text}, optional: 1, gives: Text,
-		within: func(l limit) evaluator { return l.padding(false) },
-		doc:    "the string padded on the right to the given length, by default with spaces. A longer string is truncated", sql: []string{"rpad"},
+		evaluate: padding(false),
+		doc:      "the string padded on the right to the given length, by default with spaces. A longer string is truncated", sql: []string{"rpad"},
 	},
 	{
 		name: "left", since: 8, usage: "left(text, count)", takes: []Type{Text, Integer}, gives: Text, evaluate: counting(left),
@@ -80,15 +80,15 @@ var textFunctions = []function{
 	},
 	{
 		name: "replace", since: 8, usage: "replace(text, old, new)", takes: []Type{Text, Text, Text}, gives: Text,
-		within: func(l limit) evaluator { return l.fnReplace },
-		doc:    "the string with every occurrence of old replaced by new", sql: []string{"replace"},
+		evaluate: fnReplace,
+		doc:      "the string with every occurrence of old replaced by new", sql: []string{"replace"},
 	},
 	{
 		name: "concat", since: 8, usage: "concat(x, y, ...)",
 		takes: []Type{Bool | Number | Text}, folds: true, nulls: true, gives: Text,
-		within: func(l limit) evaluator { return l.fnConcat },
-		doc:    "the arguments converted to strings and concatenated. Null arguments are ignored",
-		sql:    []string{"concat"}, inSQL: "`a \\|\\| b` is `a + b` in a job file",
+		evaluate: fnConcat,
+		doc:      "the arguments converted to strings and concatenated. Null arguments are ignored",
+		sql:      []string{"concat"}, inSQL: "`a \\|\\| b` is `a + b` in a job file",
 	},
 	{
 		name: "like", since: 8, usage: "like(text, pattern)", takes: []Type{Text, Text}, gives: Bool, prepare: prepareLike,
@@ -116,8 +116,8 @@ var textFunctions = []function{
 	},
 	{
 		name: "repeat", since: format.Imports, usage: "repeat(text, count)", takes: []Type{Text, Integer}, gives: Text,
-		within: func(l limit) evaluator { return counting(l.repeat) },
-		doc:    "the string repeated count times", sql: []string{"repeat"},
+		evaluate: counting(repeat),
+		doc:      "the string repeated count times", sql: []string{"repeat"},
 	},
 	{
 		name: "initcap", since: format.Imports, usage: "initcap(text)", takes: []Type{Text}, gives: Text, evaluate: textFunction(initcap),
@@ -128,7 +128,7 @@ var textFunctions = []function{
 	{
 		name: "translate", since: format.Imports, usage: "translate(text, from, to)",
 		takes: []Type{Text, Text, Text}, gives: Text,
-		within: func(l limit) evaluator { return l.fnTranslate },
+		evaluate: fnTranslate,
 		doc: "the string with each character of from replaced by the corresponding character of to, or removed if there is none: " +
 			"`translate(\"abc\", \"abc\", \"xy\")` is `\"xy\"`",
 		sql: []string{"translate"},
@@ -223,12 +223,12 @@ var jsonFunctions = []function{
 	},
 	{
 		name: "json_set", subject: "jsonb_set", since: format.MoreSQL, usage: "json_set(text, names, value)",
-		takes: []Type{Text, aList, Text}, gives: Text, within: func(l limit) evaluator { return l.fnJSONSet },
+		takes: []Type{Text, aList, Text}, gives: Text, evaluate: fnJSONSet,
 		doc: "the JSON with a new value at that path", inSQL: "`jsonb_set`",
 	},
 	{
 		name: "json_strip_nulls", since: format.MoreSQL, usage: "json_strip_nulls(text)",
-		takes: []Type{Text}, gives: Text, within: func(l limit) evaluator { return l.fnJSONStripNulls },
+		takes: []Type{Text}, gives: Text, evaluate: fnJSONStripNulls,
 		doc: "the JSON without fields that are null", sql: []string{"json_strip_nulls"},
 	},
 	{
@@ -247,7 +247,7 @@ var jsonFunctions = []function{
 	{
 		name: "to_json", since: format.Imports, usage: `to_json(x) or to_json(x, "[j]")`,
 		takes: []Type{anything, Text}, optional: 1, later: 2, laterSince: format.Documents, nulls: true, gives: Text,
-		within: func(l limit) evaluator { return l.fnToJSON }, prepare: prepareToJSON,
+		evaluate: fnToJSON, prepare: prepareToJSON,
 		doc:   "x converted to JSON. Null becomes JSON's `null`. A pattern marks parts that are JSON already: `[j]` all elements, `(_j)` a row's second field. `{_j}` also names its fields `f1` and `f2`",
 		inSQL: "`to_json(x)`, `to_jsonb`, `row_to_json`, and used by `jsonb_build_object`, `jsonb_build_array`, `json_object` and `json_array`",
 	},
@@ -263,17 +263,17 @@ var jsonFunctions = []function{
 	},
 	{
 		name: "json_spaced", since: format.ItemOrder, usage: "json_spaced(text)", takes: []Type{Text}, gives: Text | Null,
-		within: func(l limit) evaluator { return l.fnJSONSpaced }, sql: []string{"json_spaced"},
+		evaluate: fnJSONSpaced, sql: []string{"json_spaced"},
 		doc: "like `json_text`, but objects and arrays are printed as in RisingWave", inSQL: "used by its `->>`",
 	},
 	{
 		name: "json_pair", subject: "jsonb_object_agg", since: format.Documents, usage: "json_pair(name, text)",
-		takes: []Type{Text | Null, Text | Null}, nulls: true, gives: Text, within: func(l limit) evaluator { return l.fnJSONPair },
+		takes: []Type{Text | Null, Text | Null}, nulls: true, gives: Text, evaluate: fnJSONPair,
 		doc: "an object of one field. A null name is an error", inSQL: "used by `jsonb_object_agg`",
 	},
 	{
 		name: "json_concat", since: format.Documents, usage: "json_concat(list)",
-		takes: []Type{aList}, gives: Text | Null, within: func(l limit) evaluator { return ofList(l.fnJSONConcat) },
+		takes: []Type{aList}, gives: Text | Null, evaluate: ofList(fnJSONConcat),
 		doc: "JSON objects merged, or other JSON joined into an array. Invalid JSON is an error", inSQL: "`a \\|\\| b`",
 	},
 }

@@ -81,7 +81,7 @@ func right(s string, n int64, _ crdt.Value) (string, string) {
 }
 
 // padding fills a text up to a length, before it or after it. A longer text is cut.
-func (l limit) padding(before bool) evaluator {
+func padding(before bool) evaluator {
 	return counting(func(s string, n int64, z crdt.Value) (string, string) {
 		fill := " "
 		if !z.IsNull() {
@@ -92,14 +92,14 @@ func (l limit) padding(before bool) evaluator {
 		if missing <= 0 || fill == "" {
 			return s, ""
 		}
-		if missing > int64(l) { // before the fill is repeated
-			return "", l.exceeded()
+		if missing > MaxValue { // before the fill is repeated
+			return "", longerText
 		}
 		rest, _ := cut(fill, missing%length(fill))
 		pad := strings.Repeat(fill, int(missing/length(fill))) + rest
 		switch {
-		case len(pad)+len(s) > int(l):
-			return "", l.exceeded()
+		case len(pad)+len(s) > MaxValue:
+			return "", longerText
 		case before:
 			return pad + s, ""
 		}
@@ -129,13 +129,13 @@ func fnPosition(x, part, _ crdt.Value) (crdt.Value, string) {
 	return crdt.Int(length(before)), ""
 }
 
-func (l limit) fnReplace(x, old, with crdt.Value) (crdt.Value, string) {
+func fnReplace(x, old, with crdt.Value) (crdt.Value, string) {
 	s := x.Text()
 	if old.Text() == "" {
 		return x, ""
 	}
-	if more := len(with.Text()) - len(old.Text()); more > 0 && len(s)+more*strings.Count(s, old.Text()) > max(int(l), len(s)) {
-		return x, l.exceeded()
+	if more := len(with.Text()) - len(old.Text()); more > 0 && len(s)+more*strings.Count(s, old.Text()) > max(MaxValue, len(s)) {
+		return x, longerText
 	}
 	return crdt.Text(strings.ReplaceAll(s, old.Text(), with.Text())), ""
 }
@@ -198,13 +198,13 @@ func fnPart(x, separator, z crdt.Value) (crdt.Value, string) {
 }
 
 // fnConcat appends a value to the text so far, which is null at first.
-func (l limit) fnConcat(sofar, v, _ crdt.Value) (crdt.Value, string) {
+func fnConcat(sofar, v, _ crdt.Value) (crdt.Value, string) {
 	s := ""
 	if !v.IsNull() {
 		s = plain(v)
 	}
-	if len(sofar.Text())+len(s) > int(l) {
-		return v, l.exceeded()
+	if len(sofar.Text())+len(s) > MaxValue {
+		return v, longerText
 	}
 	return crdt.Text(sofar.Text() + s), ""
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// NewDecoder returns the decoder of an input's records, in the version that the job has pinned.
+// NewDecoder returns the decoder of an input's records.
 func NewDecoder(in *plan.Input, layout decode.Layout) (decode.Decoder, error) {
 	if in.Format == recordformat.CSV {
 		return NewCSV(in, layout, lists.Map(in.Fields, func(f plan.Field) string { return f.Name }))
@@ -25,17 +25,9 @@ func NewDecoder(in *plan.Input, layout decode.Layout) (decode.Decoder, error) {
 
 // NewCSV returns the decoder of some columns.
 func NewCSV(in *plan.Input, layout decode.Layout, names []string) (decode.Decoder, error) {
-	if in.Decoder < 2 {
-		return decode.NewCSV(layout.Columns, names)
-	}
-	d, err := decode.NewDelimited(layout, names, lists.Map(names, func(name string) bool {
+	return decode.NewDelimited(layout, names, lists.Map(names, func(name string) bool {
 		return slices.ContainsFunc(in.Fields, func(f plan.Field) bool { return f.Name == name && (f.Number || f.Type == plan.Decimal) })
 	}))
-	if err != nil {
-		return nil, err
-	}
-	d.WholeFractions = in.Decoder > 2
-	return d, nil
 }
 
 // NewJSON returns the decoder of some paths in a value of JSON.
@@ -83,7 +75,7 @@ const Payload = "payload"
 // NewBinary returns the decoder of some paths in a value of Avro or Protobuf.
 func NewBinary(in *plan.Input, layout decode.Layout, paths [][]string) (*decode.Binary, error) {
 	e := in.Encoding
-	schemas := decode.Schemas{Format: e.Format, Reader: e.Type, Writer: layout.Writer, Writers: layout.Writers, JSON: e.JSON, Connect: in.Connect, First: e.First,
+	schemas := decode.Schemas{Format: e.Format, Reader: e.Type, Writer: layout.Writer, Writers: layout.Writers, JSON: e.JSON, Connect: in.Connect,
 		Noted: layout.Noted, Exact: in.KeepsDecimals, SignedZeros: in.Reading.As.SignedZeros}
 	if schemas.Writer == nil && !e.Confluent {
 		schemas.Writer = e.Type

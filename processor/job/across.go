@@ -25,12 +25,6 @@ func (j *Job) settleChain() {
 	if j.versions.has("late_by_result") {
 		j.closedBy = j.countingWindow()
 	}
-	if j.mayBeLopsided() {
-		j.join().Lopsided = j.versions.has("busy_key")
-	}
-	if j.join() != nil {
-		j.join().Unlimited = !j.limitedPairs() || j.versions.of("busy_key") > 1
-	}
 	if j.versions.has(computedPin) {
 		j.computed = j.computable()
 	}

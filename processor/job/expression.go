@@ -9,13 +9,11 @@ import (
 
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/expr"
-	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // checker returns what checks the expressions of a job with these versions.
 func (v versions) checker() expr.Checker {
-	return expr.Checker{Version: v.of("expression"), HasFunction: func(name string) bool { return v.has("function." + name) }, IsAggregate: isAggregate,
-		WideDecimals: v.of("function.decimal") > 1, FineQuotients: v.has("quotients"), LargeValues: v.has(plan.LargeRowsPin)}
+	return expr.Checker{HasFunction: func(name string) bool { return v.has("function." + name) }, IsAggregate: isAggregate}
 }
 
 // expression compiles the text of a scalar; its values must be of a type in want (or null). It returns nil when it has

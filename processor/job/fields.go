@@ -130,7 +130,6 @@ func (p *parser) nestedColumn(member strict.Pair, what string, depth int) plan.C
 		c.Nested.Form = plan.Form(form)
 		switch {
 		case slices.Contains(clocks, form):
-			c.Nested.Clock.Reader = p.job.versions.of("time")
 			p.timeForm(p.Fields(inner.Value, its, "unit", "layout", "zone"), its, &c.Nested.Clock)
 		case depth == MaxNesting:
 			p.Fail(n, "json for the more deeply nested values", "%s is nested more than %d levels deep", its, MaxNesting)
@@ -173,7 +172,7 @@ func (p *parser) isComputed(n *yaml.Node) bool {
 
 // computedTime reads an event time that an expression gives.
 func (p *parser) computedTime(n *yaml.Node, what string, s *scope) plan.Time {
-	t := plan.Time{Reader: p.job.versions.of("time")}
+	t := plan.Time{Given: true}
 	m := p.Fields(n, what, "of", "unit", "layout", "zone")
 	p.timeForm(m, what, &t)
 	of := p.expression(m["of"].Value, what+".of", s, expr.Number|expr.Text)

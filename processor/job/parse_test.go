@@ -81,11 +81,11 @@ func TestTheSampleJobParsesToItsSettings(t *testing.T) {
 	if want := []plan.Field{{Name: "ts"}, {Name: "fare", Number: true}, {Name: "lat", Number: true}, {Name: "lon", Number: true}}; !reflect.DeepEqual(a.Fields, want) {
 		t.Errorf("fields: %v", a.Fields)
 	}
-	if a.Time != (plan.Time{Field: 0, Unit: "ms", Reader: 2}) || !reflect.DeepEqual(a.KeyFields, []int{2, 3}) {
+	if a.Time != (plan.Time{Field: 0, Unit: "ms", Given: true}) || !reflect.DeepEqual(a.KeyFields, []int{2, 3}) {
 		t.Errorf("%+v %v", a.Time, a.KeyFields)
 	}
 	if b.MaxFuture != plan.NoMaxFuture || b.IdleAfter != 30_000 || b.Bound != 0 || b.FirstAggregate != 2 || b.Aggregates != 1 ||
-		b.Time != (plan.Time{Field: 0, Layout: "2006-01-02 15:04:05", Reader: 2}) || b.Fields[0].Name != "at.ts" || b.Where != nil {
+		b.Time != (plan.Time{Field: 0, Layout: "2006-01-02 15:04:05", Given: true}) || b.Fields[0].Name != "at.ts" || b.Where != nil {
 		t.Errorf("%+v", b)
 	}
 	ops := []crdt.Op{crdt.OpRecords, crdt.OpSum, crdt.OpDistinct}
@@ -111,7 +111,7 @@ func TestAMinimalJobGetsTheDefaults(t *testing.T) {
 		in.MaxFuture != plan.NoMaxFuture || !in.CapsWatermark || in.IdleAfter != 30_000 || j.Having != nil || j.Emit.Partial || j.Emit.EveryRegion {
 		t.Errorf("%+v", j)
 	}
-	if in.Time != (plan.Time{Reader: 2}) || in.Fields[0].Name != "ts" || j.KeyNames[0] != "who" {
+	if in.Time != (plan.Time{Given: true}) || in.Fields[0].Name != "ts" || j.KeyNames[0] != "who" {
 		t.Errorf("%+v", in)
 	}
 }

@@ -111,7 +111,6 @@ func (p *parser) pipe(root *yaml.Node) {
 	for i := range in.Fields {
 		in.Fields[i].Number = s.numbers[i]
 	}
-	in.LargeRows = j.versions.has(plan.LargeRowsPin)
 	j.Inputs = []plan.Input{in}
 	j.settleAlternatives(p.alternatives)
 }
@@ -234,7 +233,7 @@ func (j *Job) OverFiles() *Job {
 		return nil
 	}
 	in := j.Inputs[0]
-	in.Time = plan.Time{Field: slices.IndexFunc(in.Fields, func(f plan.Field) bool { return f.Own == plan.OwnTimestamp }), Unit: "ms", Reader: j.versions.of("time"), Shared: true}
+	in.Time = plan.Time{Field: slices.IndexFunc(in.Fields, func(f plan.Field) bool { return f.Own == plan.OwnTimestamp }), Unit: "ms", Given: true, Shared: true}
 	if in.Time.Field < 0 {
 		in.Time.Field, in.Time.Shared = len(in.Fields), false
 		in.Fields = append(slices.Clip(in.Fields), plan.Field{Name: "$timestamp", Own: plan.OwnTimestamp})

@@ -44,10 +44,8 @@ func (v versions) members() (names []string) {
 func (p *parser) pinRecord(in *plan.Input) {
 	v, aggregates := p.job.versions, p.job.Aggregates[in.FirstAggregate:]
 	in.CountsItems = v.of("explode") > 1 && countsOnly(in)
-	in.FollowsNotes = v.has("notes") && in.NotesMatter()
 	in.Time.Integers = v.has("time_digits") && hasTimeInDigits(*in)
 	in.FollowsSweeps = v.has("sweeps") && in.Envelope == plan.JobRows
-	in.PlainRows = v.has("plain_rows") && in.Envelope == plan.JobRows
 	in.OrdersRows = v.has("row_order") && needsRowOrder(in, aggregates)
 	in.Connect = v.has("connect") && (in.Format == recordformat.JSON || in.Encoding != nil && in.Encoding.JSON) &&
 		(in.Envelope != plan.NoEnvelope || slices.ContainsFunc(in.Fields, func(f plan.Field) bool { return strings.HasPrefix(f.Name, "payload.") }))

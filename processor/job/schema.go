@@ -125,7 +125,7 @@ func (p *parser) encoding(m map[string]strict.Pair, what string, in *plan.Input)
 		}
 		return
 	}
-	e := &plan.Encoding{Format: schema.Avro, Confluent: !m["schema"].Given(), First: p.job.versions.of("format."+in.Format.String()) == 1}
+	e := &plan.Encoding{Format: schema.Avro, Confluent: !m["schema"].Given()}
 	in.Encoding = e
 	if in.Format == recordformat.Protobuf {
 		e.Format = schema.Protobuf
@@ -190,11 +190,11 @@ func (p *parser) schema(n *yaml.Node, what string, e *plan.Encoding) *schema.Sch
 			files = append(files, f)
 		}
 	}
-	parse := schema.Parse
-	if e.First || len(files) > schema.MaxFiles { // it refuses so many
-		parse = schema.ParseFirst
+	if len(files) > schema.MaxFiles {
+		p.Fail(n, fmt.Sprintf("at most %d", schema.MaxFiles), "%s has too many files", what)
+		return nil
 	}
-	s, err := parse(e.Format, files)
+	s, err := schema.Parse(e.Format, files)
 	if err != nil {
 		p.Fail(n, "a schema of "+e.Format.String(), "%s: %v", what, err)
 	}

@@ -173,7 +173,6 @@ func (p *parser) closeInputs() {
 			source.after.close(in.Process)
 		}
 		in.Fields = s.fields
-		in.LargeRows = p.job.versions.has(plan.LargeRowsPin)
 		for i := range in.Fields {
 			in.Fields[i].Number = s.numbers[i]
 		}
@@ -202,7 +201,7 @@ func (p *parser) recordScope(n *yaml.Node, m map[string]strict.Pair, what string
 	p.csv(m, what, in)
 	if in.Format == recordformat.CSV {
 		notation := in.CSV.Notation()
-		s.notation, in.Decoder = &notation, p.job.versions.of("format.csv")
+		s.notation = &notation
 	}
 	p.columns(m["columns"], what, in, s)
 	p.decimalTexts(m["decimals"], what, in)

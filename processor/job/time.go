@@ -1,7 +1,6 @@
 package job
 
 import (
-	"fmt"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -21,7 +20,7 @@ func (p *parser) time(n *yaml.Node, what string, s *scope) plan.Time {
 	if p.isComputed(n) {
 		return p.computedTime(n, what, s)
 	}
-	t := plan.Time{Field: -1, Reader: p.job.versions.of("time")}
+	t := plan.Time{Field: -1, Given: true}
 	at := n
 	if n.Kind == yaml.MappingNode {
 		m := p.Fields(n, what, "field", "unit", "layout", "zone")
@@ -46,10 +45,7 @@ func (p *parser) time(n *yaml.Node, what string, s *scope) plan.Time {
 	}
 	want, typ := expr.Text, declaredType(s.fields[t.Field].Type)
 	if t.Unit != "" {
-		want = expr.Number
-		if t.Reader > 1 {
-			want |= expr.Text // that spell numbers
-		}
+		want |= expr.Number // or texts that spell them
 	}
 	if typ&want == 0 {
 		p.Fail(at, "a column of "+want.String(), "%s: the column %q is %s", what, name, typ)
@@ -66,30 +62,23 @@ func (p *parser) timeForm(m map[string]strict.Pair, what string, t *plan.Time) {
 		}
 		l, ok := p.Text(layout.Value, what+".layout", "a layout such as 2006-01-02 15:04:05")
 		t.Layout = l
-		if ok && !layoutOK(l, t.Reader) {
+		if ok && !layoutOK(l) {
 			p.Fail(layout.Value, "a layout of Go's reference time with year, month and day, such as 2006-01-02 15:04:05",
 				"%s.layout is %q", what, strict.Shorten(l))
 		}
 	}
 	if zone.Given() {
-		p.zone(zone, layout.Given(), unit.Given(), what, t)
+		p.zone(zone, unit.Given(), what, t)
 	}
 }
 
-func (p *parser) zone(m strict.Pair, layout, unit bool, what string, t *plan.Time) {
-	if t.Reader < 2 && !layout {
-		p.Fail(m.Key, "zone with layout only", "%s has a zone and no layout", what)
-	}
-	if t.Reader > 1 && unit {
+func (p *parser) zone(m strict.Pair, unit bool, what string, t *plan.Time) {
+	if unit {
 		p.Fail(m.Key, "zone only for times that are strings", "%s has both unit and zone: a number of units counts from 1970 in UTC", what)
 	}
 	const expected = "a name of the time zone database, such as UTC, Europe/Zurich or America/New_York"
 	z, ok := p.Text(m.Value, what+".zone", expected)
 	if !ok || z == "UTC" {
-		return
-	}
-	if t.Reader < 2 {
-		p.Later(m.Value, fmt.Sprintf("%s: %s", what+".zone", strict.Shorten(z)), "UTC")
 		return
 	}
 	t.Zone = z
@@ -98,11 +87,8 @@ func (p *parser) zone(m strict.Pair, layout, unit bool, what string, t *plan.Tim
 	}
 }
 
-// layoutOK reports whether a layout keeps a date. Zone abbreviations mean different offsets: from version 2 on UTC and GMT are taken
-// where one stands.
-func layoutOK(layout string, version uint16) bool {
-	return len(layout) <= times.MaxLayout && times.KeepsDate(layout) && (version > 1 || !strings.Contains(layout, "MST"))
-}
+// layoutOK reports whether a layout keeps a date.
+func layoutOK(layout string) bool { return len(layout) <= times.MaxLayout && times.KeepsDate(layout) }
 
 // timeOf implements expr.Scope.TimeOf. Only the event time, and a field that may have a schema's type, have a time of their own.
 func (s *scope) timeOf(path []string) (slot int, ok bool) {
@@ -118,7 +104,7 @@ func (s *scope) timeOf(path []string) (slot int, ok bool) {
 	if in := s.input; s.before != nil {
 		from, ok = s.before.timeOf(path)
 	} else if in != nil {
-		ok = in.Time.Reader > 0 && of == in.Time.Field || s.fields[of].Own == plan.OwnTimestamp ||
+		ok = in.Time.IsIn(of) || s.fields[of].Own == plan.OwnTimestamp ||
 			in.Encoding != nil || in.Envelope != plan.NoEnvelope || path[0] == "payload"
 	}
 	if !ok {

@@ -19,7 +19,6 @@ type Encoding struct {
 	// Confluent says that each record names its writer's schema, which a schema registry has. Otherwise all are written with Type.
 	Confluent bool
 	JSON      bool // records that name no schema are JSON
-	First     bool // the job has pinned version 1 of the format
 }
 
 // NeedsRegistry reports whether the input's records name their schemas.

@@ -36,7 +36,6 @@ type Input struct {
 	Format  recordformat.Format
 	Columns []Column // declared ones: of CSV in the order of a record, nil if the file's header names them; else by name
 	CSV     CSVOptions
-	Decoder uint16 // the pinned version of the format
 
 	// SourceMap is the job's source map, and Label what messages call the input. Only messages depend on them.
 	SourceMap *sourcemap.Map
@@ -97,8 +96,6 @@ type Input struct {
 	MarksFailures bool
 	// Alternatives are groups of Fields of which the job takes the first that is not null.
 	Alternatives [][]int
-	// LargeRows says that the job has pinned LargeRowsPin.
-	LargeRows bool
 	// Unwraps says that a value which Kafka Connect has wrapped in schema and payload is read from its payload.
 	Unwraps bool
 
@@ -108,21 +105,18 @@ type Input struct {
 	KeyOf    Envelope // of the input whose records' keys this one reads, if it does
 	// OldRows says of DebeziumWithDeletes that an update has the fields of the row before it too, and that inserts are filtered.
 	OldRows bool
-	// SpelledTombstones says that `null` and {"schema":null,"payload":null} are tombstones: in JSON, from version 2 of envelopes on.
+	// SpelledTombstones says that `null` and {"schema":null,"payload":null} are tombstones, as they are in an envelope of JSON.
 	SpelledTombstones bool
 	Explode           string // the array, Fields[0], whose elements count one by one; "" without
 
-	// What the job's pinned versions bring, where the input has a use for it.
 	Connect     bool // JSON with the schema of Kafka Connect is read by that schema
 	CountsItems bool // the array's elements count although no expression reads them
 	OrdersRows  bool // first and last go by the order of a record's elements, or of its function's rows
 
-	FollowsNotes    bool // records are read as their notes say; see NotesMatter
 	RanksRevisions  bool // of another job's upserts in several regions, the one that reflects the most records counts
 	OrdersRevisions bool // within a partition, offsets decide between those of one time, and their revisions don't
 	FollowsSweeps   bool // another job's sweeps void its rows
 	RegionalRows    bool // that job is regional, so equal windows and keys in two regions are two rows
-	PlainRows       bool // another job's rows may be as `run` prints them, and a member of their key is found by its name alone
 	Typed           bool // columns are declared for a format other than CSV, or one is a decimal
 	// KeepsDecimals says that what a schema calls a decimal is read as one, and not as the nearest float.
 	KeepsDecimals bool
@@ -244,17 +238,20 @@ type Field struct {
 }
 
 // Time says where a record's event time is and how it is written: a number of a unit since 1970-01-01 UTC, or a text in a
-// layout, or RFC 3339 if neither is given.
+// layout, or ISO 8601 if neither is given.
 type Time struct {
 	Field  int    // in Input.Fields
 	Unit   string // ms, s, us or ns
 	Layout string // of Go's package time, read in Zone unless the text names its own offset
 	Zone   string // of the time zone database; "" is UTC
-	Reader uint16 // the pinned version of how times are read
+	Given  bool   // false for an input without event times
 	Shared bool   // something else reads the field too
 	// Integers says that the layout also reads the digits of an integer.
 	Integers bool
 }
+
+// IsIn reports whether one of the input's Fields has the event time.
+func (t *Time) IsIn(field int) bool { return t.Given && field == t.Field }
 
 // Form says in what form event times are expected.
 func (t *Time) Form() string {
@@ -263,10 +260,8 @@ func (t *Time) Form() string {
 		return "a number of " + t.Unit + " since 1970"
 	case t.Layout != "":
 		return fmt.Sprintf("the layout %q", t.Layout)
-	case t.Reader > 1:
-		return "one such as 2024-03-05T09:00:00Z"
 	}
-	return "RFC 3339"
+	return "one such as 2024-03-05T09:00:00Z"
 }
 
 // describe adds what the input means. keys are the names of the key's members.

@@ -6,7 +6,7 @@ import (
 	"github.com/watershed-db/watershed/internal/schema"
 )
 
-// NotesMatter reports whether the notes of a record (log.Meant) can change what the input reads, if it follows them.
+// NotesMatter reports whether the notes of a record (log.Meant) can change what the input reads.
 func (in *Input) NotesMatter() bool {
 	return in.Encoding != nil || in.Envelope != NoEnvelope || in.ReadsRecordKey()
 }

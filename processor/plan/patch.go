@@ -13,7 +13,7 @@ import (
 // PatchesPin is pinned by a job whose tables keep the values that an update leaves out.
 const PatchesPin = "patches"
 
-// LargeRowsPin is pinned by a job whose rows may have expr.MaxLargeValue bytes.
+// LargeRowsPin is pinned by a job whose rows may have expr.MaxValue bytes.
 const LargeRowsPin = "large_rows"
 
 // MayPatch reports whether the input is a table whose updates may leave values out.

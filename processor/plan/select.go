@@ -36,8 +36,6 @@ type Join struct {
 	Low, High int64
 	Table     int   // the input that a Lookup reads
 	Over      *Over // nil, unless the stage has one input, whose records meet each other
-	// Unlimited says that a key may have any number of pairs, and Lopsided that it may as long as one input has few records of it.
-	Unlimited, Lopsided bool
 
 	// On and Values are over what is kept of the first input, followed by what is kept of the second. A missing side is all null.
 	On     *expr.Program // nil without

@@ -8,7 +8,7 @@ type Caveat uint8
 const (
 	ListCut Caveat = iota
 	TopKCut
-	PairsCut
+	PairsCut // no join gives it, but a stored stage may have it
 	RowCut
 	BeforeTable
 	SlowJoin
@@ -26,7 +26,7 @@ var caveatTexts = [CaveatKinds]string{
 	ListCut: "a list or a ranking has more than 1 MiB of values (a long ranking of rows 16 MiB): keep fewer or smaller values, break its ties, or group by more columns",
 	TopKCut: "a topk, exact percentile, mode or distinct list has more than 4 MiB of different values: " +
 		"round them, use the approximate quantile, or count each value in a stage",
-	PairsCut: "a key of a join has more than a million pairs in a window: replay the job with format 18 in force, which has no such limit",
+	PairsCut: "a key of a join has lost its rows, since it had more than a million pairs in a window: replay the job",
 	RowCut:   "a value, a key or a frame exceeds a limit on its size: keep fewer or smaller values, or group by more columns",
 	BeforeTable: "events are older than the first version of their table's row, and find none: that table's rows hold from their $timestamp, " +
 		"unless it names a time of its own (WATERMARK in SQL); a join without a lookup reads its current rows",

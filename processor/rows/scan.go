@@ -86,7 +86,7 @@ func (in *Scanner) Scan(input int, from, to int64) Scan {
 // Probe is Scan for a caller that may stop at the first record. It fills a page in doubling steps, so a busy key costs no more than another.
 func (in *Scanner) Probe(input int, from, to int64) Scan {
 	s := in.Scan(input, from, to)
-	s.probes = !in.WholePages
+	s.probes = true
 	return s
 }
 
@@ -94,7 +94,7 @@ func (in *Scanner) Probe(input int, from, to int64) Scan {
 // If the first step finds only such, these bundles are read last.
 func (in *Scanner) ProbeAny(input int, from, to int64) Scan {
 	s := in.Probe(input, from, to)
-	s.mayDefer = s.probes && record.BundleTime(from) < record.BundleTime(to)
+	s.mayDefer = record.BundleTime(from) < record.BundleTime(to)
 	return s
 }
 

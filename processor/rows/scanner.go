@@ -39,8 +39,6 @@ type Scanner struct {
 	LeastKey   []byte // that NextKey may find
 	Err        error  // the first one, of reading or of whoever takes the rows
 
-	// WholePages makes a probe read as much as a scan.
-	WholePages bool
 	// Onward says that scans seldom go back, so the records of a bundle that precede a scan are not decoded.
 	Onward bool
 	// DropsPositions leaves the position out of a record's name, so that the name stays when the record moves.

@@ -1,13 +1,14 @@
 package times
 
 import (
+	"fmt"
 	"strconv"
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
 )
 
-// Clock says how version 2 reads event times: texts as ISO 8601 writes them, or in a layout, local ones in a zone; and numbers of a
+// Clock says how event times are read: texts as ISO 8601 writes them, or in a layout, local ones in a zone; and numbers of a
 // unit, which may come as texts.
 //
 // It is not safe for concurrent use. A local time that a clock change skips moves forward by the size of the change. One
@@ -16,8 +17,11 @@ type Clock struct {
 	// Integers lets the layout read the digits of an integer, such as 2026030109.
 	Integers bool
 
-	Format
-	named bool // the layout has the name of a zone
+	unit
+	layout string
+	zone   *time.Location
+	steps  []step // what the layout is made of, where the fast path knows all of it
+	named  bool   // the layout has the name of a zone
 	// What local clocks show from one time to another, in ms since 1970 as if they showed UTC, is that far ahead of UTC. It is a cache.
 	steady struct{ from, to, offset int64 }
 }
@@ -27,9 +31,11 @@ type Clock struct {
 func NewClock(unit, layout string, zone *time.Location) (*Clock, error) {
 	c := new(Clock)
 	if unit != "" {
-		var err error
-		c.Format, err = UnitTime(unit)
-		return c, err
+		var ok bool
+		if c.unit, ok = units[unit]; !ok {
+			return nil, fmt.Errorf("time unit %q: want s, ms, us or ns", unit)
+		}
+		return c, nil
 	}
 	c.layout, c.zone = layout, zone
 	if layout != "" {

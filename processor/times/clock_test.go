@@ -87,21 +87,16 @@ func FuzzClock(f *testing.F) {
 	})
 }
 
-// BenchmarkClock compares the two versions of how times are read.
 func BenchmarkClock(b *testing.B) {
-	first := Format{}
 	for _, c := range []struct {
 		name  string
-		clock interface {
-			Parse(v crdt.Value) (int64, error)
-		}
+		clock *Clock
 		value crdt.Value
 	}{
-		{"first/text", &first, crdt.Text("2024-03-05T09:10:00Z")}, {"second/text", clockOf(b, "", "", ""), crdt.Text("2024-03-05T09:10:00Z")},
-		{"first/ms", unit(b, "ms"), crdt.Int(1709629200000)}, {"second/ms", clockOf(b, "ms", "", ""), crdt.Int(1709629200000)},
-		{"first/layout", layout(b, "2006-01-02 15:04:05", "UTC"), crdt.Text("2024-03-05 09:10:00")},
-		{"second/layout", clockOf(b, "", "2006-01-02 15:04:05", ""), crdt.Text("2024-03-05 09:10:00")},
-		{"second/zone", clockOf(b, "", "", "Europe/Zurich"), crdt.Text("2024-03-05 09:10:00")},
+		{"text", clockOf(b, "", "", ""), crdt.Text("2024-03-05T09:10:00Z")},
+		{"ms", clockOf(b, "ms", "", ""), crdt.Int(1709629200000)},
+		{"layout", clockOf(b, "", "2006-01-02 15:04:05", ""), crdt.Text("2024-03-05 09:10:00")},
+		{"zone", clockOf(b, "", "", "Europe/Zurich"), crdt.Text("2024-03-05 09:10:00")},
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			for b.Loop() {

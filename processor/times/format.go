@@ -2,10 +2,7 @@ package times
 
 import (
 	"errors"
-	"fmt"
 	"math"
-	"strconv"
-	"time"
 
 	"github.com/watershed-db/watershed/crdt"
 )
@@ -19,82 +16,13 @@ const (
 // ErrTime is returned for a value that is not a valid event time in a format.
 var ErrTime = errors.New("not a timestamp in the declared format, or outside the years 1 to 9999")
 
-// Format says how a field's value becomes an event time. The zero Format is RFC 3339. It is immutable and safe
-// for concurrent use.
-type Format struct {
+// unit is the unit of numbers that are times.
+type unit struct {
 	perMilli int64 // units a millisecond, for units finer than it
 	millis   int64 // milliseconds a unit, for units no finer; 0 for texts
-	layout   string
-	zone     *time.Location
-	steps    []step // what the layout is made of, where the fast path knows all of it
 }
 
-// UnitTime returns the format of numbers of a unit since 1970-01-01 UTC: s, ms, us or ns.
-func UnitTime(unit string) (Format, error) {
-	switch unit {
-	case "s":
-		return Format{millis: 1000, perMilli: 1}, nil
-	case "ms":
-		return Format{millis: 1, perMilli: 1}, nil
-	case "us":
-		return Format{millis: 1, perMilli: 1000}, nil
-	case "ns":
-		return Format{millis: 1, perMilli: 1_000_000}, nil
-	}
-	return Format{}, fmt.Errorf("time unit %q: want s, ms, us or ns", unit)
-}
-
-// LayoutTime returns the format of texts in a layout of Go's package time, read in a zone of the time zone database
-// (UTC where it is empty) unless the text names its own offset.
-func LayoutTime(layout, zone string) (Format, error) {
-	if zone == "Local" {
-		return Format{}, errors.New(`time zone "Local": a zone must mean the same on every machine`)
-	}
-	loc, err := time.LoadLocation(zone)
-	if err != nil {
-		return Format{}, fmt.Errorf("time zone %q: %w", zone, err)
-	}
-	sample := time.Date(2006, 1, 2, 15, 4, 5, 0, time.UTC)
-	back, err := time.ParseInLocation(layout, sample.Format(layout), loc)
-	if err != nil {
-		return Format{}, fmt.Errorf("time layout %q cannot be read: %w", layout, err)
-	}
-	if back.Year() != 2006 {
-		return Format{}, fmt.Errorf("time layout %q has no year", layout)
-	}
-	return Format{layout: layout, zone: loc, steps: compile(layout)}, nil
-}
-
-// Parse returns the event time that v stands for, in milliseconds; finer parts are cut off (towards the past). It fails
-// with ErrTime.
-func (f *Format) Parse(v crdt.Value) (int64, error) {
-	if f.millis > 0 {
-		return f.number(v)
-	}
-	if v.Kind() != crdt.KindText && v.Kind() != crdt.KindRaw {
-		return 0, ErrTime
-	}
-	s := v.Text()
-	if f.layout == "" {
-		if ms, ok := rfc3339(s); ok {
-			return checked(ms)
-		}
-		t, err := time.Parse(time.RFC3339, s)
-		return ofTime(t, err)
-	}
-	if ms, ok := f.fast(s); ok {
-		return checked(ms)
-	}
-	t, err := time.ParseInLocation(f.layout, s, f.zone)
-	return ofTime(t, err)
-}
-
-func ofTime(t time.Time, err error) (int64, error) {
-	if err != nil {
-		return 0, ErrTime
-	}
-	return checked(t.UnixMilli())
-}
+var units = map[string]unit{"s": {1, 1000}, "ms": {1, 1}, "us": {1000, 1}, "ns": {1_000_000, 1}}
 
 // InRange reports whether milliseconds since 1970 lie in the years 1 to 9999.
 func InRange(ms int64) bool { return ms >= Min && ms <= Max }
@@ -107,7 +35,7 @@ func checked(ms int64) (int64, error) {
 }
 
 // number converts a number of units. A CSV field without a type is read as the number it spells.
-func (f *Format) number(v crdt.Value) (int64, error) {
+func (u *unit) number(v crdt.Value) (int64, error) {
 	if v.Kind() == crdt.KindRaw {
 		n, ok := crdt.Raw(v.Text()).Spelled() // whatever the notation of other columns
 		if !ok {
@@ -118,31 +46,31 @@ func (f *Format) number(v crdt.Value) (int64, error) {
 	switch v.Kind() {
 	case crdt.KindInt:
 		i := v.Int()
-		if f.millis == 1 && f.perMilli == 1 {
+		if u.millis == 1 && u.perMilli == 1 {
 			return checked(i)
 		}
-		if f.millis > 1 && (i < Min/f.millis || i > Max/f.millis) {
+		if u.millis > 1 && (i < Min/u.millis || i > Max/u.millis) {
 			return 0, ErrTime
 		}
-		return checked(FloorDiv(i*f.millis, f.perMilli))
+		return checked(FloorDiv(i*u.millis, u.perMilli))
 	case crdt.KindFloat:
-		return f.float(v.Float())
+		return u.float(v.Float())
 	case crdt.KindDecimal:
-		return f.number(crdt.Raw(string(v.AppendJSON(nil))))
+		return u.number(crdt.Raw(string(v.AppendJSON(nil))))
 	}
 	return 0, ErrTime
 }
 
 // float converts a number of units with a fraction.
-func (f *Format) float(v float64) (int64, error) {
+func (u *unit) float(v float64) (int64, error) {
 	n := math.Floor(v)
-	if f.millis > 1 {
+	if u.millis > 1 {
 		n = millisOf(v)
 	}
 	if math.Abs(n) < 1<<63 {
-		return checked(FloorDiv(int64(n), f.perMilli))
+		return checked(FloorDiv(int64(n), u.perMilli))
 	}
-	if n = math.Floor(n / float64(f.perMilli)); math.Abs(n) < 1<<63 {
+	if n = math.Floor(n / float64(u.perMilli)); math.Abs(n) < 1<<63 {
 		return checked(int64(n))
 	}
 	return 0, ErrTime
@@ -290,21 +218,6 @@ next:
 	return steps
 }
 
-// fast reads s by the compiled layout. What it does not take may still be of the layout.
-func (f *Format) fast(s string) (int64, bool) {
-	if f.steps == nil {
-		return 0, false
-	}
-	c, ok := readSteps(f.steps, s)
-	if !ok {
-		return 0, false
-	}
-	if f.zone == time.UTC {
-		return c.unixMilli(), true
-	}
-	return time.Date(c.year, time.Month(c.month), c.day, c.hour, c.minute, c.second, 0, f.zone).UnixMilli(), true
-}
-
 func readSteps(steps []step, s string) (c civil, ok bool) {
 	c = civil{month: 1, day: 1}
 	i := 0
@@ -340,17 +253,4 @@ func readSteps(steps []step, s string) (c civil, ok bool) {
 		}
 	}
 	return c, i == len(s) && c.valid()
-}
-
-// String returns the format as a job file spells it.
-func (f *Format) String() string {
-	switch {
-	case f.millis == 1000:
-		return "s"
-	case f.millis == 1:
-		return map[int64]string{1: "ms", 1000: "us", 1_000_000: "ns"}[f.perMilli]
-	case f.layout == "":
-		return "RFC 3339"
-	}
-	return strconv.Quote(f.layout) + " in " + f.zone.String()
 }

@@ -34,7 +34,7 @@ func ToLocal(ms int64, zone *time.Location) int64 {
 
 // FromLocal undoes ToLocal, as a Clock does.
 func FromLocal(local int64, zone *time.Location) int64 {
-	c := Clock{Format: Format{zone: zone}}
+	c := Clock{zone: zone}
 	return c.FromLocal(local)
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/processor/input"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
+	"github.com/watershed-db/watershed/processor/times"
 )
 
 // conversion turns what a decoder has read of a field into what the job declares. What does not fit becomes unusable, so the record is
@@ -42,10 +43,8 @@ type conversion struct {
 	written     *Written
 	parts       Conversions
 	places      map[string]int // of a row's members among the parts
-	clock       input.Clock
-	// maxBytes bounds a nested value. The names of a row's members can make it much longer than its record.
-	maxBytes int
-	tooLarge crdt.Value
+	clock       *times.Clock
+	tooLarge    crdt.Value
 }
 
 // Conversions are those of some fields of an input. A job that declares nothing has none.

@@ -46,8 +46,7 @@ func loses(was, is crdt.Value) bool {
 // fields, which expressions convert.
 func isLenient(in *plan.Input, field int) bool {
 	f := &in.Fields[field]
-	isEventTime := in.Time.Reader > 0 && field == in.Time.Field
-	return in.Reading.Mistyped == plan.ConvertOrNull && f.Type == plan.Untyped && f.Own == 0 && !f.Array && !isEventTime
+	return in.Reading.Mistyped == plan.ConvertOrNull && f.Type == plan.Untyped && f.Own == 0 && !f.Array && !in.Time.IsIn(field)
 }
 
 // coerce returns what a value stands for in a column of another type, by the rules of Flink's JSON. Where it stands for nothing, it stays.

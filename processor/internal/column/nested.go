@@ -13,6 +13,9 @@ import (
 	"github.com/watershed-db/watershed/processor/times"
 )
 
+// maxNested bounds the bytes of a nested value. The names of a row's members can make it much longer than its record.
+const maxNested = expr.MaxValue
+
 // ValueBytes is what a value counts for against a limit, besides its text.
 const ValueBytes = 10
 
@@ -51,8 +54,7 @@ func (all Conversions) ReadFrom(w *Written) {
 func (c *conversion) openNested(in *plan.Input, f plan.Field) {
 	c.mistyped = in.Reading.Mistyped
 	c.column.Nested = f.Nested
-	c.maxBytes = expr.MaxValue(in.LargeRows)
-	c.tooLarge = crdt.Unusable(fmt.Sprintf("more than %d bytes", c.maxBytes))
+	c.tooLarge = crdt.Unusable(fmt.Sprintf("more than %d bytes", maxNested))
 	c.signedZeros = in.Reading.As.SignedZeros && f.Type == plan.Float
 	c.rereads = f.Nested != nil || c.signedZeros || (c.mistyped != "" && f.Type != plan.Untyped)
 	if f.Nested == nil {
@@ -64,9 +66,7 @@ func (c *conversion) openNested(in *plan.Input, f plan.Field) {
 		c.places[part.Name] = i
 		c.parts = append(c.parts, newConversion(in, 0, plan.Field{Type: part.Type, Precision: part.Precision, Scale: part.Scale, Nested: part.Nested}))
 	}
-	form := f.Nested.Clock
-	form.Reader = 2
-	c.clock, _ = input.NewClock(form) // the job's parser has checked it
+	c.clock, _ = input.NewClock(f.Nested.Clock) // the job's parser has checked it
 }
 
 // reread converts a field that may have to be looked at as it is written.
@@ -177,7 +177,7 @@ func (c *conversion) part(of decode.Described, d decode.Document, name string, s
 	}
 	*size += len(name) + ValueBytes + len(v.Text())
 	switch {
-	case v == c.tooLarge || *size > c.maxBytes:
+	case v == c.tooLarge || *size > maxNested:
 		return c.tooLarge
 	case v.IsUnusable() && name != "":
 		return crdt.Unusable(fmt.Sprintf("%s in %.40q", v.Text(), name))

@@ -37,7 +37,7 @@ type Evaluator struct {
 	decoder  decode.Decoder // nil if there is a view
 	view     *view.View
 	meant    log.Record // see judgeNoted
-	time     input.Clock
+	time     *times.Clock
 	first    int64 // earlier events are filtered
 	maxKey   int   // bytes
 	millis   bool  // times are numbers of milliseconds
@@ -299,13 +299,11 @@ func (k *Evaluator) eventTime() (int64, error) {
 		}
 		return 0, fmt.Errorf("the time field %s is not in the years 1 to 9999", k.input.Fields[f].Name)
 	case decode.Days, decode.Millis, decode.Micros, decode.Nanos:
-		if c, ok := k.time.(*times.Clock); ok {
-			ms, err := decode.Counted(c, v.Int(), k.row.States[f])
-			if err != nil {
-				err = fmt.Errorf("the time field %s is not in the years 1 to 9999", k.input.Fields[f].Name)
-			}
-			return ms, err
+		ms, err := decode.Counted(k.time, v.Int(), k.row.States[f])
+		if err != nil {
+			err = fmt.Errorf("the time field %s is not in the years 1 to 9999", k.input.Fields[f].Name)
 		}
+		return ms, err
 	}
 	ms, err := k.time.Parse(v)
 	switch {

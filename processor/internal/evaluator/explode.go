@@ -9,8 +9,8 @@ import (
 	"github.com/watershed-db/watershed/processor/expr"
 )
 
-// maxExploded bounds the bytes of the keys and texts of one record's rows, unless one value may have more: each may repeat a large field of the record.
-const maxExploded = 4 << 20
+// maxExploded bounds the bytes of the keys and texts of one record's rows: each may repeat a large field of the record.
+const maxExploded = expr.MaxValue
 
 // explode makes a row of each element of the record's array that passes where. The record has one outcome: if an element
 // has no key or arguments, none counts.
@@ -20,7 +20,6 @@ func (k *Evaluator) explode(l *Result) (crdt.Outcome, string) {
 		return crdt.Invalid, unfit
 	}
 	var rows []MadeRow
-	limit := max(maxExploded, expr.MaxValue(k.input.LargeRows))
 	size, kept, lists := 0, 0, len(k.lists)
 	one := Result{Key: l.Key, Args: make([]crdt.Value, k.Width())}
 	for i := range count {
@@ -45,8 +44,8 @@ func (k *Evaluator) explode(l *Result) (crdt.Outcome, string) {
 		for a, v := range one.Args {
 			row.Args[a], size = v.Clone(), size+len(v.Text())
 		}
-		if rows, size = append(rows, row), size+len(row.Key); size > limit {
-			return crdt.Invalid, fmt.Sprintf("the keys and texts of the elements of %s take more than %d bytes", k.input.Explode, limit)
+		if rows, size = append(rows, row), size+len(row.Key); size > maxExploded {
+			return crdt.Invalid, fmt.Sprintf("the keys and texts of the elements of %s take more than %d bytes", k.input.Explode, maxExploded)
 		}
 	}
 	k.view.ShowItems(k.row)

@@ -1,7 +1,4 @@
 package evaluator
 
-// The doubts that tests expect.
-const (
-	NotesIgnored = notesIgnored
-	SchemaLost   = schemaLost
-)
+// SchemaLost is a doubt that tests expect.
+const SchemaLost = schemaLost

@@ -10,15 +10,14 @@ import (
 	"github.com/watershed-db/watershed/processor/record"
 )
 
-// maxKeptRows bounds the bytes of the slots of one record's rows, which must fit in one Advance, unless one row may have more.
-const maxKeptRows = 8 << 20
+// maxKeptRows bounds the bytes of the slots of one record's rows, which must fit in one Advance.
+const maxKeptRows = expr.MaxValue
 
 // keeper is an evaluator's extra state if the records of its input are kept whole.
 type keeper struct {
-	kept    []*expr.Program // what a select keeps; with aggregates, their arguments are kept
-	stage   *plan.Stage
-	maxRows int    // see maxKeptRows
-	id      []byte // the value of unique, as a key
+	kept  []*expr.Program // what a select keeps; with aggregates, their arguments are kept
+	stage *plan.Stage
+	id    []byte // the value of unique, as a key
 }
 
 // newKeeper returns nil for an input whose records share their slots.
@@ -26,7 +25,7 @@ func newKeeper(stage *plan.Stage, source crdt.Source, selects *plan.Select) *kee
 	if !stage.Keys().Named {
 		return nil
 	}
-	k := &keeper{stage: stage, maxRows: max(maxKeptRows, expr.MaxValue(stage.Inputs[source.Input].LargeRows))}
+	k := &keeper{stage: stage}
 	if selects != nil {
 		k.kept = selects.Kept[source.Input]
 	}
@@ -122,9 +121,9 @@ func SizeOf(values []crdt.Value) (size int) {
 
 // checkSize returns why a slot can't keep some values, or nothing.
 func (k *Evaluator) checkSize(values []crdt.Value) (reason string) {
-	if limit := expr.MaxValue(k.input.LargeRows); SizeOf(values) > limit {
+	if SizeOf(values) > expr.MaxValue {
 		k.oversized = true
-		return fmt.Sprintf("the values that the job keeps of it take more than %d bytes", limit)
+		return fmt.Sprintf("the values that the job keeps of it take more than %d bytes", expr.MaxValue)
 	}
 	return ""
 }
@@ -138,8 +137,8 @@ func (k *keeper) weigh(size *int, row *Result) (reason string) {
 	for _, v := range row.Args {
 		*size += column.ValueBytes + len(v.Text())
 	}
-	if *size > k.maxRows {
-		return fmt.Sprintf("the values that the job keeps of its rows take more than %d bytes", k.maxRows)
+	if *size > maxKeptRows {
+		return fmt.Sprintf("the values that the job keeps of its rows take more than %d bytes", maxKeptRows)
 	}
 	return ""
 }

@@ -10,14 +10,10 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// Doubts about records with notes.
-const (
-	notesIgnored = "Pulsar has another schema for the record, a key of bytes, or an empty payload that deletes. This job does not follow that: " +
-		"replay it with format 13 in force"
-	schemaLost = "Pulsar has deleted the schema that the record was written with, so it is read by the job's"
-)
+// schemaLost is a doubt about a record with notes.
+const schemaLost = "Pulsar has deleted the schema that the record was written with, so it is read by the job's"
 
-// judgeNoted is judge for a record with notes, of an input that they concern. A job that has not pinned them only raises a doubt.
+// judgeNoted is judge for a record with notes, of an input that they concern.
 func (k *Evaluator) judgeNoted(r *log.Record, l *Result) outcome.Decision {
 	in, meant := k.input, r.Meant()
 	if meant.Deletes && in.Envelope != plan.NoEnvelope {
@@ -25,15 +21,7 @@ func (k *Evaluator) judgeNoted(r *log.Record, l *Result) outcome.Decision {
 	}
 	written := k.view.NotedSchema(meant.Schema)
 	otherValue := len(meant.Value) != len(r.Value) || (meant.Value == nil) != (r.Value == nil)
-	differs := written.Foreign || otherValue || (in.ReadsRecordKey() && !bytes.Equal(meant.Key, r.Key))
-	if !in.FollowsNotes {
-		v := k.judge(r, l)
-		if differs {
-			k.row.Doubt(notesIgnored)
-		}
-		return v
-	}
-	l.Noted = differs
+	l.Noted = written.Foreign || otherValue || (in.ReadsRecordKey() && !bytes.Equal(meant.Key, r.Key))
 	if written.Err != nil {
 		l.Written = crdt.Hash{}
 		return k.undecoded(written.Err)

@@ -33,19 +33,15 @@ func twoLongs(first, second string) string {
 
 func TestARecordIsReadByTheSchemaThatItsLogTells(t *testing.T) {
 	for _, test := range []struct {
-		pinned bool
 		schema string
 		fare   int64
 		doubt  string
 	}{
-		{true, twoLongs("fare", "zone"), 1, ""},
-		{true, "", 2, evaluator.SchemaLost},
-		{false, twoLongs("fare", "zone"), 2, evaluator.NotesIgnored},
-		{false, twoLongs("zone", "fare"), 2, ""},
+		{twoLongs("fare", "zone"), 1, ""},
+		{"", 2, evaluator.SchemaLost},
 	} {
 		o := enginetest.NewOperator(t, `{name: j, window: {tumbling: 1s}, schemas: {r.avsc: '`+twoLongs("zone", "fare")+`'},
 			sources: [{topic: rides, format: avro, schema: r.avsc, time: $timestamp, key: [zone], aggregates: {n: sum(fare)}}]}`)
-		o.Input().FollowsNotes = o.Input().FollowsNotes && test.pinned
 		v, l, err := judge(o, noted("", "\x02\x04", log.SchemaNote, test.schema))
 		if err != nil || v.Reason != test.doubt || l.Args[0].Int() != test.fare {
 			t.Errorf("%+v: got %+v, %v, %v", test, v, l.Args, err)

@@ -13,7 +13,7 @@ import (
 // In SQL, that job's columns are all alike.
 func withKeyMembers(in *plan.Input, read []plan.Field) (members []twinField, _ []plan.Field) {
 	for i, f := range in.Fields {
-		if in.PlainRows && f.Own == 0 && !strings.Contains(f.Name, ".") {
+		if in.Envelope == plan.JobRows && f.Own == 0 && !strings.Contains(f.Name, ".") {
 			f.Name = "key." + f.Name
 			members = append(members, twinField{i, len(read)})
 			read = append(read, f)
@@ -31,7 +31,7 @@ func (k *Evaluator) completeRow(r *log.Record) {
 			row.Values[m.field], row.States[m.field] = row.Values[m.slot], row.States[m.slot]
 		}
 	}
-	if revision := k.table.ranked + rowRevision; k.input.PlainRows && r.Key == nil && row.States[revision] == decode.Absent {
+	if revision := k.table.ranked + rowRevision; r.Key == nil && row.States[revision] == decode.Absent {
 		row.Values[revision] = crdt.Int(0)
 	}
 }

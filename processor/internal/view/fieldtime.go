@@ -28,7 +28,7 @@ func newFieldTimes(in *plan.Input) fieldTimes {
 			continue
 		}
 		of := slices.IndexFunc(in.Fields, func(o plan.Field) bool { return !o.Exact && !o.Array && plan.TimePrefix+o.Name == f.Name })
-		if in.Time.Reader > 0 && of == in.Time.Field {
+		if in.Time.IsIn(of) {
 			t.event = slot
 		} else {
 			t.others = append(t.others, fieldTime{slot, of})

@@ -41,7 +41,7 @@
 //  6. Write a type here that embeds the pairer and has the methods all and change, and give it a case in kindOf. It reads with the
 //     Scanner, and makes rows with pairWith and alone, or with changePair and tellSingle; rangeJoin is an example. If a record's partners
 //     are a range of times, embed legJoin and add legs, as intervalJoin does. Set pairer.timed if its rows have their records' times, and
-//     call Scanner.ReadSlices if a window reads several slices. It needs no cutsKey or changeCrowded: those serve jobs before format 18.
+//     call Scanner.ReadSlices if a window reads several slices.
 //  7. Add it to anyJoin and naiveJoin in join_test.go. The tests compare Rows with trying all pairs, and Changes with two calls of Rows.
 //
 // Guides assume that a key has no row of an inner or semi join unless both inputs have it in the window's lanes. If that is not true of the

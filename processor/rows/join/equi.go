@@ -16,7 +16,6 @@ import (
 // Invariant: a window has one row for each two of its records, one of each input, that have equal keys and satisfy `on`. A key with a null
 // matches nothing. A pair is named after its two records, so an update of their values changes the row and keeps its key.
 // A table's withheld row gives no row, and neither do the records that it may be the only partner of.
-// In a job from before format 18, a key with more than MaxPairs may have no rows at all (format17_pairs.go).
 //
 // Example: an inner join of the tables l and r by id, which selects (l.n, r.n).
 //
@@ -30,14 +29,14 @@ import (
 //  1. Reader.Changes (reader.go) calls changeKey for each marked key. That enters each marked window, and calls equiJoin.change.
 //  2. marked.read (marked.go) reads the changed slots. The Scanner gives each record its moment: before, after or always. An update is
 //     one record of the moment after, whose Was is the old version. If both inputs have changed, the whole key is scanned for the changed
-//     records instead, except in a semi or anti join. For a key that MaxPairs cuts, changeCrowded replaces the remaining steps.
+//     records instead, except in a semi or anti join.
 //  3. An outer, semi or anti join calls changeAlone (singles.go) for a leg's singles, before that leg's pairs.
 //  4. changePairs (legs.go) pairs the changed records of the first input with all their partners, and then its unchanged records with the
 //     changed partners. So each affected pair is found once.
 //  5. changePair (pairer.go) takes the pair at both moments. For each at which both records exist, tell chooses Withdraw or Add, and pairWith
 //     evaluates `on`. Then give evaluates the select list, and emits the row.
 //
-// Path of a whole window: Reader.Rows and joinKey (reader.go), equiJoin.all, cutsKey, runLegs and pairUp (legs.go), and again pairWith.
+// Path of a whole window: Reader.Rows and joinKey (reader.go), equiJoin.all, runLegs and pairUp (legs.go), and again pairWith.
 
 // equiJoin has a leg for each input that gives rows. Neither bounds the times of partners.
 type equiJoin struct{ legJoin }
@@ -51,7 +50,7 @@ func newEquiJoin(p *pairer) *equiJoin {
 }
 
 func (j *equiJoin) all() {
-	if !j.cutsKey() && !j.partnerless() {
+	if !j.partnerless() {
 		j.runLegs()
 	}
 }
@@ -78,7 +77,7 @@ func (j *equiJoin) change() {
 		j.marked.scanWhole(1)
 	}
 	j.marked.read()
-	if !j.marked.inWindow() || j.changeCrowded(j) {
+	if !j.marked.inWindow() {
 		return
 	}
 	for i := range j.legs {

@@ -19,7 +19,6 @@ import (
 // Invariant: two records with equal keys are partners if their times are within the bounds and they satisfy `on`. Each row is in exactly one
 // window: a pair in the slice of its later record, and a single in the slice of its last chance, the latest time that a partner can have.
 // That is never before the record's own time. So no row depends on a slice after its own.
-// In a job from before format 18, a key with more than MaxPairs in a window has no rows there (format17_pairs.go).
 //
 // Example: a left join of impressions i with the clicks c that follow within 10 s, for one key, in slices of 5 s.
 //
@@ -37,7 +36,6 @@ import (
 //  1. The mark covers every window that has the record's slice as a lane. For c1 these end at 10, 15 and 20 s.
 //  2. Reader.Changes (reader.go) calls changeKey, which enters each of these windows, and calls intervalJoin.change.
 //  3. marked.read (marked.go) reads the changed slots, once for all windows. The Scanner gives each record its moment: before, after or always.
-//     For a key that MaxPairs cuts, changeCrowded replaces the remaining steps.
 //  4. For a leg with pairs, changePairs (legs.go) pairs the leg's changed records with all partners within its low and high, and then its
 //     unchanged records with the changed partners. A scan for partners visits only the lanes in those bounds, and may skip lanes that are
 //     known to lack the key (rows.Filters). So c1 finds i1 in the window that ends at 10 s.
@@ -45,7 +43,7 @@ import (
 //  6. For a leg with singles, changeAlone (singles.go) finds the records that have got their first partner, or lost their last. So i1 loses
 //     its single in the window that ends at 15 s.
 //
-// Path of a whole window: Reader.Rows and joinKey (reader.go), intervalJoin.all, cutsKey, then runLegs (legs.go).
+// Path of a whole window: Reader.Rows and joinKey (reader.go), intervalJoin.all, then runLegs (legs.go).
 
 // intervalJoin has up to four legs, and reads a lane for each slice within its reach.
 type intervalJoin struct{ legJoin }
@@ -78,15 +76,11 @@ func newIntervalJoin(p *pairer) *intervalJoin {
 	return j
 }
 
-func (j *intervalJoin) all() {
-	if !j.cutsKey() {
-		j.runLegs()
-	}
-}
+func (j *intervalJoin) all() { j.runLegs() }
 
 func (j *intervalJoin) change() {
 	j.marked.read()
-	if !j.marked.inWindow() || j.changeCrowded(j) {
+	if !j.marked.inWindow() {
 		return
 	}
 	for i := range j.legs {
@@ -111,7 +105,7 @@ func (j *intervalJoin) doubtOf(l *leg) doubt {
 // skipPartnered returns a time before which all records of a leg in [from, to] have an unchanged partner, so that none of
 // them is alone at either moment. The latest such partner serves the most records. Cursors can't step back, so it gallops.
 func (j *intervalJoin) skipPartnered(l *leg, from, to int64) int64 {
-	if j.join.On != nil || j.seam != nil || j.bounded || !j.hasRecords(l.input, from, to) {
+	if j.join.On != nil || j.seam != nil || !j.hasRecords(l.input, from, to) {
 		return from
 	}
 	earliest, latest := from+l.low, from+l.high // the partners of the first record

@@ -1,8 +1,6 @@
 package join
 
 import (
-	"math"
-
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/pairing"
 	"github.com/watershed-db/watershed/processor/rows"
@@ -106,7 +104,7 @@ func (j *legJoin) run(l *leg) {
 		if l.Pairs {
 			j.pairUp(l, run)
 		} else {
-			j.search(l, run, math.MaxInt)
+			j.search(l, run)
 		}
 		for i := range j.meeting.Singles {
 			j.alone(l.input, &run[i])

@@ -20,7 +20,7 @@ func (r *Reader) Only(keys [][]byte) {
 // namedTimes returns the least and the greatest time in the names of the present key's wanted rows. A name has the time of its record,
 // or of the first one of its pair. So a few rows of a busy key are found without reading its other records.
 func (j *pairer) namedTimes() (from, to int64) {
-	if j.named == nil || j.bounded { // MaxPairs counts all rows
+	if j.named == nil {
 		return -rows.Far, rows.Far
 	}
 	from, to = rows.Far, -rows.Far

@@ -25,8 +25,6 @@ type pairer struct {
 	join   *plan.Join
 	seam   *plan.Seam // nil, unless the windows follow one
 	tables [2]bool    // by input
-	// bounded says that MaxPairs applies.
-	bounded bool
 	// timed, which a kind sets, gives a row a record's time in place of its window's last: a pair has that of the first input's record,
 	// and a single or a lookup's row that of its own. A single is then due when its record has waited for partners.
 	timed bool
@@ -42,9 +40,7 @@ type pairer struct {
 func (j *pairer) init(stage *plan.Stage, store rows.Store, seam *plan.Seam) {
 	j.stage, j.body, j.join, j.seam = stage, stage.Selection(), stage.Join(), seam
 	j.tables = [2]bool{stage.LikeTable(0), stage.LikeTable(1)}
-	j.bounded = !j.join.Unlimited
 	j.in = rows.NewScanner(stage, store)
-	j.in.WholePages = j.bounded // the pairs that MaxPairs counts depend on their order
 	j.out = rows.NewOutput(&j.in, len(j.body.Kept[0])+len(j.body.Kept[1]))
 	j.marked = marked{in: &j.in, secondIsNext: j.join.Kind == plan.InWindow && j.join.Type == plan.Inner}
 }

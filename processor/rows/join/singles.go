@@ -2,7 +2,6 @@ package join
 
 import (
 	"fmt"
-	"math"
 
 	"github.com/watershed-db/watershed/processor/rows"
 )
@@ -126,7 +125,7 @@ func (j *legJoin) singlesAt(m rows.Moment, l *leg, run []rows.Kept, list []bool)
 	if len(j.sample) > 0 {
 		j.tell(m)
 		j.in.Moment = m
-		j.search(l, j.sample, math.MaxInt)
+		j.search(l, j.sample)
 		j.in.Moment = rows.Always
 	}
 	sampled := 0
@@ -149,10 +148,10 @@ func (j *legJoin) fitsPartner(input int, partner *rows.Kept) (bool, error) {
 	return j.fits()
 }
 
-// search notes which records of a run have any partner, and returns how many `on` has rejected. It gives up after more than limit.
-func (j *legJoin) search(l *leg, run []rows.Kept, limit int) (rejected int) {
+// search notes which records of a run have any partner.
+func (j *legJoin) search(l *leg, run []rows.Kept) {
 	left := len(run)
-	tells := limit == math.MaxInt && j.join.Type.Filters() // other joins tell of an error where its pair belongs
+	tells := j.join.Type.Filters() // other joins tell of an error where its pair belongs
 	j.meeting.Begin(l.WithoutPairs(), len(run))
 	j.meet(l, run, j.probeAny, func(i int, partners []rows.Kept) bool {
 		copy(j.side(l.input), run[i].Values)
@@ -162,13 +161,11 @@ func (j *legJoin) search(l *leg, run []rows.Kept, limit int) (rejected int) {
 				j.out.LeaveOut(fmt.Errorf("join.on: %w", err))
 			}
 			if !(fits || j.mayMeet(err)) || j.parted(l.input, &run[i], &partners[k]) {
-				rejected++
 				return false, nil
 			}
 			left--
 			return true, nil
 		})
-		return err == nil && left > 0 && rejected <= limit
+		return err == nil && left > 0
 	})
-	return rejected
 }

@@ -62,8 +62,8 @@ func compile(text string) (*expr.Program, error) {
 		c := columns[i]
 		return expr.Binding{Slot: i, Type: types[c.Kind] | expr.Null, Numbers: numbers[c.Kind], Scale: c.Scale, Time: c.Kind == Time}, ""
 	}}
-	k := expr.Checker{Version: 2, HasFunction: func(string) bool { return true }, IsAggregate: func(string) bool { return false },
-		SQLNulls: true, SQLNumbers: true, WideDecimals: true}
+	k := expr.Checker{HasFunction: func(string) bool { return true }, IsAggregate: func(string) bool { return false },
+		SQLNulls: true, SQLNumbers: true}
 	parsed, problem := k.Parse(text, "it")
 	if problem != nil {
 		return nil, errors.New(problem.What)
@@ -175,7 +175,7 @@ func TestAFieldIsQuotedWhereItMustBe(t *testing.T) {
 		"a.b": {"a", "b"}, `$["net amount"].x`: {"net amount", "x"}, `$["null"]["in"]`: {"null", "in"}, "$timestamp": {"$timestamp"}, `$["é\""]`: {`é"`},
 	} {
 		var read []string
-		k := expr.Checker{Version: 2}
+		k := expr.Checker{}
 		parsed, _ := k.Parse(Field(Type{}, path...).String(), "it")
 		k.Check(parsed, expr.Use{Want: expr.Any, Scope: expr.Scope{Field: func(p []string) (expr.Binding, string) { read = p; return expr.Binding{}, "" }}})
 		if got := Field(Type{}, path...).String(); got != want || !slices.Equal(read, path) {
