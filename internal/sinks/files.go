@@ -150,8 +150,6 @@ func (s *FilesSink) parseTypes(sink, types Field, j *Job) {
 // checkFlat checks that the files can get each row once, in types that Iceberg has.
 func (s FilesSink) checkFlat(m map[string]Field, j *Job) {
 	switch form := m["form"]; {
-	case !j.Delivers:
-		form.FailAtName(NeedsDelivery, "%s is newer than the versions that the job has pinned", form.Path())
 	case !s.Parquet:
 		m["format"].Fail("parquet", "flat files can't be JSON Lines")
 	case m["types"].Given():

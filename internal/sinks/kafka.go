@@ -204,8 +204,6 @@ func (s KafkaSink) parseCorrections(f Field, j *Job) {
 	s.Flat.RejectsCorrections = f.Choice("append", "reject") == "reject"
 	switch {
 	case !f.Given():
-	case !j.Delivers:
-		f.FailAtName(NeedsDelivery, "%s is newer than the versions that the job has pinned", f.Path())
 	case s.Flat.Upsert:
 		f.FailAtName("the form append beside it", "%s is only for appends: an upsert replaces the row that it corrects", f.Path())
 	case s.Flat.RejectsCorrections && !j.EveryRegion:

@@ -60,8 +60,6 @@ type Job struct {
 	Selects bool
 	// Bounds has each set of bounds that tells the job's windows apart. It is nil for a global window.
 	Bounds [][]string
-	// Delivers says that the job sends rows as soon as they are final, and has the options for that.
-	Delivers bool
 	// Expires says that the job has a ttl.
 	Expires bool
 	// Changes says that rows change as a rule, and not only by late records. It is set for NameWarnings.
@@ -73,9 +71,6 @@ type Job struct {
 	// Columns returns the keys and values with their types. After a mistake in the file they are not known, and it returns nil.
 	Columns func() []Column
 }
-
-// NeedsDelivery says what to do about an option that a job lacks unless it Delivers.
-const NeedsDelivery = "a new job or a replay, after watershed upgrade"
 
 // Column is a key or value of a job's rows.
 type Column struct {

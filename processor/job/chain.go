@@ -57,7 +57,7 @@ func (j *Job) stage() *plan.Stage {
 	}
 	return &plan.Stage{Name: j.stageName, Number: j.number, Inputs: j.Inputs, Key: j.KeyNames, Body: body, Wiring: j.wiring, Inherits: j.inherits,
 		Window: j.Window, Trigger: j.Trigger, Lateness: j.Lateness, Total: j.total, TTL: j.ttl, TellsEvents: j.tellsEvents, ClosedBy: j.closedBy,
-		EachChange: j.delivers() && (j.eachChange || j.prompted), BySource: j.bySource, Order: j.order,
+		EachChange: j.eachChange || j.prompted, BySource: j.bySource, Order: j.order,
 		Computed: j.computed, Sorts: j.versions.has("sorted_slots") && j.needsSorting(),
 		Frequencies: j.versions.has(frequenciesPin) && j.sortsTopK()}
 }

@@ -25,17 +25,6 @@ func (j *Job) hasLongDelay() bool {
 	})
 }
 
-// delivers reports whether the job has plan.DeliveryPin.
-func (j *Job) delivers() bool { return j.versions.has(plan.DeliveryPin) }
-
-// requireDelivery reports whether the job may have an option of plan.DeliveryPin, and says what to do if not.
-func (p *parser) requireDelivery(at *yaml.Node, what string) bool {
-	if !p.job.delivers() {
-		p.Fail(at, sinks.NeedsDelivery, "%s is newer than the versions that the job has pinned", what)
-	}
-	return p.job.delivers()
-}
-
 // hasRows reports whether shards make the stage's rows, which they don't for a fold or a pipe.
 func (j *Job) hasRows() bool { return j.Needs().Queries }
 
@@ -56,7 +45,6 @@ func (p *parser) early(m strict.Pair, at *yaml.Node, what string, s sinks.Sink) 
 	switch {
 	case m.Given() && m.Value.ShortTag() != "!!bool":
 		p.Fail(m.Value, "true or false", "%s is %s", what, strict.KindOf(m.Value))
-	case m.Given() && !p.requireDelivery(m.Key, what):
 	case m.Given() && !j.hasRows():
 		p.Fail(m.Key, "no early", "%s applies only to windows, and a fold emits each row once", what)
 	case early && traits.Once:
@@ -81,7 +69,7 @@ func (j *Job) endsGloballyAfterWindows() bool {
 
 // eventTimeOf checks that the rows of a stage can count at their own event times.
 func (p *parser) eventTimeOf(from *Job, at *yaml.Node, what string) bool {
-	if !p.requireDelivery(at, what+": "+plan.EventTime) || len(p.Errs) > 0 {
+	if len(p.Errs) > 0 {
 		return false
 	}
 	earlier := lists.Map(p.job.chain[:from.number+1], (*Job).stage)
@@ -146,7 +134,7 @@ func (j *Job) settleDelivery() {
 			continue
 		}
 		switch {
-		case !j.delivers() || !j.hasRows() || slices.Contains(j.saysIdleAfter, i):
+		case !j.hasRows() || slices.Contains(j.saysIdleAfter, i):
 		case in.ProcessingTime && (j.Last().properties.UsesEventTime || j.Last().stage().GroupsRows()):
 			in.IdleAfter = arrivalIdleAfter
 		case in.Table && in.Bound > 0 && j.join() != nil && j.join().Kind == plan.Lookup: // its changes are known to come late

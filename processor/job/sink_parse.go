@@ -144,7 +144,7 @@ var boundsOf = map[keyspace.WindowKind][][]string{
 // forSinks returns what a kind of sink may know of the job, without Columns and EveryRegion.
 func (j *Job) forSinks() *sinks.Job {
 	s := &sinks.Job{Name: j.Name, Keys: j.publicKey(), Values: j.valueNames(), Members: rowMembers, Staged: j.revises(),
-		Sources: lists.Map(j.Sources(), func(in plan.Input) string { return in.Topic }), Versions: j.versions, Delivers: j.delivers()}
+		Sources: lists.Map(j.Sources(), func(in plan.Input) string { return in.Topic }), Versions: j.versions}
 	s.Selects = len(j.Inputs) > 0 && len(j.KeyNames) > len(j.Inputs[0].Key)
 	s.Expires = j.ttl > 0
 	s.TextJSON = j.outward.JSONColumns == sinks.JSONAsText

@@ -11,7 +11,7 @@ import (
 // trigger reads every and count of a global window.
 func (p *parser) trigger(every, count strict.Pair) {
 	if every.Given() && every.Value.Value == "change" {
-		p.job.eachChange = p.requireDelivery(every.Value, "window.every: change")
+		p.job.eachChange = true
 		p.job.Trigger.Every = plan.DefaultEvery
 	} else {
 		p.duration(&p.job.Trigger.Every, every, "window.every", 1)

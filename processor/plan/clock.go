@@ -10,7 +10,7 @@ import (
 // FollowsClock reports whether the job's watermark follows the clock while its sources are read to their ends. That is so if its events
 // are timed by their arrival, and some rows wait for a time after their last record.
 func (p *Plan) FollowsClock() bool {
-	return p.delivers && p.byArrival && slices.ContainsFunc(p.Stages, (*Stage).outlastsRecords)
+	return p.needs.Queries && p.byArrival && slices.ContainsFunc(p.Stages, (*Stage).outlastsRecords)
 }
 
 // outlastsRecords reports whether the stage has windows, or records that wait for a partner.

@@ -44,9 +44,6 @@ type Delivery struct {
 // Ahead reports whether the outlet gets rows of windows that the watermark has not passed.
 func (d Delivery) Ahead() bool { return d.ByRow || d.Early }
 
-// Delivers reports whether the job has pinned DeliveryPin.
-func (p *Plan) Delivers() bool { return p.delivers }
-
 // DeliveryOf returns the Delivery of one of the job's outlets. For any other name it is zero.
 func (p *Plan) DeliveryOf(outlet string) Delivery { return p.deliveries[outlet] }
 
@@ -69,7 +66,7 @@ func (p *Plan) WaitsForTime() bool {
 // NeedsWatermark reports whether an outlet gets no new rows while the watermark stands still.
 func (p *Plan) NeedsWatermark(outlet string) bool {
 	switch d := p.DeliveryOf(outlet); {
-	case !p.WaitsForTime(), p.SendsAhead(), d.Early, d.SkipsAbsent:
+	case !p.WaitsForTime(), d.Early, d.SkipsAbsent:
 		return false
 	case d.ByRow:
 		return d.Holds
@@ -94,18 +91,17 @@ func (p *Plan) DueAfter(time int64) int64 {
 
 // planDelivery follows the Properties of all stages.
 func (p *Plan) planDelivery() {
-	p.delivers = p.Versions[DeliveryPin] > 0 && p.needs.Queries
 	p.byArrival = goesByArrival(p.Stages)
 	p.deliveries = map[string]Delivery{}
 	for _, outlet := range p.Emit.Outlets() {
 		p.deliveries[outlet] = p.deliveryOf(outlet)
 	}
-	p.sendsEarly = p.delivers && slices.ContainsFunc(p.Emit.Outlets(), func(outlet string) bool { return p.Emit.early[outlet] })
+	p.sendsEarly = slices.ContainsFunc(p.Emit.Outlets(), func(outlet string) bool { return p.Emit.early[outlet] })
 	p.holdsRows = p.AnyDelivery(func(d Delivery) bool { return d.Holds })
 	p.needs.Prompt = p.needs.Prompt || p.sendsEarly || p.AnyDelivery(Delivery.Ahead)
 	for _, s := range p.Stages {
-		s.TellsDue = p.delivers && s.WaitsForRowTime
-		s.TellsTime = p.delivers && s.HasEventTime && s.Window.Kind == keyspace.Global
+		s.TellsDue = s.WaitsForRowTime
+		s.TellsTime = s.HasEventTime && s.Window.Kind == keyspace.Global
 	}
 	p.planFlows()
 }
@@ -113,7 +109,7 @@ func (p *Plan) planDelivery() {
 func (p *Plan) deliveryOf(outlet string) Delivery {
 	last, all := p.Last(), p.Emit.SinksOf(outlet)
 	d := Delivery{Every: last.Trigger.Every, Waits: p.Emit.waiting[outlet]}
-	if !p.delivers {
+	if !p.needs.Queries {
 		return d
 	}
 	kind, global := sinks.KindOf(outlet), last.Window.Kind == keyspace.Global

@@ -41,16 +41,13 @@ func (p *Plan) planFlows() {
 		reachesGlobal[e.To] = intoGlobal
 		reachesGlobal[e.From] = reachesGlobal[e.From] || intoGlobal
 		feedsWindows[e.From] = feedsWindows[e.From] || feedsWindows[e.To] || to.WaitsForWindow
-		p.flows[i].Every = from.Trigger.Every
-		if p.delivers {
-			p.flows[i] = p.flowFrom(from, intoGlobal)
-			p.flows[i].Tick = p.tickOf(feedsWindows[e.To] && !to.WaitsForWindow)
-		}
+		p.flows[i] = p.flowFrom(from, intoGlobal)
+		p.flows[i].Tick = p.tickOf(feedsWindows[e.To] && !to.WaitsForWindow)
 	}
 	p.planPreviews(reachesGlobal)
 	p.tick = 0
 	for _, s := range p.TopicStages() {
-		p.tick = max(p.tick, p.tickOf(p.delivers && feedsWindows[s.Number] && !s.WaitsForWindow))
+		p.tick = max(p.tick, p.tickOf(feedsWindows[s.Number] && !s.WaitsForWindow))
 	}
 }
 

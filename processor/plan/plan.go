@@ -66,10 +66,10 @@ type Plan struct {
 	neverExpires, capsWatermark bool
 	clockLife                   int64
 
-	delivers, byArrival, holdsRows, sendsEarly bool
-	deliveries                                 map[string]Delivery // by outlet
-	flows                                      []Flow              // by edge
-	tick                                       int64               // as in a Flow, for the watermark of the sources
+	byArrival, holdsRows, sendsEarly bool
+	deliveries                       map[string]Delivery // by outlet
+	flows                            []Flow              // by edge
+	tick                             int64               // as in a Flow, for the watermark of the sources
 }
 
 // First returns the first stage. It reads only topics, and in a chain no other stage reads any.

@@ -39,7 +39,7 @@ func (s *Stage) costlyAhead() bool {
 // planPreviews gives a preview to each stage that lacks open windows for the sake of a global one. reachesGlobal is by stage.
 func (p *Plan) planPreviews(reachesGlobal []bool) {
 	p.previews = nil
-	if p.Versions[OpenWindowsPin] == 0 || !p.delivers {
+	if p.Versions[OpenWindowsPin] == 0 {
 		return
 	}
 	own := len(p.flows)

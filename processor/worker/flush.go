@@ -64,7 +64,7 @@ func (t *task) send(ctx context.Context, group *errgroup.Group, to *target, now 
 		clock.BurstOf(ctx).Arrive(nil)
 		return
 	}
-	if t.f.job.Delivers() && !to.arrived.IsZero() { // the pin says that the shard's format has the field
+	if t.f.job.Needs().Queries && !to.arrived.IsZero() {
 		a.Arrived = to.arrived.UnixMilli()
 	}
 	to.window.Sent(now, size, t.live(to))

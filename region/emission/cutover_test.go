@@ -166,9 +166,6 @@ func (b *cutoverBench) want(values ...int64) {
 func forAppendTopics(t *testing.T, changed string, test func(*cutoverBench)) {
 	t.Run("with corrections", func(t *testing.T) { test(newCutoverBench(t, "form: append, corrections: append", changed)) })
 	t.Run("once", func(t *testing.T) { test(newCutoverBench(t, onceSink, changed)) })
-	t.Run("begun in format 16", func(t *testing.T) {
-		test(newCutoverBench(t, "form: append", changed, plan.DeliveryPin, plan.SourceOrderPin, plan.StatelessPin))
-	})
 }
 
 func TestEachRecordIsAppendedByOneGenerationWhateverItsTime(t *testing.T) {

@@ -106,7 +106,7 @@ func TestACostlyBatchOfAGlobalWindowWaitsOnlyDuringABacklog(t *testing.T) {
 
 // A running job can gain, change and lose its trigger. Only one of an earlier format has sinks and no trigger.
 func TestATriggerChangesInPlace(t *testing.T) {
-	m, s := newMachinePinned(t, withWindow("{global: true}", "true"), pinsWithout(append([]string{plan.FilePin}, withoutDelivery...)...)), &sink{}
+	m, s := newMachinePinned(t, withWindow("{global: true}", "true"), pinsWithout(plan.FilePin)), &sink{}
 	defer start(m, s)()
 	update := func(window string) {
 		m.must(&shard.UpdateGeneration{ID: m.id, File: []byte(withWindow(window, "true")), Meaning: m.j.Meaning()})

@@ -20,7 +20,6 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -84,17 +83,14 @@ func newMachine(t *testing.T) *machine {
 	return newMachineOf(t, file)
 }
 
-// withoutDelivery are the pins that a job lacks if its rows wait for their slices.
-var withoutDelivery = []string{plan.DeliveryPin, plan.SourceOrderPin, plan.FixedEpochPin}
-
 func pinsWithout(names ...string) []job.Pinned {
 	return slices.DeleteFunc(job.Announced(), func(p job.Pinned) bool { return slices.Contains(names, p.Name) })
 }
 
-// newMachineOf returns a machine in the oldest format that runs a job withoutDelivery.
+// newMachineOf returns a machine in the oldest format that runs a job.
 func newMachineOf(t *testing.T, file string) *machine {
 	t.Helper()
-	return newMachinePinned(t, file, pinsWithout(withoutDelivery...))
+	return newMachinePinned(t, file, job.Announced())
 }
 
 func newMachinePinned(t *testing.T, file string, pins []job.Pinned) *machine {
@@ -125,9 +121,7 @@ func newMachinePinned(t *testing.T, file string, pins []job.Pinned) *machine {
 	if m.j.Stage().Computed != nil {
 		m.must(&shard.Raise{Format: format.Marks})
 	}
-	if m.j.Plan().SendsAhead() || m.j.Plan().Delivers() {
-		m.must(&shard.Raise{Format: format.Delivery})
-	}
+	m.must(&shard.Raise{Format: format.Delivery})
 	if m.j.Plan().Freezes() {
 		m.must(&shard.Raise{Format: format.FrozenCopy})
 	}

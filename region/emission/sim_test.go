@@ -39,7 +39,7 @@ const (
 type simJob struct {
 	windows      []string
 	having, emit string
-	sink         string // more options of the topic, which need plan.DeliveryPin
+	sink         string // more options of the topic
 	consistent   bool   // it then takes no records of the regions' logs; see steppedScript
 	staged       bool   // these are of a second stage; see stagedFile
 	computed     string // or else the job; see computedFile. Some of its generations store their last select
@@ -189,9 +189,6 @@ func newSimWorld(t *testing.T, j simJob, day simDay, sink simSink, seed uint64) 
 		var lacks []string
 		if j.computed != "" && w.rng.IntN(4) == 0 {
 			lacks = []string{"computed_select"}
-		}
-		if sink == oldTopics || (j.sink == "" && w.rng.IntN(4) == 0) {
-			lacks = append(lacks, withoutDelivery...)
 		}
 		file = strings.Replace(file, "topic: out", "topic: out"+inRows(j.sink), 1)
 		w.versions = append(w.versions, newSimVersion(t, i+1, file, lacks...))

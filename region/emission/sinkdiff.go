@@ -281,7 +281,7 @@ func (s *sinkDiff) rules(snap *shard.Snapshot, g *shard.OutletView, upTo int64) 
 	rules := repair.Rules{
 		Epoch: s.epoch, Revision: o.Count * outbox.RevisionStep, Counts: !outbox.Sweeps(g.Spec), Every: g.Spec.Trigger.Count,
 		Sessions: s.bySessions(), Beside: s.beside, Strict: s.dry || o.PendingRepair.Causes.Has(outbox.Requested|outbox.Removed),
-		Sent: s.sent.has, Spares: s.spares, ByValues: g.Plan.Delivers() && (s.sink.Once || s.sink.SkipsUnchanged),
+		Sent: s.sent.has, Spares: s.spares, ByValues: s.sink.Once || s.sink.SkipsUnchanged,
 		Appended:   s.sink.Once && !o.PendingRepair.Causes.Has(outbox.Corrected|outbox.Rewritten),
 		Unreported: s.sink.Once && o.PendingRepair.Causes.Has(outbox.OldState) && !g.Plan.Expires(),
 		Covers: func(n *repair.Name) bool {

@@ -61,18 +61,14 @@ func (m *machine) feed(id crdt.GenerationID) bool {
 	}
 	before := m.State().Generation(id).Result()
 	plan := &outbox.Batch{Generation: id, N: g.Outbox.Last + 1, To: g.Spec.Window.LastEnd(g.Partial)}
-	global := g.Spec.Window.Kind == keyspace.Global
-	if global {
+	if g.Spec.Window.Kind == keyspace.Global {
 		plan.To = outbox.GlobalEnd
 	}
-	told := (global || before.Partial == plan.To) && before.Watermark == g.WatermarkOf(1, g.Watermark)
 	if g.Plan.FlowOf(1).Ahead {
 		plan.To = max(plan.To, g.Outbox.Full, g.NewestEnd())
 	}
-	if g.Plan.Delivers() {
-		watermark, partial := g.Tells(plan.To)
-		told = before.Watermark >= watermark && before.Partial >= partial
-	}
+	watermark, partial := g.Tells(plan.To)
+	told := before.Watermark >= watermark && before.Partial >= partial
 	if before.Fed() && g.Outbox.Pending == 0 && g.Outbox.Full == plan.To && told &&
 		before.Horizon == m.State().HorizonOf(m.State().Generation(id), 1) {
 		return false

@@ -90,9 +90,6 @@ func (a *applier) tick(g *Generation) {
 		g.Watermark = max(g.Watermark, g.clock(a.cfg.Self))
 	}
 	g.Partial = max(g.Partial, g.Watermark)
-	if g.Plan.SendsAhead() {
-		g.Partial = max(g.Partial, g.Plan.NewestEnd(g.Latest()))
-	}
 	if len(g.Excluded) == 0 && g.Absence.Empty() {
 		return
 	}

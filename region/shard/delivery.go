@@ -100,14 +100,14 @@ func (g *StageView) isComplete(r *rows.Row) bool {
 
 // Tells returns the watermarks that the feeder's next stage gets by a Feed of the windows up to an end.
 func (g *OutletView) Tells(to int64) (watermark, partial int64) {
-	c := Feed{Cursor: FeedCursor{To: to}, Watermark: g.Watermark, PartialWatermark: g.Partial, Ahead: g.Plan.Delivers()}
+	c := Feed{Cursor: FeedCursor{To: to}, Watermark: g.Watermark, PartialWatermark: g.Partial, Ahead: true}
 	told := g.edges[g.Outbox.Feeds-1].link.after(&c, crdt.MinTime)
 	return told.watermark, told.partial
 }
 
 // openEagerly ends a command that has changed some slots of a stage of an edited generation; see outbox.Step.OpenEagerly.
 func (a *applier) openEagerly(g *Generation, stage int, deltas []crdt.Delta) {
-	if !g.Plan.Delivers() || len(deltas) == 0 || !g.Stage(stage).Fed() || g.Plan.Consistent { // its plans wait for a cut
+	if len(deltas) == 0 || !g.Stage(stage).Fed() || g.Plan.Consistent { // its plans wait for a cut
 		return
 	}
 	for i := range g.outboxes {

@@ -46,7 +46,7 @@ type Feed struct {
 	Back bool
 
 	Watermark, Settled, Horizon int64 // of the feeding stage
-	// Ahead says that the Cursor may be beyond the feeding stage's PartialWatermark. Before format.Delivery, the Cursor tells that.
+	// Ahead says that the Cursor may be beyond the feeding stage's PartialWatermark. Otherwise the Cursor tells that.
 	Ahead            bool
 	PartialWatermark int64
 	// Arrived is as in an Advance, for the oldest record that has caused the Feed.
@@ -102,10 +102,7 @@ func headOf(chain crdt.Hash) uint64 { return binary.BigEndian.Uint64(chain[:]) }
 func (s *Snapshot) NewFeed(g *OutletView) Feed {
 	c := Feed{Generation: g.ID, Edge: g.Outbox.Feeds, From: g.Shards.Index(s.cfg.Shard), Watermark: g.Watermark, Horizon: g.Horizon,
 		Cursor: FeedCursor{Index: s.Index, Chain: headOf(s.Chain), To: g.Outbox.Open.To}, Settled: g.SettledUpTo(g.Outbox.Open.To),
-		Partial: s.Format >= format.Absence && g.FeedsPartial(g.Outbox.Open.To), Cut: g.Cut()}
-	if g.Plan.Delivers() {
-		c.Ahead, c.PartialWatermark = true, g.Partial
-	}
+		Partial: s.Format >= format.Absence && g.FeedsPartial(g.Outbox.Open.To), Cut: g.Cut(), Ahead: true, PartialWatermark: g.Partial}
 	if g.Plan.Freezes() {
 		c.Horizon = g.expiredUpTo()
 	}

@@ -98,16 +98,10 @@ func (a *applier) replan(g *Generation, j *plan.Plan) {
 	// A different trigger may send rows that this one has not marked as dirty. A different interval alone does not.
 	was := g.Plan.Last().Trigger
 	triggered := j.Last().Trigger.Count != was.Count || j.Last().Trigger.Set() != was.Set()
-	// So may a job that begins or ceases to send ahead: only one of the two reads marks.
-	ahead := j.SendsAhead() != g.Plan.SendsAhead()
-	triggered = triggered || ahead
 	before := g.Plan
 	g.setPlan(j, a.cfg)
 	if g.queried && before.WorksForQueries() && !j.WorksForQueries() {
 		a.dropPreviews(g)
-	}
-	if ahead {
-		a.tick(g)
 	}
 	a.fitOutlets(g)
 	a.followTimelines(a.st)

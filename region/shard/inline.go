@@ -38,7 +38,7 @@ var errNotInline = errors.New("a change is left to the stage's feeder (not a fai
 func feedsInline(p *plan.Plan, e plan.Edge, shards int) bool {
 	from, to := p.StageAt(e.From), p.StageAt(e.To)
 	switch {
-	case !p.Delivers() || p.Consistent || p.Expires() || p.HoldsRows() || e.To >= len(p.Stages) || p.FlowOf(e.Number).Every > 0:
+	case p.Consistent || p.Expires() || p.HoldsRows() || e.To >= len(p.Stages) || p.FlowOf(e.Number).Every > 0:
 		return false
 	case !carry.Suits(from) || to.Window.Kind != keyspace.Global || to.Computed != nil || to.PeakFilterOf(e.Input) != nil:
 		return false

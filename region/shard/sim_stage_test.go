@@ -109,7 +109,7 @@ const globalWindow = "{global: true}"
 
 func chainJob(tb testing.TB, file []byte) *plan.Plan {
 	tb.Helper()
-	j, err := job.Load("chain", file, job.BuiltinsAt(format.Delivery-1))
+	j, err := job.Load("chain", file, job.BuiltinsAt(format.Newest))
 	if err != nil {
 		tb.Fatal(err)
 	}

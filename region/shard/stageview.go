@@ -83,9 +83,6 @@ func (g *Generation) For(outlet string) *OutletView {
 		return nil
 	}
 	view := g.Stage(g.readBy(box))
-	if g.Plan.SendsAhead() { // a row is complete by itself, whatever its window lacks
-		view.Watermark = view.Partial
-	}
 	view.outlet = outlet
 	view.Delivery = g.Plan.DeliveryOf(outlet)
 	if box.Feeds == 0 && !view.TakesPartial() {

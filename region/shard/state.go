@@ -59,7 +59,7 @@ type Generation struct {
 	// Horizon is the window end at and below which the shard holds nothing; crdt.MinTime at first.
 	Horizon int64
 	// Watermark is the least watermark of the active sources, Partial the same without those that are left out. Both are of
-	// the clock part and never go back. Partial is never below Watermark. In a job that SendsAhead it is beyond all rows.
+	// the clock part and never go back. Partial is never below Watermark.
 	Watermark, Partial int64
 	Excluded           []crdt.RegionID // in place of Absence before format.Absence: unreachable regions; sorted
 	Absence            Absence         // what Partial leaves out

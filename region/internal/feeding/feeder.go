@@ -276,7 +276,7 @@ func (f *feeder) feed(ctx context.Context, g *shard.OutletView, to int64, rows b
 	// Shards that get no slots hear of watermarks with the polls, unless those close something. The sinks of a global stage may also
 	// wait to hear that no row is partial any more.
 	told, windowed := progressOf(g, goal(g)), r.link.to.Kind != keyspace.Global
-	r.skipsEmpty = (!windowed || g.Plan.Delivers()) && !told.closes(f.schedule.told, windowed) && rows &&
+	r.skipsEmpty = !told.closes(f.schedule.told, windowed) && rows &&
 		taken.Before(f.schedule.pollAt()) && told.partial == f.schedule.told.partial && snap.Format >= format.Marks
 	f.sent.Store(0)
 	if rows && snap.Format >= format.Delivery {
@@ -291,7 +291,7 @@ func (f *feeder) feed(ctx context.Context, g *shard.OutletView, to int64, rows b
 	}
 	taken = taken.Add(r.waited)
 	f.schedule.fed(now(), r.cost)
-	if g.Plan.Delivers() && rows {
+	if rows {
 		f.schedule.beat.Worked(taken, now(), commands+int(f.sent.Load()))
 		f.schedule.booked = time.Time{}
 		if r.sharesSlots && !f.schedule.beat.Free() {

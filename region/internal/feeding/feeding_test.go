@@ -12,7 +12,6 @@ import (
 
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -87,7 +86,6 @@ func TestEveryStageEndsWithTheBytesThatItsInputGives(t *testing.T) {
 			for seed, l := range []limits{tiny, usualLimits} {
 				playAtRandom(newRegion(t, 3, file, l, "sorted_slots"), uint64(100*i+seed))
 			}
-			playAtRandom(newRegion(t, 3, file, tiny, "sorted_slots", plan.DeliveryPin), uint64(100*i))
 		})
 	}
 }

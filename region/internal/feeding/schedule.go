@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// linger is the least time between two rounds, unless the job Delivers and the node's pacer spaces them.
+	// linger is the least time between two rounds that the node's pacer does not space, such as retries.
 	linger = 200 * time.Millisecond
 	// perCommand is the least time between two rounds for each of the commands that all shards' rounds take together.
 	perCommand = 250 * time.Microsecond
@@ -48,11 +48,9 @@ type milestones struct{ watermark, partial int64 }
 func progressOf(g *shard.OutletView, to int64) progress {
 	p := progress{to: to, complete: lastEnd(g, g.Watermark), settled: lastEnd(g, g.SettledUpTo(to)), horizon: lastEnd(g, g.Horizon),
 		partial: g.FeedsPartial(to), closed: min(to, lastEnd(g, g.Partial)), cut: g.Cut()}
-	if g.Plan.Delivers() {
-		fed := g.Plan.StageAt(g.Edge(g.Outbox.Feeds).To)
-		watermark, partial := g.Tells(to)
-		p.milestones = milestones{flowOf(g).Milestone(fed, watermark), flowOf(g).Milestone(fed, partial)}
-	}
+	fed := g.Plan.StageAt(g.Edge(g.Outbox.Feeds).To)
+	watermark, partial := g.Tells(to)
+	p.milestones = milestones{flowOf(g).Milestone(fed, watermark), flowOf(g).Milestone(fed, partial)}
 	return p
 }
 
@@ -126,7 +124,6 @@ type schedule struct {
 	rest     backlog.Rest     // after it
 	hold     backpressure.Hold
 
-	// Only a job that Delivers has these.
 	beat     beat.Pace
 	booked   time.Time // if set, it takes the place of the next beat; see Courier.book
 	detector backlog.Detector
@@ -160,7 +157,7 @@ func (s *schedule) lacks(g *shard.OutletView, due progress) bool {
 func (s *schedule) eager(g *shard.OutletView, now time.Time) bool {
 	flow := flowOf(g)
 	prompt := flow.Every == 0 && (flow.Exact || g.Spec.Window.Kind == keyspace.Global)
-	return g.Plan.Delivers() && !g.Plan.Consistent && prompt && s.behind == 0 && s.beat.Free() && !s.rested.After(now)
+	return !g.Plan.Consistent && prompt && s.behind == 0 && s.beat.Free() && !s.rested.After(now)
 }
 
 func newSchedule(shards int, pace beat.Pace) schedule {
@@ -180,10 +177,8 @@ func (s *schedule) next(g *shard.OutletView, due progress) (at time.Time, rows b
 	}
 	switch {
 	case o.Dirty() >= manyDirty:
-	case g.Plan.Delivers() && !s.owed && !disowned(g):
+	case !s.owed && !disowned(g):
 		return s.nextBeat(g, completes), true
-	case global && !s.owed && !disowned(g):
-		at = s.begun.Add(max(s.pace, time.Duration(g.Spec.Trigger.Every)*time.Millisecond))
 	default:
 		at = s.begun.Add(s.pace)
 	}
@@ -194,7 +189,7 @@ func (s *schedule) next(g *shard.OutletView, due progress) (at time.Time, rows b
 	return at, true
 }
 
-// nextBeat is next for a round of a job that Delivers.
+// nextBeat is next for a round that the node's pacer spaces.
 func (s *schedule) nextBeat(g *shard.OutletView, closes bool) time.Time {
 	if g.Outbox.Open != nil || g.Plan.Consistent { // the feeder was eager, or the job's steps set the pace
 		return time.Time{}

@@ -7,8 +7,6 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -64,26 +62,6 @@ func TestAReplacedGenerationIsNeededUntilItsRowsAndRetractionsAreSent(t *testing
 		v.Generations[1].Sent = sent[1] * second
 		if got := v.Unsent(v1, v); !strings.Contains(got, want) || (got == "") != (want == "") {
 			t.Errorf("sent up to %v: %q, want %q", sent, got, want)
-		}
-	}
-}
-
-func TestAReplacedGenerationThatSendsAheadIsNeededUntilItsWatermarkFollows(t *testing.T) {
-	j, err := job.ParsePinned("job", []byte(`{name: j, sources: [{topic: events, format: json, time: ts}], select: {n: v},
-		emit: {from: every-region, sinks: [{kafka: {topic: out, form: append}}]}}`), job.BuiltinsAt(format.Delivery-1))
-	if err != nil {
-		t.Fatal(err)
-	}
-	v := replayed(t, tens, tens, 35*second)
-	v = v.under(v.mustDecide(t, v2, 20*second).Lineage)
-	old := &v.Generations[0]
-	old.Job = j.Plan()
-	old.Sent = 20 * second
-	v.Generations[1].Sent = 30 * second
-	for watermark, needed := range map[int64]bool{19: true, 20: false} {
-		old.Watermark = watermark * second
-		if got := v.Unsent(v1, v); (got != "") != needed {
-			t.Errorf("at second %d: %q", watermark, got)
 		}
 	}
 }

@@ -29,13 +29,13 @@ func (v View) Retire(now int64) (next registry.Lineage, name, did string) {
 		}
 		last := v.lastWindow(g)
 		// Retention goes by the serving generation's time, so it may pass windows that one which is behind has yet to send.
-		over := v.expired(g, last) && v.served(g, last)
+		over := v.expired(g, last) && v.sent(g, last)
 		switch {
 		case g.Rate != 0 && (v.final(g) >= last || over):
 			next = v.Lineage.Clone()
 			next.Generations[i].Rate, next.Generations[i].Retired = 0, true
 			return next, g.Label(), "paused"
-		case g.Rate == 0 && v.expired(g, last) && v.served(g, last) && v.retracted(g):
+		case g.Rate == 0 && v.expired(g, last) && v.sent(g, last) && v.retracted(g):
 			return v.Lineage.Without(g.ID), g.Label(), "deleted"
 		}
 	}
@@ -79,11 +79,6 @@ func (v View) sent(g *Generation, upTo int64) bool {
 	return upTo == crdt.MinTime || len(g.Senders) == g.Shards.Count && g.Sent >= upTo
 }
 
-// served is sent for a replaced generation's last window. If it sends ahead, its cursors pass windows whose records it has yet to read.
-func (v View) served(g *Generation, last int64) bool {
-	return v.sent(g, last) && (!g.Job.SendsAhead() || g.Watermark >= last)
-}
-
 // Unsent says what sinks would never get if a replaced generation were deleted now, or returns "". Corrections need to have come only
 // as far as windows had closed in an earlier View.
 func (v View) Unsent(id crdt.GenerationID, began View) string {
@@ -91,7 +86,7 @@ func (v View) Unsent(id crdt.GenerationID, began View) string {
 	if g.owesRecords() {
 		return "it has not read all records from before the cutover"
 	}
-	if last := v.lastWindow(g); !v.served(g, last) {
+	if last := v.lastWindow(g); !v.sent(g, last) {
 		return "its rows of the windows that end up to " + timeText(last) + " are not all sent"
 	}
 	for _, sibling := range v.siblings(g, crdt.MinTime) {

@@ -95,7 +95,7 @@ func (s *Step) marking() bool {
 // HasMarks reports whether the outbox of a sink has marks in place of dirty rows, from format.Marks on. Only dirty rows can be handed
 // over, so an owner keeps those where it can. They may overflow, which would repeat appended rows.
 func HasMarks(stage *plan.Stage, outlet string, d plan.Delivery) bool {
-	return Sweeps(stage) || d.Compared || (d.ByRow && (d.Once || stage.Plan.Emit.FromEveryRegion(outlet))) || stage.Plan.SendsAhead()
+	return Sweeps(stage) || d.Compared || (d.ByRow && (d.Once || stage.Plan.Emit.FromEveryRegion(outlet)))
 }
 
 // mark stores a mark whose first window has an end.

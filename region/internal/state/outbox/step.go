@@ -193,9 +193,6 @@ func (s *Step) OpenBatch(c *Batch) {
 	if c.Partial {
 		cursor, limit = max(s.Full, s.Partial), s.PartialWatermark
 	}
-	if s.Stage.Plan.SendsAhead() {
-		limit = s.PartialWatermark
-	}
 	switch d := s.Delivery; {
 	case (d.Early && c.Partial) || (d.ByRow && (!s.Held || s.Role == Draining)):
 		limit = GlobalEnd - 1
