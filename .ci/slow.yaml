@@ -165,7 +165,7 @@ steps:
   - name: fixtures
     seconds: 240
     packages: [jepsen/fixtures]
-    paths: [internal/format, processor/migrate, processor/job, processor/plan, crdt, keyspace, region/shard, region/internal/state, region/group, region/checkpoint,
+    paths: [internal/format, processor/migrate, region/migrate, processor/job, processor/plan, crdt, keyspace, region/shard, region/internal/state, region/group, region/checkpoint,
       region/emission, processor/emit, log/embedded, go.mod]
 
   - {name: demo, seconds: 70, paths: [cmd/watershed/internal/demo]}

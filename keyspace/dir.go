@@ -169,3 +169,12 @@ func removeOthers(fsys vfs.FS, dir, name string) error {
 	}
 	return nil
 }
+
+// CurrentData returns the data directory of the store in dir, which can be read like a checkpoint. It is "" if there is none.
+func CurrentData(fsys vfs.FS, dir string) (string, error) {
+	name, err := readPointer(fsys, dir)
+	if name == "" || err != nil {
+		return "", err
+	}
+	return fsys.PathJoin(dir, name), nil
+}

@@ -2,6 +2,7 @@ package region
 
 import (
 	"context"
+	"fmt"
 
 	"google.golang.org/protobuf/proto"
 
@@ -9,10 +10,27 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/internal/datadir"
+	"github.com/watershed-db/watershed/region/migrate"
 )
 
 // TryData returns why a node would refuse its data folder. It changes nothing, and the node may be running.
 func TryData(c config.Config) error { return datadir.Try(c) }
+
+// UpgradePath says how a node gets from the release that has written its data folder to this build. It is "" if this build has run on
+// the folder, or nothing has. It changes nothing, and the node may be running.
+func UpgradePath(c config.Config) string {
+	s, err := migrate.Inspect(c.Data, c.Shards)
+	for try := 0; err != nil && try < inspectAgain; try++ {
+		s, err = migrate.Inspect(c.Data, c.Shards)
+	}
+	if err != nil {
+		return fmt.Sprintf("can't tell whether the data needs a conversion; if a node runs on it, try again, or stop that node first: %v", err)
+	}
+	return s.Advice()
+}
+
+// inspectAgain is how often a folder is read again, since a running node may have replaced a file.
+const inspectAgain = 3
 
 // check implements service.Options.Check.
 func (n *Node) check(ctx context.Context) *reportv1.Checks {

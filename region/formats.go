@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/datadir"
 	"github.com/watershed-db/watershed/region/internal/peering"
+	"github.com/watershed-db/watershed/region/migrate"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/placement"
 	"github.com/watershed-db/watershed/region/probe"
@@ -33,6 +34,7 @@ func Formats() map[string]int {
 		"room":           probe.DiskReportVersion, "addresses": peering.AddressesVersion, "sink cursor": emission.CursorVersion,
 		"messages between nodes": router.Version, "messages between regions": peer.Version,
 		"readings": coordinator.EmptyRangesVersion, "checkpoint manifest": checkpoint.ManifestVersion,
+		"conversion": migrate.WireVersion,
 	}
 	for _, of := range []map[string]int{crdt.Formats(), keyspace.Formats(), group.Formats(), shard.Formats()} {
 		maps.Copy(all, of)

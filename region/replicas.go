@@ -6,9 +6,11 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/datadir"
 	"github.com/watershed-db/watershed/region/internal/feeding"
@@ -34,16 +36,21 @@ func (n *Node) openReplicas() error {
 	return n.host.StartTogether(n.replicas.Open)
 }
 
+// shardConfig returns the configuration of a replica, whose shard began with a record of ownership.
+func shardConfig(c config.Config, id int, first election.Record) shard.Config {
+	self, _ := c.Member(c.Region)
+	return shard.Config{
+		Self: c.RegionID(), Regions: c.RegionIDs(), Shard: keyspace.ShardID(id), Shards: c.Shards, Found: first,
+		Joins: self.Added, Witness: self.Witness, Witnesses: c.Witnesses(),
+	}
+}
+
 // openReplica starts one replica, and founds its group where first says so. Without it, one that holds nothing waits to be admitted.
 func (n *Node) openReplica(id int, first []group.Seat) error {
 	c := n.o.Config
-	self, _ := c.Member(c.Region)
 	r, err := replica.Open(replica.Options{
-		Shard: shard.Config{
-			Self: c.RegionID(), Regions: c.RegionIDs(), Shard: keyspace.ShardID(id), Shards: c.Shards, Found: n.admission.FirstOwnership(),
-			Joins: self.Added, Witness: self.Witness, Witnesses: c.Witnesses(),
-		},
-		Dir: datadir.Shard(n.o.Config.Data, id), Found: first, Await: true,
+		Shard: shardConfig(c, id, n.admission.FirstOwnership()),
+		Dir:   datadir.Shard(n.o.Config.Data, id), Found: first, Await: true,
 		Host: n.host, Cache: n.cache, Merges: n.merges, Tables: n.tables, TableBytes: int64(c.Store.Table), Fatal: n.o.Fatal, Logger: n.o.Logger,
 		EraseAfter: c.Store.EraseAfter.D(),
 		ReadMemory: n.readMemory, TotalsMemory: n.caches, ViewMemory: n.viewMemory, BufferMemory: n.bufferMemory, Gate: n.gate, Meter: n.env.Meter,

@@ -19,6 +19,7 @@ import (
 	"github.com/watershed-db/watershed/region/checkpoint"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/internal/datadir"
+	"github.com/watershed-db/watershed/region/migrate"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -30,6 +31,39 @@ var ErrNotEmpty = errors.New("already contains data")
 // new member number it starts over with the checkpoint named then, and reuses identical files that were already fetched. It
 // succeeds if there is nothing to restore. Errors are one line and say what to do.
 func Restore(ctx context.Context, c config.Config, logger hclog.Logger) error {
+	if err := restore(ctx, c, logger); err != nil {
+		return err
+	}
+	return datadir.Wrap(c.Data, convertFetched(ctx, c.Data, logger))
+}
+
+// convertFetched converts the checkpoints of a restore, if this build can't run them. An earlier build may have fetched them.
+func convertFetched(ctx context.Context, data string, logger hclog.Logger) (err error) {
+	mark, err := datadir.ReadRestore(data)
+	if err != nil || mark == nil || mark.Cut == 0 {
+		return err
+	}
+	if _, err := os.Stat(filepath.Join(data, datadir.RaftFolder)); err == nil { // the shards may have them already
+		return nil
+	}
+	lock, err := datadir.Lock(data)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, lock.Close()) }()
+	for i := range mark.Indexes {
+		if mark.Indexes[i] == 0 {
+			continue
+		}
+		mark.Indexes[i], err = migrate.Checkpoint(ctx, filepath.Join(data, datadir.RestoreFolder, checkpoint.ShardDir(i)), logger.With("shard", i))
+		if err != nil {
+			return fmt.Errorf("shard %d of checkpoint %d: %w", i, mark.Cut, err)
+		}
+	}
+	return mark.Write(data)
+}
+
+func restore(ctx context.Context, c config.Config, logger hclog.Logger) error {
 	if err := c.Validate(); err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/checkpoint"
 	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/migrate"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -53,7 +54,11 @@ func fetchSplit(ctx context.Context, store objects.Store, plan *checkpoint.Plan,
 		}
 		from := filepath.Join(whole, checkpoint.ShardDir(i))
 		if p.Index > 0 { // else it has applied nothing, and its parts begin with nothing
-			if err := splitShard(from, dir, i*parts, parts, len(plan.Cut.Parts)*parts); err != nil {
+			_, err := migrate.Checkpoint(ctx, from, logger.With("shard", i))
+			if err == nil {
+				err = splitShard(from, dir, i*parts, parts, len(plan.Cut.Parts)*parts)
+			}
+			if err != nil {
 				return fmt.Errorf("shard %d of checkpoint %d: %w", i, plan.Cut.ID, err)
 			}
 		}

@@ -49,14 +49,6 @@ func (s source) WaitApplied(ctx context.Context, index uint64) error {
 	return errNoReplica
 }
 
-// Format implements checkpoint.Source.
-func (s source) Format() uint32 {
-	if r := s.local.Get(s.id); r != nil {
-		return r.State().Format
-	}
-	return 0
-}
-
 // Uploaders reaches the uploaders of the region's nodes.
 type Uploaders struct {
 	Config config.Config

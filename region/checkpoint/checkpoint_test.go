@@ -206,9 +206,9 @@ func TestNothingThatIsNeededIsRemoved(t *testing.T) {
 			"write":   func(rt *rapid.T) { w.write(rapid.IntRange(0, 1).Draw(rt, "shard"), 1) },
 			"compact": func(rt *rapid.T) { w.replicas[rapid.SampledFrom(w.scope.Nodes).Draw(rt, "node")][0].compact() },
 			"pass":    func(rt *rapid.T) { w.pass(time.Duration(rapid.IntRange(1, 100).Draw(rt, "minutes")) * time.Minute) },
-			"raise": func(*rapid.T) {
+			"inline": func(*rapid.T) {
 				if names > 1 { // so that most histories have tables too
-					w.raise()
+					w.inline()
 				}
 			},
 			"down": func(rt *rapid.T) {
@@ -584,7 +584,7 @@ func FuzzDecode(f *testing.F) {
 	for range 2 {
 		w.writeAll(1)
 		must(f, 0, onlyErr(w.keeper("n1", Policy{}).Checkpoint(f.Context())))
-		w.raise()
+		w.inline()
 	}
 	for _, key := range w.keys("") {
 		body, _, err := w.store.Get(f.Context(), key, 1<<20)

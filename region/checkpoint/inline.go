@@ -25,13 +25,12 @@ func (m *Manifest) tables() []File {
 	return lists.Filter(m.Files, func(f File) bool { return !m.contains(f) })
 }
 
-// chooseInline returns the files that a manifest should contain, out of those that the store lacks. base is the manifest before it,
+// chooseInline returns the files that a manifest should contain, out of those that the store lacks, in room bytes. base is the manifest before it,
 // or nil. New files go first, since most are soon replaced. One that has lasted takes a request only once.
-func chooseInline(missing []File, base *Manifest) (chosen []File) {
+func chooseInline(missing []File, base *Manifest, room int64) (chosen []File) {
 	bySize := slices.SortedStableFunc(slices.Values(missing), func(a, b File) int { return cmp.Compare(a.Size, b.Size) })
 	hasLasted := func(f File) bool { return base != nil && base.contains(f) }
 	isNew := func(f File) bool { return !hasLasted(f) }
-	room := int64(maxInline)
 	for _, f := range slices.Concat(lists.Filter(bySize, isNew), lists.Filter(bySize, hasLasted)) {
 		if f.Size <= room {
 			chosen = append(chosen, f)

@@ -1,7 +1,6 @@
 package checkpoint
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"maps"
@@ -15,16 +14,14 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/objects"
 )
 
-// raise puts the format in force whose manifests contain small files.
-func (w *world) raise() {
-	for _, list := range w.replicas {
-		for _, r := range list {
-			r.format = format.InlineFiles
-		}
+// inline lets manifests contain small files from now on.
+func (w *world) inline() {
+	w.inlineBytes = maxInline
+	for _, u := range w.uploads {
+		u.inlineBytes = maxInline
 	}
 }
 
@@ -58,7 +55,7 @@ func (w *world) wantRestored(c *Cut, want map[string]string) {
 func TestASmallCheckpointTakesOneWriteForEachChangedShard(t *testing.T) {
 	const shards, changed = 8, 3
 	w := newWorld(t, new(objects.Memory), shards, "n1")
-	w.raise()
+	w.inline()
 	k := w.keeper("n1", Policy{})
 	w.writeAll(1)
 	must(t, 0, onlyErr(k.round(t.Context(), false)))
@@ -82,18 +79,14 @@ func TestASmallCheckpointTakesOneWriteForEachChangedShard(t *testing.T) {
 	}
 }
 
-func TestCheckpointsFromBeforeAndAfterTheRaiseAreRestored(t *testing.T) {
+func TestCheckpointsWithAndWithoutContainedFilesAreRestored(t *testing.T) {
 	w := newWorld(t, new(objects.Memory), 1, "n1")
 	k, r := w.keeper("n1", Policy{}), w.replicas["n1"][0]
 	r.write(2)
 	old, err := k.Savepoint(t.Context(), "old")
 	oldTables := must(t, maps.Clone(r.tables), err)
-	body, _, err := w.store.Get(t.Context(), k.place.manifest(0, 1), maxManifest)
-	if err != nil || !bytes.Contains(body, []byte(`"version": 1,`)) || bytes.Contains(body, []byte("inline")) {
-		t.Fatalf("an older build can't read %s: %v", body, err)
-	}
 
-	w.raise()
+	w.inline()
 	r.add("empty", "")
 	r.add("large.sst", strings.Repeat("l", maxInline+1))
 	for i := range 4 { // each new table displaces the last one from the manifest
@@ -115,7 +108,7 @@ func TestNewFilesAreInlinedFirst(t *testing.T) {
 	lasted, small := File{SHA256: "lasted", Size: maxInline / 2}, File{SHA256: "small", Size: 1}
 	fresh, large := File{SHA256: "fresh", Size: maxInline - 1}, File{SHA256: "large", Size: maxInline + 1}
 	base := &Manifest{Inline: map[string][]byte{"lasted": nil, "small": nil}}
-	if got := chooseInline([]File{lasted, large, small, fresh}, base); !slices.Equal(got, []File{fresh, small}) {
+	if got := chooseInline([]File{lasted, large, small, fresh}, base, maxInline); !slices.Equal(got, []File{fresh, small}) {
 		t.Error(got)
 	}
 }

@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/budget"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/objects"
 )
@@ -36,8 +35,6 @@ type Source interface {
 	Checkpoint(dir string) (index uint64, chain []byte, err error)
 	// WaitApplied returns when the replica has applied the command at index or a later one.
 	WaitApplied(ctx context.Context, index uint64) error
-	// Format returns the format that is in force in the replica. All nodes of the region know it.
-	Format() uint32
 }
 
 // Scope says which region and node the checkpoints belong to.
@@ -80,9 +77,10 @@ const defaultLook = 10 * time.Minute
 
 // Uploader sends checkpoints of this node's replicas. It is safe for concurrent use, and uploads each shard once at a time.
 type Uploader struct {
-	o      UploaderOptions
-	place  keyLayout
-	shards []shardUploads
+	inlineBytes int64 // maxInline, except in tests
+	o           UploaderOptions
+	place       keyLayout
+	shards      []shardUploads
 }
 
 // shardUploads is an Uploader's memory of a shard.
@@ -116,7 +114,7 @@ func NewUploader(o UploaderOptions) (*Uploader, error) {
 	if err := os.MkdirAll(o.Dir, 0o755); err != nil {
 		return nil, fmt.Errorf("create directory for checkpoints: %w", err)
 	}
-	return &Uploader{o: o, place: keyLayout(o.Region), shards: make([]shardUploads, len(o.Sources))}, nil
+	return &Uploader{inlineBytes: maxInline, o: o, place: keyLayout(o.Region), shards: make([]shardUploads, len(o.Sources))}, nil
 }
 
 // Order asks for an upload of a shard.
@@ -167,7 +165,7 @@ func (u *Uploader) upload(ctx context.Context, s *shardUploads, o Order) (Part, 
 		Version: FormatVersion, Number: 1, Shard: o.Shard, Shards: u.o.Shards, Member: u.o.Member, Term: o.Term, Node: u.o.Node,
 		At: u.o.Now().UTC(),
 	}
-	inForce := u.o.Sources[o.Shard].Format() // read first: an older build must be able to restore any state of an older format
+
 	index, chain, err := u.o.Sources[o.Shard].Checkpoint(dir)
 	if err != nil {
 		return Part{}, err
@@ -188,11 +186,9 @@ func (u *Uploader) upload(ctx context.Context, s *shardUploads, o Order) (Part, 
 	if err != nil {
 		return Part{}, err
 	}
-	if inForce >= format.InlineFiles {
-		missing := lists.Filter(m.Files, func(f File) bool { return !s.there[f.SHA256] })
-		if err := m.inline(dir, chooseInline(missing, s.base)); err != nil {
-			return Part{}, err
-		}
+	missing := lists.Filter(m.Files, func(f File) bool { return !s.there[f.SHA256] })
+	if err := m.inline(dir, chooseInline(missing, s.base, u.inlineBytes)); err != nil {
+		return Part{}, err
 	}
 	began := u.o.Now()
 	if err := u.send(ctx, s, dir, m); err != nil {

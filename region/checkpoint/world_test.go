@@ -25,7 +25,6 @@ type replica struct {
 	tables map[string]string // by name: content
 	next   int
 	node   string
-	format uint32
 	err    error
 }
 
@@ -88,21 +87,21 @@ func (r *replica) Checkpoint(dir string) (uint64, []byte, error) {
 func (*replica) WaitApplied(ctx context.Context, _ uint64) error { return ctx.Err() }
 
 // Format implements Source.
-func (r *replica) Format() uint32 { return r.format }
 
 // world is a region with a bucket and a clock.
 type world struct {
-	t        testing.TB
-	store    *objects.Memory
-	mu       sync.Mutex
-	now      time.Time
-	scope    Scope
-	replicas map[string][]*replica // by node
-	uploads  map[string]*Uploader
-	lineages map[string]*Lineage
-	down     map[string]bool
-	order    []int // shards in the order that they were uploaded in
-	dir      string
+	inlineBytes int64 // of its uploaders; at first 0, so that small files are objects too
+	t           testing.TB
+	store       *objects.Memory
+	mu          sync.Mutex
+	now         time.Time
+	scope       Scope
+	replicas    map[string][]*replica // by node
+	uploads     map[string]*Uploader
+	lineages    map[string]*Lineage
+	down        map[string]bool
+	order       []int // shards in the order that they were uploaded in
+	dir         string
 }
 
 const testGrace = time.Hour
@@ -157,6 +156,7 @@ func (w *world) start(node string) {
 	if err != nil {
 		w.t.Fatal(err)
 	}
+	u.inlineBytes = w.inlineBytes
 	w.uploads[node], w.lineages[node] = u, lineage
 }
 

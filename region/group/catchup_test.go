@@ -83,7 +83,7 @@ func (f *follower) snapshotInto(store *snapshot.Store, index uint64) {
 	dir := filepath.Join(f.t.TempDir(), checkpointFolder)
 	_, err = machine.Checkpoint(dir)
 	f.must(err)
-	f.must(store.Seed(dir, index, leaderTerm, configurationOf(f.configs[0].seats())))
+	f.must(store.Seed(dir, index, raft.SnapshotMeta{Index: index, Term: leaderTerm, Configuration: configurationOf(f.configs[0].seats()), ConfigurationIndex: 1}))
 }
 
 // install sends the leader's snapshot at an index.

@@ -48,6 +48,9 @@ type Config struct {
 	// Identity secures the connections that this node dials; nil for plain text.
 	Identity *secure.Identity
 
+	// Side, if set, serves a connection that another node has dialled through a Port.
+	Side func(net.Conn)
+
 	// Expelled, if set, is called once when a node of the region says that this one was removed from it.
 	Expelled func()
 

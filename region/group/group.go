@@ -101,10 +101,6 @@ func (h *Host) newGroup(shard uint32, machine Machine, first []Seat, awaits bool
 		return nil, err
 	}
 	stable := h.stable.Shard(shard)
-	if m, ok := machine.(Upgradable); ok {
-		log.AllowSegments(m.AllowsSegments)
-		stable.AllowPacking(m.AllowsPackedVotes)
-	}
 	snapshots, err := snapshot.Open(vfs.Default, dir)
 	if err != nil {
 		return nil, err
@@ -281,6 +277,9 @@ func (g *Group) run() error {
 	g.running.Go(g.tellLeader)
 	g.running.Go(g.takeSnapshots)
 	g.running.Go(g.keepTidy)
+	if m, ok := g.fsm.machine.(Upgraded); ok && m.WasUpgraded() {
+		g.running.Go(g.preventReplays)
+	}
 	g.running.Go(g.watchPeers)
 	g.running.Go(g.leadIfOnlyVoter)
 	g.running.Go(g.watchDisk)
@@ -321,6 +320,8 @@ func (g *Group) halt(transfer bool) error {
 	return g.stopErr
 }
 
-func (h *Host) groupDir(shard uint32) string {
-	return filepath.Join(h.cfg.Dir, "groups", strconv.FormatUint(uint64(shard), 10))
+func (h *Host) groupDir(shard uint32) string { return groupDir(h.cfg.Dir, shard) }
+
+func groupDir(dir string, shard uint32) string {
+	return filepath.Join(dir, "groups", strconv.FormatUint(uint64(shard), 10))
 }

@@ -22,6 +22,12 @@ import (
 	"github.com/watershed-db/watershed/region/group/internal/transport"
 )
 
+// Names in Config.Dir.
+const (
+	logFolder  = "log"
+	stableFile = "stable.db"
+)
+
 // Host is what a node's groups share: the lock on its folder, the listener, the log and the stable store.
 type Host struct {
 	cfg          Config
@@ -34,6 +40,7 @@ type Host struct {
 	transfers    *snapshot.Transfers
 	terms        *transport.TermQueries
 	trunks       *transport.Trunks
+	side         *transport.Side // nil without Config.Side
 	batcher      batcher
 	diskCheck    *staleDiskCheck
 	snapshotSlot chan struct{} // of groups that make a snapshot because one is due: one at a time
@@ -95,25 +102,18 @@ func open(cfg Config) (host *Host, err error) {
 		}()
 	}
 	logger := cfg.Logger.Named("log-store")
-	h.logs, err = store.OpenLogStore(filepath.Join(cfg.Dir, "log"), cfg.logFS, cfg.LogMemory, logger, h.watchdog)
+	h.logs, err = store.OpenLogStore(filepath.Join(cfg.Dir, logFolder), cfg.logFS, cfg.LogMemory, logger, h.watchdog)
 	if err != nil {
 		return nil, err
 	}
-	h.stable, err = store.OpenStableStore(filepath.Join(cfg.Dir, "stable.db"), h.watchdog)
+	h.stable, err = store.OpenStableStore(filepath.Join(cfg.Dir, stableFile), h.watchdog)
 	if err != nil {
 		return nil, err
 	}
 	if err = store.SyncDir(vfs.Default, cfg.Dir); err != nil {
 		return nil, err
 	}
-	if cfg.Guard != nil {
-		listener = cfg.Guard(listener)
-	}
-	self, _ := cfg.member(cfg.NodeID)
-	h.listener = transport.NewListener(listener, transport.ListenerConfig{
-		Deployment: cfg.Deployment, Region: cfg.Region, Node: cfg.NodeID, Address: self.Address,
-		Addresses: h.addresses, Identity: cfg.Identity, Expelled: cfg.Expelled, Slack: cfg.Slack, Logger: cfg.Logger.Named("raft"),
-	})
+	h.listener = cfg.newListener(listener, h.addresses)
 	h.terms, err = transport.NewTermQueries(h.listener, h.termOf)
 	if err != nil {
 		return nil, errors.Join(err, h.listener.Close())
@@ -121,6 +121,12 @@ func open(cfg Config) (host *Host, err error) {
 	h.trunks, err = transport.NewTrunks(h.listener, cfg.TransportTimeout)
 	if err != nil {
 		return nil, errors.Join(err, h.terms.Close(), h.listener.Close())
+	}
+	if cfg.Side != nil {
+		h.side, err = transport.NewSide(h.listener, cfg.Side)
+		if err != nil {
+			return nil, errors.Join(err, h.trunks.Close(), h.terms.Close(), h.listener.Close())
+		}
 	}
 	h.diskCheck = newStaleDiskCheck(h.terms, h.addresses, &h.cfg)
 	return h, nil
@@ -242,6 +248,9 @@ func (h *Host) close(transfer bool) error {
 	h.mu.Unlock()
 	errs := lists.Concurrently(groups, func(g *Group) error { return g.halt(transfer) })
 	errs = append(errs, h.terms.Close(), h.trunks.Close())
+	if h.side != nil {
+		errs = append(errs, h.side.Close())
+	}
 	h.diskCheck.close()
 	return errors.Join(errors.Join(errs...), h.listener.Close(), h.closeStores())
 }

@@ -39,12 +39,10 @@ type Damageable interface{ Damaged(err error) }
 // Verifiable is a Machine whose tables have checksums of their own. Any goroutine may have one of a checkpoint verified.
 type Verifiable interface{ VerifyTable(path string) error }
 
-// Upgradable is a Machine that knows when no older build will open its log again. Any goroutine may ask it.
-type Upgradable interface {
-	// AllowsSegments reports whether the log may keep large entries in files of their own.
-	AllowsSegments() bool
-	// AllowsPackedVotes reports whether the node's terms and votes may be stored as one value.
-	AllowsPackedVotes() bool
+// Upgraded is a Machine whose log may have commands that another build has applied otherwise than this one would.
+type Upgraded interface {
+	// WasUpgraded reports whether that is so for the commands that it has when its group starts.
+	WasUpgraded() bool
 }
 
 var (

@@ -68,3 +68,24 @@ func (g *Group) compactLog(now time.Time) error {
 	}
 	return nil
 }
+
+// preventReplays sees to it that no member is sent the commands that this one had at its start. It makes a snapshot of them, and drops the
+// log's first entry, so that an empty member gets the snapshot. Members that lag have applied the earlier ones already.
+func (g *Group) preventReplays() {
+	held := g.applied.get()
+	for g.pause(time.Second) {
+		if g.snapshotInTurn() == nil && g.dropFirstEntry(held) {
+			return
+		}
+	}
+}
+
+// dropFirstEntry reports whether the newest snapshot has the commands up to an index, and the log lacks entry 1.
+func (g *Group) dropFirstEntry(held uint64) bool {
+	g.snapshotting.Lock()
+	defer g.snapshotting.Unlock()
+	g.catchUp.delivering.Lock()
+	defer g.catchUp.delivering.Unlock()
+	newest, _, err := g.snapshots.Newest()
+	return err == nil && newest.StateIndex >= max(held, 1) && g.log.DeleteRange(1, 1) == nil
+}

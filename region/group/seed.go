@@ -68,7 +68,7 @@ func (h *Host) Seed(shard uint32, dir string, index uint64, first []Seat) (err e
 			return err
 		}
 	}
-	return snapshots.Seed(dir, index, seedTerm, configurationOf(first))
+	return snapshots.Seed(dir, index, raft.SnapshotMeta{Index: index, Term: seedTerm, Configuration: configurationOf(first), ConfigurationIndex: 1})
 }
 
 // seats returns all members as voters.

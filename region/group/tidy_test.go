@@ -24,10 +24,8 @@ func (m *forgetful) Apply(index uint64, command []byte) any {
 	return "applied " + string(command)
 }
 
-func (m *forgetful) AppliedIndex() uint64    { return m.index.Load() }
-func (m *forgetful) AllowsSegments() bool    { return true }
-func (m *forgetful) AllowsPackedVotes() bool { return true }
-func (m *forgetful) Restore(string) error    { return fs.ErrInvalid }
+func (m *forgetful) AppliedIndex() uint64 { return m.index.Load() }
+func (m *forgetful) Restore(string) error { return fs.ErrInvalid }
 
 func (m *forgetful) Tables() ([]string, error) {
 	return []string{fmt.Sprint(m.table.Load(), ".sst")}, nil

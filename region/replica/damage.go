@@ -61,6 +61,12 @@ func newDamage(dir string, err error) *Damage {
 	return d
 }
 
+// MarkedDamaged reports whether the replica whose store is in dir would be out from its start.
+func MarkedDamaged(dir string) (bool, error) {
+	d, err := readDamage(dir)
+	return d != nil, err
+}
+
 // readDamage returns the content of the damage file in a store's directory, or nil if there is none. An unreadable file
 // also counts as damage.
 func readDamage(dir string) (*Damage, error) {

@@ -55,11 +55,8 @@ func (m machine) VerifyTable(path string) error {
 	return err
 }
 
-// AllowsSegments implements group.Upgradable.
-func (m machine) AllowsSegments() bool { return m.State().Format >= format.Segments }
-
-// AllowsPackedVotes implements group.Upgradable.
-func (m machine) AllowsPackedVotes() bool { return m.State().Format >= format.Catalog }
+// WasUpgraded implements group.Upgraded. The previous release has run jobs by rules that this build lacks.
+func (m machine) WasUpgraded() bool { return m.State().Format == format.Previous }
 
 // start opens the store and joins the group.
 func (r *Replica) start() error {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"sync"
 	"sync/atomic"
@@ -326,6 +327,14 @@ func (r *Replica) Checkpoint(dir string) (index uint64, chain []byte, err error)
 		return 0, nil, fmt.Errorf("create a checkpoint of shard %d: %w", r.id, err)
 	}
 	return index, hash[:], nil
+}
+
+// OpenSnapshot returns the newest snapshot of the replica's group; see group.Group.
+func (r *Replica) OpenSnapshot() (head group.SnapshotHead, dir string, _ io.Closer, err error) {
+	if g := r.instance.Load().group; g != nil && r.damage.Load() == nil {
+		return g.OpenSnapshot()
+	}
+	return head, "", nil, group.ErrStopped
 }
 
 // Changed returns a channel that is closed when the next command has been applied. To miss none: take the channel, look

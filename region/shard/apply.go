@@ -42,6 +42,8 @@ type Config struct {
 	Marks, PeerEntries uint64
 	// Replaced replaces maxReplaced in tests.
 	Replaced int
+
+	unfed func(*Generation) bool // see NewConversion; nil in a Machine
 }
 
 // Check fails if the configuration contradicts itself.
@@ -143,6 +145,19 @@ type touchedOrigin struct {
 // writes, the result, and the change for watchers. raw is the command's encoding, for the chain. The given state is not
 // modified, except for its outboxes' dirty rows, which only the newest state may use.
 func apply(cfg *Config, st *State, stored storeReader, index uint64, raw []byte, c Command) (*State, Writes, Result, Change) {
+	a := newApplier(cfg, st, stored, index, raw)
+	if f := uint32(commandFormat(c)); f > st.Format {
+		a.end(Malformed, "a command of format %d, in force is %d", f, st.Format)
+	} else {
+		rules[kind(c)].apply(a, c)
+		a.feedInline()
+	}
+	a.conclude()
+	return a.st, a.Writes, a.res, a.change
+}
+
+// newApplier begins the command at index.
+func newApplier(cfg *Config, st *State, stored storeReader, index uint64, raw []byte) *applier {
 	next := *st
 	next.Index = index
 	next.generations = maps.Clone(st.generations)
@@ -154,20 +169,18 @@ func apply(cfg *Config, st *State, stored storeReader, index uint64, raw []byte,
 		a.Set(identityKey(), cfg.identity())
 		a.Set(ownedlog.Key(), next.own.Append(nil))
 	}
-	if f := uint32(commandFormat(c)); f > st.Format {
-		a.end(Malformed, "a command of format %d, in force is %d", f, st.Format)
-	} else {
-		rules[kind(c)].apply(a, c)
-		a.feedInline()
-	}
+	return a
+}
+
+// conclude writes what the command has edited, and extends the hash chain.
+func (a *applier) conclude() {
 	a.finish()
 	h := xxh3.New()
-	_, _ = h.Write(st.Chain[:])
-	_, _ = h.Write(raw)
+	_, _ = h.Write(a.before.Chain[:])
+	_, _ = h.Write(a.raw)
 	_, _ = h.Write([]byte{byte(a.res.Code)})
 	a.hashInto(h)
-	next.Chain = h.Sum128().Bytes()
-	return a.st, a.Writes, a.res, a.change
+	a.st.Chain = h.Sum128().Bytes()
 }
 
 // end sets the result code.

@@ -93,18 +93,26 @@ func CheckStored(v *keyspace.View, id keyspace.ShardID, shards int) error {
 
 // loadStored is load for the shard that the store itself names.
 func loadStored(v *keyspace.View) (cfg Config, st *State, err error) {
-	id, _, err := v.Get(identityKey())
-	if err != nil {
+	if cfg, err = storedConfig(v); err != nil {
 		return cfg, nil, err
-	}
-	r := readerOf(id)
-	r.RecordVersion()
-	cfg = Config{Self: r.Region(), Regions: r.Regions(), Shard: keyspace.ShardID(r.Uint32()), Shards: int(r.Uint32())}
-	if err := errors.Join(r.Done(), cfg.Check()); err != nil {
-		return cfg, nil, fmt.Errorf("%w: identity: %w", registry.ErrState, err)
 	}
 	st, err = load(&cfg, v)
 	return cfg, st, err
+}
+
+// storedConfig returns which shard a store says that it is.
+func storedConfig(v *keyspace.View) (Config, error) {
+	id, _, err := v.Get(identityKey())
+	if err != nil {
+		return Config{}, err
+	}
+	r := readerOf(id)
+	r.RecordVersion()
+	cfg := Config{Self: r.Region(), Regions: r.Regions(), Shard: keyspace.ShardID(r.Uint32()), Shards: int(r.Uint32())}
+	if err := errors.Join(r.Done(), cfg.Check()); err != nil {
+		return cfg, fmt.Errorf("%w: identity: %w", registry.ErrState, err)
+	}
+	return cfg, nil
 }
 
 func (s *Split) partOfKey(key []byte) (int, error) {

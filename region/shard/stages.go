@@ -293,12 +293,7 @@ func (a *applier) dropFedOf(g *Generation) {
 		return
 	}
 	g = a.edit(g.ID)
-	g.edges = nil
-	g.setPlan(g.Plan, a.cfg)
-	a.Clear(keyspace.PrefixRange(name(namePart, g.ID[:])))
-	for i := range g.edges {
-		a.Drops = append(a.Drops, Drop{Generation: g.ID, Origin: fedOrigin, Copy: uint32(i + 1), UpTo: crdt.MaxTime})
-	}
+	a.emptyLaterStages(g)
 	for box := range a.outboxes(g) {
 		if box.Feeds > 0 {
 			box.Restart()
@@ -307,6 +302,16 @@ func (a *applier) dropFedOf(g *Generation) {
 		}
 	}
 	a.change.Whole, a.change.Restored = true, true
+}
+
+// emptyLaterStages drops the slots and cursors that an edited generation was fed.
+func (a *applier) emptyLaterStages(g *Generation) {
+	g.edges = nil
+	g.setPlan(g.Plan, a.cfg)
+	a.Clear(keyspace.PrefixRange(name(namePart, g.ID[:])))
+	for i := range g.edges {
+		a.Drops = append(a.Drops, Drop{Generation: g.ID, Origin: fedOrigin, Copy: uint32(i + 1), UpTo: crdt.MaxTime})
+	}
 }
 
 func partKey(id crdt.GenerationID, edge int, from keyspace.ShardID) []byte {
@@ -333,6 +338,10 @@ func (p *part) append(b []byte, j *plan.Plan) []byte {
 
 func (l *loader) part(name, value *registry.Reader) {
 	g, number, from := l.of(name), int(name.Byte()), name.Uvarint()
+	if l.cfg.unfed != nil && l.cfg.unfed(g) {
+		value.Rest()
+		return
+	}
 	if number < 1 || number > len(g.edges) || from >= uint64(g.Shards.Count) {
 		name.Fail("of no stage or shard")
 		return

@@ -2,6 +2,7 @@ package admission
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -45,25 +46,48 @@ var errNoRegions = errors.New("corrupt metadata file in the data directory: the 
 // loadGenesis returns what the shards of the node's folder begin with. While the folder has yet to begin, that is what the configuration
 // says, which may still change.
 func loadGenesis(c config.Config, begins bool) (*genesis, error) {
-	name := filepath.Join(c.Data, genesisFile)
-	b, err := os.ReadFile(name)
-	if begins || errors.Is(err, fs.ErrNotExist) {
-		f := &genesis{Version: datadir.Version, Owner: c.Owner}
-		for _, r := range c.Regions {
-			if !r.Added {
-				f.Regions = append(f.Regions, genesisRegion{r.Name, r.Member, r.Witness})
-			}
+	if !begins {
+		if f, err := readGenesis(c.Data); f != nil || err != nil {
+			return f, err
 		}
-		return f, f.write(c.Data)
+	}
+	f := configuredGenesis(c)
+	return f, f.write(c.Data)
+}
+
+func configuredGenesis(c config.Config) *genesis {
+	f := &genesis{Version: datadir.Version, Owner: c.Owner}
+	for _, r := range c.Regions {
+		if !r.Added {
+			f.Regions = append(f.Regions, genesisRegion{r.Name, r.Member, r.Witness})
+		}
+	}
+	return f
+}
+
+// readGenesis returns nil if the folder has no record.
+func readGenesis(dir string) (*genesis, error) {
+	b, err := os.ReadFile(filepath.Join(dir, genesisFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
 	}
 	if err != nil {
-		return nil, datadir.Wrap(c.Data, err)
+		return nil, datadir.Wrap(dir, err)
 	}
 	f, err := decodeGenesis(b)
 	if err != nil {
-		return nil, datadir.Wrap(c.Data, fmt.Errorf("%w: %s", datadir.ErrDamaged, genesisFile))
+		return nil, datadir.Wrap(dir, fmt.Errorf("%w: %s", datadir.ErrDamaged, genesisFile))
 	}
 	return f, nil
+}
+
+// StoredOwnership is Node.FirstOwnership for a folder that has begun. It changes nothing.
+func StoredOwnership(c config.Config) (election.Record, error) {
+	f, err := readGenesis(c.Data)
+	if err != nil {
+		return election.Record{}, err
+	}
+	return ownershipOf(cmp.Or(f, configuredGenesis(c)).applyTo(c)), nil
 }
 
 func decodeGenesis(b []byte) (*genesis, error) {

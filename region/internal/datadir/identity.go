@@ -50,7 +50,7 @@ const Version = 1
 // maxIdentity bounds the identity file in bytes.
 const maxIdentity = 1 << 20
 
-// Identity says whose data folder one is. It is written before the first use and never changed.
+// Identity says whose data folder one is. It is written before the first use.
 type Identity struct {
 	Version    int      `json:"version"`
 	Deployment string   `json:"deployment"`
@@ -58,6 +58,8 @@ type Identity struct {
 	Regions    []Member `json:"regions"` // by name
 	Region     string   `json:"region"`
 	Node       string   `json:"node"`
+	// Converting is set during a conversion. Version is one higher then, so that earlier builds refuse the folder.
+	Converting bool `json:"converting,omitempty"`
 }
 
 // Member is a region under its member number.
@@ -138,12 +140,13 @@ func ReadIdentity(dir string) (*Identity, error) {
 		return nil, fmt.Errorf("%w: %s", ErrDamaged, identityFile)
 	}
 	var head struct {
-		Version int `json:"version"`
+		Version    int  `json:"version"`
+		Converting bool `json:"converting"`
 	}
 	if err := json.Unmarshal(b, &head); err != nil || head.Version < 1 {
 		return nil, fmt.Errorf("%w: %s", ErrDamaged, identityFile)
 	}
-	if head.Version > Version {
+	if head.Version > Version && !(head.Converting && head.Version == Version+1) {
 		return nil, fmt.Errorf("%w: the directory has format %d, and this build supports up to %d. Start the node with the newer version", ErrNewer, head.Version, Version)
 	}
 	var id Identity
@@ -207,8 +210,14 @@ func (id *Identity) becomes(want Identity, added func(region string) bool) bool 
 }
 
 // WriteIdentity marks the configured folder as the configured node's.
-func WriteIdentity(c config.Config) error {
-	return WriteJSON(c.Data, identityTemp, identityFile, identityOf(c))
+func WriteIdentity(c config.Config) error { return writeIdentity(c, Converting(c.Data)) }
+
+func writeIdentity(c config.Config, converting bool) error {
+	id := identityOf(c)
+	if converting {
+		id.Version, id.Converting = Version+1, true
+	}
+	return WriteJSON(c.Data, identityTemp, identityFile, id)
 }
 
 // WriteJSON is writeWhole for a value, as indented JSON.

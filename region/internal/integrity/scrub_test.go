@@ -34,7 +34,6 @@ func scrubDamagedLog(t *testing.T, files string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	shard.AllowSegments(func() bool { return true })
 	if err := shard.StoreLog(&raft.Log{Index: 1, Term: 1, Data: make([]byte, 100_000)}); err != nil {
 		t.Fatal(err)
 	}

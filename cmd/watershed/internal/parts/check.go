@@ -65,6 +65,9 @@ func (cs checks) run(ctx context.Context) []Outcome {
 func CheckNode(ctx context.Context, c config.Config) []Outcome {
 	var all checks
 	all.add("data", func(context.Context) error { return region.TryData(c) })
+	if path := region.UpgradePath(c); path != "" {
+		all.add("upgrade", func(context.Context) error { return note{errors.New(path)} })
+	}
 	all.add("listen", func(context.Context) error {
 		return tryListen(c.Listen.Raft, c.Listen.GRPC, c.Listen.HTTP, c.Listen.SQL)
 	})

@@ -49,9 +49,9 @@ func StateOf(archive io.ReadCloser) (dir string, index uint64, err error) {
 	return s.dir, s.index, nil
 }
 
-// Seed makes a group's first snapshot from a copy of the checkpoint in dir, whose last command is index.
-func (s *Store) Seed(dir string, index, term uint64, members raft.Configuration) error {
-	created, err := s.Create(raft.SnapshotVersionMax, index, term, members, 1, nil)
+// Seed makes a snapshot from a copy of the checkpoint in dir, whose last command is index.
+func (s *Store) Seed(dir string, index uint64, meta raft.SnapshotMeta) error {
+	created, err := s.Create(raft.SnapshotVersionMax, meta.Index, meta.Term, meta.Configuration, meta.ConfigurationIndex, nil)
 	if err != nil {
 		return err
 	}

@@ -142,6 +142,19 @@ func (s *Store) NewestState() (dir string, err error) {
 	return filepath.Join(s.dir, newest.Raft.ID, stateFolder), nil
 }
 
+// ReadNewest returns the newest snapshot in a group's folder, and where its state is. Both are zero if there is none. It changes nothing.
+func ReadNewest(fsys vfs.FS, group string) (meta Meta, state string, err error) {
+	s := &Store{fs: fsys, dir: fsys.PathJoin(group, snapshotFolder)}
+	if _, err := fsys.Stat(s.dir); errors.Is(err, os.ErrNotExist) {
+		return meta, "", nil
+	}
+	meta, ok, err := s.Newest()
+	if !ok {
+		return Meta{}, "", err
+	}
+	return meta, fsys.PathJoin(s.dir, meta.Raft.ID, stateFolder), nil
+}
+
 // HighestIndex returns the index of the newest snapshot in a group's folder, as its name tells it: its content may be damaged.
 func HighestIndex(group string) uint64 {
 	entries, _ := os.ReadDir(filepath.Join(group, snapshotFolder))

@@ -30,6 +30,7 @@ type LogStore struct {
 	watchdog *Watchdog
 	syncs    prometheus.Histogram
 	rounds   rounds
+	readOnly bool
 
 	mu struct {
 		sync.Mutex
@@ -107,6 +108,24 @@ func OpenLogStore(dir string, fs vfs.FS, memory int64, logger hclog.Logger, dog 
 	return s, nil
 }
 
+// ReadLogStore opens the log store in dir for reading.
+func ReadLogStore(dir string, fs vfs.FS, dog *Watchdog) (*LogStore, error) {
+	logger := hclog.NewNullLogger()
+	db, err := pebble.Open(dir, &pebble.Options{FS: fs, ReadOnly: true, Logger: pebbleLogger{logger: logger, watchdog: dog}, EventListener: logEvents(logger, dog)})
+	if pebble.IsCorruptionError(err) {
+		err = fmt.Errorf("%w: %s: %w", ErrLogDamaged, dir, err)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the Raft log store: %w", err)
+	}
+	if err := checkLogStore(db); err != nil && !errors.Is(err, pebble.ErrReadOnly) {
+		return nil, errors.Join(fmt.Errorf("read the Raft log store: %w", err), db.Close())
+	}
+	s := &LogStore{db: db, fs: fs, dir: dir, splits: new(logSplits), watchdog: dog, readOnly: true}
+	s.mu.shards = make(map[uint32]*ShardLog)
+	return s, nil
+}
+
 // logEvents passes the database's failures, stalls and progress to the watchdog and the log.
 func logEvents(logger hclog.Logger, dog *Watchdog) *pebble.EventListener {
 	var writesWait atomic.Bool // for a flush or a compaction
@@ -142,8 +161,11 @@ func (s *LogStore) Close() error {
 	if err := s.watchdog.err(); err != nil {
 		return nil // a write may still hang in there; the process is on its way out
 	}
-	// What is in tables has checksums; at the end of a WAL damage and a torn write look alike.
-	err := errors.Join(dbOf(s).Flush(), dbOf(s).Close())
+	var err error
+	if !s.readOnly { // what is in tables has checksums; at the end of a WAL damage and a torn write look alike
+		err = dbOf(s).Flush()
+	}
+	err = errors.Join(err, dbOf(s).Close())
 	for _, l := range s.logs() {
 		err = errors.Join(err, l.segments.close())
 	}

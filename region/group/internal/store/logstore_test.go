@@ -136,8 +136,6 @@ func TestTheLogStoreKeepsRaftsContractAcrossCrashes(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			allowed := rapid.Bool().Draw(t, "segments")
-			l.AllowSegments(func() bool { return allowed })
 			return l
 		}
 		defer func() { store.Close() }()

@@ -31,7 +31,6 @@ func logWithSegments(t *testing.T, s *LogStore) *ShardLog {
 	t.Helper()
 	l, err := s.Shard(1)
 	succeed(t, err)
-	l.AllowSegments(func() bool { return true })
 	return l
 }
 
@@ -48,15 +47,11 @@ func wantSegments(t *testing.T, fs vfs.FS, want ...string) {
 
 func unpaced(context.Context, int) error { return nil }
 
-func TestSegmentsWaitUntilTheyAreAllowed(t *testing.T) {
+func TestOnlyALargeWriteMakesASegment(t *testing.T) {
 	fs := vfs.NewMem()
 	s := openMemLog(t, fs)
 	defer s.Close()
 	l := logWithSegments(t, s)
-	allowed := false
-	l.AllowSegments(func() bool { return allowed })
-	succeed(t, l.StoreLog(sizedEntry(1, 1, maxRoundWrite)))
-	allowed = true
 	succeed(t, l.StoreLog(sizedEntry(2, 1, minSegmentData)))
 	wantSegments(t, fs)
 	succeed(t, l.StoreLog(sizedEntry(3, 1, maxRoundWrite)))

@@ -22,8 +22,7 @@ type ShardLog struct {
 	store *LogStore
 	shard uint32
 
-	segments        segments
-	segmentsAllowed atomic.Pointer[func() bool]
+	segments segments
 
 	burst   atomic.Pointer[clock.Burst] // that its next write is expected in
 	inRound atomic.Bool
@@ -73,9 +72,6 @@ func (l *ShardLog) load() error {
 	}
 	return l.segments.load(l.mu.first, l.mu.last)
 }
-
-// AllowSegments lets the log write large entries to segments whenever allowed returns true. Older builds can't read those.
-func (l *ShardLog) AllowSegments(allowed func() bool) { l.segmentsAllowed.Store(&allowed) }
 
 // IsMonotonic is true: entries follow one another without a gap.
 func (l *ShardLog) IsMonotonic() bool { return true }
@@ -202,7 +198,7 @@ const batchHead = 64
 // write makes entries durable.
 func (l *ShardLog) write(entries []*raft.Log) error {
 	records := recordsOf(entries)
-	if l.wantsSegment(records) {
+	if wantsSegment(records) {
 		l.burst.Swap(nil).Arrive(nil)
 		if err := l.writeSegment(records); err != nil {
 			return err
@@ -222,15 +218,14 @@ func (l *ShardLog) write(entries []*raft.Log) error {
 }
 
 // wantsSegment reports whether records have enough data for a segment to be worth its fsync.
-func (l *ShardLog) wantsSegment(records []record) bool {
+func wantsSegment(records []record) bool {
 	size := 0
 	for _, r := range records {
 		if fitsSegment(r.entry) {
 			size += len(r.entry.Data)
 		}
 	}
-	allowed := l.segmentsAllowed.Load()
-	return size > maxRoundWrite && allowed != nil && (*allowed)()
+	return size > maxRoundWrite
 }
 
 func (l *ShardLog) writeSegment(records []record) error {

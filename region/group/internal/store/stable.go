@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
-	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
@@ -22,7 +21,6 @@ import (
 type StableStore struct {
 	path     string
 	watchdog *Watchdog
-	packs    atomic.Bool // no build that reads only version 2 will open the file again
 
 	mu      sync.RWMutex
 	records map[string][]byte // as stored
@@ -32,7 +30,7 @@ type StableStore struct {
 		writes []*stableWrite
 	}
 	committing sync.Mutex // held by the write that commits what has gathered
-	file       stableFile // under committing
+	file       packedFile // under committing
 }
 
 // stableWrite is one record to be stored.
@@ -51,9 +49,25 @@ func OpenStableStore(path string, dog *Watchdog) (*StableStore, error) {
 	return s, nil
 }
 
+// ReadStableStore is OpenStableStore for a store that is only read. It leaves the file as it is, and needs no Close.
+func ReadStableStore(path string, dog *Watchdog) (*StableStore, error) {
+	s := &StableStore{path: path, watchdog: dog}
+	if err := s.read(); err != nil {
+		return nil, fmt.Errorf("read the Raft stable store (terms and votes): %w", err)
+	}
+	return s, nil
+}
+
 // open reads the file and writes it again, since the database trusts its pages and must never see damaged ones.
 func (s *StableStore) open() error {
-	records, version, err := readStable(s.path)
+	if err := s.read(); err != nil {
+		return err
+	}
+	return s.rewrite()
+}
+
+func (s *StableStore) read() error {
+	records, _, err := readStable(s.path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		records = map[string][]byte{}
@@ -63,21 +77,16 @@ func (s *StableStore) open() error {
 		return err
 	}
 	s.records = records
-	s.packs.Store(version == stableVersion)
-	return s.rewrite()
+	return nil
 }
 
 // rewrite puts a new file with all records in place of the present one, if there is one. A crash leaves either of them whole.
 func (s *StableStore) rewrite() error {
-	open := openKeyedFile
-	if s.packs.Load() {
-		open = openPackedFile
-	}
 	temp := s.path + ".new"
 	if err := os.RemoveAll(temp); err != nil {
 		return err
 	}
-	file, err := open(temp)
+	file, err := openPackedFile(temp)
 	if err != nil {
 		return err
 	}
@@ -90,7 +99,7 @@ func (s *StableStore) rewrite() error {
 	if err := SyncDir(vfs.Default, filepath.Dir(s.path)); err != nil {
 		return err
 	}
-	if file, err = open(s.path); err == nil {
+	if file, err = openPackedFile(s.path); err == nil {
 		s.file = file
 	}
 	return err
@@ -126,13 +135,7 @@ func (s *StableStore) commit(writes []*stableWrite) error {
 		s.records[string(w.key)] = w.value // a write that fails ends the process
 	}
 	s.mu.Unlock()
-	if _, packed := s.file.(packedFile); packed || !s.packs.Load() {
-		return s.file.commit(s.records, writes)
-	}
-	if err := s.file.Close(); err != nil {
-		return err
-	}
-	return s.rewrite()
+	return s.file.commit(s.records)
 }
 
 // Close closes the file. No group may use the store any more.
@@ -150,17 +153,12 @@ func (s *StableStore) Close() error {
 type ShardStable struct {
 	store *StableStore
 	shard uint32
-	packs func() bool // see AllowPacking; nil if it was not called
 }
 
 var _ raft.StableStore = (*ShardStable)(nil)
 
 // Shard returns the part of one group.
 func (s *StableStore) Shard(shard uint32) *ShardStable { return &ShardStable{store: s, shard: shard} }
-
-// AllowPacking lets the store convert its file to version 3 at a write of this group, once allowed returns true. Older builds can't read
-// that. Call it before the group writes.
-func (s *ShardStable) AllowPacking(allowed func() bool) { s.packs = allowed }
 
 // raftStableTerm is where Raft keeps its term in the stable store.
 var raftStableTerm = []byte("CurrentTerm")
@@ -188,9 +186,6 @@ func (s *ShardStable) Set(key, value []byte) error {
 
 // write stores records durably, all or none.
 func (s *ShardStable) write(records ...*stableWrite) error {
-	if s.packs != nil && s.packs() {
-		s.store.packs.Store(true)
-	}
 	return s.store.watchdog.do("store vote", func() error { return s.store.set(records...) })
 }
 

@@ -44,7 +44,6 @@ func fillStable(t *testing.T, path string, version int) map[string][]byte {
 	store := must(testStable(t, path))
 	for shard := range uint32(4) {
 		s := store.Shard(shard)
-		s.AllowPacking(func() bool { return version == stableVersion })
 		for _, err := range []error{s.SetUint64(raftStableTerm, 7), s.SetUint64(raftStableTerm, 8+uint64(shard)),
 			s.Set([]byte("LastVoteCand"), []byte("n1")), s.Set([]byte("LastVoteCand"), nil)} {
 			if err != nil {
@@ -55,7 +54,24 @@ func fillStable(t *testing.T, path string, version int) map[string][]byte {
 	if err := store.Close(); err != nil {
 		t.Fatal(err)
 	}
+	if version == keyedVersion {
+		writeKeyed(t, path, store.records)
+	}
 	return store.records
+}
+
+// writeKeyed replaces a store by one of version 2.
+func writeKeyed(t *testing.T, path string, records map[string][]byte) {
+	t.Helper()
+	succeed(t, os.Remove(path))
+	changeStable(t, path, func(bucket *bbolt.Bucket) error {
+		err := errors.Join(bucket.Put(stableSum, withChecksum(stableSum, sumOf(records))),
+			bucket.Put(storeVersionKey, binary.BigEndian.AppendUint32(nil, keyedVersion)))
+		for key, value := range records {
+			err = errors.Join(err, bucket.Put([]byte(key), withChecksum([]byte(key), value)))
+		}
+		return err
+	})
 }
 
 func sameRecords(a, b map[string][]byte) bool {
@@ -81,12 +97,12 @@ func TestAFlippedByteInTheStableStoreIsFound(t *testing.T) {
 func flipEachByte(t *testing.T, version int) {
 	path := filepath.Join(t.TempDir(), "stable.db")
 	want := fillStable(t, path, version)
+	whole := must(os.ReadFile(path))
 	if got := must(testStable(t, path)); !sameRecords(got.records, want) {
 		t.Fatalf("%q, stored was %q", got.records, want)
 	} else if err := got.Close(); err != nil {
 		t.Fatal(err)
 	}
-	whole := must(os.ReadFile(path))
 	flipped := filepath.Join(t.TempDir(), "stable.db")
 	found, step := 0, 1
 	if !long.Wanted() {
@@ -148,10 +164,7 @@ func TestAStableStoreOfVersion1IsTakenOver(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	changeStable(t, path, func(bucket *bbolt.Bucket) error { return bucket.Put(key, binary.BigEndian.AppendUint64(nil, 41)) })
-	if _, err := testStable(t, path); !errors.Is(err, ErrLogDamaged) {
-		t.Errorf("a record without a checksum: %v", err)
-	}
+	requireFile(t, path, stableVersion, map[string][]byte{string(key): binary.BigEndian.AppendUint64(nil, 42)})
 }
 
 // BenchmarkElection stores what a member stores that votes: a term, and for whom, of several groups at a time.
@@ -162,7 +175,6 @@ func BenchmarkElection(b *testing.B) {
 			if err != nil {
 				b.Fatal(err)
 			}
-			store.packs.Store(true)
 			b.ReportAllocs()
 			for term := range uint64(b.N) {
 				var voting sync.WaitGroup

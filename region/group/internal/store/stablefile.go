@@ -26,20 +26,11 @@ var (
 	stablePacked = []byte("\xffrecords")
 )
 
-// stableFile is an open file of the stable store. Its writes are durable when they return.
-type stableFile interface {
-	// fill writes the version and the records into a new file.
-	fill(records map[string][]byte) error
-	// commit stores some writes, all or none. records has them already.
-	commit(records map[string][]byte, writes []*stableWrite) error
-	Close() error
-}
-
 // packedFile is a file of version 3. raft-boltdb commits one key at a time, so all records are one value: each key and its value with
 // their lengths in front, and then a checksum. A crash can't separate a vote from its term, and no record can be lost alone.
 type packedFile struct{ *raftboltdb.BoltStore }
 
-func openPackedFile(path string) (stableFile, error) {
+func openPackedFile(path string) (packedFile, error) {
 	bolt, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: boltOptions()})
 	return packedFile{bolt}, err
 }
@@ -47,14 +38,16 @@ func openPackedFile(path string) (stableFile, error) {
 // boltOptions leaves the list of free pages unwritten: the file is read whole when it is opened.
 func boltOptions() *bbolt.Options { return &bbolt.Options{Timeout: time.Second, NoFreelistSync: true} }
 
+// fill writes the version and the records into a new file.
 func (f packedFile) fill(records map[string][]byte) error {
 	if err := f.Set(storeVersionKey, binary.BigEndian.AppendUint32(nil, stableVersion)); err != nil {
 		return err
 	}
-	return f.commit(records, nil)
+	return f.commit(records)
 }
 
-func (f packedFile) commit(records map[string][]byte, _ []*stableWrite) error {
+// commit stores all records durably.
+func (f packedFile) commit(records map[string][]byte) error {
 	return f.Set(stablePacked, withChecksum(stablePacked, pack(records)))
 }
 

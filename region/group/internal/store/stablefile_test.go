@@ -17,32 +17,6 @@ func requireFile(t *testing.T, path string, version int, records map[string][]by
 	}
 }
 
-func TestTheStableStoreIsConvertedOnlyWhenThatIsAllowed(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "stable.db")
-	want := fillStable(t, path, keyedVersion)
-	store, allowed := must(testStable(t, path)), false
-	raised := store.Shard(1)
-	raised.AllowPacking(func() bool { return allowed })
-	vote := func(s *ShardStable, candidate string, version int) {
-		t.Helper()
-		if err := s.Set([]byte("LastVoteCand"), []byte(candidate)); err != nil {
-			t.Fatal(err)
-		}
-		want[string(s.key([]byte("LastVoteCand")))] = []byte(candidate)
-		requireFile(t, path, version, want)
-	}
-	vote(raised, "n2", keyedVersion)
-	allowed = true
-	vote(raised, "n3", stableVersion)
-	vote(store.Shard(2), "n4", stableVersion)
-	if err := store.Close(); err != nil {
-		t.Fatal(err)
-	}
-	store = must(testStable(t, path))
-	defer store.Close()
-	vote(store.Shard(3), "n5", stableVersion)
-}
-
 // Until the rename, a conversion writes only the new file.
 func TestACrashDuringTheConversionLosesNoVote(t *testing.T) {
 	dir := t.TempDir()
@@ -57,9 +31,8 @@ func TestACrashDuringTheConversionLosesNoVote(t *testing.T) {
 			}
 		}
 		store := must(testStable(t, path))
-		requireFile(t, path, keyedVersion, records)
+		requireFile(t, path, stableVersion, records)
 		s, want := store.Shard(0), maps.Clone(records)
-		s.AllowPacking(func() bool { return true })
 		want[string(s.key([]byte("key")))] = []byte("value")
 		if err := s.Set([]byte("key"), []byte("value")); err != nil {
 			t.Fatal(err)

@@ -107,11 +107,16 @@ func openNode(ctx context.Context, c config.Config, file *parts.File, version st
 	if err != nil {
 		return err
 	}
+	fatal := func(err error) { exitNow(logger, err) }
+	if err := region.Convert(ctx, c, logger, fatal); ctx.Err() != nil {
+		return nil // stopped before it was ready
+	} else if err != nil {
+		return err
+	}
 	p := parts.New(c, file, logger)
 	defer p.Close()
 	n, err := region.Open(region.Options{
-		Config: c, Version: version, Parts: p.Parts(), Logger: logger, Cores: requestedCores(logger),
-		Fatal: func(err error) { exitNow(logger, err) },
+		Config: c, Version: version, Parts: p.Parts(), Logger: logger, Cores: requestedCores(logger), Fatal: fatal,
 	})
 	if err != nil {
 		return err
