@@ -68,8 +68,13 @@ func newOwners(env *Env, p *peering.Peers, clock owner.Clock, slack *overload.Sl
 	near := func(address string) (*grpc.ClientConn, error) {
 		return env.Conns.To(env.Router.NodeAt(address), address)
 	}
+	hello := func(of crdt.RegionID) *peerv1.Hello {
+		h := workflow.HelloOf(c, string(of))
+		h.Version = p.Version()
+		return h
+	}
 	o.exchange = owner.NewExchange(owner.ExchangeOptions{
-		Self: c.RegionID(), Hello: func(of crdt.RegionID) *peerv1.Hello { return workflow.HelloOf(c, string(of)) }, Check: p.Server.Check,
+		Self: c.RegionID(), Hello: hello, Check: p.Server.Check,
 		Directory: p.Directory, Conn: o.conns.ToRegion, Forget: o.conns.Forget, Near: near, Shard: o.Shard, Shards: c.Shards,
 		Memory: env.Buffers,
 		Leader: func(id keyspace.ShardID) string {
@@ -91,7 +96,7 @@ func (o *owners) Shard(id keyspace.ShardID) *owner.Shard { return o.shards[id].L
 const ownedSessions = 2 * time.Hour
 
 // attach makes a replica, while it leads, act for its region in the shard's ownership. The owner sends rows.
-func (o *owners) attach(r *replica.Replica, rows owner.Rows, checkSinks func(context.Context) error, founds bool) *owner.Shard {
+func (o *owners) attach(r *replica.Replica, rows owner.Rows) *owner.Shard {
 	c := o.config
 	self, _ := c.Member(c.Region)
 	var alone func(context.Context) error
@@ -101,10 +106,9 @@ func (o *owners) attach(r *replica.Replica, rows owner.Rows, checkSinks func(con
 	s := owner.New(owner.Options{
 		Replica: r, Incarnation: election.MemberID(self.Member), Settings: o.set, Tick: c.Ownership.Tick.D(), Clock: o.clock,
 		Regions: o.exchange, Rows: rows, Alone: alone, Wall: o.wall, SessionLife: ownedSessions, Logger: o.logger,
-		Renewer: o.renewer, CheckSinks: checkSinks, Founds: founds, Slack: o.slack, Down: o.down,
+		Renewer: o.renewer, Slack: o.slack, Down: o.down,
 	})
 	o.shards[r.Shard()].Store(s)
-	r.GuardRegistry(s)
 	r.Lead(s.Run)
 	return s
 }

@@ -41,7 +41,7 @@ func shardConfig(c config.Config, id int, first election.Record) shard.Config {
 	self, _ := c.Member(c.Region)
 	return shard.Config{
 		Self: c.RegionID(), Regions: c.RegionIDs(), Shard: keyspace.ShardID(id), Shards: c.Shards, Found: first,
-		Joins: self.Added, Witness: self.Witness, Witnesses: c.Witnesses(),
+		Format: shard.Unfounded, Joins: self.Added, Witness: self.Witness, Witnesses: c.Witnesses(),
 	}
 }
 
@@ -85,7 +85,7 @@ func (n *Node) attach(r *replica.Replica) {
 	r.Lead(func(ctx context.Context) { upkeep.Run(ctx, n.upkeep(r, peers)) })
 	rows, folds := n.newEmission(r, peers), n.newFolding(r, peers)
 	n.emissions.Store(r.Shard(), rows)
-	owned := n.owners.attach(r, owner.Senders{Windows: rows, Folds: folds}, n.server.CheckSinkEpochs, n.admission.Founds())
+	owned := n.owners.attach(r, owner.Senders{Windows: rows, Folds: folds})
 	if r.Shard() == 0 && !n.o.Config.Witness() {
 		n.keepRegistry(r, owned)
 	}

@@ -110,9 +110,10 @@ func TestAReplayThatAnOwnerEmitsUnfixesTheEpochOfTheWholeJob(t *testing.T) {
 // The other regions never hear of the file, and keep the fixed epoch.
 func TestTheFixedEpochReturnsWhenTheFileOfAnOwnerIsRolledBack(t *testing.T) {
 	f := newFixedEpochFixture(t)
+	before := f.c.registry()
 	f.send(0, f.emittedFrom("owner", ""))
 	reg := f.c.registry()
-	f.wantFixedEpoch(true, reg.Cut(reg.Position()), 1)
+	f.wantFixedEpoch(true, before, 1)
 	f.wantFixedEpoch(false, reg, 1)
-	f.wantFixedEpoch(true, reg.Cut(reg.Position()), 1)
+	f.wantFixedEpoch(true, before, 1)
 }

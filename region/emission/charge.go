@@ -9,12 +9,12 @@ import (
 // What an outlet needs so that it loses and repeats no row is charged to Config.SinkMemory, which can't refuse it. The sizes are estimates,
 // taken once for each step or Write.
 
-// These are about the memory of an entry in a nameSet, and in a sinkContents.
-const nameBytes, contentBytes = 24, 80
+// These are about the memory of an entry in a nameSet, and in retractions.
+const nameBytes, retractionBytes = 24, 80
 
 // charge counts what the runner keeps between its steps.
 func (r *runner) charge() {
-	bytes := r.watchers.bytes() + r.contents.bytes() + r.retracted.bytes()
+	bytes := r.watchers.bytes() + r.retracted.bytes()
 	bytes += r.appended.vanished.bytes() + r.appended.bytes() + r.upserted.bytes()
 	r.held.Hold(bytes)
 }
@@ -44,11 +44,11 @@ func (s *nameSet) bytes() int {
 	return len(s.hashes) * nameBytes
 }
 
-func (t *sinkContents) bytes() int {
+func (t *retractions) bytes() int {
 	if t == nil {
 		return 0
 	}
-	return (len(t.rows) + len(t.retracting)) * contentBytes
+	return len(t.revisions) * retractionBytes
 }
 
 // batchCharge is what a batch holds besides its rowBuffer, until it has ended.

@@ -7,16 +7,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
 )
-
-// lostBatches is logged when a sink's cursor has gone back, before format.Repair.
-const lostBatches = "the sink has lost rows that it had committed, and they are not sent again: has it failed over to an old copy?"
 
 // claim makes this leader the outlet's only writer, and recovers from the sink's cursor. Leadership is confirmed after the fencing: a
 // deposed leader can fence its successor too, but then fails that check, and writes nothing.
@@ -34,7 +29,7 @@ func (r *runner) claim(ctx context.Context, st *shard.State, g *shard.OutletView
 		if newer := new(emit.EpochError); errors.As(err, &newer) {
 			return r.raise(ctx, st, g, election.Epoch(newer.Epoch), election.Epoch(newer.Epoch).Owner())
 		}
-		if errors.Is(err, emit.ErrTaken) && st.Format >= format.SinkWriters && g.Plan.FallsBackToOwner(r.sink) {
+		if errors.Is(err, emit.ErrTaken) && g.Plan.FallsBackToOwner(r.sink) {
 			return r.leaveToOwner(ctx, st, g)
 		}
 		return err
@@ -76,37 +71,16 @@ func (r *runner) resume(ctx context.Context, st *shard.State, g *shard.OutletVie
 	last := lastEpoch(found)
 	r.foundEpoch.Store(max(r.foundEpoch.Load(), last))
 	if last < uint64(r.epoch(st, g)) {
-		r.retracted = &sinkContents{rows: map[rowID]rank{}, most: maxRetracted, after: crdt.MinTime}
+		r.retracted = newRetractions(maxRetracted)
 	}
-	switch {
-	case succeeds(g):
-		left.passTo(&c)
-		if err := r.resumeRepairing(ctx, st, g, evidence{found: found, legacy: left}, c, true); err != nil {
-			return err
-		}
-		return r.endSuccession(ctx, st, g, left)
-	case st.Format >= format.Repair:
+	if !succeeds(g) {
 		return r.resumeRepairing(ctx, st, g, evidence{found: found}, c, begin)
-	case c.SinkAhead && c.Staged: // all rows come again, under higher revisions
-		c.SinkAhead, err = false, r.propose(ctx, &outbox.Inherit{Generation: r.id, Epoch: st.Epoch(), Step: outbox.InheritNothing, Shown: c.Shown})
-	case c.SinkAhead && r.contents == nil:
-		c.SinkAhead, err = r.readBack(ctx, st, g, last)
 	}
-	if err != nil {
+	left.passTo(&c)
+	if err := r.resumeRepairing(ctx, st, g, evidence{found: found, legacy: left}, c, true); err != nil {
 		return err
 	}
-	if r.volatile && mayLack(st, g, found) {
-		return r.refill(ctx, st, g, c)
-	}
-	if begin {
-		return r.write(ctx, c)
-	}
-	if c.Epoch == r.stored.Epoch && c.N < r.stored.N && !c.SinkAhead {
-		r.logger.Error(lostBatches, "job", g.Name, "last batch there", c.N, "last one committed", r.stored.N)
-		r.stored = c
-	}
-	r.continueFrom(c)
-	return nil
+	return r.endSuccession(ctx, st, g, left)
 }
 
 // continueFrom takes a cursor that the sink has.
@@ -149,4 +123,15 @@ func (r *runner) leaveToOwner(ctx context.Context, st *shard.State, g *shard.Out
 	}
 	r.logger.Info("another region writes to the sink's target too, so only the shard's owner writes there from now on", "job", g.Name)
 	return r.proposeRepair(ctx, st, &outbox.Repair{Step: outbox.RepairShared})
+}
+
+// errRenewed ends a step that has raised the epoch.
+var errRenewed = errors.New("writing the shard's rows to the sink restarts under a new epoch (leader term); this is not a failure, and no action is needed")
+
+// renew makes the region own the shard by a higher epoch, so that the rows which it sends again are new versions.
+func (r *runner) renew(ctx context.Context, st *shard.State) error {
+	if err := r.e.owner.Raise(ctx, st.Epoch()); err != nil {
+		return fmt.Errorf("%w: it can't begin a new epoch: %w", errNoQuorum, err)
+	}
+	return nil
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -22,8 +21,6 @@ const CursorVersion = 1
 var (
 	// ErrNewerEpoch: a region that took the shard over has written to this sink.
 	ErrNewerEpoch = errors.New("this region stops writing the shard's rows, because another region has taken over the shard: the sink holds rows of a newer epoch (leader term). Usually no action is needed: this region learns of the failover from the other regions")
-	// ErrCursorLost: a batch is in progress, and the sink no longer says whether it has it.
-	ErrCursorLost = errors.New("the sink has lost its cursor (its last committed position), so it is not known whether the last batch was written. To resume writing, reset the offset of the sink's consumer group: see docs/reference/sinks.md#why-rows-wait. The batch is then sent again, which may duplicate its rows")
 	// ErrCursorVersion: the cursor was written by a newer build.
 	ErrCursorVersion = errors.New("cursor of another version")
 	// ErrForeignWriter: a writer that is not a leader of this shard uses this outlet's name.
@@ -58,7 +55,7 @@ type cursor struct {
 	Base   uint64
 	Shown  int64
 
-	// Tells says that the cursor has the next three fields, as from format.Repair on. They are for whoever lacks the outbox that wrote it.
+	// Tells says that the cursor has the next three fields. They are for whoever lacks the outbox that wrote it.
 	Tells bool
 	Sent  int64  // the window end up to which batches have gone
 	Count uint64 // the number of corrections
@@ -87,7 +84,7 @@ func (w windowsUpTo) has(end int64) bool { return endingBy(end) <= w }
 // appendedSign stands before a cursor's Unaccounted and Vanished, if it has either.
 const appendedSign = " ? "
 
-// extentSign stands before a cursor's Extent. Builds that do not know of it ignore what follows the fields of Tells.
+// extentSign stands before a cursor's Extent.
 const extentSign = " ~ "
 
 // tellsSign stands before the fields of a cursor that Tells.
@@ -111,7 +108,7 @@ func (c *cursor) tell(g *shard.OutletView, end int64) {
 // stagedSign stands before the fields of a cursor that is Staged.
 const stagedSign = " + "
 
-// sinkAheadPrefix stands before the index of a cursor that is SinkAhead. Builds that do not know of it read the same index.
+// sinkAheadPrefix stands before the index of a cursor that is SinkAhead.
 const sinkAheadPrefix = "0"
 
 func hashKey(key []byte) (h [8]byte) {
@@ -308,8 +305,6 @@ func resumePoint(st *shard.State, g *shard.OutletView, found []string) (c cursor
 		next.countOn(last, o.MayHaveShown())
 	}
 	switch {
-	case last == nil && o.Open != nil && !o.Void && len(found) == 0 && st.Format < format.Repair:
-		return c, false, ErrCursorLost
 	case last == nil:
 		return next, true, nil
 	case last.Epoch > next.Epoch:

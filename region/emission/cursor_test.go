@@ -61,7 +61,7 @@ func TestALeaderResumesOrStopsByTheSinksCursorAndItsOutbox(t *testing.T) {
 		err   error
 	}{
 		"nothing yet":                     {nil, false, 4, true, nil},
-		"lost while a batch is open":      {nil, true, 0, false, ErrCursorLost},
+		"lost while a batch is open":      {nil, true, 3, true, nil},
 		"set back by an operator":         {[]string{""}, true, 3, true, nil},
 		"the open batch is not there":     {[]string{of(epoch, 3)}, true, 3, false, nil},
 		"the open batch is there":         {[]string{of(epoch, 4)}, true, 4, false, nil},

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -48,7 +47,6 @@ func newCutoverBench(t *testing.T, sink, changed string, lacks ...string) *cutov
 	b := &cutoverBench{replayed: &replayed{machine: newMachinePinned(t, file("v"), pinsWithout(lacks...))}, now: time.Now()}
 	b.topic = &onceTopic{deliveryBench: &deliveryBench{}}
 	b.v1, b.v2 = newSimVersion(t, 1, file("v"), lacks...), newSimVersion(t, 2, file(changed))
-	b.must(&shard.Raise{Format: format.Cutovers})
 	b.tell(lineageOf(b.v1, b.v2))
 	b.add(b.v2)
 	b.e = New(Config{Replica: b.machine, Sinks: b})
@@ -241,7 +239,6 @@ func TestACorrectionAppendsNoRowAgainThatWasSentAheadOfTheWatermark(t *testing.T
 
 func TestACutoverThatFollowsAMissedOneAppendsNoRecordAgain(t *testing.T) {
 	forAppendTopics(t, "v + 100", func(b *cutoverBench) {
-		b.must(&shard.Raise{Format: format.Catalog})
 		third := b.addThird()
 		b.flow(5000)
 		missed := b.cutover(b.to)

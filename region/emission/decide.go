@@ -7,7 +7,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
@@ -214,7 +213,7 @@ func (s *situation) hasChores() bool {
 func (s *situation) owesFirstCursor() bool {
 	o := &s.g.Outbox
 	inherited := !s.g.EveryRegion() && o.Serves() && o.Written == 0 && o.Partial > crdt.MinTime
-	return inherited && s.stored.Epoch == 0 && o.Compares(s.st.Format) && sinks.KindOf(o.Outlet).Transactional
+	return inherited && s.stored.Epoch == 0 && o.Compares() && sinks.KindOf(o.Outlet).Transactional
 }
 
 // cursorExpiring says that the sink's cursor is to be written again.
@@ -224,13 +223,13 @@ func (s *situation) cursorExpiring() bool {
 
 // unwatched reports whether the sink could lose rows without this runner noticing.
 func (s *situation) unwatched() bool {
-	return (probed(s.st, s.g) || watched(s.st, s.g)) && !s.open && s.g.Outbox.Planned() > crdt.MinTime
+	return (probed(s.g) || watched(s.g)) && !s.open && s.g.Outbox.Planned() > crdt.MinTime
 }
 
 // probed reports whether an outlet's cursor is written again and again, so that a loss shows while nothing is sent.
-func probed(st *shard.State, g *shard.OutletView) bool {
+func probed(g *shard.OutletView) bool {
 	kind := sinks.KindOf(g.Outbox.Outlet)
-	return kind.Volatile || (kind.FailsOver && st.Format >= format.Repair)
+	return kind.Volatile || kind.FailsOver
 }
 
 // duePlan returns the next batch, or nil and how long none will be due unless the shard changes. While a repair has differences to
@@ -302,7 +301,7 @@ func (s *situation) repairStep() action {
 	o := &s.g.Outbox
 	switch outage := s.unrecordedOutage(); {
 	case o.PendingRepair.Unsure || !s.g.Fed():
-	case s.othersSentMore && o.Compares(s.st.Format):
+	case s.othersSentMore && o.Compares():
 		return action{verb: noteOthers}
 	case s.ordered:
 		return action{verb: askRepair, causes: outbox.Requested}

@@ -3,7 +3,6 @@ package emission
 import (
 	"slices"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -15,16 +14,15 @@ func doneCommand(snap *shard.Snapshot, g *shard.OutletView, c cursor) (*outbox.D
 	if open == nil || g.Outbox.Last != c.N {
 		return nil, nil
 	}
-	done := &outbox.Done{Generation: g.ID, N: c.N, Index: c.Index}
-	done.All = !c.Bounded && (c.Staged || snap.Format >= format.Marks)
+	done := &outbox.Done{Generation: g.ID, N: c.N, Index: c.Index, All: !c.Bounded}
 	if done.All || g.Outbox.Pending == 0 {
 		return done, nil
 	}
 	from, size, taken := begin(g, open.Partial), 0, true
 	err := snap.EachDirtyRow(g, func(m outbox.DirtyRow) bool {
-		taken = taken && !(c.Bounded && m.End > c.End)
+		taken = taken && m.End <= c.End
 		covered := taken || m.End > from && m.End <= open.To && !c.Staged // a scan does not find the rows that have vanished
-		taken = taken && !(c.Bounded && m.End == c.End && hashKey(m.Key) == c.Key)
+		taken = taken && !(m.End == c.End && hashKey(m.Key) == c.Key)
 		if covered && m.Index <= c.Index && size+sizeOf(m) <= maxDone {
 			done.Dirty, size = append(done.Dirty, m.Clone()), size+sizeOf(m)
 		}

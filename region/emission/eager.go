@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/internal/beat"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -16,7 +15,7 @@ import (
 func (s *situation) eager() bool {
 	g, o := s.g, &s.g.Outbox
 	switch {
-	case s.st.Format < format.EagerSinks || !hasMarks(g) || !o.SendsOnlyChanges():
+	case !hasMarks(g) || !o.SendsOnlyChanges():
 		return false
 	// Without a transaction, a new leader would send the open batch again.
 	case sinks.Exposes(o.Outlet):

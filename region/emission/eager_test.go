@@ -9,7 +9,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/beat"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -32,12 +31,8 @@ type steadyBench struct {
 	meanwhile func() // what happens while a deferred command waits
 }
 
-func newSteadyBench(t *testing.T, body string, inForce uint32) *steadyBench {
-	b := &steadyBench{deliveryBench: newDeliveryBench(t, body, upsertSink), now: time.Now(), meanwhile: func() {}}
-	if inForce > b.State().Format {
-		b.must(&shard.Raise{Format: inForce})
-	}
-	return b
+func newSteadyBench(t *testing.T, body string) *steadyBench {
+	return &steadyBench{deliveryBench: newDeliveryBench(t, body, upsertSink), now: time.Now(), meanwhile: func() {}}
 }
 
 func (b *steadyBench) Propose(ctx context.Context, c shard.Command) (shard.Result, error) {
@@ -85,15 +80,13 @@ func (b *steadyBench) stream(records int, pause time.Duration) {
 func TestASteadySinkTakesNoCommitOfItsOwn(t *testing.T) {
 	const passes = 10
 	for name, c := range map[string]struct {
-		inForce uint32
-		pause   time.Duration
-		want    passCost
+		pause time.Duration
+		want  passCost
 	}{
-		"steady":          {format.EagerSinks, 40 * time.Millisecond, passCost{passes, 0, passes}},
-		"rare records":    {format.EagerSinks, 2 * beat.SteadyWithin, passCost{2 * passes, 2 * passes, passes}},
-		"an older format": {format.EagerSinks - 1, 40 * time.Millisecond, passCost{2 * passes, 2 * passes, passes}},
+		"steady":       {40 * time.Millisecond, passCost{passes, 0, passes}},
+		"rare records": {2 * beat.SteadyWithin, passCost{2 * passes, 2 * passes, passes}},
 	} {
-		b := newSteadyBench(t, runningSum, c.inForce)
+		b := newSteadyBench(t, runningSum)
 		b.stream(3, c.pause)
 		b.cost = passCost{}
 		b.stream(passes, c.pause)
@@ -114,7 +107,7 @@ func TestAnEagerSinkOpensNoBatchWithoutChangesOrBeforeARepair(t *testing.T) {
 			}
 		},
 	} {
-		b := newSteadyBench(t, runningSum, format.EagerSinks)
+		b := newSteadyBench(t, runningSum)
 		b.stream(3, time.Millisecond)
 		b.meanwhile = func() { meanwhile(b) }
 		if step := b.act(); step != closeEagerly || b.generation().Outbox.Open != nil {
@@ -124,7 +117,7 @@ func TestAnEagerSinkOpensNoBatchWithoutChangesOrBeforeARepair(t *testing.T) {
 }
 
 func TestASinkThatAwaitsASiblingIsNotEager(t *testing.T) {
-	b := newSteadyBench(t, runningSum, format.EagerSinks)
+	b := newSteadyBench(t, runningSum)
 	b.stream(3, time.Millisecond)
 	s := b.runner.observe(b.State(), b.generation())
 	for awaits, want := range map[bool]verb{false: closeEagerly, true: closeBatch} {
@@ -140,7 +133,7 @@ func TestAnEagerSinkGetsEachVersionOnceThroughSimulatedFaults(t *testing.T) {
 	const staged = `stages: {s: {` + runningSum + `}}, sources: [{stage: s, key: [k], aggregates: {n: sum(n)}}], window: {global: true, every: change}`
 	for seed := range long.Rounds(4 * *simSeeds) {
 		random := rand.New(rand.NewPCG(seed, 1))
-		b := newSteadyBench(t, []string{runningSum, staged}[seed%2], format.EagerSinks)
+		b := newSteadyBench(t, []string{runningSum, staged}[seed%2])
 		b.failsNext = func() bool { return random.IntN(12) == 0 }
 		b.meanwhile = func() {
 			for range random.IntN(3) {

@@ -304,7 +304,6 @@ func TestNothingIsSentWhileItIsHeld(t *testing.T) {
 func TestWhoeverOwnsAgainSendsAgain(t *testing.T) {
 	m, s := newMachine(t), &sink{}
 	defer start(m, s)()
-	m.must(&shard.Raise{Format: 2})
 	m.advance("a", "x", 5, 15)
 	m.advance("b", "y", 6, 15)
 	await(t, "both rows are sent", func() bool { return m.settled(10) && len(s.taken()) == 2 })
@@ -318,7 +317,6 @@ func TestWhoeverOwnsAgainSendsAgain(t *testing.T) {
 // A region that is the only voter begins another epoch whenever it was started: nobody can have owned the shard in between.
 func TestAnOwnerThatBeginsAnewSendsNothingAgain(t *testing.T) {
 	m, s := newMachine(t), &sink{}
-	m.must(&shard.Raise{Format: 2})
 	now := time.Duration(0)
 	lead := func(events ...election.Event) {
 		st := election.Lead(m.State().Ownership().Record, election.Default(), 1, now)

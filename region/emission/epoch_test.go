@@ -93,7 +93,6 @@ func TestTheFixedEpochRisesWhenAllRegionsAreRestored(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		m.must(&shard.Raise{Format: shard.Format})
 		m.must(&shard.AddGeneration{ID: v.id, Name: v.name(), File: v.job.File, Meaning: v.job.Meaning(), Pinned: v.job.Builtins()})
 		before := m.State().Epoch()
 		m.must(&ownedlog.Rejoin{Revision: m.State().Ownership().Revision, As: 4, Incarnation: 4, Alone: true})

@@ -12,7 +12,6 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
-	"github.com/watershed-db/watershed/region/shard"
 )
 
 // namedTopics is an outlet to the topics that it is opened with.
@@ -69,7 +68,6 @@ func TestAnAddedTopicGetsAllRowsAndTheOthersNoneAgain(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := &running{machine: newMachineOf(t, withSinks(file, first))}
-			m.must(&shard.Raise{Format: shard.Format})
 			s := &namedTopics{rowsOf: map[string][]job.Row{}, unreadable: c.unreadable}
 			defer clock.Beside(t.Context(), func(ctx context.Context) { New(Config{Replica: m.machine, Sinks: s}).Run(ctx, nil) })()
 			m.window(10)
@@ -94,7 +92,6 @@ func TestAnAddedTopicGetsAllRowsAndTheOthersNoneAgain(t *testing.T) {
 func TestATopicIsFilledByWhoeverOwnsTheShardNext(t *testing.T) {
 	t.Parallel()
 	m := &running{machine: newMachineOf(t, file)}
-	m.must(&shard.Raise{Format: shard.Format})
 	m.own(2<<16 | 2)
 	m.update(withSinks(file, kafkaSink, "{kafka: {topic: second}}"))
 	m.update(withSinks(file, "{kafka: {topic: third}}", "{kafka: {topic: second}}", kafkaSink))

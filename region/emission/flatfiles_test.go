@@ -7,15 +7,12 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
-	"github.com/watershed-db/watershed/region/shard"
 )
 
 func newFlatFiles(t *testing.T, body string) *onceTopic {
 	o := &onceTopic{deliveryBench: newBenchOfSink(t, body, "files: {target: lake, form: append, columns: {n: bigint}}")}
-	o.must(&shard.Raise{Format: format.FlatFiles})
 	o.sinks = o
 	o.elect()
 	return o

@@ -70,9 +70,6 @@ func newPairOf(t *testing.T, seed uint64, file string) *pair {
 		t.Fatal(err)
 	}
 	for _, r := range p.world.Regions {
-		if p.tables != nil || strings.Contains(file, hookSink) {
-			r.Must(&shard.Raise{Format: shard.Format})
-		}
 		s := source(r.Name)
 		r.Must(&shard.AddGeneration{ID: p.id, Name: "counts", File: []byte(file), Meaning: p.j.Meaning()},
 			&shard.AddSources{Generation: p.id, Origin: r.Name, Sources: []crdt.SourcePoint{{Source: s, Point: crdt.FirstPoint(s, 0)}}})

@@ -23,7 +23,7 @@ func (e *Emission) formerOutlets() (list []outletID) {
 	}
 	for _, g := range st.Generations() {
 		for outlet, box := range g.Outboxes() {
-			if g.Sends() && box.Role != outbox.Standby && !box.EveryRegion(g.Plan) && box.Last > 0 && box.Open == nil && watched(st, g.For(outlet)) {
+			if g.Sends() && box.Role != outbox.Standby && !box.EveryRegion(g.Plan) && box.Last > 0 && box.Open == nil && watched(g.For(outlet)) {
 				list = append(list, outletID{g.ID, outlet})
 			}
 		}

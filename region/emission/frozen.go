@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/timing"
@@ -34,18 +33,18 @@ const (
 
 // GetsFrozenRows reports whether a sink that every region writes can get frozen rows from the others. A topic of appends can't: if its
 // retention has removed a row, it would get that twice.
-func GetsFrozenRows(st *shard.State, sink sinks.Sink) bool {
+func GetsFrozenRows(sink sinks.Sink) bool {
 	t := sinks.TraitsOf(sink)
-	return st.Format >= format.FrozenCopy && t.Topic != "" && (t.Flat == nil || t.Flat.Upsert)
+	return t.Topic != "" && (t.Flat == nil || t.Flat.Upsert)
 }
 
 // frozenTopics lists an outlet's topics that get frozen rows from other regions.
-func frozenTopics(st *shard.State, g *shard.OutletView) (topics []string) {
-	if !g.Plan.Freezes() || g.Regional() || !writesOwnTopics(st, g) || g.Spec.Window.Kind != keyspace.Global {
+func frozenTopics(g *shard.OutletView) (topics []string) {
+	if !g.Plan.Freezes() || g.Regional() || !writesOwnTopics(g) || g.Spec.Window.Kind != keyspace.Global {
 		return nil
 	}
 	for _, sink := range g.Plan.Emit.SinksOf(g.Outbox.Outlet) {
-		if GetsFrozenRows(st, sink) {
+		if GetsFrozenRows(sink) {
 			topics = append(topics, sinks.TraitsOf(sink).Topic)
 		}
 	}
@@ -69,7 +68,7 @@ func (r *runner) askFrozen(ctx context.Context, st *shard.State, g *shard.Outlet
 			steps = append(steps, &outbox.Repair{Step: outbox.RepairRestated, Asked: x.Asked})
 		}
 	}
-	for _, topic := range frozenTopics(st, g) {
+	for _, topic := range frozenTopics(g) {
 		r.restating = restating{since: r.restating.since} // the reason of an earlier failure may be gone
 		for _, region := range r.otherRegionsBut(st, without) {
 			steps = append(steps, &outbox.Repair{Step: outbox.RepairRestate, Restatement: outbox.Restatement{Region: region, Topic: topic, Frozen: true}})
@@ -214,7 +213,7 @@ func (s *sinkDiff) countFrozen(ctx context.Context, st *shard.State, without []c
 	}
 	unfrozen := s.tally[repair.Missing] // the other regions have these too
 	var lacking uint64
-	for _, topic := range frozenTopics(st, s.g) {
+	for _, topic := range frozenTopics(s.g) {
 		if away, found := lists.Find(regions, s.r.isSilent); found {
 			return frozenError(topic, away, errAway)
 		}

@@ -21,7 +21,7 @@ func (w *writer) global(snap *shard.Snapshot, dirty []outbox.DirtyRow, from int6
 		case !row.Hidden:
 			return w.add(row)
 		case o.Shown == crdt.MinTime && !w.exposed: // nobody has sent anything
-			return w.retractIfSent(row)
+			return nil
 		}
 		return w.retract(row)
 	}
@@ -57,7 +57,7 @@ type lastBatch struct {
 func (r *runner) sinkHas(st *shard.State, g *shard.OutletView) uint64 {
 	last := &r.last
 	if last.g == nil || last.index != r.cursor.Index || last.terms != termsOf(st, g) || !g.GrewFrom(last.g.StageView) ||
-		g.Delivery.Compared || g.Outbox.Share != nil || r.contents != nil || r.exposed > r.cursor.N {
+		g.Delivery.Compared || g.Outbox.Share != nil || r.exposed > r.cursor.N {
 		return 0
 	}
 	return last.index

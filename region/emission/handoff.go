@@ -93,7 +93,7 @@ func (l legacy) lapsed(g *shard.OutletView) bool {
 func (r *runner) endSuccession(ctx context.Context, st *shard.State, g *shard.OutletView, l legacy) error {
 	var topics []string
 	if l.lapsed(g) && deletesRows(g.Spec) {
-		topics = RestatedTopics(st, g)
+		topics = RestatedTopics(g)
 	}
 	for _, topic := range topics {
 		for _, region := range r.otherRegions(st) {

@@ -87,7 +87,6 @@ func openShard(t *testing.T, id keyspace.ShardID) *machine {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { m.Close() })
-	m.must(&shard.Raise{Format: shard.Format})
 	return m
 }
 

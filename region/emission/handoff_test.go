@@ -174,7 +174,6 @@ func TestNewWritersRefillATopicThatIsLostWithItsCursorsDuringTheHandoff(t *testi
 
 func TestAnOldWritersLastCursorHasTheExtentOfItsLastRows(t *testing.T) {
 	m := &running{machine: newMachineOf(t, withSinks(file, "{kafka: {topic: first}}", "{kafka: {topic: second}}"))}
-	m.must(&shard.Raise{Format: shard.Format})
 	s, st := new(twoTopics), m.State()
 	r := New(Config{Replica: m.machine, Sinks: s}).newRunner(outletID{st.Generations()[0].ID, sinks.KafkaKind}, "counts")
 	if err := r.claim(t.Context(), st, r.in(st)); err != nil {
@@ -242,7 +241,6 @@ func TestNewWritersRestateKeysAfterAnOutageThatOnlyTheOldOnesHaveSeen(t *testing
 
 func TestASinkThatWasAddedAfterARescaleIsNotTakenOverWhenAReplaySharesIt(t *testing.T) {
 	b := newDeliveryBench(t, appendOnlyJobs["a select"], onceSink)
-	b.must(&shard.Raise{Format: shard.Format})
 	b.put("a", 100, 0, 7, 1)
 	b.want("at first", "1")
 	l := lineageOf(&simVersion{id: b.id}, &simVersion{id: registry.GenerationOf(1, 2)})

@@ -48,7 +48,7 @@ func (e *Emission) readSpec(g *shard.OutletView, place uint32) emit.Spec {
 // so that it restates no key that it was about to write anyway, and no row that is older than the consumer's.
 func (e *Emission) heldTail(ctx context.Context, g *shard.OutletView, q shard.SinkRead, see func(*repair.Entry) error) error {
 	tail := q.Tail
-	if e.c.AwaitRegion == nil || !slices.Contains(RestatedTopics(e.c.Replica.State(), g), tail.Topic) {
+	if e.c.AwaitRegion == nil || !slices.Contains(RestatedTopics(g), tail.Topic) {
 		return fmt.Errorf("job %s has no upsert sink for topic %.100q in the other region: check whether the job was just changed", g.Name, tail.Topic)
 	}
 	unwritten := func(x outbox.Restatement) bool { return x.Topic == tail.Topic && x.Moved() && !x.Confirming }

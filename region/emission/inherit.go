@@ -13,7 +13,6 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/phrases"
 	"github.com/watershed-db/watershed/internal/timing"
 	"github.com/watershed-db/watershed/keyspace"
@@ -37,14 +36,14 @@ const (
 )
 
 // inherit finds out what the former owner of the shard has sent. If that region can't be reached or does not know, the
-// sink is repaired, or before format.Repair gets everything again.
+// sink is repaired.
 func (r *runner) inherit(ctx context.Context, st *shard.State, g *shard.OutletView) error {
 	h := &successor{runner: r, from: g.Outbox.From, epoch: st.Epoch()}
 	began := r.e.now()
 	within, cancel := context.WithTimeout(ctx, handoverWithin)
 	defer cancel()
 	err := errSilent
-	if st.Format < format.Repair || !slices.Contains(r.e.c.Others.Silent(silentAfter), h.from) {
+	if !slices.Contains(r.e.c.Others.Silent(silentAfter), h.from) {
 		err = h.take(within)
 	}
 	for errors.Is(err, errOtherTimeline) && h.gone() == nil && clock.Sleep(within, handoverPause) {
@@ -115,7 +114,7 @@ func (h *successor) take(ctx context.Context) error {
 			c.Dirty, size = nil, 0
 		}
 	}
-	if st := h.e.c.Replica.State(); last.RepairOwed && g.Outbox.Compares(st.Format) {
+	if st := h.e.c.Replica.State(); last.RepairOwed && g.Outbox.Compares() {
 		if err := h.proposeRepair(ctx, st, &outbox.Repair{Step: outbox.RepairAway, Shown: crdt.MinTime}); err != nil {
 			return err
 		}
@@ -130,7 +129,7 @@ func (h *successor) take(ctx context.Context) error {
 func (h *successor) sentUnnoticed(a *shard.Handover) bool {
 	st := h.e.c.Replica.State()
 	g := h.in(st)
-	if g == nil || a.Theirs == nil || g.Outbox.Compares(st.Format) {
+	if g == nil || a.Theirs == nil || g.Outbox.Compares() {
 		return false
 	}
 	o := &g.Outbox
@@ -156,7 +155,7 @@ func (h *successor) ask(ctx context.Context, at crdt.Frontier) (*shard.Handover,
 			return nil, err
 		}
 		if time.Since(began) > handoverSlow {
-			if g != nil && g.Outbox.Compares(st.Format) {
+			if g != nil && g.Outbox.Compares() {
 				return nil, err
 			}
 			h.setWaitReason(fmt.Errorf("waiting for the previous owner, region %s, to report which rows it wrote to the sink: %w", h.from, err))
@@ -257,7 +256,7 @@ func (r *runner) retractHidden(ctx context.Context, st *shard.State, shown int64
 				return nil
 			}
 			switch {
-			case r.retracted.has(idOf(g.Spec, row), rank{revision: row.Revision}):
+			case r.retracted.has(idOf(g.Spec, row), row.Revision):
 				return nil
 			case (r.retracted == nil || row.End <= r.retracted.after) && r.e.owner != nil && r.retracting.epoch == 0:
 				// But not between two pieces, under whichever epoch: the next one begins with the first piece again, so two outlets

@@ -14,7 +14,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/budget/budgettest"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/poll"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
@@ -37,9 +36,6 @@ window: {tumbling: 10ms}
 having: "n != 3"
 emit: {from: owner, sinks: [{kafka: {topic: out}}], unreachable: {partial: 1ms}}
 `
-
-// beforeRepairs is the last format in which rows are sent again in place of a repair.
-const beforeRepairs = format.Repair - 1
 
 // machine is a shard without Raft: what is proposed is applied.
 type machine struct {
@@ -114,16 +110,6 @@ func newMachinePinned(t *testing.T, file string, pins []job.Pinned) *machine {
 	m.j, err = job.ParsePinned("job", []byte(file), pins)
 	if err != nil {
 		t.Fatal(err)
-	}
-	if len(m.j.Stages()) > 1 {
-		m.must(&shard.Raise{Format: format.Stages})
-	}
-	if m.j.Stage().Computed != nil {
-		m.must(&shard.Raise{Format: format.Marks})
-	}
-	m.must(&shard.Raise{Format: format.Delivery})
-	if m.j.Plan().Freezes() {
-		m.must(&shard.Raise{Format: format.FrozenCopy})
 	}
 	m.must(&shard.AddGeneration{ID: m.id, Name: "counts", File: []byte(file), Meaning: m.j.Meaning(), Pinned: m.j.Builtins()})
 	m.j = m.j.First()

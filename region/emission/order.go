@@ -4,14 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/emit"
 )
@@ -49,8 +47,6 @@ func (e *Emission) Order(o Order) (list []Report) {
 		switch r, runs := e.runners.Runner(n); {
 		case !g.Outbox.Serves():
 			report.State = Done
-		case !o.DryRun && st.Format < format.Repair:
-			report = Report{State: Failed, Detail: fmt.Sprintf("a repair needs format %d, in force is %d: run `watershed upgrade`", format.Repair, st.Format)}
 		case !g.Fed():
 			report.Detail = errUnfed.Error()
 		case runs:

@@ -54,7 +54,6 @@ type running struct {
 func run(t *testing.T, sinks byOutlet, owner Owner, file string) *running {
 	r := &running{machine: newMachineOf(t, file), registry: prometheus.NewRegistry()}
 	r.told.Store("")
-	r.must(&shard.Raise{Format: beforeRepairs})
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	wg.Go(func() {

@@ -35,7 +35,7 @@ func TestTooManyChangesOfAGlobalWindowSendOnlyWhatHasChanged(t *testing.T) {
 	}
 }
 
-// A leader of 139ff7e5 may have committed such a batch, and died before it told its shard.
+// A leader may have committed such a batch, and died before it told its shard.
 func TestABatchWithSomeDirtyRowsOfAStageLeavesTheOthersDirty(t *testing.T) {
 	g := &shard.OutletView{StageView: &shard.StageView{Generation: new(shard.Generation)}}
 	g.Outbox.Open = new(outbox.OpenPlan)

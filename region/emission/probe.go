@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/timing"
 	"github.com/watershed-db/watershed/internal/transaction"
@@ -22,7 +21,7 @@ const probeEvery = 5 * time.Second
 // renewEvery returns how long the sink's cursor may go without being written.
 func (r *runner) renewEvery(st *shard.State, g *shard.OutletView) time.Duration {
 	switch {
-	case probed(st, g):
+	case probed(g):
 		return r.e.probe
 	case r.extentLags:
 		return min(r.lastThrottle()+extentWithin, r.e.renew)
@@ -37,8 +36,8 @@ func (r *runner) renewEvery(st *shard.State, g *shard.OutletView) time.Duration 
 const extentWithin = timing.ExtentCommit
 
 // watched reports whether an outlet tells of losses by itself, as long as it is open.
-func watched(st *shard.State, g *shard.OutletView) bool {
-	return sinks.KindOf(g.Outbox.Outlet).Watched && st.Format >= format.Repair
+func watched(g *shard.OutletView) bool {
+	return sinks.KindOf(g.Outbox.Outlet).Watched
 }
 
 // watch begins to watch the sink that was just opened, and returns what it has lost since its last cursor, which may be nil.

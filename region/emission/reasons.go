@@ -83,7 +83,7 @@ func reasonOf(err error) string {
 		return "stranger"
 	case errors.Is(err, ErrNewerEpoch), errors.Is(err, errSucceeded), errors.As(err, &newer):
 		return ReasonNewerEpoch
-	case errors.Is(err, ErrCursorLost), errors.Is(err, ErrStateLost):
+	case errors.Is(err, ErrStateLost):
 		return "cursor_lost"
 	case errors.Is(err, ErrCursorVersion):
 		return "cursor_version"

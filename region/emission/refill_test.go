@@ -13,11 +13,8 @@ import (
 
 	dto "github.com/prometheus/client_model/go"
 
-	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
-	"github.com/watershed-db/watershed/region/shard"
 )
 
 const (
@@ -97,7 +94,6 @@ type cachedShard struct {
 
 func newCachedShard(t *testing.T, file string) *cachedShard {
 	s := &cachedShard{&running{machine: newMachineOf(t, withSinks(file, cacheSink))}, &cache{}, NewMetrics(nil)}
-	s.must(&shard.Raise{Format: beforeRepairs})
 	s.cache.rows = map[string]bool{}
 	return s
 }
@@ -190,17 +186,9 @@ func TestACursorOfAnEarlierEpochVouchesForNothing(t *testing.T) {
 	}
 }
 
-func TestARefillNeedsItsFormat(t *testing.T) {
-	c := outbox.To(cached, &outbox.Inherit{Step: outbox.InheritLost, Shown: crdt.MinTime})
-	if got := shard.FormatOf(c); got != 12 {
-		t.Errorf("it is of format %d", got)
-	}
-}
-
 // The sink may have gone back to rows that have vanished since.
 func TestTheRefillOfALaterStageEndsWithASweep(t *testing.T) {
 	b := newStagedBench(t, stagedFile("{tumbling: 10ms}", "true"))
-	b.must(&shard.Raise{Format: beforeRepairs})
 	b.runner.volatile = true
 	b.record("x", 5, 15)
 	b.wantSent("10 1 1")

@@ -10,7 +10,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -22,10 +21,10 @@ import (
 
 // This file makes one stream of the topics that each region writes by itself. DESIGN.md gives the reasons.
 
-// writesOwnTopics reports whether an outlet writes such topics, in a format that has these rules.
-func writesOwnTopics(st *shard.State, g *shard.OutletView) bool {
+// writesOwnTopics reports whether an outlet writes such topics.
+func writesOwnTopics(g *shard.OutletView) bool {
 	isTopic := func(s sinks.Sink) bool { return sinks.OutletOf(s) == g.Outbox.Outlet && sinks.TraitsOf(s).Topic != "" }
-	return st.Format >= format.Chains && g.EveryRegion() && slices.ContainsFunc(g.Plan.Emit.Sinks, isTopic)
+	return g.EveryRegion() && slices.ContainsFunc(g.Plan.Emit.Sinks, isTopic)
 }
 
 // rowEpoch returns the epoch that an outlet sends rows under, given the highest one in its sink's cursors. Regions hear of a new owner at
@@ -35,7 +34,7 @@ func rowEpoch(st *shard.State, g *shard.OutletView, found uint64) election.Epoch
 	if !registry.HasFixedEpoch(g.Pinned) {
 		return ownerEpoch(st, g)
 	}
-	if fixed := st.FixedEpoch() + st.EpochLift(g.Generation); writesOwnTopics(st, g) && found <= uint64(fixed) {
+	if fixed := st.FixedEpoch() + st.EpochLift(g.Generation); writesOwnTopics(g) && found <= uint64(fixed) {
 		return fixed
 	}
 	return ownerEpoch(st, g)
@@ -55,9 +54,6 @@ func (r *runner) epoch(st *shard.State, g *shard.OutletView) election.Epoch {
 // because a restore changes a region's member number.
 func (e *Emission) homes() emit.Homes {
 	st, config := e.c.Replica.State(), e.c.Replica.Config()
-	if st.Format < format.Chains {
-		return nil
-	}
 	stays := func(region crdt.RegionID) bool { return st.Regions().Stage(region) <= registry.Member }
 	joined := func(region crdt.RegionID) int {
 		if st.Regions().Stage(region) == 0 && !(region == config.Self && config.Joins) {
@@ -83,7 +79,7 @@ const removalStep = outbox.RevisionStep / 100
 
 // clocked reports whether an outlet's revisions come from the hybrid logical clock. Those that count records are comparable without it.
 func clocked(st *shard.State, g *shard.OutletView) bool {
-	return writesOwnTopics(st, g) && outbox.Sweeps(g.Spec)
+	return writesOwnTopics(g) && outbox.Sweeps(g.Spec)
 }
 
 // tick returns the clock's next reading. It is above every revision in the region's own topics, whatever the wall clock says.
@@ -101,7 +97,7 @@ func (r *runner) tick(st *shard.State) uint64 {
 func restates(st *shard.State, g *shard.OutletView) bool {
 	causes := g.Outbox.PendingRepair.Causes
 	switch {
-	case !writesOwnTopics(st, g) || len(g.Plan.Emit.AppendTopics()) == len(g.Plan.Emit.SinksOf(g.Outbox.Outlet)):
+	case !writesOwnTopics(g) || len(g.Plan.Emit.AppendTopics()) == len(g.Plan.Emit.SinksOf(g.Outbox.Outlet)):
 		return false
 	case g.Regional():
 		return causes.Has(outbox.LostCommits)

@@ -349,7 +349,7 @@ func TestHiddenRowsOfADeposedOwnerAreRetractedWithoutARepair(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newScript(t, "having", oldTopics)
+			s := newScript(t, "having", writeOnlyTopics)
 			s.takeOver()
 			s.drain(s.b, nil)
 			for s.a.take(s.v1, s.a) {

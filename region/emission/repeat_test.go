@@ -10,7 +10,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
-	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -103,50 +102,6 @@ func TestARetractionIsSentOnceInAnEpoch(t *testing.T) {
 				})
 				if checkOnce(t, s); (m.State().Epoch() > epoch) != replaced {
 					t.Errorf("it owned by %v, and owns by %v", epoch, m.State().Epoch())
-				}
-			})
-		}
-	}
-}
-
-// A region on old disks sends a window incomplete, then complete. Both scans find x hidden, and the second finds y hidden, which is
-// also a dirty row. A commit that fails, with or without effect, neither loses a retraction nor repeats it.
-func TestAnOldCopyRetractsARowOnce(t *testing.T) {
-	long.Test(t, "it plays many histories")
-	t.Parallel()
-	sessions := strings.Replace(lateFile, "tumbling: 10ms", "session: 10ms", 1)
-	for name, file := range map[string]string{"windows": lateFile, "sessions": sessions} {
-		for _, fails := range []string{"never", "before", "after"} {
-			t.Run(name+" "+fails, func(t *testing.T) {
-				m, s := newMachineOf(t, file), &sink{}
-				stop := leadWith(m, s, nil)
-				m.advance("b", "z", 500, 30)
-				for i, key := range []string{"x", "y", "z"} {
-					m.advance("a", key, 5, 30)
-					await(t, "the row is sent", func() bool { return m.settled(30) && len(s.taken()) == i+1 })
-				}
-				stop()
-
-				failed := false
-				s.die = func(before bool) bool {
-					if failed || fails == "never" || before != (fails == "before") || len(s.values)+len(s.owner.values) == 3 {
-						return false
-					}
-					failed = true
-					return true
-				}
-				old := newMachineOf(t, file)
-				for _, key := range []string{"x", "x", "y"} { // n = 2: having hides x
-					old.advance("a", key, 5, 30)
-				}
-				old.must(&shard.Reach{Unreachable: []crdt.RegionID{"b"}, Excluded: []shard.Exclusion{{Generation: old.id, Regions: []crdt.RegionID{"b"}}}})
-				leadWith(old, s, nil)
-				await(t, "the window is sent incomplete", func() bool { return old.generation().Outbox.Partial == 30 })
-				old.advance("b", "y", 5, 30)
-				await(t, "it is sent complete", func() bool { return old.settled(30) })
-				got := s.taken()[3:]
-				if len(got) != 2 || !strings.HasSuffix(got[0], `x "revision":2,"retracted":true`) || !strings.HasSuffix(got[1], `y "revision":2,"retracted":true`) {
-					t.Errorf("the old copy has sent %q, want one retraction each of x and y", got)
 				}
 			})
 		}

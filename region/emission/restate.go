@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/phrases"
 	"github.com/watershed-db/watershed/internal/sinks"
@@ -39,8 +38,8 @@ type restating struct {
 }
 
 // RestatedTopics lists an outlet's upsert topics of which every region writes its own copy.
-func RestatedTopics(st *shard.State, g *shard.OutletView) (topics []string) {
-	if st.Format < format.Restating || g.Regional() || !writesOwnTopics(st, g) {
+func RestatedTopics(g *shard.OutletView) (topics []string) {
+	if g.Regional() || !writesOwnTopics(g) {
 		return nil
 	}
 	for _, sink := range g.Plan.Emit.SinksOf(g.Outbox.Outlet) {
@@ -72,7 +71,7 @@ type regionHealth struct {
 // observeRegions also drops a restatement's pass that has to give way. Only one pass runs at a time, and this kind may wait long.
 func (r *runner) observeRegions(st *shard.State, g *shard.OutletView, now time.Time) (h regionHealth) {
 	if r.e.c.AwaitRegion != nil {
-		h.topics, h.frozen = RestatedTopics(st, g), frozenTopics(st, g)
+		h.topics, h.frozen = RestatedTopics(g), frozenTopics(g)
 	}
 	if h.topics != nil || h.frozen != nil {
 		h.members = r.otherRegions(st)

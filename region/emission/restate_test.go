@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -34,7 +33,6 @@ func newCopies(t *testing.T) (us, eu *regionCopy) {
 	us.other, eu.other = eu, us
 	for _, c := range []*regionCopy{us, eu} {
 		c.upsertTopic = newUpsertTopic(t, summing+`, window: {tumbling: 100ms}, having: "n > 0"`, upsertSink+", early: true")
-		c.must(&shard.Raise{Format: format.Restating})
 		c.sinks = c
 		c.elect()
 		c.add(1, 1)

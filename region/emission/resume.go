@@ -71,7 +71,7 @@ func diagnose(st *shard.State, g *shard.OutletView, e evidence) *outbox.Repair {
 		c.Count++
 	}
 	// A regional job's topic has gone with its cursor, and may have had more than a checkpoint knows. Each restore has a higher member number.
-	if e.last == nil && c.Causes.Has(outbox.LostCommits) && g.Regional() && writesOwnTopics(st, g) {
+	if e.last == nil && c.Causes.Has(outbox.LostCommits) && g.Regional() && writesOwnTopics(g) {
 		c.Count = o.Count + uint64(st.Ownership().Incarnation)
 	}
 	if kind := sinks.KindOf(o.Outlet); c.Causes == 0 && succeeds(g) && (kind.FailsOver || kind.Volatile) { // it may have lost the last commits
@@ -140,7 +140,8 @@ func (e *evidence) forgotten(st *shard.State, o *outbox.State) bool {
 	return addedAgain || e.last.SinkAhead || e.last.Member != st.Ownership().Incarnation || e.last.N > o.Last || e.last.Index > st.Index
 }
 
-// resumeRepairing is resume from format.Repair on. The pending repair is recorded before the cursor is written, so a crash between the two asks again.
+// resumeRepairing continues from a cursor, and repairs the sink if that differs from the outbox.
+// The pending repair is recorded before the cursor is written, so a crash between the two asks again.
 func (r *runner) resumeRepairing(ctx context.Context, st *shard.State, g *shard.OutletView, e evidence, c cursor, begin bool) error {
 	others, err := r.otherCursors(ctx)
 	if err != nil {
@@ -230,10 +231,10 @@ func (r *runner) otherCursors(ctx context.Context) (list []cursor, err error) {
 // over a rank that another region's repair has raised, or the target would ignore this region from then on.
 func (r *runner) probe(ctx context.Context, st *shard.State, g *shard.OutletView) error {
 	renewed := r.cursor
-	if dividesTopic(st, g) {
+	if dividesTopic(g) {
 		renewed.Lineage, renewed.Count = lineageID(st, g), g.Outbox.Count
 	}
-	if err := r.write(ctx, renewed); err != nil || !g.SendsBeside() || g.Outbox.Share != nil || !g.Outbox.Compares(st.Format) {
+	if err := r.write(ctx, renewed); err != nil || !g.SendsBeside() || g.Outbox.Share != nil || !g.Outbox.Compares() {
 		return err
 	}
 	others, err := r.otherCursors(ctx)
@@ -298,4 +299,25 @@ func recordsRead(g *shard.OutletView) (sum uint64) {
 		}
 	}
 	return sum
+}
+
+// mayLack reports whether a volatile sink with these cursors may lack rows that count as sent. The cursor of an earlier owner's time
+// says nothing of what other regions have sent since.
+func mayLack(st *shard.State, g *shard.OutletView, found []string) bool {
+	o := &g.Outbox
+	if max(o.Full, o.Partial) == crdt.MinTime {
+		return false
+	}
+	done := o.Last
+	if o.Open != nil {
+		done--
+	}
+	for _, s := range found {
+		c, err := parseCursor(s)
+		sameOwner := c.Epoch == uint64(ownerEpoch(st, g)) || g.EveryRegion()
+		if err == nil && sameOwner && c.Member == st.Ownership().Incarnation && c.N >= done {
+			return false
+		}
+	}
+	return true
 }

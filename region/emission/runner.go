@@ -129,10 +129,9 @@ type repairing struct {
 	replay   replay
 }
 
-// guessing is the state for retracting rows without reading the sink: before format.Repair, and for sinks such as webhooks.
+// guessing is the state for retracting rows from a sink that can't be read, such as a webhook.
 type guessing struct {
-	contents   *sinkContents   // what the sink has, where the state does not know it
-	retracted  *sinkContents   // what was retracted under the cursor's epoch; nil where this runner does not know all of it
+	retracted  *retractions    // what was retracted under the cursor's epoch; nil where this runner does not know all of it
 	retracting retractProgress // the progress of retractHidden
 	lost       lostOwners
 }
@@ -269,10 +268,6 @@ func (r *runner) note(st *shard.State, g *shard.OutletView) {
 	if now := termsOf(st, g); g.Outbox.Sent() > r.own.end || r.own.terms != now {
 		r.own = sent{now, g.Outbox.Sent(), g.Points()}
 	}
-	if r.contents.obsolete(g) {
-		r.contents, r.cursor.SinkAhead = nil, false
-		r.committed = r.committed.Add(-r.e.renew) // so that the sink is told
-	}
 }
 
 // observe gathers what the next step depends on, in a state in which the region emits.
@@ -285,7 +280,7 @@ func (r *runner) observe(st *shard.State, g *shard.OutletView) *situation {
 	s := &situation{
 		memory: &r.memory, st: st, g: g, now: now, regions: regions, epoch: r.epoch(st, g),
 		open: r.outlet.IsOpen(), renewEvery: r.renewEvery(st, g), mustFence: r.mustFence(st, g), awaitsSibling: r.awaitsSibling(st, g),
-		othersSentMore: r.othersSentMore(g), mayRetract: g.Outbox.Pending < r.e.retractBatch/2 && !g.Outbox.Compares(st.Format),
+		othersSentMore: r.othersSentMore(g), mayRetract: g.Outbox.Pending < r.e.retractBatch/2 && !g.Outbox.Compares(),
 		returned: r.returned(st, g), others: r.standing(st, g, now), pass: r.pass.phase(), ordered: r.orders.waiting(),
 	}
 	s.cursorOutdated = r.summarizeCursor(st, g)

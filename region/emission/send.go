@@ -9,15 +9,12 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/budget"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/meter"
-	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rowid"
-	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/repair"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -88,7 +85,7 @@ func (r *runner) batch(ctx context.Context) error {
 		if !g.Reached(r.own.at) || r.own.terms != termsOf(snap.State, g) {
 			r.own.end, r.own.at = crdt.MinTime, nil
 		}
-		w := &writer{ctx: ctx, outlet: &r.outlet, g: g, cursor: r.cursor, contents: r.contents, retracted: r.retracted, settled: g.Settled(r.own.end, r.own.at)}
+		w := &writer{ctx: ctx, outlet: &r.outlet, g: g, cursor: r.cursor, retracted: r.retracted, settled: g.Settled(r.own.end, r.own.at)}
 		w.cursor.Beginning = r.beginning(g)
 		if clocked(snap.State, g) {
 			w.cursor.Base = r.tick(snap.State) - g.Outbox.Open.Index
@@ -186,7 +183,7 @@ func (r *runner) recordDone(ctx context.Context) error {
 		return err
 	})
 	if err == nil && done != nil {
-		done.Written = r.stored.N == done.N && r.e.c.Replica.State().Format >= format.Repair
+		done.Written = r.stored.N == done.N
 		err = r.propose(withBurst(ctx), done)
 	}
 	if err != nil {
@@ -205,8 +202,8 @@ type writer struct {
 	cursor cursor // of the batch; before send, of the last one
 	index  uint64 // for that cursor: of the view that the batch reads
 	// settled is the window end up to which everything was sent for good under the current epoch, as this leader knows.
-	settled             int64
-	contents, retracted *sinkContents
+	settled   int64
+	retracted *retractions
 	// exposed says that readers may have seen an earlier try of this batch, so that what has gone since must be retracted. Those
 	// rows are dirty. retractAll says that there are more dirty rows than the batch lists: then every hidden row is retracted.
 	exposed, retractAll bool
@@ -253,12 +250,8 @@ func (w *writer) send(snap *shard.Snapshot) error {
 		return err
 	}
 	w.chargeDirty(dirty)
-	before := w.cursor
 	w.cursor.N, w.cursor.Index, w.cursor.Bounded = o.Last, w.index, !all
-	if snap.Format >= format.Repair {
-		w.cursor.tell(w.g, o.Planned())
-	}
-	w.contents.begin(before, w.cursor)
+	w.cursor.tell(w.g, o.Planned())
 	if !all {
 		last := dirty[len(dirty)-1]
 		w.cursor.End, w.cursor.Key = last.End, hashKey(last.Key)
@@ -309,14 +302,14 @@ func (w *writer) windows(snap *shard.Snapshot, dirty []outbox.DirtyRow, from, fu
 	if o.Open.To > from {
 		marked := max(o.Full, o.Partial) // above it, rows that `having` no longer passes are not dirty
 		end := from
-		err := w.scan(snap, job.Span{From: from, To: o.Open.To, Hidden: o.Shown > marked || w.contents != nil || w.retractAll}, func(row *job.Row) error {
+		err := w.scan(snap, job.Span{From: from, To: o.Open.To, Hidden: o.Shown > marked || w.retractAll}, func(row *job.Row) error {
 			w.lastWindow++
 			if row.End != end {
 				end, w.lastWindow = row.End, 1
 			}
 			switch {
-			case row.Hidden && (row.End <= marked || row.End > o.Shown):
-				return w.retractIfSent(row)
+			case row.Hidden && (row.End <= marked || row.End > o.Shown) && !w.retractAll: // it was never sent
+				return nil
 			case row.Hidden:
 				return w.retract(row)
 			case row.Complete && row.End > full:
@@ -384,32 +377,16 @@ func (w *writer) add(row *job.Row) error { return w.put(*row, false) }
 // retract sends the retraction of a row.
 func (w *writer) retract(row *job.Row) error { return w.put(*row, true) }
 
-// retractIfSent retracts a hidden row that the sink was found to hold, or may hold, though the state does not know that it was sent.
-func (w *writer) retractIfSent(row *job.Row) error {
-	if !w.retractAll && (w.contents == nil || !w.contents.knows(idOf(w.g.Spec, row))) {
-		return nil
-	}
-	return w.retract(row)
-}
-
-func idOf(stage *plan.Stage, row *job.Row) rowID {
-	return rowID{start: row.Start, end: row.End, key: hashKey(rows.NewJSON(stage).AppendKey(nil, row.KeyValues))}
-}
-
-// put buffers a row or its retraction, with its final revision. It skips a row that the sink is known to have, or that belongs to a
-// sibling generation.
+// put buffers a row or its retraction, with its final revision. It skips a row that belongs to a sibling generation.
 func (w *writer) put(row job.Row, retracted bool) error {
 	if !w.g.Outbox.Share.ServesRow(row.End, row.Key) && !w.fills {
 		return nil
 	}
 	row.Hidden = retracted
 	if retracted && w.retracted != nil && row.Revision > 0 { // else it is a sibling's
-		w.retracted.add(idOf(w.g.Spec, &row), rank{revision: row.Revision})
+		w.retracted.add(idOf(w.g.Spec, &row), row.Revision)
 	}
 	row.Revision += w.g.Outbox.Count * outbox.RevisionStep
-	if w.contents != nil && !w.contents.admit(idOf(w.g.Spec, &row), rankOf(w.cursor.Epoch, row.Revision, row.Complete || retracted), retracted) {
-		return nil
-	}
 	return w.gather(row)
 }
 

@@ -36,9 +36,9 @@ func (w *writer) sessions(snap *shard.Snapshot, dirty []outbox.DirtyRow, from, f
 		switch {
 		case row.Hidden && row.End > o.Partial && row.Start < o.Theirs:
 			return w.retract(row) // a part of it may have been sent, with bounds that nobody knows any more
-		case row.Hidden:
-			return w.retractIfSent(row)
-		case row.Complete && row.End > full:
+		case row.Hidden && w.retractAll:
+			return w.retract(row)
+		case row.Hidden, row.Complete && row.End > full:
 			return nil
 		}
 		return w.add(row)

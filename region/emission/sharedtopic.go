@@ -34,8 +34,8 @@ func lineageID(st *shard.State, g *shard.OutletView) crdt.GenerationID {
 }
 
 // dividesTopic reports whether a generation has or had some of the rows of a topic, but not all. Flat files count as a topic.
-func dividesTopic(st *shard.State, g *shard.OutletView) bool {
-	return g.Outbox.Share.Digest() != 0 && (watched(st, g) || looksUp(g)) && (g.Outbox.Last > 0 || g.Outbox.Serves())
+func dividesTopic(g *shard.OutletView) bool {
+	return g.Outbox.Share.Digest() != 0 && (watched(g) || looksUp(g)) && (g.Outbox.Last > 0 || g.Outbox.Serves())
 }
 
 // forgotSwitch reports whether the cursor was written after a switch that the shard does not know. Another generation may then have sent
@@ -49,7 +49,7 @@ func (e *evidence) forgotSwitch(st *shard.State, g *shard.OutletView) bool {
 
 // summarizeCursor publishes the cursor for the siblings, and reports whether it must be read or written again first.
 func (r *runner) summarizeCursor(st *shard.State, g *shard.OutletView) (outdated bool) {
-	if !dividesTopic(st, g) {
+	if !dividesTopic(g) {
 		return false
 	}
 	if c := &r.cursor; r.outlet.IsOpen() {
@@ -74,7 +74,7 @@ type siblingDoubt struct {
 
 func (r *runner) siblingDoubt(st *shard.State, g *shard.OutletView) (d siblingDoubt) {
 	for _, sibling := range st.SinkSiblings(g) {
-		if !dividesTopic(st, sibling) || !st.Emits(sibling) {
+		if !dividesTopic(sibling) || !st.Emits(sibling) {
 			continue
 		}
 		id, pending := outletID{sibling.ID, r.sink}, &sibling.Outbox.PendingRepair

@@ -1,12 +1,14 @@
 package emission
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/versions"
 	"github.com/watershed-db/watershed/keyspace"
@@ -50,11 +52,9 @@ func (s simSent) String() string {
 // simTable has the generation and the count of each row.
 type simTable map[simRow]string
 
-// value stands for a row's values. With repairs the first and the third generation agree, so that a correction may leave rows alone.
+// value stands for a row's values. The first and the third generation agree, so that a correction may leave rows alone.
 func (w *simWorld) value(by crdt.GenerationID, revision uint64) string {
-	if w.sink != oldTopics {
-		by[15] %= 2
-	}
+	by[15] %= 2
 	return fmt.Sprintf("v%d: %d", by[15], revision%outbox.RevisionStep)
 }
 
@@ -236,4 +236,18 @@ func (w *simWorld) query() simTable {
 		w.t.Fatal("the job has no rows")
 	}
 	return table
+}
+
+// rank orders the versions of one row.
+type rank struct {
+	epoch, revision uint64
+	final           uint8 // 1 for a complete row or one that is taken back
+}
+
+func (v rank) compare(o rank) int {
+	return cmp.Or(cmp.Compare(v.epoch, o.epoch), cmp.Compare(v.revision, o.revision), cmp.Compare(v.final, o.final))
+}
+
+func rankOf(epoch, revision uint64, final bool) rank {
+	return rank{epoch, revision, wire.Flag(final, 1)}
 }

@@ -91,7 +91,7 @@ var simScripts = map[string]func(s simScript){
 func TestSinksFollowTheTimelineThroughScriptedSwitches(t *testing.T) {
 	for name, script := range simScripts {
 		t.Run(name, func(t *testing.T) {
-			w := newSimWorld(t, simJobs["tumbling"], rewrites, oldTopics, 1)
+			w := newSimWorld(t, simJobs["tumbling"], rewrites, topics, 1)
 			s := simScript{w, w.regions[0], w.regions[1], w.versions[0], w.versions[1]}
 			s.read(s.v1)
 			s.work(s.a)

@@ -23,7 +23,6 @@ type simSink string
 const (
 	topics          simSink = "topics"     // one in each region
 	writeOnlyTopics simSink = "write-only" // which they may not read
-	oldTopics       simSink = "old"        // in a format without repairs
 	upserts         simSink = "upserts"    // a compacted topic in each region, which gets all rows and no sweeps
 	oneTable        simSink = "table"      // of current rows, as in PostgreSQL; it may lose commits
 	oneFolder       simSink = "folder"     // of all versions
@@ -31,13 +30,6 @@ const (
 
 func (s simSink) readable() bool { return s == topics || s == upserts || s.shared() }
 func (s simSink) shared() bool   { return s == oneTable || s == oneFolder }
-
-func (s simSink) format() uint32 {
-	if s == oldTopics {
-		return beforeRepairs
-	}
-	return shard.Format
-}
 
 // simCommit is a transaction that a sink has.
 type simCommit struct {

@@ -77,12 +77,8 @@ var simJobs = map[string]simJob{
 // Two regions run two or three generations of a job, which share a sink. Each generation counts other records, at its own pace. In the
 // end a consumer that goes by rank has what a query returns. Without takeovers so has one that goes by order. If all switches are at the
 // next window, no version comes twice or from the wrong generation, and revisions stay counts.
-func TestSinksFollowTheTimelineThroughSimulatedSwitches(t *testing.T) {
-	long.Test(t, "it plays many random histories")
-	simulate(t, oldTopics, *simSeeds)
-}
-
-// The same with repairs. Where the sink can be read, a consumer needs only the one rule, and a dry run finds nothing in the end.
+//
+// Where the sink can be read, a consumer needs only the one rule, and a dry run finds nothing in the end.
 func TestSinksEqualTheQueryAfterAnySimulatedHistory(t *testing.T) {
 	long.Test(t, "it plays many histories")
 	for _, sink := range []simSink{topics, oneTable, writeOnlyTopics} {
@@ -105,10 +101,10 @@ func simulate(t *testing.T, sink simSink, seeds uint64) {
 			if strings.HasSuffix(name, "global") && day == forward { // it has no next window
 				continue
 			}
-			if simJobs[name].computed != "" && (sink == oldTopics || sink == upserts) {
+			if simJobs[name].computed != "" && sink == upserts {
 				continue
 			}
-			if simJobs[name].sink != "" && (sink == oldTopics || sink == oneTable) {
+			if simJobs[name].sink != "" && sink == oneTable {
 				continue
 			}
 			if name == "stages every region" && sink == oneTable || name == "having global" && day == takeovers && !sink.readable() {
@@ -205,7 +201,6 @@ func newSimWorld(t *testing.T, j simJob, day simDay, sink simSink, seed uint64) 
 		r.lineage.Sinks[0].Outlet = w.outlet
 		r.open()
 		t.Cleanup(r.close)
-		r.must(&shard.Raise{Format: sink.format()})
 		r.tell()
 		for _, v := range w.versions {
 			r.add(v)
@@ -323,9 +318,7 @@ func (w *simWorld) run() {
 	if w.computed {
 		moves = append(moves, simMove{1, func(r *simRegion, _ *simVersion) { r.restart() }})
 	}
-	if w.sink != oldTopics {
-		moves = append(moves, simMove{12, func(r *simRegion, _ *simVersion) { r.sinkDiff() }})
-	}
+	moves = append(moves, simMove{12, func(r *simRegion, _ *simVersion) { r.sinkDiff() }})
 	if w.sink.readable() && w.day == takeovers {
 		moves = append(moves, simMove{.2, (*simRegion).request})
 	}

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -34,7 +33,6 @@ type replayed struct {
 
 func newReplayed(t *testing.T, file string) *replayed {
 	r := &replayed{machine: newMachineOf(t, file), v1: newSimVersion(t, 1, file), v2: newSimVersion(t, 2, file), old: &sink{}, new: &sink{}}
-	r.must(&shard.Raise{Format: beforeRepairs})
 	r.tell(lineageOf(r.v1, r.v2))
 	r.add(r.v2)
 	r.e = New(Config{Replica: r.machine, Sinks: byGeneration{r.v1.id: r.old, r.v2.id: r.new}})
@@ -163,7 +161,6 @@ func TestAGenerationThatComesAfterItsSwitchCorrectsTheSink(t *testing.T) {
 func TestAGenerationThatComesAfterItsPredecessorIsGoneRepairsTheSink(t *testing.T) {
 	t.Parallel()
 	r := newReplayed(t, file)
-	r.must(&shard.Raise{Format: format.Catalog})
 	r.must(&shard.DropGeneration{ID: r.v2.id})
 	r.switchTo(r.v2, crdt.MinTime)
 	r.tell(r.lineage.Without(r.v1.id))
@@ -241,7 +238,7 @@ func TestACorrectionGoesOnUnderTheNextOwner(t *testing.T) {
 		return r.Replica.State().Generation(v2.id).For(sinks.KafkaKind).Outbox
 	}
 	for _, r := range p.world.Regions {
-		r.Must(&shard.Raise{Format: beforeRepairs}, &registry.TellLineages{At: l.At, Lineages: []registry.Lineage{l}})
+		r.Must(&registry.TellLineages{At: l.At, Lineages: []registry.Lineage{l}})
 		for _, v := range []*simVersion{v1, v2} {
 			s := source(r.Name)
 			r.Must(&shard.AddGeneration{ID: v.id, Name: v.name(), File: v.job.File, Meaning: v.job.Meaning()},

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/beat"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/internal/backpressure"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -13,7 +12,7 @@ import (
 
 func TestAThrottledSinkCommitsLessOftenAndLosesNothing(t *testing.T) {
 	const rate, seconds = 2, 10
-	b := newSteadyBench(t, runningSum, format.EagerSinks)
+	b := newSteadyBench(t, runningSum)
 	b.runner.e.c.Transactions = beat.NewQuota(rate)
 	b.meanwhile = func() {
 		b.now = b.now.Add(50 * time.Millisecond)
@@ -79,7 +78,7 @@ func TestASinkHoldsTheGateUnlessItFails(t *testing.T) {
 }
 
 func TestASinkWithAFullQueueDoesNotRest(t *testing.T) {
-	b, pacer := newSteadyBench(t, runningSum, format.EagerSinks), beat.NewPacer(2)
+	b, pacer := newSteadyBench(t, runningSum), beat.NewPacer(2)
 	for range 100 {
 		pacer.Observe(time.Second)
 	}

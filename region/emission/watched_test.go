@@ -17,7 +17,6 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/region/shard"
 )
 
 // twoTopics is an outlet to two topics that keeps its cursor when they lose rows. Its extent is the number of rows in the second.
@@ -107,7 +106,6 @@ func (topicCopy) Expect(_ context.Context, rows []job.Row) ([]emit.Expected, err
 func TestOnlyTheTopicThatHasLostRowsGetsThemAgain(t *testing.T) {
 	for _, newLeader := range []bool{false, true} {
 		m := &running{machine: newMachineOf(t, withSinks(file, "{kafka: {topic: first}}", "{kafka: {topic: second}}"))}
-		m.must(&shard.Raise{Format: shard.Format})
 		s := new(twoTopics)
 		lead := func() (stop func()) {
 			return clock.Beside(t.Context(), func(ctx context.Context) { New(Config{Replica: m.machine, Sinks: s}).Run(ctx, nil) })
@@ -140,7 +138,6 @@ func TestOnlyTheTopicThatHasLostRowsGetsThemAgain(t *testing.T) {
 
 func TestAFormerOwnerAsksForARepairWhenItsTopicLosesRows(t *testing.T) {
 	m := &running{machine: newMachineOf(t, withSinks(file, "{kafka: {topic: first}}", "{kafka: {topic: second}}"))}
-	m.must(&shard.Raise{Format: shard.Format})
 	s, asked := new(twoTopics), make(chan struct{}, 1)
 	e := New(Config{Replica: m.machine, Sinks: s, AskOwner: func(context.Context, crdt.GenerationID, string) error {
 		clock.Wake(asked)

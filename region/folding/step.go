@@ -333,7 +333,7 @@ func (s *stepper) fold(ctx context.Context, work []*fold.Work, step *fold.Step, 
 
 // logBatch logs a batch, and returns what the next one must expect. It returns when all of it is confirmed.
 func (s *stepper) logBatch(ctx context.Context, batch *foldlog.Batch, expect ownedtable.Expect) (ownedtable.Expect, error) {
-	entries, err := batch.Entries(s.job, s.c.Replica.State().Format)
+	entries, err := batch.Entries(s.job)
 	if err != nil {
 		return expect, err
 	}

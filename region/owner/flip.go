@@ -10,7 +10,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/timing"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -61,11 +60,8 @@ func (s *Shard) flip(ctx context.Context, to crdt.RegionID) (Handover, error) {
 	}
 	by := s.current()
 	within, cancel := context.WithTimeout(ctx, s.o.Settings.Flip)
-	release, err := s.Hold(within, to)
+	release := s.hold(within)
 	cancel()
-	if err != nil {
-		return Handover{}, fmt.Errorf("shard %d: %w. Cause: %w", s.id, ErrFlipBack, err)
-	}
 	if s.current() != by { // another node may have led in between, where nothing was held
 		release()
 		return Handover{}, s.notLeader()
@@ -92,21 +88,18 @@ func (s *Shard) mayFlip(to crdt.RegionID) error {
 	return nil
 }
 
-// Hold pauses this region's duties as owner, other than the owned log, until release is called. The region sends no rows.
-// Every flip begins with Hold.
-func (s *Shard) Hold(ctx context.Context, to crdt.RegionID) (release func(), err error) {
-	if s.id != 0 {
-		return s.holdRows(ctx), nil
-	}
-	if s.o.Replica.State().Format < format.Catalog {
-		return s.holdWithRegistry(ctx, to)
-	}
+// hold pauses this region's duties as owner, other than the owned log, until release is called. The region sends no rows.
+// Every flip begins with it.
+func (s *Shard) hold(ctx context.Context) (release func()) {
 	release = s.holdRows(ctx)
+	if s.id != 0 {
+		return release
+	}
 	// Any offer makes the registrar write the entries that have bypassed the log. Failing that, they are offered to the new owner.
 	if _, err := s.o.Replica.Propose(ctx, &registry.Offer{}); err != nil {
 		s.logger.Debug("the log may lack entries of the catalog at a handover", "error", err)
 	}
-	return release, nil
+	return release
 }
 
 // holdRows stops sending rows. A sink that can't be reached does not prevent the flip.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/region/group"
 )
 
 // Raise makes this region own the shard with an epoch above one that was found in a sink.
@@ -48,4 +49,9 @@ func (l *leading) raise(ctx context.Context, o *adminRequest) error {
 	}
 	o.finish(election.Note{}, err)
 	return err
+}
+
+// errUnconfirmed is the error of a call that has to wait until the voters have confirmed the owner.
+func (s *Shard) errUnconfirmed() error {
+	return fmt.Errorf("shard %d: %w: %w", s.id, group.ErrUnavailable, election.ErrChecking)
 }

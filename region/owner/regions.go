@@ -70,21 +70,6 @@ func (x *Exchange) Join(ctx context.Context, id keyspace.ShardID, instead electi
 	return Admission{}, err
 }
 
-// Registry implements Regions.
-func (x *Exchange) Registry(ctx context.Context, region crdt.RegionID) (epoch, position uint64, err error) {
-	err = fmt.Errorf("no node address is known for region %s: check the region addresses in the configuration file", region)
-	for node := range x.nodes(region) {
-		try, cancel := context.WithTimeout(ctx, askWithin)
-		answer, e := node.Summary(try, &peerv1.SummaryRequest{Hello: x.hello(0)})
-		cancel()
-		if e == nil {
-			return answer.GetRegistryEpoch(), answer.GetRegistry(), nil
-		}
-		err = errors.New(status.Convert(e).Message()) // a gRPC status would make the flip's caller retry
-	}
-	return 0, 0, err
-}
-
 // State implements Regions.
 func (x *Exchange) State(ctx context.Context, id keyspace.ShardID, from crdt.RegionID, at election.EntryID,
 	take func(ownedtable.Digest, []byte) error,

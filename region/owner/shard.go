@@ -39,8 +39,6 @@ type Replica interface {
 	Term() uint64
 	Leader() group.Member
 	StepDown()
-	// HoldRegistry waits for registry entries in flight, and blocks new ones until release.
-	HoldRegistry(ctx context.Context) (release func(), err error)
 }
 
 // Regions is what a Shard needs of the other regions; *Exchange is it.
@@ -53,8 +51,6 @@ type Regions interface {
 	// State fetches the state of the shard's owned tables at an entry id from a region, chunk by chunk, each with the digest of
 	// the whole.
 	State(ctx context.Context, id keyspace.ShardID, from crdt.RegionID, at election.EntryID, take func(digest ownedtable.Digest, rows []byte) error) error
-	// Registry returns the last entry of the registry that a region has taken.
-	Registry(ctx context.Context, region crdt.RegionID) (epoch, position uint64, err error)
 }
 
 // Rows sends a shard's rows to sinks; *emission.Emission is one.
@@ -69,10 +65,7 @@ type Options struct {
 	Replica Replica
 	// Incarnation is this region's member number as configured.
 	Incarnation election.MemberID
-	// Founds is set when the node has started on an empty folder to found its region, so its disks are no old copy. An empty state does
-	// not show that: the replica may have yet to replay its log.
-	Founds   bool
-	Settings election.Settings
+	Settings    election.Settings
 	// Tick is how often a leader asks for leases and looks what is due.
 	Tick  time.Duration
 	Clock Clock
@@ -89,8 +82,6 @@ type Options struct {
 	// Alone is set when the operator says that no other region is left. It fails if one answers anyway; otherwise a region
 	// that was restored owns the shard at once.
 	Alone func(ctx context.Context) error
-	// CheckSinks fails if a sink shows that the region's state is outdated. It is optional.
-	CheckSinks func(ctx context.Context) error
 	// Tail bounds the payload, in bytes, of the entries that are not confirmed: past it writes wait their turn. It bounds what a
 	// takeover may cost, and what rolling it back takes. Default: 64 MiB
 	Tail   uint64
@@ -128,18 +119,13 @@ func (e *NotOwnerError) Error() string {
 // Shard is the owned log of one shard on this node. It is usable while the node leads the shard. It is safe for concurrent
 // use.
 type Shard struct {
-	o      Options
-	id     keyspace.ShardID
-	logger hclog.Logger
-	stats  stats
-	said   sync.Once   // that the region was removed
-	sure   atomic.Bool // since this node was started, election.Anew has run its course
-	enters atomic.Bool // see MayEnter
-	// provisional is the epoch of registry entries that this node has drawn when it went on unconfirmed, or 0.
-	provisional atomic.Uint64
-	// outdated is the last refusal of checkSinks. It tells the reason to callers whose deadline ends before the next check.
-	outdated atomic.Pointer[error]
-	refusals int // of requests in a row to be taken in again; only Run uses it
+	o        Options
+	id       keyspace.ShardID
+	logger   hclog.Logger
+	stats    stats
+	said     sync.Once   // that the region was removed
+	sure     atomic.Bool // since this node was started, election.Anew has run its course
+	refusals int         // of requests in a row to be taken in again; only Run uses it
 
 	mu    sync.Mutex
 	now   *leading     // nil while this node does not lead
@@ -154,9 +140,7 @@ func New(o Options) *Shard {
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	o.Tail = cmp.Or(o.Tail, defaultTail)
 	id := o.Replica.Config().Shard
-	s := &Shard{o: o, id: id, logger: o.Logger.With("shard", id), wake: make(chan struct{}, 1)}
-	s.enters.Store(o.Founds)
-	return s
+	return &Shard{o: o, id: id, logger: o.Logger.With("shard", id), wake: make(chan struct{}, 1)}
 }
 
 const (

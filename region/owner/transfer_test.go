@@ -67,8 +67,6 @@ func (r *solo) Status() group.Status { return group.Status{Term: 1, Role: "Leade
 func (r *solo) Leader() group.Member { return group.Member{} }
 func (r *solo) StepDown()            { r.stepped.Add(1) }
 
-func (r *solo) HoldRegistry(context.Context) (func(), error) { return func() {}, nil }
-
 func (r *solo) lose(err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -144,11 +142,6 @@ func (others) Join(context.Context, keyspace.ShardID, election.MemberID, []elect
 
 func (o others) State(ctx context.Context, _ keyspace.ShardID, from crdt.RegionID, at election.EntryID, take func(ownedtable.Digest, []byte) error) error {
 	return o.shards[from].State(ctx, at, take)
-}
-
-func (o others) Registry(_ context.Context, region crdt.RegionID) (epoch, position uint64, err error) {
-	epoch, position = o.replica[region].State().Registry().Last()
-	return epoch, position, nil
 }
 
 func (w *threeRegions) send(from, to crdt.RegionID, m election.Message, entries [][]byte) {

@@ -10,14 +10,12 @@ import (
 
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/group"
 )
 
 // Each region numbers its writes to the tables that all regions write, and the others know from the numbers what they have.
-// A region started from an old copy of its disks doesn't know which numbers it has used. From format 2 on that does no
-// harm, because each leader of a shard numbers its writes as a new actor (table.ActorOf). In format 1 the region has a
-// single actor, and uses no number until the others have reported which ones they know.
+// A region started from an old copy of its disks doesn't know which numbers it has used. That does no harm, because
+// each leader of a shard numbers its writes as a new actor (table.ActorOf).
 
 // steadyFor is how long a shard must have had leaders without a break to prove that its whole region was not started from
 // old disks.
@@ -50,10 +48,7 @@ func (s *Shard) deposed() <-chan struct{} {
 func (s *Shard) Actor() table.Actor {
 	st, now := s.o.Replica.State(), s.leadership.Load()
 	t := st.Tables()
-	switch {
-	case st.Format < format.DrawnActors:
-		return table.Actor(s.Member())
-	case now == nil:
+	if now == nil {
 		return 0
 	}
 	now.mu.Lock()
@@ -66,13 +61,9 @@ func (s *Shard) Actor() table.Actor {
 	return now.actor
 }
 
-// Numbers returns the actor under which the region's clients write to tables. It fails while there is none, or while it
-// might reuse a number. A region that was silent for longer than silence counts as unreachable.
-func (s *Shard) Numbers(silence time.Duration) (table.Actor, error) {
+// Numbers returns the actor under which the region's clients write to tables. It fails while there is none.
+func (s *Shard) Numbers() (table.Actor, error) {
 	a := s.Actor()
-	if a > 0 && !a.Drawn() {
-		return a, s.CheckRecovered(silence)
-	}
 	if a == 0 || s.o.Replica.State().Tables().Actor != a {
 		return 0, fmt.Errorf("%w: this node has just become the shard's leader, and is not ready yet", group.ErrUnavailable)
 	}

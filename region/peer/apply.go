@@ -356,7 +356,6 @@ func (s *session) overdue(g *shard.Generation, told *Summary, key originKey, cha
 // rewind moves the cursor back to skipped commands that can now be applied: those of generations that have become known,
 // those refused for a pending seal, and those that needed a later format.
 func (s *session) rewind(st *shard.State) (rewound bool) {
-	rewound = s.low > 0 && st.Format > s.low
 	if s.awaited > 0 && !st.Seals().AwaitsSeal() {
 		s.cursor, s.awaited, rewound = min(s.cursor, s.awaited-1), 0, true
 	}

@@ -2,7 +2,15 @@ package peer
 
 import (
 	"fmt"
+	"strings"
 	"testing"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
+	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 )
 
 // TestNewerIsRefused: a region that speaks a later version is refused, and the message says both.
@@ -13,9 +21,32 @@ func TestNewerIsRefused(t *testing.T) {
 	if reason, text := id.check(h); reason != "" {
 		t.Fatalf("refused: %s", text)
 	}
-	h.Version = Version + 1
+	h.Version = raisedVersion + 1
 	reason, text := id.check(h)
-	if want := fmt.Sprintf("protocol version %d, this is %d", Version+1, Version); reason != "version" || text != want {
+	if want := fmt.Sprintf("protocol version %d, this is %d", raisedVersion+1, Version); reason != "version" || text != want {
 		t.Errorf("%s: %s", reason, text)
+	}
+}
+
+func TestARaisedRegionExchangesNothingWithAnOlderRelease(t *testing.T) {
+	members := []Member{{Region: "a", Number: 1}, {Region: "b", Number: 2}}
+	in := func(self crdt.RegionID, inForce uint32) *Identity {
+		return &Identity{Deployment: "d", Self: self, Shards: 1, Members: members, Format: func() uint32 { return inForce }}
+	}
+	older := &peerv1.Hello{Deployment: "d", Region: "b", Member: 2, Shards: 1, Version: 1}
+	if reason, text := in("a", format.Newest).check(older); reason != "format" || !strings.Contains(text, "nodes of b run the newer release") {
+		t.Errorf("after the raise, the older release gets %q: %s", reason, text)
+	}
+	if _, text := in("a", format.Previous).check(older); text != "" || in("a", format.Previous).Hello(0).Version != older.Version {
+		t.Errorf("before the raise, one refuses the other: %s", text)
+	}
+	itsRefusal := status.Errorf(codes.PermissionDenied, "protocol version %d, this is 1", in("a", format.Newest).Hello(0).Version)
+	if !refusesRaised(itsRefusal) {
+		t.Errorf("the older release would not refuse a raised region: %v", itsRefusal)
+	}
+	for _, formats := range [][2]uint32{{format.Newest, format.Previous}, {format.Previous, format.Newest}} {
+		if _, text := in("a", formats[0]).check(in("b", formats[1]).Hello(0)); text != "" {
+			t.Errorf("between the formats %d of this build: %s", formats, text)
+		}
 	}
 }

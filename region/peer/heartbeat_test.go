@@ -11,7 +11,6 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/group"
@@ -198,7 +197,7 @@ func TestAStuckShardFallsSilentBehindAHealthyNodesHeartbeat(t *testing.T) {
 func TestAShardWithoutJobsIsConnectedAfterItsFirstCommand(t *testing.T) {
 	p := connectNodes(t, peertest.New(t, peertest.Options{}, "a", "b"))
 	p.awaitOnlyHeartbeats()
-	p.Region("a").Must(&shard.Raise{Format: format.Succession})
+	p.Region("a").Must(&shard.Check{})
 	p.Await("the shards to be connected", func() bool {
 		return !slices.ContainsFunc(p.pullers, func(s *peer.Shard) bool { return !s.Contacts()[0].Connected })
 	})

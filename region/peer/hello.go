@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/hashicorp/go-hclog"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/internal/state/members"
@@ -23,8 +25,32 @@ import (
 func (id *Identity) Hello(at keyspace.ShardID) *peerv1.Hello {
 	self, _ := id.member(id.Self)
 	return &peerv1.Hello{Deployment: id.Deployment, Region: string(id.Self), Member: uint32(self.Number),
-		Shard: uint32(at), Shards: uint32(id.Shards), Version: Version, Kafka: id.Cluster.ID()}
+		Shard: uint32(at), Shards: uint32(id.Shards), Version: id.Version(), Format: shard.Format, Kafka: id.Cluster.ID()}
 }
+
+// Version returns the version of the protocol in which this node exchanges state.
+func (id *Identity) Version() uint32 {
+	if id.raised() {
+		return raisedVersion
+	}
+	return Version
+}
+
+func (id *Identity) raised() bool { return id.Format != nil && id.Format() >= format.Newest }
+
+// tooOld says why nothing is exchanged with a region that runs an older release.
+func (id *Identity) tooOld(region string) string {
+	return fmt.Sprintf("region %s runs a release that does not know storage format %d, which is in force in region %s. "+
+		"The two exchange nothing until the nodes of %[1]s run the newer release: see docs/upgrade.md", region, format.Newest, id.Self)
+}
+
+// refusesRaised reports whether a refusal is that of an older release, for raisedVersion.
+func refusesRaised(refusal error) bool {
+	return strings.Contains(status.Convert(refusal).Message(), fmt.Sprintf(otherVersion, raisedVersion, Version))
+}
+
+// otherVersion is how every release refuses a version.
+const otherVersion = "protocol version %d, this is %d"
 
 // Removed reports whether a region was removed from the deployment.
 func (id *Identity) Removed(region crdt.RegionID) bool {
@@ -68,8 +94,8 @@ func (id *Identity) check(h *peerv1.Hello) (reason, text string) {
 	switch m, known := id.member(crdt.RegionID(h.GetRegion())); {
 	case h == nil:
 		return "hello", "the first message has no hello"
-	case h.Version != Version:
-		return "version", fmt.Sprintf("protocol version %d, this is %d", h.Version, Version)
+	case h.Version != Version && h.Version != raisedVersion:
+		return "version", fmt.Sprintf(otherVersion, h.Version, Version)
 	case h.Deployment != id.Deployment:
 		return "deployment", fmt.Sprintf("deployment %.64q, this is %q", h.Deployment, id.Deployment)
 	case !known:
@@ -78,6 +104,8 @@ func (id *Identity) check(h *peerv1.Hello) (reason, text string) {
 		return removed, fmt.Sprintf("region %s was removed from the deployment for good", m.Region)
 	case m.Region == id.Self:
 		return "region", fmt.Sprintf("region %q is this one", id.Self)
+	case h.Format < format.Newest && id.raised():
+		return "format", id.tooOld(h.Region)
 	case h.Member != uint32(m.Number):
 		return "member", fmt.Sprintf("region %s as member %d, it is %d", m.Region, h.Member, m.Number)
 	case h.Shards != uint32(id.Shards):

@@ -16,8 +16,9 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// Version is that of the protocol between regions. Others are refused.
-const Version = 1
+// Version is that of the protocol between regions. The previous release refuses raisedVersion, which is otherwise the same. So a region in
+// format.Newest says that one when it exchanges state, and Version when it only asks. Others are refused.
+const Version, raisedVersion = 1, 2
 
 // Identity says what deployment a node belongs to, and which regions it has. It is never changed.
 type Identity struct {
@@ -27,7 +28,9 @@ type Identity struct {
 	Members    []Member // all, Self among them
 	// Registry returns this node's copy of the registry, which says which regions were removed; nil if none ever is.
 	Registry func() *registry.Registry
-	Cluster  *Cluster // may be nil
+	// Format returns the one that is in force in the region, as this node knows it. Nil stands for format.Previous.
+	Format  func() uint32
+	Cluster *Cluster // may be nil
 }
 
 // Member is a region of the deployment.

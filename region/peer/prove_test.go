@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
@@ -71,7 +70,7 @@ func TestAStateIsTakenWithoutAProofOfTicks(t *testing.T) {
 	}
 	w.Between("a", "b", (*peertest.Proxy).Cut)
 	for _, r := range []*peertest.Region{a, b} {
-		r.Must(&shard.Raise{Format: format.Newest}, j.Add, &shard.AddSources{Generation: j.ID, Origin: "a", Sources: []crdt.SourcePoint{{Source: ticks, Point: crdt.FirstPoint(ticks, 0)}}})
+		r.Must(j.Add, &shard.AddSources{Generation: j.ID, Origin: "a", Sources: []crdt.SourcePoint{{Source: ticks, Point: crdt.FirstPoint(ticks, 0)}}})
 	}
 	a.Must(step(0, 7), step(7, 30))
 	b.Must(step(0, 9))

@@ -16,12 +16,12 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/long"
-	"github.com/watershed-db/watershed/processor/job"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/group"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/internal/state/tables"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/peer/peertest"
 	"github.com/watershed-db/watershed/region/router"
@@ -108,7 +108,6 @@ func TestAnExpiryStaysInItsRegion(t *testing.T) {
 	w := peertest.New(t, peertest.Options{}, "a", "b")
 	j := begin(t, w)
 	a := peertest.Source("a", 0)
-	w.Region("a").Must(&shard.Raise{Format: format.Expiry})
 	for i, key := range []string{"k", strings.Repeat("k", 500)} { // only the small command is packed, which encodes it anew
 		from := int64(5 * i)
 		step := j.Step(a, "x", from, from+5, key)
@@ -238,47 +237,6 @@ func TestUnconfirmedStateIsNotTaken(t *testing.T) {
 	if after := w.Region("b").Dump(j); after != before {
 		t.Errorf("history replaced:\n%s\nbefore:\n%s", after, before)
 	}
-}
-
-// The registry travels from its owner through any region to all others.
-func TestTheRegistryTravelsThroughAThirdRegion(t *testing.T) {
-	w := peertest.New(t, peertest.Options{}, "a", "b", "c")
-	w.Between("a", "c", (*peertest.Proxy).Cut)
-	j := peertest.NewJob(t, 1, peertest.File())
-	apply := func(name string) {
-		w.Region("a").Must(&registry.JobApply{Epoch: 1<<16 | 1, Name: name, File: j.Add.File, Meaning: j.Add.Meaning})
-	}
-	apply("one")
-	position := func(r *peertest.Region) uint64 { return r.Replica.State().Registry().Position() }
-	w.Await("the registry in c", func() bool { return position(w.Region("c")) == 1 })
-	apply("two")
-	w.Region("a").Must(&registry.JobDelete{Epoch: 1<<16 | 1, Name: "one"})
-	for _, name := range []string{"b", "c"} {
-		r := w.Region(name)
-		w.Await("the registry in "+name, func() bool { return position(r) == 3 })
-		if jobs := r.Replica.State().Registry().Jobs(); len(jobs) != 1 || jobs[0].Name != "two" {
-			t.Errorf("%s has %v", name, jobs)
-		}
-	}
-}
-
-// A job that needs a later format than the one in force waits for that, and records do not wait with it.
-func TestAJobWaitsForItsFormatWithoutHoldingUpRecords(t *testing.T) {
-	w := peertest.New(t, peertest.Options{}, "a", "b")
-	ra, rb := w.Region("a"), w.Region("b")
-	j := begin(t, w)
-	ra.Must(&shard.Raise{Format: shard.Format}, &registry.JobApply{Epoch: 1<<16 | 1, Name: "newer", File: j.Add.File, Meaning: j.Add.Meaning, Pinned: job.BuiltinsAt(8)})
-	source := peertest.Source("a", 0)
-	for i := range int64(20) {
-		ra.Must(j.Step(source, "x", i, i+1, "k"))
-	}
-	rb.AwaitOffset(j, source, 20)
-	position := func() uint64 { return rb.Replica.State().Registry().Position() }
-	if n := position(); n > 0 {
-		t.Errorf("with format 1 in force %d entries were taken", n)
-	}
-	rb.Must(&shard.Raise{Format: shard.Format})
-	w.Await("the job in b", func() bool { return position() == 1 })
 }
 
 // follower is a replica that does not lead.
@@ -442,4 +400,19 @@ func TestStateIsTakenWhileThePeerKeepsWriting(t *testing.T) {
 	stop()
 	traffic.Wait()
 	w.AwaitAlike(j)
+}
+
+func TestAnAdvanceWaitsForItsFormatWithoutHoldingUpOthers(t *testing.T) {
+	w := peertest.New(t, peertest.Options{Format: format.Previous}, "a", "b")
+	a, b, source := w.Region("a"), w.Region("b"), peertest.Source("a", 0)
+	j := begin(t, w)
+	cutOver := j.Step(source, "x", 0, 1, "k")
+	cutOver.Ranges[0].To.Cutover = crdt.Cutover{Format: format.Newest}
+	a.Must(&shard.Raise{Format: format.Newest}, cutOver, &tables.Forward{Actor: 7, Tip: table.Tip{Position: 1}})
+	w.Await("the entry behind the Advance", func() bool { return b.Replica.State().Tables().Tips[7].Position == 1 })
+	b.Must(&shard.Raise{Format: format.Newest})
+	b.AwaitOffset(j, source, 1)
+	if joined := b.Shard.Peers()[0].Joined; joined > 0 {
+		t.Errorf("%d bytes of state were taken in place of the Advance", joined)
+	}
 }

@@ -153,6 +153,10 @@ func (p *puller) run(ctx context.Context) {
 			clock.Sleep(ctx, pause)
 			continue
 		}
+		if !p.replica.State().Founded() {
+			clock.Sleep(ctx, p.timing.FirstPause)
+			continue
+		}
 		addresses := p.addresses()
 		if len(addresses) == 0 {
 			<-ctx.Done()
@@ -251,6 +255,10 @@ const longestRest = 2 * time.Second
 // logStreamEnd logs why a stream ended. A refusal by the peer is logged prominently, at a limited rate.
 func (p *puller) logStreamEnd(address string, err error) {
 	switch code := status.Code(err); {
+	case refusesRaised(err):
+		if p.warned.Due("") {
+			p.logger.Error("the peer is too old", "address", address, "error", p.shard.o.tooOld(string(p.peer.Region)))
+		}
 	case code == codes.PermissionDenied || errors.Is(err, ErrProtocol):
 		if p.warned.Due("") {
 			p.logger.Error("the peer's configuration does not match this region's", "address", address, "error", err)

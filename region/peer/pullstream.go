@@ -22,19 +22,17 @@ const (
 	maxCredit     = 64 << 20 // bytes that a puller may be owed
 	pullerSilence = 10 * time.Second
 	longestWait   = time.Minute // between two steps of a stream
-	maxRegistry   = 2 << 20     // bytes of registry entries in a message, unless one batch has more; with maxParted they fit into a command
 )
 
 // pullStream serves one Pull stream.
 type pullStream struct {
-	server   *Server
-	shard    *Shard
-	stream   grpc.BidiStreamingServer[peerv1.PullRequest, peerv1.PullResponse]
-	in       *requestQueue
-	out      *schedule
-	credit   int64
-	seeks    bool          // the puller has no cursor, and no bookmark has been looked up yet
-	registry registryPlace // of the last registry entry sent, or that the puller has
+	server *Server
+	shard  *Shard
+	stream grpc.BidiStreamingServer[peerv1.PullRequest, peerv1.PullResponse]
+	in     *requestQueue
+	out    *schedule
+	credit int64
+	seeks  bool // the puller has no cursor, and no bookmark has been looked up yet
 
 	heartbeat *heartbeat
 	member    *member
@@ -202,7 +200,6 @@ func (f *pullStream) step(now time.Time) (more bool, err error) {
 		}
 	}
 	m.Applied, m.BeyondLog = f.out.sentThrough(), f.out.beyond
-	m.Registry = f.entriesOfRegistry()
 	if summarizes && !clock.SameInterval(f.lastAt, now, f.shard.o.Timing.Summaries) && f.shard.tellsIdle(now) && !f.postpones(now) {
 		all, err := f.shard.summarizer.summarize()
 		if err != nil {
@@ -232,9 +229,9 @@ func (f *pullStream) step(now time.Time) (more bool, err error) {
 		f.speaks = true
 	default:
 	}
-	if len(m.Entries) == 0 && len(m.Standings) == 0 && len(m.Registry) == 0 && m.Marks == nil && !f.speaks {
+	if len(m.Entries) == 0 && len(m.Standings) == 0 && m.Marks == nil && !f.speaks {
 		return more, nil
 	}
 	f.out.beyond, f.speaks = false, false
-	return more || len(m.Registry) > 0, f.send(m)
+	return more, f.send(m)
 }

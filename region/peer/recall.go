@@ -12,7 +12,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/format"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/shard"
@@ -133,7 +132,7 @@ func (p *puller) sharesHistory(id crdt.GenerationID) bool {
 
 // recall compares one stretch of rows, and returns where the next one begins.
 func (p *puller) recall(ctx context.Context, id crdt.GenerationID, from []byte) (next []byte, err error) {
-	if p.replica.State().Format < format.Recall || !p.sharesHistory(id) {
+	if !p.sharesHistory(id) {
 		return from, nil
 	}
 	in := &peerv1.RecallRequest{Hello: p.shard.o.Hello(p.replica.Config().Shard), Generation: id[:], From: from}

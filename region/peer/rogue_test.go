@@ -68,7 +68,6 @@ func TestUnsoundPeerMessagesAreNotTakenAndAreAskedForAgain(t *testing.T) {
 	for name, r := range map[string]*rogue{
 		"garbage":           {say: entry([]byte("garbage"))},
 		"another command":   {say: entry(shard.Encode(&shard.DropGeneration{ID: j.ID}))},
-		"registry":          {say: &peerv1.PullResponse{Registry: [][]byte{[]byte("garbage")}}},
 		"standing":          {say: &peerv1.PullResponse{Standings: []*peerv1.Standing{{}}}},
 		"state cut short":   {say: ahead, state: []*peerv1.StateChunk{head}},
 		"state of nonsense": {say: ahead, state: []*peerv1.StateChunk{head, {Cells: []byte("garbage")}}},

@@ -139,7 +139,7 @@ func (s *Server) Pull(stream grpc.BidiStreamingServer[peerv1.PullRequest, peerv1
 	}
 	sh.warnIfNotAdmitted(crdt.RegionID(first.Hello.Region))
 	f := &pullStream{server: s, shard: sh, stream: stream, in: in,
-		registry: registryPlace{first.RegistryEpoch, first.Registry}, teller: teller{short: first.TakesShort, wholeAfter: sh.o.Timing.Whole}}
+		teller: teller{short: first.TakesShort, wholeAfter: sh.o.Timing.Whole}}
 	f.out = &schedule{replica: sh.o.Replica, self: s.id.Self, forward: sh.o.Timing.Forward, reported: newPeerSummaries(), queue: s.queue,
 		scanned: first.Cursor, packs: first.TakesShort, echoes: sh.receivedFrom(crdt.RegionID(first.Hello.Region)), began: sh.o.Replica.State().Index}
 	if first.Cursor > f.out.began { // of a log that this region has forgotten

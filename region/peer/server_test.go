@@ -62,7 +62,7 @@ func lonely(t *testing.T, timing peer.Timing) (*peertest.Region, *peertest.Job) 
 func TestForeignPeersAreRefused(t *testing.T) {
 	r, j := lonely(t, peer.Timing{})
 	for name, change := range map[string]func(*peerv1.Hello){
-		"version":    func(h *peerv1.Hello) { h.Version++ },
+		"version":    func(h *peerv1.Hello) { h.Version += 2 },
 		"deployment": func(h *peerv1.Hello) { h.Deployment = "other" },
 		"region":     func(h *peerv1.Hello) { h.Region = "nowhere" },
 		"itself":     func(h *peerv1.Hello) { h.Region, h.Member = "a", 1 },

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,7 +16,6 @@ import (
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/router"
 )
 
@@ -50,11 +49,9 @@ type session struct {
 	granted  atomic.Uint64 // bytes of entries that the peer was allowed
 	received uint64        // bytes of entries that it sent; of receive
 	saidAt   time.Time
-	looked   comparison       // what look last looked at
-	even     bool             // whether that left nothing to be taken
-	begun    bool             // a message of the stream was worked on
-	registry []registry.Entry // of the peer's registry: the last one that is here as well, and what waits to be taken
-	low      uint32           // the format in force that the peer's registry is not taken with; 0 for none
+	looked   comparison // what look last looked at
+	even     bool       // whether that left nothing to be taken
+	begun    bool       // a message of the stream was worked on
 
 	begunAt   time.Time
 	running   sync.WaitGroup // receive, the fetches and the state transfer
@@ -83,9 +80,8 @@ type comparison struct{ index, news, cursor uint64 }
 
 // queuedMessage is a message that waits to be worked on, without its summaries.
 type queuedMessage struct {
-	entries  []*peerv1.Entry
-	registry [][]byte
-	applied  uint64
+	entries []*peerv1.Entry
+	applied uint64
 }
 
 // run pulls until the stream breaks or ctx ends. worked reports whether the peer has answered.
@@ -115,9 +111,7 @@ func (s *session) run(ctx context.Context) (worked bool, err error) {
 	first := &peerv1.PullRequest{Hello: s.shard.o.Hello(s.replica.Config().Shard), Cursor: s.cursor, TakesParts: true,
 		TakesShort: true, Link: s.conn.number, Stream: number, SendsWatches: true, Fetches: true}
 	first.Credit, first.FlowCredits = s.backlog.resume(s.cursor)
-	r := s.replica.State().Registry()
-	first.RegistryEpoch, first.Registry = lastCopied(r)
-	s.registry = slices.Clone(r.After(max(first.Registry, 1) - 1))
+	declineRegistry(first)
 	s.granted.Store(first.Credit)
 	s.shard.summarizer.invalidate() // the peer would send back what an older summary lacks
 	if err := s.sendRequest(first); err != nil {
@@ -125,6 +119,11 @@ func (s *session) run(ctx context.Context) (worked bool, err error) {
 	}
 	s.running.Go(func() { s.receive(watch) })
 	return s.work(ctx)
+}
+
+// declineRegistry keeps a node of the previous release from sending registry entries. They come through the owned log.
+func declineRegistry(first *peerv1.PullRequest) {
+	first.RegistryEpoch, first.Registry = math.MaxUint64, math.MaxUint64
 }
 
 // sendRequest sends a request with the changes to the summaries.
@@ -179,7 +178,7 @@ func (s *session) receive(watch *watchdog) {
 			s.queue.err = err
 			s.listener.ended.Store(true)
 		} else {
-			s.enqueue(queuedMessage{m.Entries, m.Registry, m.Applied})
+			s.enqueue(queuedMessage{m.Entries, m.Applied})
 			s.queue.messages++
 		}
 		s.queue.Unlock()
@@ -273,7 +272,7 @@ func costOfAll(entries []*peerv1.Entry) (cost int64) {
 // The caller holds the queue's lock.
 func (s *session) enqueue(x queuedMessage) {
 	s.queue.applied = max(s.queue.applied, x.applied)
-	if n := len(s.queue.items); n > 0 && len(x.registry) == 0 {
+	if n := len(s.queue.items); n > 0 {
 		last := &s.queue.items[n-1]
 		last.entries, last.applied = append(last.entries, x.entries...), s.queue.applied
 		return
@@ -417,9 +416,6 @@ func (s *session) take(ctx context.Context, x queuedMessage) error {
 	}
 	if !s.begun {
 		s.begun, s.begunAt = true, time.Now()
-	}
-	if err := s.takeRegistry(ctx, x.registry); err != nil {
-		return err
 	}
 	for rest := x.entries; len(rest) > 0; {
 		n, err := s.takeEntries(ctx, rest)

@@ -12,7 +12,6 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/long"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/group"
@@ -91,8 +90,7 @@ func TestASetInPartsIsTakenAsState(t *testing.T) {
 	w := peertest.New(t, peertest.Options{MaxMessage: smallMessage, Group: func(c *group.Config) { c.TrailingEntries = 1 }}, "a", "b")
 	w.Between("a", "b", (*peertest.Proxy).Cut)
 	j, a, b := visitors(t, w), w.Region("a"), w.Region("b")
-	a.Must(&shard.Raise{Format: format.CellParts}, visit(j, 0, 1200), visit(j, 1, 20), visit(j, 2, 20), visit(j, 3, 20))
-	b.Must(&shard.Raise{Format: format.CellParts})
+	a.Must(visit(j, 0, 1200), visit(j, 1, 20), visit(j, 2, 20), visit(j, 3, 20))
 	if err := a.Host.Group(0).Snapshot(); err != nil { // which also writes the store
 		t.Fatal(err)
 	}

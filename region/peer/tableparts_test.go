@@ -8,12 +8,10 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
-	"github.com/watershed-db/watershed/internal/format"
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
 	"github.com/watershed-db/watershed/region/peer/peertest"
-	"github.com/watershed-db/watershed/region/shard"
 )
 
 var (
@@ -23,7 +21,7 @@ var (
 
 // beginParts raises a region's format, and has it write to largeSet.
 func beginParts(w *peertest.World, r *peertest.Region) {
-	r.Must(&shard.Raise{Format: shard.Format}, tellLarge)
+	r.Must(tellLarge)
 	w.Await("an actor", func() bool { return r.Shard.Actor() != 0 })
 	r.Must(&tables.Begin{Actor: r.Shard.Actor()})
 }
@@ -53,18 +51,15 @@ func elements(t *testing.T, r *peertest.Region) (all []string) {
 	return all
 }
 
-// The entries are those of an actor that every format knows, so only their parts make them wait.
-func TestOperationsOnPartsWaitForTheirFormatAndNotForTheirTable(t *testing.T) {
+func TestOperationsOnPartsDoNotWaitForTheirTable(t *testing.T) {
 	w := peertest.New(t, peertest.Options{}, "a", "b")
 	ra, rb := w.Region("a"), w.Region("b")
 	o := newSession(1).op(table.Insert, "e")
 	key := largeSet.Def.RowKey(crdt.Text("k").AppendKey(nil), o.Data)
-	rb.Must(&shard.Raise{Format: format.TableParts - 1})
-	ra.Must(&shard.Raise{Format: shard.Format}, &tables.Forward{Actor: 1, Tip: table.Tip{Position: 1}},
+	ra.Must(&tables.Forward{Actor: 1, Tip: table.Tip{Position: 1}},
 		&tables.Forward{Actor: 1, Tip: table.Tip{Position: 2}, Op: &tables.Op{Table: largeSet.ID, Type: table.TypeSet, Key: key, Op: o}},
 		&tables.Forward{Actor: 7, Tip: table.Tip{Position: 1}})
 	w.Await("the entry behind the operation", func() bool { return rb.Replica.State().Tables().Tips[7].Position == 1 })
-	rb.Must(&shard.Raise{Format: shard.Format})
 	awaitTables(t, w)
 	rb.Must(tellLarge)
 	if got, joined := elements(t, rb), rb.Shard.Peers()[0].Joined; !slices.Equal(got, []string{"e"}) || joined > 0 {

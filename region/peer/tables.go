@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt/table"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -76,9 +75,6 @@ func (s *session) rewindEarly() bool {
 // compareTables compares what the peer holds of tables with what the shard holds, and fetches the state if entries can't
 // close the gap. It reports whether nothing is missing.
 func (s *session) compareTables(ctx context.Context, st *shard.State, b *peerSummaries) (level bool) {
-	if b.tips.Drawn() && st.Format < format.DrawnActors || s.higher > 0 {
-		return false
-	}
 	g, t := &s.tables, st.Tables()
 	own, trails := t.Tips, t.Trails(tables.Summary{Swept: b.tables.swept})
 	if t.Covers(b.tips) && !trails {

@@ -62,7 +62,7 @@ func TestAllJobsCountAsWatchedWhileARegionDoesNotSayWhatItReads(t *testing.T) {
 func addBothScopes(t *testing.T, r *peertest.Region) (global, regional *peertest.Job) {
 	global, regional = peertest.NewJob(t, 1, peertest.File()), peertest.NewJob(t, 2, peertest.File("scope: region"))
 	regional.Add.Pinned = job.BuiltinsAt(shard.Format)
-	r.Must(&shard.Raise{Format: shard.Format}, global.Add, regional.Add)
+	r.Must(global.Add, regional.Add)
 	return global, regional
 }
 

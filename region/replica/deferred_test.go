@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -38,7 +37,6 @@ func newSinkBench(t *testing.T) *sinkBench {
 	}
 	b := &sinkBench{Replica: alone(t, t.TempDir()), t: t, id: crdt.GenerationID{15: 1}, job: j, source: crdt.Source{Region: "a", Topic: "events"}}
 	b.point = crdt.FirstPoint(b.source, 0)
-	b.must(&shard.Raise{Format: format.Newest})
 	b.must(&shard.AddGeneration{ID: b.id, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)})
 	b.must(&shard.AddSources{Generation: b.id, Origin: "a", Sources: []crdt.SourcePoint{{Source: b.source, Point: b.point}}})
 	b.must(b.record())

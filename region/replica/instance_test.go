@@ -14,7 +14,7 @@ import (
 // Until then a node must be able to go back to an older build.
 func TestTheLogHasSegmentsOnlyFromTheirFormatOn(t *testing.T) {
 	dir := t.TempDir()
-	r := alone(t, dir)
+	r := openIn(t, dir, true, shard.Unfounded)
 	for want, inForce := range []uint32{format.Segments - 1, format.Segments} {
 		propose(t, r, &shard.Raise{Format: inForce})
 		propose(t, r, &shard.Note{Name: "large", Value: make([]byte, shard.MaxNote)})

@@ -3,7 +3,6 @@ package replica
 import (
 	"context"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -21,7 +20,7 @@ func (r *Replica) SetRegistrar(to Registrar) { r.registrar.Store(&to) }
 func (r *Replica) registrarOf(c shard.Command) Registrar {
 	switch c.(type) {
 	case registry.Command, *registry.Offer:
-		if to := r.registrar.Load(); to != nil && r.State().Format >= format.Catalog {
+		if to := r.registrar.Load(); to != nil {
 			return *to
 		}
 	}

@@ -2,16 +2,13 @@ package replica
 
 import (
 	"bytes"
-	"context"
 	"crypto/rand"
 	"errors"
 	"reflect"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"golang.org/x/sync/semaphore"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
@@ -20,7 +17,6 @@ import (
 	"github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rowid"
-	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -81,13 +77,12 @@ type testShard struct {
 	fs     vfs.FS
 }
 
-func newTestShard(t *testing.T, region crdt.RegionID, id keyspace.ShardID, format uint32, history ...shard.Command) *testShard {
+func newTestShard(t *testing.T, region crdt.RegionID, id keyspace.ShardID, history ...shard.Command) *testShard {
 	t.Helper()
 	s := &testShard{t: t, fs: vfs.NewMem(),
 		config: shard.Config{Self: region, Regions: []crdt.RegionID{"a", "b"}, Shard: id, Shards: 2, Owner: region == "a"}}
 	s.reopen()
 	t.Cleanup(func() { s.Close() })
-	s.apply(&shard.Raise{Format: format})
 	for _, c := range history {
 		s.expect(c, shard.Applied)
 	}
@@ -142,17 +137,15 @@ func (x example) entries() int {
 }
 
 func (x example) owner(t *testing.T) *testShard {
-	return newTestShard(t, "a", 0, shard.Format, x.history...)
+	return newTestShard(t, "a", 0, x.history...)
 }
 
 // prepared returns what the owner proposes for the samples of every kind, where it accepts them.
 func prepared(t *testing.T, epoch uint64) (list []registry.Command) {
 	for _, k := range registry.Commands {
 		for _, values := range samples(t) {
-			for _, format := range []uint32{uint32(k.Format), shard.Format} {
-				if c, err := filled(t, k, values).Prepare(registry.Owner{Epoch: epoch, Format: format, Random: rand.Reader}); err == nil {
-					list = append(list, c)
-				}
+			if c, err := filled(t, k, values).Prepare(registry.Owner{Epoch: epoch, Random: rand.Reader}); err == nil {
+				list = append(list, c)
 			}
 		}
 	}
@@ -183,7 +176,7 @@ func exampleOf(t *testing.T, k registry.CommandKind, epoch uint64) example {
 // copiedKinds lists the commands of a registry that is Copied. The others need a deletion or a fork in one that is not, and are tested
 // with those in package registry.
 func copiedKinds() []registry.CommandKind {
-	return lists.Filter(registry.Commands, func(k registry.CommandKind) bool { return k.Format < format.Catalog })
+	return lists.Filter(registry.Commands, func(k registry.CommandKind) bool { return k.Format < format.Previous })
 }
 
 func TestEveryRegistryCommandKeepsTheContract(t *testing.T) {
@@ -193,7 +186,6 @@ func TestEveryRegistryCommandKeepsTheContract(t *testing.T) {
 			t.Run("it and its entry come back from their bytes", x.roundTrip)
 			t.Run("hostile bytes are refused or make an entry that can be read", x.hostileBytes)
 			t.Run("only the owner enters it, under its own epoch", x.fenced)
-			t.Run("it and its entry are refused below their format", x.belowItsFormat)
 			t.Run("applied twice it adds one entry", x.twice)
 			t.Run("every shard learns of it once and for good", x.told)
 			t.Run("its entries are merged once, stored and told", x.merged)
@@ -206,7 +198,7 @@ func (x example) roundTrip(t *testing.T) {
 	if got, err := shard.Decode(raw); err != nil || !reflect.DeepEqual(got, x.command) || raw[1] != x.kind.Format {
 		t.Errorf("%+v came back as %+v in format %d, %v", x.command, got, raw[1], err)
 	}
-	a, b := x.owner(t), newTestShard(t, "b", 0, shard.Format)
+	a, b := x.owner(t), newTestShard(t, "b", 0)
 	a.expect(x.command, shard.Applied)
 	want := shard.Encode(&shard.RegistryCopy{Entries: a.entries()})
 	b.expect(&shard.RegistryCopy{Entries: a.entries()}, shard.Applied)
@@ -250,8 +242,8 @@ func (x example) hostileBytes(t *testing.T) {
 }
 
 func (x example) fenced(t *testing.T) {
-	newTestShard(t, "b", 0, shard.Format).expect(x.command, shard.Elsewhere)
-	newTestShard(t, "a", 1, shard.Format).expect(x.command, shard.Malformed)
+	newTestShard(t, "b", 0).expect(x.command, shard.Elsewhere)
+	newTestShard(t, "a", 1).expect(x.command, shard.Malformed)
 	const later = 2<<16 | 1 // the caller has sent ownerEpoch
 	y := exampleOf(t, x.kind, later)
 	a := y.owner(t)
@@ -259,32 +251,6 @@ func (x example) fenced(t *testing.T) {
 	if epoch, position := a.State().Registry().Last(); epoch != later || position != uint64(y.entries()) {
 		t.Errorf("its entry is number %d, of epoch %#x", position, epoch)
 	}
-}
-
-func (x example) belowItsFormat(t *testing.T) {
-	a := x.owner(t)
-	a.expect(x.command, shard.Applied)
-	entry := &shard.RegistryCopy{Entries: a.entries()[len(x.history):]}
-	if err := errors.Join(a.Validate(x.command), a.Validate(entry)); err != nil {
-		t.Errorf("in the newest format: %v", err)
-	}
-	if x.kind.Format == 1 {
-		return
-	}
-	old := newTestShard(t, "a", 0, uint32(x.kind.Format)-1)
-	if _, ok := x.command.(*registry.JobUndo); ok { // only the command is new: its entry is a JobDelete's
-		if err := old.Validate(x.command); !errors.Is(err, shard.ErrInvalid) {
-			t.Errorf("in format %d: %v", old.State().Format, err)
-		}
-		old.expect(x.command, shard.Malformed)
-		old = newTestShard(t, "a", 0, format.Lineages-1)
-	}
-	for _, c := range []shard.Command{x.command, entry} {
-		if err := old.Validate(c); !errors.Is(err, shard.ErrInvalid) {
-			t.Errorf("%T in format %d: %v", c, old.State().Format, err)
-		}
-	}
-	old.expect(x.command, shard.Malformed)
 }
 
 func (x example) twice(t *testing.T) {
@@ -296,7 +262,7 @@ func (x example) twice(t *testing.T) {
 }
 
 func (x example) told(t *testing.T) {
-	a, s := x.owner(t), newTestShard(t, "a", 1, shard.Format)
+	a, s := x.owner(t), newTestShard(t, "a", 1)
 	a.expect(x.command, shard.Applied)
 	r := a.State().Registry()
 	for _, c := range s.State().Untold(r) {
@@ -315,7 +281,7 @@ func (x example) merged(t *testing.T) {
 		t.Fatal(err)
 	}
 	merge := &registry.Merge{Entries: append(r.All(), entries...)}
-	b, other := newTestShard(t, "b", 0, shard.Format), newTestShard(t, "b", 1, shard.Format)
+	b, other := newTestShard(t, "b", 0), newTestShard(t, "b", 1)
 	b.expect(merge, shard.Applied)
 	b.expect(merge, shard.Duplicate)
 	other.expect(merge, shard.Malformed)
@@ -330,52 +296,5 @@ func (x example) merged(t *testing.T) {
 	}
 	if other.reopen(); len(other.State().Untold(r)) > 0 {
 		t.Errorf("a shard still lacks %+v", other.State().Untold(r))
-	}
-	if err := newTestShard(t, "b", 0, format.Catalog-1).Validate(merge); !errors.Is(err, shard.ErrInvalid) {
-		t.Errorf("in the format before: %v", err)
-	}
-}
-
-// A flip holds the registry. It is the last clause of the contract, and needs Raft.
-func TestNothingEntersARegistryThatIsHeld(t *testing.T) {
-	r := alone(t, t.TempDir())
-	propose(t, r, &shard.Raise{Format: shard.Format})
-	release, err := r.HoldRegistry(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer release()
-	for _, k := range copiedKinds() {
-		c := exampleOf(t, k, ownerEpoch).command
-		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-		_, err := r.Propose(ctx, c)
-		cancel()
-		if n := r.State().Registry().Position(); !errors.Is(err, group.ErrUnavailable) || n > 0 {
-			t.Errorf("%T while the registry is held: %v, %d entries", c, err, n)
-		}
-	}
-}
-
-// risingGuard is an owner whose epoch rises while an entry waits.
-type risingGuard struct{ epoch uint64 }
-
-func (g *risingGuard) MayEnter(context.Context) error { g.epoch += 1 << 16; return nil }
-func (g *risingGuard) EntryEpoch() uint64             { return g.epoch }
-
-func TestAnEntryGetsTheEpochThatHoldsAfterItsWait(t *testing.T) {
-	for _, k := range copiedKinds() {
-		x, guard := exampleOf(t, k, ownerEpoch), &risingGuard{ownerEpoch}
-		r := &Replica{entries: semaphore.NewWeighted(entriesAtOnce)}
-		r.GuardRegistry(guard)
-		raw, done, err := r.guardEntry(t.Context(), x.command, shard.Encode(x.command))
-		if err != nil {
-			t.Fatal(err)
-		}
-		done()
-		s := x.owner(t)
-		s.Apply(s.AppliedIndex()+1, raw)
-		if epoch, _ := s.State().Registry().Last(); epoch != guard.epoch {
-			t.Errorf("a %T is entered under epoch %x, not %x", x.command, epoch, guard.epoch)
-		}
 	}
 }

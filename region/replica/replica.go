@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
-	"golang.org/x/sync/semaphore"
 	"golang.org/x/sync/singleflight"
 
 	"github.com/watershed-db/watershed/crdt/table"
@@ -83,11 +82,9 @@ type Replica struct {
 	watchers  watchers
 	outcomes  codeCounts
 	waits     blockReasons
-	hasRoom   func() error                  // nil: always
-	entries   *semaphore.Weighted           // see HoldRegistry
-	guard     atomic.Pointer[RegistryGuard] // see GuardRegistry
-	registrar atomic.Pointer[Registrar]     // see SetRegistrar
-	shared    singleflight.Group            // see proposeShared
+	hasRoom   func() error              // nil: always
+	registrar atomic.Pointer[Registrar] // see SetRegistrar
+	shared    singleflight.Group        // see proposeShared
 
 	deferrals deferrals
 
@@ -113,8 +110,7 @@ type leadership struct {
 // succeeds, but the replica is out: see Damage.
 func Open(o Options) (*Replica, error) {
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
-	r := &Replica{o: o, id: o.Shard.Shard, hasRoom: o.Room, logger: o.Logger.With("shard", o.Shard.Shard), quit: make(chan struct{}),
-		entries: semaphore.NewWeighted(entriesAtOnce)}
+	r := &Replica{o: o, id: o.Shard.Shard, hasRoom: o.Room, logger: o.Logger.With("shard", o.Shard.Shard), quit: make(chan struct{})}
 	r.log = o.Host.Log()
 	if err := o.Host.ResumeRebuild(uint32(r.id), r.drop); err != nil {
 		return nil, fmt.Errorf("open shard %d: %w", r.id, err)
@@ -277,11 +273,6 @@ func (r *Replica) propose(ctx context.Context, c shard.Command, raw []byte) (sha
 		result, err := registrar.Enter(ctx, c)
 		return r.result(c, shard.KindOf(raw), time.Since(began), result, err)
 	}
-	raw, done, err := r.guardEntry(ctx, c, raw)
-	if err != nil {
-		return shard.Result{}, err
-	}
-	defer done()
 	began := time.Now()
 	var applied any
 	if _, ok := c.(*shard.Advance); ok || clock.BurstOf(ctx) != nil { // workers flush at the same moments

@@ -12,6 +12,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -39,6 +40,12 @@ func alone(t *testing.T, dir string) *Replica {
 // open opens a replica that founds its group, or one that waits to be added to it.
 func open(t *testing.T, dir string, founds bool) *Replica {
 	t.Helper()
+	return openIn(t, dir, founds, format.Newest)
+}
+
+// openIn is open for a shard that begins in a format.
+func openIn(t *testing.T, dir string, founds bool, begins uint32) *Replica {
+	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -52,7 +59,7 @@ func open(t *testing.T, dir string, founds bool) *Replica {
 		t.Fatal(err)
 	}
 	o := Options{
-		Shard: shard.Config{Self: "a", Regions: []crdt.RegionID{"a"}, Shards: 1, Owner: true},
+		Shard: shard.Config{Format: begins, Self: "a", Regions: []crdt.RegionID{"a"}, Shards: 1, Owner: true},
 		Dir:   filepath.Join(dir, "shard"), Host: host, Fatal: fatal,
 	}
 	if founds {
@@ -152,9 +159,9 @@ func TestProposeRefusesWhatIsMalformed(t *testing.T) {
 	}
 }
 
-// A new replica is empty, and so in the first format. If it called a newer command invalid, a worker would stop the source for good.
+// A new replica is empty, and so not founded. If it called a newer command invalid, a worker would stop the source for good.
 func TestAReplicaThatIsBehindCallsNoCommandInvalid(t *testing.T) {
-	r := open(t, t.TempDir(), false)
+	r := openIn(t, t.TempDir(), false, shard.Unfounded)
 	c := &shard.Advance{Advance: crdt.Advance{Expiry: new(crdt.Expiry)}}
 	if err := r.Config().Validate(r.State(), c); !errors.Is(err, shard.ErrInvalid) {
 		t.Fatalf("the command fits an empty shard: %v", err)

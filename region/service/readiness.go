@@ -155,7 +155,7 @@ func (s *Server) addedChecks(name string, st *shard.State, g *shard.Generation) 
 		return nil
 	}
 	for _, sink := range g.Plan.Emit.Sinks {
-		if g.OwnerWrites(sinks.OutletOf(sink)) || emission.GetsFrozenRows(st, sink) {
+		if g.OwnerWrites(sinks.OutletOf(sink)) || emission.GetsFrozenRows(sink) {
 			continue
 		}
 		subject := sink.Kind() + ":" + sink.Target()

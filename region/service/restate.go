@@ -33,7 +33,7 @@ func (s *Server) restate(ctx context.Context, topic, region string, origin, loca
 	}
 	for _, g := range st.Generations() {
 		for _, sink := range st.Sinks(g) {
-			if !slices.Contains(emission.RestatedTopics(st, sink), topic) {
+			if !slices.Contains(emission.RestatedTopics(sink), topic) {
 				continue
 			}
 			c := outbox.To(sink.Outbox.Outlet, &outbox.Repair{Generation: g.ID, Step: outbox.RepairRestate, Restatement: x})

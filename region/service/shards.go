@@ -116,7 +116,7 @@ func (s shardService) Advance(ctx context.Context, in *regionv1.AdvanceRequest) 
 // foreign lists commands that only tasks on a shard's leader propose. Other nodes may not send them.
 var foreign = []shard.Kind{
 	shard.KindCheck, shard.KindHorizon, shard.KindReach, shard.KindStageBegin, shard.KindStageChunk, shard.KindStageAbandon,
-	shard.KindInstall, shard.KindPlan, shard.KindDone, shard.KindInherit, shard.KindUnsent, shard.KindPinSourceMarks, shard.KindPinEras,
+	shard.KindInstall, shard.KindPlan, shard.KindDone, shard.KindInherit, shard.KindUnsent, shard.KindPinEras,
 }
 
 // Propose implements the service.

@@ -7,7 +7,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -29,8 +28,7 @@ func shardAt5500(t *testing.T, j *plan.Plan) (*shard.Machine, crdt.GenerationID)
 	}
 	t.Cleanup(func() { m.Close() })
 	id := registry.GenerationOf(1, 1)
-	commands := []shard.Command{&shard.Raise{Format: format.Newest},
-		&shard.AddGeneration{ID: id, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}}
+	commands := []shard.Command{&shard.AddGeneration{ID: id, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}}
 	for _, region := range []crdt.RegionID{"a", "b"} {
 		s := crdt.Source{Region: region, Topic: "t"}
 		first := crdt.FirstPoint(s, 0)

@@ -27,7 +27,7 @@ func (c *AdoptTime) ReadBody(r *registry.Reader) {
 // AdoptsTime reports whether a generation takes an AdoptTime. So does one that follows the clock in a region without sources, where no worker
 // tells the time.
 func (s *State) AdoptsTime(g *Generation, self crdt.RegionID) bool {
-	lacksClock := s.Format >= NoSourcesFormat && g.Declared(self) && g.sourcesOf(self).times().all == 0 && g.Plan.FollowsClock() && g.AwaitsClock()
+	lacksClock := g.Declared(self) && g.sourcesOf(self).times().all == 0 && g.Plan.FollowsClock() && g.AwaitsClock()
 	return (s.Paused(g) || lacksClock) && !s.Held(g)
 }
 

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -161,14 +160,9 @@ func (a *applier) add(g *Generation, c *Advance) {
 	}
 	visible := g.visible(keep)
 	a.touchTopics(g, visible)
-	a.Adds = append(a.Adds, Add{g.ID, c.Origin, g.Copy(c.Origin), keep, a.inParts(g)})
+	a.Adds = append(a.Adds, Add{g.ID, c.Origin, g.Copy(c.Origin), keep, rows.CountsInParts(g.Plan)})
 	a.noteDeletes(g.Plan, keyspace.Copy{Generation: g.ID, Origin: c.Origin, Number: g.Copy(c.Origin)}, keep)
 	a.change.Added = visible
-}
-
-// inParts reports whether the store may keep the large sets of a generation's origins in parts.
-func (a *applier) inParts(g *Generation) bool {
-	return a.st.Format >= format.CellParts && rows.CountsInParts(g.Plan)
 }
 
 // touchTopics is touch for stored slots that topics give, in all stages that read them.
@@ -183,7 +177,7 @@ func (a *applier) touch(g *Generation, stage int, deltas []crdt.Delta) {
 	a.change.touched = append(a.change.touched, touched{stage: stageID{g.ID, stage}, deltas: deltas})
 	a.noteOldest(g, stage, deltas)
 	for box := range a.outboxesOf(g, stage) {
-		if tracksDirtyRows(box) && !a.st.FeedsInline(g, box.Feeds) {
+		if tracksDirtyRows(box) && !g.FeedsInline(box.Feeds) {
 			a.mark(g, stage, box, deltas)
 		}
 	}
@@ -225,7 +219,7 @@ func (a *applier) move(g *Generation, s crdt.Source, to crdt.Point) (before crdt
 		st = *old
 	}
 	if old == nil || st.Point.Mark() != to.Mark() {
-		a.keepSourceMark(g, &st, to.Mark())
+		a.origin(g, st.Source.Region).moved.add(st.Source, to.Mark())
 	}
 	if before = st.Point; old == nil || before != to {
 		st.Point, st.Idle = to, false

@@ -19,13 +19,15 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
-// Config says which shard this is. It must be the same on all replicas and for the life of the shard. Found and Owner are only
-// used before the first command.
+// Config says which shard this is. It must be the same on all replicas and for the life of the shard. Format, Found and Owner
+// are only used before the first command.
 type Config struct {
 	Self    crdt.RegionID
 	Regions []crdt.RegionID // all members, Self among them; sorted
 	Shard   keyspace.ShardID
 	Shards  int
+	// Format is the one that the shard begins in; 0 means format.Newest. A node gives Unfounded, and leaves the choice to the log.
+	Format uint32
 	// Found is the record of ownership that the shard begins with, the same on all replicas. Without one (Self 0) the
 	// members are the Regions, numbered in order, and Owner says whether this one owns the shard first, or the first other.
 	Found election.Record
@@ -42,6 +44,8 @@ type Config struct {
 	Marks, PeerEntries uint64
 	// Replaced replaces maxReplaced in tests.
 	Replaced int
+	// Rounds leaves every change to a feeder, in tests; see Generation.FeedsInline.
+	Rounds bool
 
 	unfed func(*Generation) bool // see NewConversion; nil in a Machine
 }
@@ -168,6 +172,9 @@ func newApplier(cfg *Config, st *State, stored storeReader, index uint64, raw []
 	if st.Index == 0 {
 		a.Set(identityKey(), cfg.identity())
 		a.Set(ownedlog.Key(), next.own.Append(nil))
+		if st.Founded() {
+			a.setFormat(st.Format)
+		}
 	}
 	return a
 }
@@ -197,9 +204,6 @@ func (a *applier) Duplicate(reason string, args ...any) { a.end(Duplicate, reaso
 func (a *applier) Refuse(reason string, args ...any) { a.end(Refused, reason, args...) }
 
 func (a *applier) Malformed(reason string, args ...any) { a.end(Malformed, reason, args...) }
-
-// FormatInForce implements tables.Shard.
-func (a *applier) FormatInForce() uint32 { return a.st.Format }
 
 func (a *applier) unknown() { a.end(Unknown, "the shard has not been told of this generation") }
 

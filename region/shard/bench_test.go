@@ -155,7 +155,6 @@ func BenchmarkPair(b *testing.B) {
 				c.Sources = append(c.Sources, crdt.SourcePoint{Source: sourceOf("a", p), Point: at[p]})
 			}
 			m.Apply(4, Encode(c))
-			m.Apply(5, Encode(&Raise{Format}))
 			var commands [][]byte
 			for i := range int32(b.N) {
 				x := &Advance{crdt.Advance{Generation: id, Origin: "a"}}

@@ -5,7 +5,6 @@ import (
 	"sync"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
@@ -124,14 +123,6 @@ func (s *Snapshot) Found(g *StageView) Caveats {
 	s.found.mu.Lock()
 	defer s.found.mu.Unlock()
 	return s.found.of[stageID{g.ID, g.Spec.Source().Number}]
-}
-
-// FeedCaveats is Found, if the format in force lets a Feed carry that.
-func (s *Snapshot) FeedCaveats(g *StageView) Caveats {
-	if s.Format < format.Caveats {
-		return Caveats{}
-	}
-	return s.Found(g)
 }
 
 // Caveats returns those that this replica knows of any stage of a generation, as a bit for each. Windows that have expired don't count.

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
@@ -12,10 +11,9 @@ func TestAStageKeepsTheCaveatsOfItsFeedsThroughARestart(t *testing.T) {
 	x := newFedShard(t, twoStages)
 	cut := x.feed(1, 10)
 	cut.Caveats[rows.PairsCut] = 10
-	if got := FormatOf(cut); got != format.Repair {
+	if got := commandFormat(cut); got != 13 {
 		t.Errorf("the Feed needs format %d", got)
 	}
-	x.do(Applied, &Raise{Format: format.Repair})
 	x.take(cut)
 	x.take(x.feed(1, 20))
 	cfg := *x.m.Config()

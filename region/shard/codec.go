@@ -177,7 +177,7 @@ func (c *StageAbandon) ReadBody(r *registry.Reader) {
 }
 
 func (c *Install) AppendBody(b []byte) []byte {
-	counts := uint64(c.Failures)<<32 | uint64(c.Chunks) // without failures, these are the bytes of every format
+	counts := uint64(c.Failures)<<32 | uint64(c.Chunks)
 	b = appendSourceMarks(appendUvarint(b, counts), c.Confirmed)
 	return c.AppendTo(b)
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/failover/ownedtable"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -74,7 +73,7 @@ func examples(tb testing.TB) []Command {
 		&outbox.Inherit{Generation: id, Epoch: 2<<16 | 1, Step: outbox.InheritDirty, Since: 9, Full: 20, Partial: 30, Shown: 40, At: points, Dirty: []outbox.DirtyRow{{End: 20, Key: keyOf("k")}}}, &outbox.Unsent{Generation: id, N: 4}, &SourceResumed{id, s}, &tables.Sweep{Floor: 1300},
 		&registry.JobApplyTagged{JobApply: registry.JobApply{Epoch: 1 << 16, Name: "count", File: []byte("file"), Meaning: [32]byte{4}, Pinned: job.BuiltinsOf(j)}, Tag: registry.Tag{7}},
 		&outbox.For{Outlet: "postgres db/t", Command: &outbox.Batch{Generation: id, N: 4, To: 70}},
-		verdictExamples()[0], verdictExamples()[1], &PinSourceMarks{id, "b", []SourceMarkNumber{{s, 0}, {t, 70_000}}},
+		verdictExamples()[0], verdictExamples()[1],
 		&outbox.Repair{Generation: id, Epoch: 2<<16 | 1, Step: outbox.RepairAsk, Asked: 3, Causes: outbox.NewOwner, Count: 4, Full: 5, Partial: 6, UpTo: 7, Shown: 8, Away: true},
 		&Expire{id, []crdt.Slot{{Time: -5, Key: []byte{2}}, {Time: crdt.MaxTime, Key: []byte{1}}}},
 		&Recall{id, []crdt.SourcePoint{{Source: s, Point: crdt.FirstPoint(s, 3)}}, []Winner{{[]byte{1}, "b", 40_000, 5, -6, -8, nil},
@@ -85,7 +84,7 @@ func examples(tb testing.TB) []Command {
 }
 
 func TestOnlyAnUpdateWithAFixedEpochNeedsItsFormat(t *testing.T) {
-	for fixed, want := range map[bool]byte{false: 1, true: format.FixedEpoch} {
+	for fixed, want := range map[bool]byte{false: 1, true: 17} {
 		c := &UpdateGeneration{File: []byte("file"), FixedEpoch: fixed}
 		raw := Encode(c)
 		if got, err := Decode(raw); err != nil || !reflect.DeepEqual(got, c) || raw[1] != want {
@@ -97,7 +96,11 @@ func TestOnlyAnUpdateWithAFixedEpochNeedsItsFormat(t *testing.T) {
 func TestEveryEncodedCommandDecodesToItself(t *testing.T) {
 	list := examples(t)
 	for k := KindAddGeneration; k < kindEnd; k++ {
-		c := list[k-KindAddGeneration]
+		if blank(k) == nil { // its number is reserved
+			continue
+		}
+		c := list[0]
+		list = list[1:]
 		raw := Encode(c)
 		if KindOf(raw) != k || kind(c) != k {
 			t.Errorf("%T: kind %d, want %d", c, KindOf(raw), k)
@@ -124,8 +127,7 @@ func TestEveryEncodedCommandDecodesToItself(t *testing.T) {
 	}
 }
 
-// An Advance with an Expiry needs its format, and other regions get the Advance of the first format.
-func TestAnExpiryNeedsItsFormatAndIsNotSentToOtherRegions(t *testing.T) {
+func TestAnExpiryIsNotSentToOtherRegions(t *testing.T) {
 	plain := examples(t)[KindAdvance-KindAddGeneration].(*Advance)
 	c := *plain
 	for _, c.Expiry = range []*crdt.Expiry{{Horizon: crdt.MinTime}, {Horizon: 10, Records: []uint64{300}}} {
@@ -138,11 +140,6 @@ func TestAnExpiryNeedsItsFormatAndIsNotSentToOtherRegions(t *testing.T) {
 		}
 		if _, err := Decode(AdvanceCommand(raw[commandHead:])); !errors.Is(err, ErrCommand) {
 			t.Errorf("as a command of the first format: %v", err)
-		}
-	}
-	for inForce, refused := range map[uint32]bool{format.Expiry - 1: true, format.Expiry: false} {
-		if err := new(Config).Validate(&State{Format: inForce}, &c); errors.Is(err, ErrInvalid) != refused {
-			t.Errorf("in format %d: %v", inForce, err)
 		}
 	}
 	c.Expiry.Records = []uint64{1, 2}

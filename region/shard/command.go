@@ -78,7 +78,7 @@ const (
 	KindOutlet
 	_
 	_
-	KindPinSourceMarks
+	_ // reserved: region/migrate finds it in old logs
 	KindRepair
 	kindEnd // the next free number
 )
@@ -105,7 +105,7 @@ type UpdateGeneration struct {
 	ID      crdt.GenerationID
 	File    []byte
 	Meaning [32]byte
-	// FixedEpoch says whether the generation has plan.FixedEpochPin from now on. None has it before format.FixedEpoch.
+	// FixedEpoch says whether the generation has plan.FixedEpochPin from now on.
 	FixedEpoch bool
 	// Edition says the same of plan.EditionPin.
 	Edition bool
@@ -143,7 +143,7 @@ type Idle struct {
 }
 
 // Reach says which regions can't be reached, and which of those each generation fires without. It replaces what the last
-// one said. Lists are sorted.
+// one said. Lists are sorted. A leader excludes none, since Absent does that for single sources.
 type Reach struct {
 	Unreachable []crdt.RegionID
 	Excluded    []Exclusion
@@ -185,7 +185,7 @@ type Install struct {
 	// Confirmed are this shard's marks that the sender, or this region's copy of the log, has found on the way to
 	// Install.To.
 	Confirmed []SourceMark
-	// Failures is inherit.Conversion.Failures of a copy that was converted. It is 0 before format.Inheritance.
+	// Failures is inherit.Conversion.Failures of a copy that was converted.
 	Failures uint32
 }
 
@@ -204,7 +204,7 @@ type SourceStopped struct {
 	Generation crdt.GenerationID
 	Source     crdt.Source
 	Reason     string
-	Cause      string // a log.Cause; "" before format.StopCauses
+	Cause      string // a log.Cause, or ""
 }
 
 // MaxCause bounds the Cause of a SourceStopped.

@@ -173,7 +173,7 @@ func (a *applier) renew(g *Generation, batches map[string]Batches) {
 func (a *applier) retractVanished(g *Generation) {
 	for box := range a.outboxes(g) {
 		vanishes := outbox.Sweeps(box.Stage) || box.Stage.Window.Kind == keyspace.Session
-		if vanishes && box.Feeds == 0 && box.Compares(a.st.Format) && box.Planned() > crdt.MinTime {
+		if vanishes && box.Feeds == 0 && box.Compares() && box.Planned() > crdt.MinTime {
 			box.Repair(&outbox.Repair{Epoch: box.Epoch, Step: outbox.RepairAsk, Causes: outbox.Upgraded}) // refused unless the region sends
 		}
 	}

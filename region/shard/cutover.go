@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -34,13 +33,10 @@ func (x sibling) ofEarlierRecords() registry.Assignment {
 
 // firstGain returns the time after which the outbox takes over rows that may have been sent, or crdt.MaxTime. One that only loses rows
 // keeps its cursors, since it still has others in the same windows.
-func (x sibling) firstGain(e outbox.Edit, inForce uint32) int64 {
+func (x sibling) firstGain(e outbox.Edit) int64 {
 	// A cutover goes by the serving generation's offsets. A former owner may have gone beyond them, and so may the shard itself, before
 	// it went back to an older state or while it missed an earlier cutover.
-	beyond := outbox.NewOwner
-	if inForce >= format.Catalog {
-		beyond |= outbox.OldState | outbox.Corrected
-	}
+	const beyond = outbox.NewOwner | outbox.OldState | outbox.Corrected
 	next := x.ofEarlierRecords()
 	if e.Causes.Has(beyond) || e.Away || e.Doubt != 0 {
 		next = x.share.Assignment(x.id)
@@ -53,7 +49,7 @@ func (s *State) awaitsNewTopic(g *Generation) bool {
 	l := s.Lineage(g)
 	replay, _ := l.Replay()
 	serving := s.generations[l.Serving().ID]
-	if s.Format < format.Cutovers || replay.ID != g.ID || serving == nil || !g.Sends() || !plan.SwitchesByOffset(serving.Plan, g.Plan) {
+	if replay.ID != g.ID || serving == nil || !g.Sends() || !plan.SwitchesByOffset(serving.Plan, g.Plan) {
 		return false
 	}
 	served := serving.Plan.Provenance()

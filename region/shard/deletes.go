@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -42,7 +41,7 @@ func (g *Generation) TablesPassed() int64 {
 	return passed
 }
 
-// droppedDeletes is what a generation remembers of the deletes that it has dropped since format.Lossless. It is part of no digest.
+// droppedDeletes is what a generation remembers of the deletes that it has dropped. It is part of no digest.
 type droppedDeletes struct {
 	latest  int64  // the time of the latest
 	overdue uint64 // versions that came after a delete had gone which was not older
@@ -87,7 +86,7 @@ func (a *applier) putDropped(g *Generation, d droppedDeletes) {
 
 // noteDropped records the times of deletes that have gone.
 func (a *applier) noteDropped(g *Generation, times []int64) {
-	if len(times) == 0 || a.st.Format < format.Lossless {
+	if len(times) == 0 {
 		return
 	}
 	latest := slices.Max(times)

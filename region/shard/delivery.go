@@ -111,7 +111,7 @@ func (a *applier) openEagerly(g *Generation, stage int, deltas []crdt.Delta) {
 		return
 	}
 	for i := range g.outboxes {
-		if box := &g.outboxes[i]; box.Eager && g.readBy(box) == stage && !a.st.FeedsInline(g, box.Feeds) {
+		if box := &g.outboxes[i]; box.Eager && g.readBy(box) == stage && !g.FeedsInline(box.Feeds) {
 			a.outbox(g, box).OpenEagerly(deltas)
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -27,7 +26,7 @@ func TestCommandsWithFieldsOfDeliveryNeedItsFormat(t *testing.T) {
 		outbox.To("postgres", release),
 	} {
 		raw := Encode(c)
-		if got, err := Decode(raw); err != nil || !reflect.DeepEqual(got, c) || raw[1] != format.Delivery {
+		if got, err := Decode(raw); err != nil || !reflect.DeepEqual(got, c) || raw[1] != 17 {
 			t.Errorf("%+v has format %d, and came back as %+v, %v", c, raw[1], got, err)
 		}
 	}
@@ -40,7 +39,7 @@ func TestTheArrivalOfRecordsStaysInTheirRegion(t *testing.T) {
 		timed := *plain
 		timed.Arrived, timed.Expiry = 1_700_000_000_000, expiry
 		raw := Encode(&timed)
-		if got, err := Decode(raw); err != nil || !reflect.DeepEqual(got, &timed) || raw[1] != format.Delivery {
+		if got, err := Decode(raw); err != nil || !reflect.DeepEqual(got, &timed) || raw[1] != 17 {
 			t.Errorf("it has format %d, and came back as %+v, %v", raw[1], got, err)
 		}
 		if !bytes.Equal(ForPeers(raw), Encode(plain)) {
@@ -65,7 +64,7 @@ func TestAnEagerDoneNeedsItsFormat(t *testing.T) {
 	done := &outbox.Done{Generation: registry.GenerationOf(1, 1), N: 4, Index: 9, All: true, Written: true, Eager: true}
 	for _, c := range []Command{done, outbox.To("postgres", done)} {
 		raw := Encode(c)
-		if got, err := Decode(raw); err != nil || !outbox.ClosesEagerly(got) || raw[1] != format.EagerSinks {
+		if got, err := Decode(raw); err != nil || !outbox.ClosesEagerly(got) || raw[1] != 18 {
 			t.Errorf("%+v has format %d, and came back as %+v, %v", c, raw[1], got, err)
 		}
 	}

@@ -21,10 +21,9 @@ type oneJob struct {
 	id crdt.GenerationID
 }
 
-func newOneJob(tb testing.TB, file []byte, format uint32) *oneJob {
+func newOneJob(tb testing.TB, file []byte) *oneJob {
 	s := &oneJob{openMachine(tb, twoRegions(), vfs.NewMem()), tb, crdt.GenerationID{1}}
 	tb.Cleanup(func() { closeMachine(tb, s.Machine) })
-	s.must(&Raise{Format: format})
 	j, err := job.LoadJob("j", file)
 	if err != nil {
 		tb.Fatal(err)
@@ -100,7 +99,7 @@ func (s *oneJob) ended(snap *Snapshot, from int64, walk bool) (list []string) {
 
 func TestACalendarFindsTheSessionsThatAWalkFinds(t *testing.T) {
 	long.Test(t, "it plays many histories")
-	s, rng, found := newOneJob(t, jobFile("{session: 100ms}"), Format), rand.New(rand.NewPCG(1, 2)), 0
+	s, rng, found := newOneJob(t, jobFile("{session: 100ms}")), rand.New(rand.NewPCG(1, 2)), 0
 	held := []*Snapshot{s.snapshot()}
 	defer func() { held[0].Close() }()
 	for now := int64(1000); now < 5000; now += rng.Int64N(12) {
@@ -134,7 +133,7 @@ func TestACalendarFindsTheSessionsThatAWalkFinds(t *testing.T) {
 // openSessions returns a shard with sessions of which one ends in each millisecond after the time that it returns.
 func openSessions(tb testing.TB, n int) (*oneJob, int64) {
 	const gap = 3_600_000
-	s, events := newOneJob(tb, jobFile("{session: 1h}"), Format), map[string]int64{}
+	s, events := newOneJob(tb, jobFile("{session: 1h}")), map[string]int64{}
 	for i := range n {
 		events[fmt.Sprint(i*7919%n)] = gap + 1 + int64(i)
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
-// From format.Eras on, a command stores all marks that it moves sources to in one row. An origin's rows are grouped in eras, which are kept
-// and pinned whole. An era's first row has the marks of all sources. Era 0 stands for the marks of earlier formats (sourcemarks.go).
+// A command stores all marks that it moves sources to in one row. An origin's rows are grouped in eras, which are kept
+// and pinned whole. An era's first row has the marks of all sources. Era 0 stands for the marks in rings (ringmarks.go).
 
 const (
 	// KindPinEras is the kind of PinEras.
@@ -250,7 +250,7 @@ func (s *Snapshot) nearIn(g *Generation, region crdt.RegionID, era uint64, point
 	within := make(map[crdt.Source]*nearInEra, len(points))
 	if era == 0 {
 		for source, p := range points {
-			near, _, err := s.NearSourceMarks(g, source, p.Offset)
+			near, err := s.nearInRing(g, source, p.Offset)
 			if err != nil {
 				return nil, err
 			}

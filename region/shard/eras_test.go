@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"errors"
 	"reflect"
 	"slices"
 	"testing"
@@ -9,7 +10,6 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -75,6 +75,28 @@ func (x *erasModel) advance(moved ...crdt.Source) {
 		c.Ranges = append(c.Ranges, crdt.Range{Source: s, From: x.point(s, n-1).Mark(), To: x.point(s, n)})
 	}
 	x.move(c, moved...)
+}
+
+// toRing gives the only source a ring of its own in place of the eras, with its first mark and some more.
+func (x *erasModel) toRing(more int) {
+	g, s := x.m.State().Generation(x.id), x.sources[0]
+	st, _ := g.SourceState(s)
+	st.Point, st.Kept = x.point(s, more), uint64(more)+1
+	origin := g.origins["a"].clone()
+	origin.eras, origin.inEra = Ring{}, 0
+
+	w := keyspace.Writes{Index: x.m.State().Index + 1}
+	w.DeleteRange(keyspace.PrefixRange(name(nameEra)))
+	w.Put(originKey(x.id, "a"), origin.appendHead(nil))
+	w.Overwrite(sourceKey(x.id, s), st.append(nil))
+	x.stood[s] = nil
+	for n := range more + 1 {
+		w.Put(keptKey(x.id, s, uint64(n)), registry.AppendSourceMark(nil, x.point(s, n).Mark()))
+		x.stood[s] = append(x.stood[s], []uint64{0})
+	}
+	if err := errors.Join(x.m.o.Store.Apply(&w), x.m.reload()); err != nil {
+		x.t.Fatal(err)
+	}
 }
 
 func (x *erasModel) read(do func(snap *Snapshot, g *Generation)) {
@@ -154,10 +176,7 @@ func TestOffsetsAreFoundInTheLatestAndThePinnedEras(t *testing.T) {
 		x := newErasModel(t, rt)
 		defer closeMachine(t, x.m)
 		x.addSource()
-		for range rapid.IntRange(0, 4).Draw(rt, "old marks") {
-			x.advance(x.sources...)
-		}
-		x.apply(&Raise{format.Eras})
+		x.toRing(rapid.IntRange(0, 4).Draw(rt, "marks in the ring"))
 		for range 5 {
 			if len(x.sources) < 3 && rapid.Bool().Draw(rt, "another source") {
 				x.addSource()
@@ -175,7 +194,6 @@ func TestOffsetsAreFoundInTheLatestAndThePinnedEras(t *testing.T) {
 func TestARegionStandsInTheEraOfItsSlowestSource(t *testing.T) {
 	x := newErasModel(t, t)
 	defer closeMachine(t, x.m)
-	x.apply(&Raise{format.Eras})
 	x.addSource() // era 1
 	x.advance(x.sources...)
 	x.addSource() // in era 2
@@ -201,7 +219,6 @@ func TestARegionStandsInTheEraOfItsSlowestSource(t *testing.T) {
 func TestErasGoWithTheirPointsAndWithTheirGeneration(t *testing.T) {
 	for _, discard := range []bool{true, false} {
 		x := newErasModel(t, t)
-		x.apply(&Raise{format.Eras})
 		x.addSource()
 		x.advance(x.sources...)
 		before := x.rows(name(nameEra))

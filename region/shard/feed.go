@@ -10,7 +10,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -59,20 +58,20 @@ type Feed struct {
 	// Deltas and Subtract are in slot order, and their keys end with From (keyspace.AppendPart).
 	Deltas, Subtract []crdt.Delta
 
-	// Narrow is set only by earlier builds, in a chunk of a round that changes only the slots of dirty rows.
+	// Narrow says of a chunk that its round changes only the slots of dirty rows. No feeder sets it, but stored cursors may have it.
 	Narrow bool
 	// Torn says of a chunk that it ends among the sorted slots of one row, or among rows that have an order.
 	// If it changes any, the stage is not Fed until the round ends.
 	Torn bool
-	// Partial says that sources were left out of some of the rows up to Cursor. It is not set before format.Absence.
+	// Partial says that sources were left out of some of the rows up to Cursor.
 	Partial bool
-	// Caveats are those of the rows that were read for the Feed. The stage adds them to its own. There are none before format.Caveats.
+	// Caveats are those of the rows that were read for the Feed. The stage adds them to its own.
 	Caveats Caveats
 	// Withheld has all windows in which the feeding shard may withhold rows from the stage. Blocks says that the stage's rows would be wrong
-	// without those, so it is not Fed. Neither is set before format.Withheld.
+	// without those, so it is not Fed. Neither is set in format.Previous.
 	Withheld Withheld
 	Blocks   bool
-	// Queried, in a Feed that only asks, says that the job has been queried in this region; see Generation.Queried. It is not set before format.WholeJoins.
+	// Queried, in a Feed that only asks, says that the job has been queried in this region; see Generation.Queried.
 	Queried bool
 	// Cut is the one that the feeding stage stands at, if its job is consistent. It counts only in a round's last Feed.
 	Cut cut.ID
@@ -92,8 +91,8 @@ type FeedDone struct {
 	N          uint64
 	Cursor     FeedCursor
 	Floor      int64
-	Behind     []outbox.Behind // none before format.Marks
-	Eager      bool            // see outbox.Feeder; it is not set before format.Delivery
+	Behind     []outbox.Behind
+	Eager      bool // see outbox.Feeder
 }
 
 func headOf(chain crdt.Hash) uint64 { return binary.BigEndian.Uint64(chain[:]) }
@@ -102,7 +101,7 @@ func headOf(chain crdt.Hash) uint64 { return binary.BigEndian.Uint64(chain[:]) }
 func (s *Snapshot) NewFeed(g *OutletView) Feed {
 	c := Feed{Generation: g.ID, Edge: g.Outbox.Feeds, From: g.Shards.Index(s.cfg.Shard), Watermark: g.Watermark, Horizon: g.Horizon,
 		Cursor: FeedCursor{Index: s.Index, Chain: headOf(s.Chain), To: g.Outbox.Open.To}, Settled: g.SettledUpTo(g.Outbox.Open.To),
-		Partial: s.Format >= format.Absence && g.FeedsPartial(g.Outbox.Open.To), Cut: g.Cut(), Ahead: true, PartialWatermark: g.Partial}
+		Partial: g.FeedsPartial(g.Outbox.Open.To), Cut: g.Cut(), Ahead: true, PartialWatermark: g.Partial}
 	if g.Plan.Freezes() {
 		c.Horizon = g.expiredUpTo()
 	}
@@ -227,10 +226,8 @@ func (a *intake) takeFeed(g *Generation, c *Feed, next FeedCursor) {
 	if err == nil {
 		p.withheld, p.fed = c.Withheld, p.fed && !c.Blocks
 	}
-	if err == nil && a.st.Format >= format.Graphs {
-		p.rows += rowsIn(c.Deltas, g.Plan.StageAt(before.To).Sorts)
-	}
 	if err == nil {
+		p.rows += rowsIn(c.Deltas, g.Plan.StageAt(before.To).Sorts)
 		a.countUnfed(g, c, p)
 	}
 	a.countUnsent(g, before.To, horizon)
@@ -355,7 +352,7 @@ func (a *applier) feedDone(c *FeedDone) {
 		return
 	}
 	a.onOutbox(c.Generation, FeederOutlet(c.Edge), func(g *Generation, s *outbox.Step) {
-		unreadable := a.st.Format >= format.EagerSinks && !g.Stage(g.readBy(s.State)).Fed() // a plan would keep this view
+		unreadable := !g.Stage(g.readBy(s.State)).Fed() // a plan would keep this view
 		s.FeedDone(c.N, c.Cursor, c.Behind, c.Floor, c.Eager && !unreadable)
 	})
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 )
 
@@ -59,7 +58,7 @@ func (a *applier) editStage(g *StageView, c *Feed, horizon int64) (edit stageEdi
 func (a *applier) editSlots(g *StageView, c *Feed, horizon int64) (replaced, added []crdt.Delta, err error) {
 	e := slotEdit{from: c.From, deltas: above(c.Deltas, horizon), subtract: above(c.Subtract, horizon), room: cmp.Or(a.cfg.Replaced, maxReplaced)}
 	e.grace = e.room
-	if len(c.Replace) == 0 && g.edges[c.Edge-1].link.from.Kind == keyspace.Global && g.Spec.Sorts && a.st.Format >= format.RankedRows {
+	if len(c.Replace) == 0 && g.edges[c.Edge-1].link.from.Kind == keyspace.Global && g.Spec.Sorts {
 		e.exchangeRanked(g.Spec.Schema())
 	}
 	if len(c.Replace) == 0 && len(e.subtract) == 0 {

@@ -48,9 +48,9 @@ func feedExamples(tb testing.TB) []Command {
 func TestFeedsDecodeToThemselvesAndMalformedOnesDoNot(t *testing.T) {
 	for _, c := range feedExamples(t) {
 		raw := Encode(c)
-		needs := byte(format.Stages)
+		needs := byte(10)
 		if f, ok := c.(*Feed); ok && f.Withheld.Any {
-			needs = format.Withheld
+			needs = format.Newest
 		}
 		if got, err := Decode(raw); err != nil || !reflect.DeepEqual(got, c) || raw[1] != needs {
 			t.Errorf("%+v came back as %+v, %v", c, got, err)
@@ -109,7 +109,6 @@ func newFedShard(tb testing.TB, file []byte) *fedShard {
 	x.m = openMachine(tb, Config{Self: "a", Regions: []crdt.RegionID{"a"}, Shards: 2, Owner: true}, x.fs)
 	x.m.o.Observe = func(c Change) { x.changed = len(c.Added) }
 	tb.Cleanup(func() { closeMachine(tb, x.m) })
-	x.do(Applied, &Raise{Format: format.Stages})
 	x.do(Applied, &AddGeneration{ID: x.id, Name: "chain", File: file, Meaning: x.job.Meaning(), Pinned: job.BuiltinsOf(x.job)})
 	return x
 }

@@ -18,7 +18,7 @@ const MaxFeeds = 1024
 
 // Feeds applies several Feeds of one generation and edge in turn. Result.Each has their results. None is a chunk, or replaces anything.
 //
-// Before format.SharedFeeds all are Bare. If any has slots, they are in the order of their feeding shards, each of which has at most one,
+// If any has slots, they are in the order of their feeding shards, each of which has at most one,
 // and the stage SharesFeeds.
 type Feeds struct{ List []*Feed }
 

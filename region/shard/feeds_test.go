@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
 
@@ -21,9 +20,9 @@ func feedsWithSlots(tb testing.TB) *Feeds {
 }
 
 func TestOnlyIndependentFeedsOfOneEdgeShareACommand(t *testing.T) {
-	for c, needs := range map[*Feeds]uint32{bareFeeds(): format.Feeds, feedsWithSlots(t): format.SharedFeeds} {
-		if got, err := Decode(Encode(c)); err != nil || !reflect.DeepEqual(got, c) || FormatOf(c) != needs {
-			t.Errorf("they need format %d, and came back as %+v, %v", FormatOf(c), got, err)
+	for c, needs := range map[*Feeds]byte{bareFeeds(): 13, feedsWithSlots(t): 18} {
+		if got, err := Decode(Encode(c)); err != nil || !reflect.DeepEqual(got, c) || commandFormat(c) != needs {
+			t.Errorf("they need format %d, and came back as %+v, %v", commandFormat(c), got, err)
 		}
 	}
 	for name, other := range map[string]*Feed{
@@ -46,7 +45,6 @@ func TestEachFeedOfACommandAppliesOnceAndMarksItsRows(t *testing.T) {
 	last := x.job.Last()
 	both := &Feeds{List: []*Feed{x.feed(0, 20, fedDelta(last, 0, 10, 2, 1)), x.feed(1, 30, fedDelta(last, 1, 10, 1, 1), fedDelta(last, 1, 10, 2, 1))}}
 	x.do(Malformed, both)
-	x.do(Applied, &Raise{Format: format.SharedFeeds})
 	res := x.do(Applied, both)
 	if x.changed != 3 || x.result().Watermark != 20 || x.result().For("kafka").Outbox.Pending != 2 {
 		t.Errorf("watches hear of %d slots, the watermark is %d, and the outbox %+v", x.changed, x.result().Watermark, x.result().For("kafka").Outbox)
@@ -66,7 +64,6 @@ func TestEachFeedOfACommandAppliesOnceAndMarksItsRows(t *testing.T) {
 
 func TestAFeedsHorizonDropsTheSlotsOfAnEarlierOneInItsCommand(t *testing.T) {
 	x := newFedShard(t, twoStages)
-	x.do(Applied, &Raise{Format: format.SharedFeeds})
 	early, late := x.feed(0, 20, fedDelta(x.job.Last(), 0, 10, 1, 1), fedDelta(x.job.Last(), 0, 20, 1, 1)), x.feed(1, 20)
 	late.Horizon = 10
 	if x.do(Applied, &Feeds{List: []*Feed{early, late}}); x.changed != 1 {

@@ -23,7 +23,7 @@ func (*Next) AppendBody(b []byte) []byte { return b }
 
 func (*Next) ReadBody(*registry.Reader) {}
 
-func firstNext(format uint32) []Command {
+func firstCommands(format uint32) []Command {
 	if format == Format {
 		return []Command{&Next{}}
 	}

@@ -4,12 +4,11 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -58,8 +57,8 @@ func TestARaisedFormatIsStoredAndNeverGoesBack(t *testing.T) {
 		st = next
 		return w, res
 	}
-	if _, res := step(1, &Raise{1}); res.Code != Duplicate || st.Format != 1 {
-		t.Errorf("raising to the first format: %v, in force %d", res.Code, st.Format)
+	if _, res := step(1, &Raise{1}); res.Code != Duplicate || st.Format != format.Newest {
+		t.Errorf("raising to a lower format: %v, in force %d", res.Code, st.Format)
 	}
 	w, res := step(2, &Raise{Format + 1})
 	if res.Code != Applied || st.Format != Format+1 {
@@ -85,29 +84,6 @@ func TestARaisedFormatIsStoredAndNeverGoesBack(t *testing.T) {
 	}
 }
 
-// TestRaisingGivesEachFormatsFirstCommands: also where a shard comes over several formats at once.
-func TestRaisingGivesEachFormatsFirstCommands(t *testing.T) {
-	var got []string
-	for _, c := range raising(4, func(format uint32) []Command {
-		if format%2 == 1 {
-			return nil
-		}
-		return []Command{&Horizon{H: int64(format)}, &Check{Index: uint64(format)}}
-	}) {
-		switch c := c.(type) {
-		case *Raise:
-			got = append(got, fmt.Sprint("raise ", c.Format))
-		case *Horizon:
-			got = append(got, fmt.Sprint("first of ", c.H))
-		case *Check:
-			got = append(got, fmt.Sprint("second of ", c.Index))
-		}
-	}
-	if want := "raise 1, raise 2, first of 2, second of 2, raise 3, raise 4, first of 4, second of 4"; strings.Join(got, ", ") != want {
-		t.Errorf("%s, want %s", strings.Join(got, ", "), want)
-	}
-}
-
 // TestRaiseBeyondThisBuildStops: a replica does not go on over a log that it can't read.
 func TestRaiseBeyondThisBuildStops(t *testing.T) {
 	var fatal error
@@ -118,42 +94,5 @@ func TestRaiseBeyondThisBuildStops(t *testing.T) {
 	}
 	if err, ok := m.Apply(2, Encode(&Check{})).(error); !ok || !errors.Is(err, registry.ErrNewer) {
 		t.Fatalf("it goes on after that: %v", err)
-	}
-}
-
-// What a job pins of the newest format is refused until that is in force.
-func TestPinsOfANewerFormatAreRefusedUntilItIsInForce(t *testing.T) {
-	j, err := job.Load("job.yaml", jobFile("{tumbling: 10ms}"), job.BuiltinsAt(2))
-	if err != nil {
-		t.Fatal(err)
-	}
-	cfg, st := &Config{Self: "a", Regions: []crdt.RegionID{"a"}, Shards: 1}, newState()
-	entry := registry.Entry{Epoch: 1 << 17, Position: 1, Op: registry.JobAdded, Name: "count", File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}
-	old := entry
-	old.Pinned = job.Released()
-	commands := []Command{&registry.JobApply{Name: "count", Pinned: entry.Pinned}, &AddGeneration{Name: "count", Pinned: entry.Pinned},
-		&RegistryCopy{Entries: []registry.Entry{old, entry}}}
-	for format, refused := range map[uint32]bool{1: true, 2: false} {
-		st.Format = format
-		for _, c := range commands {
-			if err := cfg.Validate(st, c); errors.Is(err, ErrInvalid) != refused {
-				t.Errorf("%T while format %d is in force: %v", c, format, err)
-			}
-		}
-		if err := cfg.Validate(st, &RegistryCopy{Entries: []registry.Entry{old}}); err != nil {
-			t.Errorf("released versions while format %d is in force: %v", format, err)
-		}
-	}
-	if !slices.Equal(job.BuiltinsAt(1), job.Released()) || !slices.Equal(job.BuiltinsAt(Format), job.Announced()) {
-		t.Error("a format has the versions of another one")
-	}
-	for format := uint32(1); format <= 5; format++ {
-		if f := registry.FormatOf(job.BuiltinsAt(format)); f != format {
-			t.Errorf("a new job of format %d needs %d", format, f)
-		}
-	}
-	st.Format = 2
-	if err := cfg.Validate(st, &registry.JobApply{Name: "count", Pinned: job.BuiltinsAt(3)}); !errors.Is(err, ErrInvalid) {
-		t.Errorf("pins of format 3 while format 2 is in force: %v", err)
 	}
 }

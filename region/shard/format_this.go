@@ -7,4 +7,5 @@ import "github.com/watershed-db/watershed/internal/format"
 // Format is the highest format that this build knows; see registry.ErrNewer.
 const Format = format.Newest
 
-func firstNext(uint32) []Command { return nil }
+// firstCommands lists the commands that a shard is given when a format comes into force. They are idempotent.
+func firstCommands(uint32) []Command { return nil }

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -125,15 +124,11 @@ func (a *applier) dropGeneration(c *DropGeneration) {
 	a.st.setGeneration(c.ID, nil)
 	a.st.setShelved(c.ID, nil)
 	a.Drops = append(a.Drops, Drop{Generation: c.ID, All: true})
-	for _, prefix := range append(generationPrefixes(c.ID), g.outboxes.Prefixes(c.ID, a.st.Format)...) {
+	for _, prefix := range append(generationPrefixes(c.ID), g.outboxes.Prefixes(c.ID)...) {
 		a.Clear(keyspace.PrefixRange(prefix))
 	}
-	if a.st.Format >= format.Eras {
-		a.Clear(keyspace.PrefixRange(name(nameEra, c.ID[:])))
-	}
-	if a.st.Format >= format.Absence {
-		a.Set(absenceKey(c.ID), nil)
-	}
+	a.Clear(keyspace.PrefixRange(name(nameEra, c.ID[:])))
+	a.Set(absenceKey(c.ID), nil)
 	if g.dropped != nil {
 		a.Set(droppedKey(c.ID), nil)
 	}
@@ -169,6 +164,9 @@ func records(cell []byte) uint64 {
 // generation's schema and its keys of this shard, and that sources name inputs of the job. It fails with ErrInvalid. A
 // generation unknown here passes: applying the command says so.
 func (c *Config) Validate(s *State, cmd Command) error {
+	if !s.Founded() && (!s.takes(cmd) || uint32(commandFormat(cmd)) > s.Format) {
+		return fmt.Errorf("%w: shard %d is still being founded; try again", ErrInvalid, c.Shard)
+	}
 	if f := uint32(commandFormat(cmd)); f > s.Format {
 		return fmt.Errorf("%w: the requested change needs storage format %d, but format %d is in force: run `watershed upgrade --to %[2]d`", ErrInvalid, f, s.Format)
 	}

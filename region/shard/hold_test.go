@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -33,7 +32,6 @@ func TestNoWindowClosesWhileAJobIsHeldAndTimeCatchesUpAfterwards(t *testing.T) {
 		l.At, l.Hold = registry.GenerationOf(1, position), hold
 		return &registry.TellLineages{At: l.At, Lineages: []registry.Lineage{l}}
 	}
-	step(&Raise{format.Lineages}, crdt.MinTime)
 	step(&AddGeneration{ID: id, Name: "count", File: jobFile("{tumbling: 10ms}")}, crdt.MinTime)
 	step(&AddSources{id, "a", []crdt.SourcePoint{{Source: source, Point: at}}}, crdt.MinTime)
 	step(&Reach{Unreachable: []crdt.RegionID{"b"}, Excluded: []Exclusion{{Generation: id, Regions: []crdt.RegionID{"b"}}}}, crdt.MinTime)

@@ -49,9 +49,7 @@ func feedsInline(p *plan.Plan, e plan.Edge, shards int) bool {
 }
 
 // FeedsInline reports whether small changes take an edge of a generation without its feeder.
-func (s *State) FeedsInline(g *Generation, edge int) bool {
-	return s.Format >= format.Inline && edge > 0 && g.edges[edge-1].inline
-}
+func (g *Generation) FeedsInline(edge int) bool { return edge > 0 && g.edges[edge-1].inline }
 
 // feedInline ends a command. It deals with the changes that touch has left to it, in the order of the stages.
 func (a *applier) feedInline() {
@@ -60,7 +58,7 @@ func (a *applier) feedInline() {
 	}
 	for _, g := range byID(a.edited) {
 		for number := 1; number <= len(g.edges); number++ {
-			if a.st.FeedsInline(g, number) {
+			if g.FeedsInline(number) {
 				a.feedOrMark(g, g.Edge(number))
 			}
 		}
@@ -185,7 +183,7 @@ func newInlineRound(a *applier, from *OutletView, pass *carry.Pass) *inlineRound
 	r.span.Derived = func(_ []byte, _ int64, failure error) { r.unusual = r.unusual || failure != nil }
 	r.relay.LeftOut = func(*rows.Row, string) { r.unusual = true }
 	r.relay.Withheld = func(rows.Withheld) { r.unusual = true }
-	if a.st.Format >= format.Withheld || from.Spec.Needs().Pairs {
+	if a.st.Format >= format.Newest || from.Spec.Needs().Pairs {
 		r.span.Withheld = r.relay.Withheld
 	}
 	r.relay.Wants = func(to keyspace.ShardID, _ crdt.Slot) bool {

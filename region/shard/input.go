@@ -33,7 +33,7 @@ func (s *State) reaches(g *OutletView, changes func(*plan.Stage) bool, slots int
 	}
 	fed := make([]bool, now.Stages()+len(now.Plan.Previews()))
 	for _, e := range now.edges {
-		if s.FeedsInline(now, e.Number) && (fed[e.From] || changes(now.Plan.StageAt(e.From))) {
+		if now.FeedsInline(e.Number) && (fed[e.From] || changes(now.Plan.StageAt(e.From))) {
 			box := now.outboxes.Find(FeederOutlet(e.Number))
 			fed[e.To] = fed[e.To] || (box != nil && box.Open == nil)
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -56,7 +57,7 @@ func (a *applier) stageChunk(c *StageChunk) {
 		origin.staged.chunks++
 		keep := slices.DeleteFunc(slices.Clone(c.Deltas), g.passed)
 		if len(keep) > 0 {
-			a.Adds = append(a.Adds, Add{g.ID, c.Origin, c.Copy, keep, a.inParts(g)})
+			a.Adds = append(a.Adds, Add{g.ID, c.Origin, c.Copy, keep, rows.CountsInParts(g.Plan)})
 			if holder := holderOf(g.Plan); g.Plan.OnlyDelivers && holder.ReadsTopics() {
 				a.noteOldest(g, holder.Number, holder.Own(keep))
 			}

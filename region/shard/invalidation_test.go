@@ -86,7 +86,7 @@ func TestEachWayOfInvalidationReachesTheCachesThatItConcerns(t *testing.T) {
 		}, replaced + " tap"},
 	} {
 		t.Run(c.way, func(t *testing.T) {
-			s := newOneJob(t, c.file, Format)
+			s := newOneJob(t, c.file)
 			lost := s.plantCaches(c.stage)
 			if c.do(s); lost() != c.lost {
 				t.Errorf("lost %q, want %q", lost(), c.lost)
@@ -98,7 +98,7 @@ func TestEachWayOfInvalidationReachesTheCachesThatItConcerns(t *testing.T) {
 // A seam or a resumed sink changes rows, and no slot.
 func TestARewindEndsOnlyTheFramesAndTapsOfItsStage(t *testing.T) {
 	for stage, want := range []string{"frames tap", ""} {
-		s := newOneJob(t, jobFile("{tumbling: 10ms}"), Format)
+		s := newOneJob(t, jobFile("{tumbling: 10ms}"))
 		lost, next := s.plantCaches(0), *s.State()
 		next.Index++
 		change := &Change{touched: []touched{{stage: stageID{s.id, stage}, all: true}}}

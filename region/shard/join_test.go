@@ -11,7 +11,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/batcher"
@@ -60,15 +59,14 @@ func newJoinRig(tb testing.TB, m *Machine, members string) *joinRig {
 	file := fmt.Appendf(nil, `{name: j, retention: forever, select: {l: l.v, r: r.v}, %s, sources: [
 		{as: l, topic: l, format: json, time: {field: ts, unit: ms}, out_of_orderness: 0s, key: [k], unique: id},
 		{as: r, topic: r, format: json, time: {field: ts, unit: ms}, out_of_orderness: 0s, key: [k], %s}]}`, members, second)
-	return joinRigOf(tb, m, format.Repair, file)
+	return joinRigOf(tb, m, file)
 }
 
-// joinRigOf applies a job file at a format.
-func joinRigOf(tb testing.TB, m *Machine, at uint32, file []byte) *joinRig {
+// joinRigOf applies a job file.
+func joinRigOf(tb testing.TB, m *Machine, file []byte) *joinRig {
 	j, err := job.LoadJob("j", file)
 	r := &joinRig{TB: tb, m: m, job: j, id: registry.GenerationOf(1, 1), fed: map[joinWindow][]string{}}
 	r.must(err)
-	r.apply(&Raise{at})
 	r.apply(&AddGeneration{ID: r.id, Name: "j", File: file, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)})
 	var sources []crdt.SourcePoint
 	for i := range r.feeds {

@@ -36,7 +36,6 @@ func keylessMachine(t *testing.T, fs vfs.FS) *Machine {
 	first := crdt.FirstPoint(source, 0)
 	read := crdt.Range{Source: source, From: first.Mark(), To: first.After(0, crdt.Hash{1}, 630*60_000, crdt.Counted)}
 	for _, c := range []Command{
-		&Raise{Format: Format},
 		&registry.JobApply{Epoch: 1, Name: "a", File: p.File, Pinned: pins},
 		&AddGeneration{ID: narrowID, Name: "a", File: p.File, Pinned: pins},
 		&AddSources{Generation: narrowID, Origin: "a", Sources: []crdt.SourcePoint{{Source: source, Point: first}}},

@@ -5,7 +5,6 @@ import (
 	"reflect"
 	"strconv"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -57,8 +56,8 @@ func onOutbox[C any, P interface {
 	return ruleFor(1, name, func(a *applier, c P) { a.onOutlet("", c) })
 }
 
-// rules has a line for each kind of command; init adds those of the registry. A command of an earlier format keeps its body and
-// what it does to the state while that format is in force: a change needs a new kind, or must check State.Format.
+// rules has a line for each kind of command; init adds those of the registry. A command keeps its body, and what it does
+// to the state in format.Previous: a change needs a new kind, or must check State.Format.
 var rules = [Kinds]rule{
 	KindAddGeneration:    ruleFor(1, "add_generation", (*applier).addGeneration),
 	KindUpdateGeneration: ruleFor(1, "update_generation", (*applier).updateGeneration),
@@ -68,7 +67,7 @@ var rules = [Kinds]rule{
 	KindHorizon:          ruleFor(1, "horizon", (*applier).horizon),
 	KindIdle:             ruleFor(1, "idle", (*applier).idle),
 	KindReach:            ruleFor(1, "reach", (*applier).reach),
-	KindAbsent:           ruleFor(format.Absence, "absent", (*applier).absent),
+	KindAbsent:           ruleFor(13, "absent", (*applier).absent),
 	KindStageBegin:       ruleFor(1, "stage_begin", (*applier).stageBegin),
 	KindStageChunk:       ruleFor(1, "stage_chunk", (*applier).stageChunk),
 	KindStageAbandon:     ruleFor(1, "stage_abandon", (*applier).stageAbandon),
@@ -105,23 +104,22 @@ var rules = [Kinds]rule{
 	KindUnsent:           onOutbox[outbox.Unsent]("unsent"),
 	KindSourceResumed:    ruleFor(2, "source_resumed", (*applier).sourceResumed),
 	KindTableSweep:       onTables(2, "table_sweep", (*tables.Step).Sweep),
-	KindRepair:           ruleFor(format.Repair, "repair", func(a *applier, c *outbox.Repair) { a.onOutlet("", c) }),
+	KindRepair:           ruleFor(13, "repair", func(a *applier, c *outbox.Repair) { a.onOutlet("", c) }),
 	KindOutlet:           ruleFor(5, "outlet", func(a *applier, c *outbox.For) { a.onOutlet(c.Outlet, c.Command) }),
-	KindPinSourceMarks:   ruleFor(format.PinnedMarks, "pin_marks", (*applier).pinSourceMarks),
-	KindPinEras:          ruleFor(format.Eras, "pin_eras", (*applier).pinEras),
-	KindAdoptTime:        ruleFor(format.History, "adopt_time", (*applier).adoptTime),
-	KindExpire:           ruleFor(format.TTL, "expire", (*applier).expire),
-	KindHide:             ruleFor(format.Hiding, "hide", (*applier).hide),
-	KindRecall:           ruleFor(format.Recall, "recall", (*applier).recall),
-	KindTrim:             ruleFor(format.Stages, "trim", (*applier).trim),
-	KindFeed:             ruleFor(format.Stages, "feed", (*applier).feed),
-	KindFeeds:            ruleFor(format.Feeds, "feeds", (*applier).feeds),
-	KindFeedDone:         ruleFor(format.Stages, "feed_done", (*applier).feedDone),
-	KindStep:             ruleFor(format.Consistent, "step", (*applier).step),
-	KindWholeFrom:        ruleFor(format.Lineages, "whole_from", (*applier).wholeFrom),
-	KindUpdateTables:     onTables(format.Catalog, "update_tables", (*tables.Step).Update),
-	KindMerge:            ruleFor(format.Catalog, "registry_merge", (*applier).merge),
-	KindOffer:            ruleFor(format.Catalog, "registry_offer", (*applier).offer),
+	KindPinEras:          ruleFor(11, "pin_eras", (*applier).pinEras),
+	KindAdoptTime:        ruleFor(13, "adopt_time", (*applier).adoptTime),
+	KindExpire:           ruleFor(13, "expire", (*applier).expire),
+	KindHide:             ruleFor(17, "hide", (*applier).hide),
+	KindRecall:           ruleFor(15, "recall", (*applier).recall),
+	KindTrim:             ruleFor(10, "trim", (*applier).trim),
+	KindFeed:             ruleFor(10, "feed", (*applier).feed),
+	KindFeeds:            ruleFor(13, "feeds", (*applier).feeds),
+	KindFeedDone:         ruleFor(10, "feed_done", (*applier).feedDone),
+	KindStep:             ruleFor(19, "step", (*applier).step),
+	KindWholeFrom:        ruleFor(9, "whole_from", (*applier).wholeFrom),
+	KindUpdateTables:     onTables(19, "update_tables", (*tables.Step).Update),
+	KindMerge:            ruleFor(19, "registry_merge", (*applier).merge),
+	KindOffer:            ruleFor(19, "registry_offer", (*applier).offer),
 }
 
 // kinds has the kind of each type of command.

@@ -8,14 +8,13 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
-func newVisitors(tb testing.TB, window string, format uint32) *oneJob {
-	return newOneJob(tb, bytes.Replace(jobFile(window, "derive: {twice: 2 * ids}"), []byte("n: count()"), []byte("n: count()\n      ids: distinct(id)"), 1), format)
+func newVisitors(tb testing.TB, window string) *oneJob {
+	return newOneJob(tb, bytes.Replace(jobFile(window, "derive: {twice: 2 * ids}"), []byte("n: count()"), []byte("n: count()\n      ids: distinct(id)"), 1))
 }
 
 // visit adds the ids in [from, to) to a key. Each has 32 random characters.
@@ -74,13 +73,12 @@ func TestLargeSetsCountAlikeInParts(t *testing.T) {
 	want := []string{"large 80300 80300 60200 120400", "small 10 10 10 20"}
 	for _, c := range []struct {
 		window string
-		format uint32
 		parted int
 	}{
-		{"{tumbling: 1s}", format.CellParts, 2}, {"{global: true, every: 1s}", format.CellParts, 2},
-		{"{tumbling: 1s}", format.CellParts - 1, 0}, {"{global: true, count: 5}", format.CellParts, 0}, {"{session: 1s}", format.CellParts, 0},
+		{"{tumbling: 1s}", 2}, {"{global: true, every: 1s}", 2},
+		{"{global: true, count: 5}", 0}, {"{session: 1s}", 0},
 	} {
-		s := newVisitors(t, c.window, c.format)
+		s := newVisitors(t, c.window)
 		s.visit("a", "large", 0, 40_000)
 		s.visit("b", "large", 20_000, 60_000)
 		s.visit("b", "small", 0, 10)
@@ -103,7 +101,7 @@ func TestLargeSetsCountAlikeInParts(t *testing.T) {
 func BenchmarkRowOfALargeSet(b *testing.B) {
 	for _, ids := range []int{100_000, 1_000_000} {
 		b.Run(fmt.Sprint("ids=", ids), func(b *testing.B) {
-			s := newVisitors(b, "{global: true}", Format)
+			s := newVisitors(b, "{global: true}")
 			for from := 0; from < ids; from += 50_000 {
 				s.visit("a", "k", from, from+50_000)
 				s.write()

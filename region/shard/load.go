@@ -2,10 +2,12 @@ package shard
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -21,13 +23,16 @@ import (
 func load(cfg *Config, v *keyspace.View) (*State, error) {
 	st := newState()
 	st.Shard, st.Index, st.Chain = cfg.Shard, v.Index(), v.Chain()
-	format, known, err := v.Get(formatKey())
+	record, known, err := v.Get(formatKey())
 	if err != nil {
 		return nil, err
 	}
-	st.Format, err = readFormat(format, known)
+	st.Format, err = readFormat(record, known)
 	if err != nil {
 		return nil, err
+	}
+	if st.Index == 0 {
+		st.Format = cmp.Or(cfg.Format, format.Newest)
 	}
 	id, known, err := v.Get(identityKey())
 	if err != nil {

@@ -29,7 +29,7 @@ type Options struct {
 	Config
 	Store *keyspace.Store // used only by the Machine, which closes it
 	// Fatal is called with errors that the replica can't survive: a store that failed, a command of a newer version in the
-	// log, ErrDiverged. It must end the process; if it returns (in tests), the Machine applies nothing more.
+	// log, ErrOlder, ErrDiverged. It must end the process; if it returns (in tests), the Machine applies nothing more.
 	Fatal func(error)
 	// Observe, if set, is called after each command that changed rows and after Restore, by the applying goroutine: it must not
 	// block.
@@ -183,6 +183,9 @@ func (m *Machine) apply(index uint64, raw []byte) (Result, Change, error) {
 		if err := raise.check(); err != nil {
 			return Result{}, Change{}, err
 		}
+	}
+	if !st.takes(c) {
+		return Result{}, Change{}, st.errOlder(c)
 	}
 	stored := storedRows{store: m.o.Store, state: st, totals: m.totals, sets: m.sets, carries: m.carries}
 	next, w, res, change := apply(&m.o.Config, st, &stored, index, raw, c)

@@ -14,7 +14,7 @@ import (
 //
 //	'i'                                       identity: self, members, shard, shards
 //	'n' name                                  note
-//	'v'                                       format in force, where it is not 1
+//	'v'                                       format in force, unless it is Unfounded
 //	'u'                                       unreachable regions
 //	'g' generation                            head of a generation
 //	'f' generation                            its job file
@@ -26,7 +26,7 @@ import (
 //	'C' generation                            how far it has merged its inboxes
 //	'k' generation region                     head of an origin
 //	'p' generation source                     state of a source
-//	'h' generation source count (8)          a mark the source stood at, before format.Eras
+//	'h' generation source count (8)          a mark the source stood at, in its own ring
 //	'H' generation region era (8) [count (8)] marks that sources stood at
 //	'F' generation stage shard                what a later stage was fed by a shard
 //	'd' ..., 'D' ..., 'M' ...                 of region/internal/state/outbox
@@ -161,7 +161,7 @@ func (origin *originState) appendHead(b []byte) []byte {
 	if origin.eras.Kept > 0 || converted {
 		b = wire.AppendList(wire.AppendNumbers(b, origin.eras.Kept, origin.inEra), origin.eras.Pins, Pin.append)
 	}
-	if converted { // since format.Inheritance
+	if converted {
 		b = appendUvarint(origin.copiedAt.AppendTo(wire.AppendBool(b, origin.beganEmpty)), origin.failures)
 	}
 	return b
@@ -192,7 +192,7 @@ func (st SourceState) append(b []byte) []byte {
 	if len(st.Pins) > 0 || st.Through != 0 {
 		b = wire.AppendList(b, st.Pins, Pin.append)
 	}
-	if st.Through != 0 { // since format.Delivery
+	if st.Through != 0 {
 		b = appendVarint(b, st.Through)
 	}
 	return b

@@ -30,7 +30,7 @@ func (g *Generation) Dropped() (first, last int64, ok bool) {
 // noteOldest takes slots that a stage of an edited generation stores, in the order of their times.
 func (a *applier) noteOldest(g *Generation, stage int, deltas []crdt.Delta) {
 	holder := holderOf(g.Plan)
-	if !g.Plan.OnlyDelivers || stage != holder.Number || len(deltas) == 0 || a.st.Format < format.Defaults {
+	if !g.Plan.OnlyDelivers || stage != holder.Number || len(deltas) == 0 || a.st.Format < format.Newest {
 		return
 	}
 	end, _ := holder.Window.Windows(deltas[0].Slot.Time, deltas[0].Slot.Class)

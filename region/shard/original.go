@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/inherit"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -189,7 +188,7 @@ func (s *State) Copies(self crdt.RegionID, g *Generation, origin crdt.RegionID) 
 		c := h.CopierOf(origin)
 		return c.By == self && (c.Done || !c.Lost) && !s.passedCutover(g, original, origin)
 	}
-	return origin == self || (s.Format >= format.History && s.Missed(origin))
+	return origin == self || s.Missed(origin)
 }
 
 // HasCopies reports whether any live generation is a copy of another live one. If not, none is AwaitingCopy.
@@ -212,7 +211,7 @@ func (s *State) Missed(region crdt.RegionID) bool {
 // Inherits reports whether a generation is to get an origin's records although nobody may read them in the origin's own logs.
 func (s *State) Inherits(g *Generation, origin crdt.RegionID) bool {
 	l := s.Lineage(g)
-	return s.Format >= format.History && l != nil && (s.Original(g, origin) != nil || (l.Borrows(g.ID, origin) && s.Missed(origin)))
+	return l != nil && (s.Original(g, origin) != nil || (l.Borrows(g.ID, origin) && s.Missed(origin)))
 }
 
 // barred reports whether a seal keeps a generation's source from going from an offset to a point. A generation that began after the seal
@@ -223,7 +222,7 @@ func (s *State) barred(g *Generation, source crdt.Source, from int64, to crdt.Po
 	}
 	mine, told := s.part(g)
 	successor := told && (mine.CopyOf != crdt.GenerationID{} || s.Lineage(g).Borrows(g.ID, source.Region))
-	return s.Format < format.History || !successor || !s.seals.Bequeaths(g.ID, source, to.Offset)
+	return !successor || !s.seals.Bequeaths(g.ID, source, to.Offset)
 }
 
 // hasRead reports whether any source of an origin is beyond its first point.

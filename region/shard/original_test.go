@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -26,7 +25,6 @@ func TestNoPartitionIsReadWhileAnotherIsStranded(t *testing.T) {
 			Cutover: registry.Offsets{{Log: registry.LogOf(behind), Offset: offset}, {Log: registry.LogOf(beyond), Offset: 7}}}}
 		step(&registry.TellLineages{At: l.At, Lineages: []registry.Lineage{l}})
 	}
-	step(&Raise{format.Newest})
 	step(&AddGeneration{ID: id, Name: "count", File: jobFile("{tumbling: 10ms}")})
 	step(&AddSources{id, "a", []crdt.SourcePoint{
 		{Source: behind, Point: crdt.FirstPoint(behind, 8)}, {Source: beyond, Point: crdt.FirstPoint(beyond, 7)}}})

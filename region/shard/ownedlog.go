@@ -85,7 +85,7 @@ func readOwnership(cfg *Config, record []byte, known bool, index uint64) (o owne
 func (a *applier) ownedLog(change func(s *ownedlog.Step)) {
 	alone := len(a.st.Members(a.cfg)) <= 1 && !a.st.hasFixedEpochs()
 	s := a.st.own.Step(a, ownedlog.Home{Region: a.cfg.Self, Witness: a.cfg.Witness, Removed: a.st.removed, Alone: alone,
-		Tables: a.st.tables.Told.At() != [16]byte{}, Format: a.st.Format})
+		Tables: a.st.tables.Told.At() != [16]byte{}})
 	change(s)
 	a.res.Copy, a.res.Entries, a.change.Whole = s.Copy, s.Answers, a.change.Whole || s.Whole
 	if was := a.st.own.Incarnation; s.Incarnation != was && was != 0 {

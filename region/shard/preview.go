@@ -70,7 +70,7 @@ func (l *loader) queried(name, value *registry.Reader) {
 	l.of(name).queried = true
 }
 
-// tellsOfQuery reports whether a command has a field of format.WholeJoins.
+// tellsOfQuery reports whether a command says that its job has been queried.
 func tellsOfQuery(c Command) bool {
 	switch c := c.(type) {
 	case *Feed:

@@ -224,7 +224,7 @@ func (a *applier) recall(c *Recall) {
 	a.end(Applied, "")
 	for _, origin := range g.Origins() {
 		if deltas := adds[origin]; deltas != nil {
-			a.Adds = append(a.Adds, Add{g.ID, origin, g.Copy(origin), deltas, a.inParts(g)})
+			a.Adds = append(a.Adds, Add{g.ID, origin, g.Copy(origin), deltas, rows.CountsInParts(g.Plan)})
 			a.change.Added = append(a.change.Added, deltas...)
 		}
 	}

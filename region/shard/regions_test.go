@@ -9,7 +9,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/members"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
@@ -233,37 +232,12 @@ func TestALeavingWitnessHoldsNothing(t *testing.T) {
 	}
 }
 
-// The entry by which a region leaves is lost with its owner, and the region takes records again.
-func TestARegionWhoseLeavingIsUndoneTakesRecordsAgain(t *testing.T) {
-	cfg := twoRegions()
-	cfg.Self, cfg.Owner = "b", false
-	entry := func(epoch, position uint64, op registry.EntryOp, name string) registry.Entry {
-		return registry.Entry{Epoch: epoch, Position: position, Op: op, Name: name, Generation: registry.GenerationOf(epoch, position)}
-	}
-	for _, before := range [][]registry.Entry{nil, {entry(1<<16|1, 1, registry.JobAdded, "one")}} {
-		w := newRegionWorld(t, cfg, vfs.NewMem())
-		next := uint64(len(before)) + 1
-		w.do(Applied, &RegistryCopy{append(slices.Clip(before), entry(1<<16|1, next, registry.RegionLeaves, "b"))})
-		w.do(Applied, members.NewTell(w.m.State().Registry()))
-		w.move(Refused, "b", 0, 5, 100)
-		w.do(Applied, &RegistryCopy{append(slices.Clip(before), entry(2<<16|2, next, registry.JobAdded, "two"))})
-		if r := w.m.State().Registry(); w.m.State().Regions().Before(r.RegionAt()) {
-			w.do(Applied, members.NewTell(r))
-		}
-		w.move(Applied, "b", 0, 5, 100)
-		closeMachine(t, w.m)
-	}
-}
-
 // The region has copied an entry of its successor, and has yet to hear that it no longer owns the registry.
 func TestADeposedOwnerAddsNoEntryAfterItsSuccessors(t *testing.T) {
 	own, later := uint64(election.EpochOf(1, 1)), uint64(election.EpochOf(2, 2))
-	for inForce, want := range map[uint32]Code{format.Succession - 1: Applied, format.Succession: Elsewhere} {
-		w := &regionWorld{t: t, m: openMachine(t, twoRegions(), vfs.NewMem())}
-		t.Cleanup(func() { _ = w.m.Close() })
-		w.do(Applied, &Raise{Format: inForce})
-		theirs := registry.Entry{Epoch: later, Position: 1, Op: registry.JobAdded, Name: "theirs", Generation: registry.GenerationOf(later, 1)}
-		w.do(Applied, &RegistryCopy{[]registry.Entry{theirs}})
-		w.do(want, &registry.ChangeRegion{Epoch: own, Region: "b", Stage: registry.Leaving})
-	}
+	w := &regionWorld{t: t, m: openMachine(t, twoRegions(), vfs.NewMem())}
+	t.Cleanup(func() { _ = w.m.Close() })
+	theirs := registry.Entry{Epoch: later, Position: 1, Op: registry.JobAdded, Name: "theirs", Generation: registry.GenerationOf(later, 1)}
+	w.do(Applied, &RegistryCopy{[]registry.Entry{theirs}})
+	w.do(Elsewhere, &registry.ChangeRegion{Epoch: own, Region: "b", Stage: registry.Leaving})
 }

@@ -6,11 +6,10 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
-// The kinds of commands of format.Catalog, beside those in registry.Commands.
+// The kinds of commands about the catalog, beside those in registry.Commands.
 const (
 	KindMerge        Kind = 202
 	KindOffer        Kind = 203
@@ -60,15 +59,9 @@ func (s *State) CheckEntries(entries []registry.Entry) error {
 		if err := e.CheckFormat(s.Format); err != nil {
 			return fmt.Errorf("%w: %w", ErrInvalid, err)
 		}
-		if s.Format < format.Tags && e.Tag != (registry.Tag{}) {
-			return fmt.Errorf("%w: job %s needs storage format 2, but format %d is in force: run `watershed upgrade --to 2`", ErrInvalid, e.Name, s.Format)
-		}
 	}
 	return nil
 }
-
-// NoSourcesFormat is the first format in which a region can decide that it has no sources of a generation.
-const NoSourcesFormat = format.Evolution
 
 func (a *applier) sourcesDecided(c *SourcesDecided) {
 	if !a.holdsRegistry() {
@@ -96,7 +89,7 @@ func (a *applier) sourcesDecided(c *SourcesDecided) {
 	case len(mismatched) > 0:
 		a.end(Mismatch, "begun at another point")
 		a.res.Sources = mismatched
-	case len(list) == 0 && !r.HasDecided(c.Generation) && a.st.Format >= NoSourcesFormat:
+	case len(list) == 0 && !r.HasDecided(c.Generation):
 		r.Decide(c.Generation, nil)
 		a.Set(decidedKey(c.Generation, nil), []byte{registry.RecordVersion})
 		a.end(Applied, "")

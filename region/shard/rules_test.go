@@ -12,7 +12,7 @@ import (
 
 func TestAStoredJobFollowsTodaysRulesFromTheRaise(t *testing.T) {
 	fs := vfs.NewMem()
-	m := openMachine(t, twoRegions(), fs)
+	m := openMachine(t, unfounded(), fs)
 	file, id, s := jobFile("{tumbling: 10ms}"), registry.GenerationOf(1, 1), sourceOf("a", 0)
 	send := func(c Command, want Code) {
 		t.Helper()

@@ -214,8 +214,6 @@ func (sc *scenario) registry(verb string, a *args) Command {
 	case "resume": // resume G origin partition
 		id, origin := a.generation(), a.next()
 		return &SourceResumed{id, a.source(origin, a.next())}
-	case "format": // format N
-		return &Raise{uint32(a.int(a.next()))}
 	}
 	return nil
 }

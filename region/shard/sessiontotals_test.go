@@ -27,7 +27,7 @@ func (s *oneJob) sessionsAfter(snap *Snapshot, from int64) (list []string) {
 // Two replicas get the same commands, and only one has the cache. Its readers are up to a few commands behind.
 func TestTotalsChangeNoSessionAndNoCommand(t *testing.T) {
 	file := bytes.Replace(jobFile("{session: 10ms}", "allowed_lateness: 300ms", withSink), []byte("count()"), []byte("count()\n      d: distinct(v)"), 1)
-	cached, plain := newOneJob(t, file, Format), newOneJob(t, file, Format)
+	cached, plain := newOneJob(t, file), newOneJob(t, file)
 	plain.totals.Close()
 	var views [][2]*Snapshot
 	closeOldest := func() {

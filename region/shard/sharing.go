@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
@@ -39,13 +38,12 @@ func (s *State) awaitsSibling(id crdt.GenerationID, box *outbox.State) bool {
 }
 
 // Yielded returns an epoch below which this region will send no more rows of a generation, so that its Shown and points cover all
-// that it has sent. It is 0 while the region may send, and before format.Repair for a job without a Lineage or stages. With stages the
-// owner returns the epoch that it sends under.
+// that it has sent. It is 0 while the region may send. With stages the owner returns the epoch that it sends under.
 func (s *State) Yielded(g *Generation) uint64 {
 	switch staged := outbox.Sweeps(g.Plan.Last()); {
 	case staged && s.Owns():
 		return uint64(s.Epoch())
-	case !staged && (s.Owns() || (s.Lineage(g) == nil && s.Format < format.Repair)):
+	case !staged && s.Owns():
 		return 0
 	}
 	for _, box := range g.Outboxes() {
@@ -127,7 +125,7 @@ func (a *applier) followTimelines(before *State) {
 		for _, x := range siblings[k] {
 			e := common
 			if x.was.Share.ByOffset() || x.share.ByOffset() {
-				e.After = x.firstGain(common, a.st.Format)
+				e.After = x.firstGain(common)
 			}
 			if x.fresh() { // the shard may have followed the switch to it before it had the generation
 				e.After = min(e.After, x.share.Skip(crdt.MinTime))
@@ -138,7 +136,7 @@ func (a *applier) followTimelines(before *State) {
 				}
 			}
 			// A restored shard may meet a generation only after those before it are deleted. The sink has their rows all the same.
-			if x.fresh() && k.began != x.id && e.Shown == crdt.MinTime && a.st.Format >= format.Catalog {
+			if x.fresh() && k.began != x.id && e.Shown == crdt.MinTime {
 				e.Causes |= outbox.Corrected
 			}
 			g := a.edit(x.id)

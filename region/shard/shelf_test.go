@@ -40,7 +40,6 @@ func TestAShelvedGenerationKeepsItsStateUntilItIsDropped(t *testing.T) {
 		c.Deltas = []crdt.Delta{{Slot: crdt.Slot{Time: 10, Key: keyOf("kept")}, Cell: cellOf(t, mustJob(t, file).Last(), 5)}}
 		return c
 	}
-	do(&Raise{Format}, Applied)
 	do(add, Applied)
 	do(&AddSources{id, "a", []crdt.SourcePoint{{Source: source, Point: pointOf(source, "", 0, 20)}}}, Applied)
 	do(advance(0), Applied)

@@ -104,11 +104,6 @@ func newOwnerWorld(t *testing.T, seed uint64, takeovers bool) *ownerWorld {
 	for i, name := range []crdt.RegionID{"a", "b"} {
 		r := &ownerRegion{w: w, fs: crashfs.New(), cfg: Config{Self: name, Regions: []crdt.RegionID{"a", "b"}, Shards: 1, Owner: i == 0}}
 		r.m = openMachine(t, r.cfg, r.fs)
-		if sinks != withSink {
-			r.must(&Raise{5})
-		} else if takeovers || seed%2 == 0 {
-			r.must(&Raise{2})
-		}
 		r.must(&AddGeneration{ID: w.id, Name: "count", File: file, Meaning: w.job.Meaning()})
 		for _, origin := range r.cfg.Regions {
 			s := sourceOf(string(origin), 0)

@@ -142,7 +142,6 @@ func newChainWorld(t *testing.T, seed uint64, stats map[string]int) *chainWorld 
 				fs: crashfs.New(), told: crdt.MinTime, sink: chainRows{}}
 			x.m = openMachine(t, x.cfg, x.fs)
 			w.shards[r] = append(w.shards[r], x)
-			w.must(x, &Raise{Format: []uint32{format.Stages, format.Marks}[r%2]})
 			w.must(x, &AddGeneration{ID: w.id, Name: "chain", File: file, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)})
 			for _, origin := range chainRegions {
 				source := sourceOf(string(origin), 0)

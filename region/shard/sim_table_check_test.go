@@ -13,7 +13,6 @@ import (
 
 // restore loses a region's disks, and brings it back from an old checkpoint or from nothing, as a new actor.
 func (w *tableWorld) restore(r *tableRegion) {
-	w.now++ // else a replica that is opened again in format 1 may close what the others have closed already
 	old := r.held
 	if n := len(r.copies); n > 0 && w.rng.IntN(4) > 0 {
 		w.stats["restored"]++
@@ -49,15 +48,13 @@ func (w *tableWorld) forget(r *tableRegion, old map[table.ID]*simTableOp) {
 	}
 }
 
-// startFromOldDisks has a region continue from a copy of its own disks, as the member that it is. In format 1 it first takes back what the others know
-// of its own; later it writes at once.
+// startFromOldDisks has a region continue from a copy of its own disks, as the member that it is. It writes at once.
 func (w *tableWorld) startFromOldDisks(r *tableRegion) {
 	if len(r.copies) == 0 {
 		return
 	}
 	c := r.copies[w.rng.IntN(len(r.copies))]
-	reached := !slices.ContainsFunc(w.regions, func(s *tableRegion) bool { return s.cut })
-	if c.begun == 0 || !c.begun.Drawn() && !c.raised && (!reached || r.tables().Actor.Drawn()) {
+	if c.begun == 0 {
 		return
 	}
 	at, old := r.tables().Tips[r.tables().Actor].Position, r.held
@@ -66,21 +63,6 @@ func (w *tableWorld) startFromOldDisks(r *tableRegion) {
 	r.raft, r.base = make([][]byte, c.index), c.index
 	r.held, r.cursor, r.told, r.drawn = maps.Clone(c.held), map[*tableRegion]uint64{}, map[*tableRegion]tables.Summary{}, 0
 	w.forget(r, old)
-	if !c.begun.Drawn() && !c.raised {
-		w.stats["old disks in format 1"]++
-		r.copies = slices.DeleteFunc(r.copies, func(x tableCopy) bool { return x.index > c.index }) // of a history that is given up
-		w.quiet = true                                                                              // it takes no write meanwhile
-		defer func() { w.quiet = false }()
-		for _, s := range w.regions {
-			for tries := 0; s != r && r.tables().Tips[c.begun].Position < s.tables().Tips[c.begun].Position && tries < 1000; tries++ {
-				if !r.pull(s) {
-					w.joinState(r, s)
-					r.merge(1 << 20)
-				}
-			}
-		}
-		return
-	}
 	r.begin()
 	n := w.rng.IntN(12)
 	for range n {
@@ -308,7 +290,7 @@ func (r *tableRegion) crash() {
 		w.t.Fatalf("%s: a replay differs from the first run:\n%s\n%s", r.name, now, was)
 	}
 	r.drawn = 0
-	if r.tables().Actor.Drawn() {
+	if r.tables().Begun {
 		r.begin() // another leader
 	}
 }

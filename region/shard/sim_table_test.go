@@ -13,7 +13,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/internal/crashfs"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/long"
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -52,7 +51,7 @@ func TestTablesReadAsTheirOperationsUnderSimulatedFaults(t *testing.T) {
 		return
 	}
 	for _, what := range []string{"taken", "held", "elsewhere", "expired", "adopted", "broken off", "merged", "restored", "rebuilt",
-		"lost", "floor", "crash", "swept", "old disks, less written", "old disks, more written", "old disks in format 1", "trails"} {
+		"lost", "floor", "crash", "swept", "old disks, less written", "old disks, more written", "trails"} {
 		if stats[what] == 0 && (to-from >= 1000 || !strings.HasPrefix(what, "old disks") && what != "trails") {
 			t.Errorf("never %s", what)
 		}
@@ -80,7 +79,6 @@ type tableWorld struct {
 	stats   map[string]int
 	quiet   bool // nobody writes any more
 	last    uint16
-	raises  int // formats: 0: the first forever, 1: the second from the start, 2: it comes when it comes
 }
 
 type simTableOp struct {
@@ -109,8 +107,6 @@ type tableCopy struct {
 	index uint64
 	begun table.Actor // under which it wrote; 0 where it did not as this member
 	held  map[table.ID]*simTableOp
-
-	raised bool // to format 2
 }
 
 type tableClient struct {
@@ -124,7 +120,6 @@ type tableClient struct {
 func newTableWorld(t *testing.T, seed uint64, stats map[string]int) *tableWorld {
 	w := &tableWorld{t: t, rng: rand.New(rand.NewPCG(seed, 3)), now: 100 * simDay, stats: stats,
 		acked: map[table.ID]bool{}, lost: map[table.ID]bool{}}
-	w.raises = w.rng.IntN(3)
 	for i := range 2 + w.rng.IntN(2) {
 		r := &tableRegion{w: w, name: crdt.RegionID(fmt.Sprint("region-", i)), fs: crashfs.New()}
 		w.regions = append(w.regions, r)
@@ -165,9 +160,6 @@ func (r *tableRegion) empty() {
 	r.fs, r.raft, r.base, r.copies = crashfs.New(), nil, 0, nil
 	r.held, r.cursor = map[table.ID]*simTableOp{}, map[*tableRegion]uint64{}
 	r.m = openMachine(r.w.t, r.w.config(r), r.fs)
-	if r.w.raises == 1 {
-		r.submit(&Raise{2})
-	}
 	r.submit(simTold())
 }
 
@@ -202,12 +194,9 @@ func (r *tableRegion) others() (list []tables.Summary) {
 
 func (r *tableRegion) tables() *tables.State { return r.m.State().Tables() }
 
-// actor returns the number under which the region is to write: one drawn for its leader, from format 2 on.
+// actor returns the number under which the region is to write: one drawn for its leader.
 func (r *tableRegion) actor() table.Actor {
 	t := r.tables()
-	if r.m.State().Format < format.DrawnActors {
-		return table.Actor(r.member)
-	}
 	if _, used := t.Tips[r.drawn]; r.drawn == 0 || used && t.Actor != r.drawn {
 		r.drawn = table.ActorOf(r.member, r.w.rng.Uint64())
 	}
@@ -264,7 +253,7 @@ func (w *tableWorld) step() {
 	case n < 96:
 		r.cut = !r.cut
 	case n < 98:
-		c := tableCopy{dir: fmt.Sprintf("copy-%d-%d", len(r.raft), w.rng.Uint32()), held: maps.Clone(r.held), raised: r.m.State().Format >= format.DrawnActors}
+		c := tableCopy{dir: fmt.Sprintf("copy-%d-%d", len(r.raft), w.rng.Uint32()), held: maps.Clone(r.held)}
 		if t := r.tables(); t.Begun && t.Actor.Member() == r.member {
 			c.begun = t.Actor
 		}
@@ -278,9 +267,6 @@ func (w *tableWorld) step() {
 		w.startFromOldDisks(r)
 	default:
 		w.joinState(r, s)
-	}
-	if w.raises == 2 && w.rng.IntN(50) == 0 {
-		r.submit(&Raise{2})
 	}
 	w.check(r)
 }
@@ -400,13 +386,6 @@ func (r *tableRegion) close() {
 	}
 }
 
-// follows raises the format where what s tells is of a higher one.
-func (r *tableRegion) follows(s *tableRegion) {
-	if s.tables().Tips.Drawn() && r.m.State().Format < 2 {
-		r.submit(&Raise{2})
-	}
-}
-
 // pull takes the next of what s has told. It reports whether there was anything.
 func (r *tableRegion) pull(s *tableRegion) bool {
 	w := r.w
@@ -416,7 +395,6 @@ func (r *tableRegion) pull(s *tableRegion) bool {
 	snap, err := s.m.Snapshot()
 	w.need1(err)
 	defer func() { w.need1(snap.Close()) }()
-	r.follows(s)
 	trails := r.tables().Trails(tables.Summary{Swept: snap.Tables().Swept})
 	if trails {
 		w.stats["trails"]++
@@ -458,7 +436,6 @@ func (w *tableWorld) joinState(r, s *tableRegion) bool {
 	snap, err := s.m.Snapshot()
 	w.need1(err)
 	defer func() { w.need1(snap.Close()) }()
-	r.follows(s)
 	held := maps.Clone(s.held)
 	stage := r.submit(&tables.Stage{})
 	if stage.Code != Applied {

@@ -43,7 +43,7 @@ func NewSplit(v *keyspace.View, parts int) (*Split, error) {
 			return nil, fmt.Errorf("%w: job %s was being rescaled: take another savepoint when that has ended", ErrUnsplittable, g.Plan.Name)
 		}
 		for outlet, box := range g.Outboxes() {
-			if g.Plan.Revises() && !box.Compares(st.Format) {
+			if g.Plan.Revises() && !box.Compares() {
 				return nil, fmt.Errorf("%w: job %s has several stages, and must be able to delete its outdated rows from the sink %s. "+
 					"A split would prevent that: first apply the job without that sink", ErrUnsplittable, g.Name, outlet)
 			}
@@ -61,7 +61,7 @@ func NewSplit(v *keyspace.View, parts int) (*Split, error) {
 	if err != nil {
 		return nil, err
 	}
-	folds := foldlog.Division{View: held, Format: st.Format, Parts: parts, PartOf: s.partOfKey}
+	folds := foldlog.Division{View: held, Parts: parts, PartOf: s.partOfKey}
 	values, err := owned.Divide(parts, func(t ownedtable.TableID, key []byte, row ownedtable.Row, keep func(int, ownedtable.Row)) error {
 		if t == registrylog.Table { // the owner writes the entries again, with their new ranges
 			return nil

@@ -15,7 +15,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/ownedtable"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
@@ -160,7 +159,7 @@ func TestTheStatesOfAllScenariosSplitIntoPartsThatAddUp(t *testing.T) {
 		t.Fatal(err)
 	}
 	split, refused := 0, 0
-	for n, file := range append(files, "testdata/advance.txt") {
+	for _, file := range files {
 		content, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
@@ -169,9 +168,7 @@ func TestTheStatesOfAllScenariosSplitIntoPartsThatAddUp(t *testing.T) {
 		for i, block := range strings.Split(string(content), "\n\n") {
 			commands, _, _ := strings.Cut(block+"\n", "----\n")
 			for line := range strings.Lines(commands) {
-				if sc.play(line); n == len(files) && sc.m != nil && sc.index == 0 { // once more, with what the newest format stores
-					sc.apply("raise", &Raise{Format: Format})
-				}
+				sc.play(line)
 			}
 			if sc.index == 0 {
 				continue
@@ -207,7 +204,7 @@ func TestASplitRefusesWhatItHasNoRuleFor(t *testing.T) {
 		job, value string
 		want       error
 	}{
-		"stages with a sink":      {job: staged, want: ErrUnsplittable},
+		"stages with a webhook":   {job: staged, want: ErrUnsplittable},
 		"a new kind":              {value: "Zebra", want: registry.ErrState},
 		"a new kind of table":     {value: "wZebra", want: registry.ErrState},
 		"a row of another form":   {value: "wv0123456789abcdef" + string(keyOf("k")) + "x", want: registry.ErrState},
@@ -221,7 +218,7 @@ func TestASplitRefusesWhatItHasNoRuleFor(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			for i, c := range []Command{&Raise{Format: format.Stages},
+			for i, c := range []Command{
 				&AddGeneration{ID: registry.GenerationOf(1, 1), Name: j.Name, Meaning: j.Meaning(), File: j.File, Pinned: job.BuiltinsOf(j)}} {
 				if res := m.Apply(uint64(i+1), Encode(c)).(Result); res.Code != Applied {
 					t.Fatalf("%T: %+v", c, res)

@@ -38,7 +38,7 @@ type part struct {
 	offered  int64    // the horizon that the feeding shard has brought; see State.partHorizon
 	caveats  Caveats  // in the windows of the feeding stage
 	withheld Withheld // likewise
-	rows     uint64   // that it has taken since format.Graphs. They are only shown.
+	rows     uint64   // that it has taken. They are only shown.
 	cut      cut.ID   // see Feed.Cut; 0 in the middle of a round
 }
 
@@ -85,7 +85,7 @@ func (g *Generation) setPlan(j *plan.Plan, c *Config) {
 		if i == len(g.edges) {
 			g.edges = append(g.edges, edge{Edge: e, parts: slices.Repeat([]part{{progress: unfed, offered: crdt.MinTime}}, g.Shards.Count), sum: unfed})
 		}
-		g.edges[i].link, g.edges[i].inline = linkOf(j, e), feedsInline(j, e, g.Shards.Count)
+		g.edges[i].link, g.edges[i].inline = linkOf(j, e), feedsInline(j, e, g.Shards.Count) && !c.Rounds
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -19,7 +18,6 @@ func TestAGenerationsStartAndFromWhenItIsWholeOutlastARestore(t *testing.T) {
 		Command
 		want Code
 	}{
-		{&Raise{Format: format.Lineages}, Applied},
 		{&registry.TellLineages{At: id, Lineages: []registry.Lineage{l}}, Applied},
 		{&AddGeneration{ID: id, Name: "count", File: file, Meaning: mustJob(t, file).Meaning()}, Applied},
 		{&WholeFrom{id, 150}, Applied},

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
@@ -25,7 +26,7 @@ type State struct {
 	Shard       keyspace.ShardID
 	Index       uint64          // of the last command applied
 	Chain       crdt.Hash       // over all commands applied, their result codes and logical writes
-	Format      uint32          // in force, at least 1: commands above it are refused, see Raise
+	Format      uint32          // in force: commands above it are refused, see Raise
 	Unreachable []crdt.RegionID // as the last Reach said; sorted
 
 	own         ownedlog.State
@@ -61,7 +62,7 @@ type Generation struct {
 	// Watermark is the least watermark of the active sources, Partial the same without those that are left out. Both are of
 	// the clock part and never go back. Partial is never below Watermark.
 	Watermark, Partial int64
-	Excluded           []crdt.RegionID // in place of Absence before format.Absence: unreachable regions; sorted
+	Excluded           []crdt.RegionID // unreachable regions that Partial leaves out as a whole, until the next Reach; sorted
 	Absence            Absence         // what Partial leaves out
 	// Expired counts records of this region's Advances that the horizon had already passed: it is a metric, and not part of
 	// any digest.
@@ -107,8 +108,8 @@ type SourceState struct {
 	First   *crdt.Point // where it began; nil if the source came by a state join and nobody has said yet
 	Idle    bool        // flagged idle at Point
 	Through int64       // as in the Idle that has flagged it
-	Ring                // of its marks from before format.Eras
-	// Expired counts the expired records that this region's workers have read of it, since format.Expiry.
+	Ring                // of its marks that are in no era; see ringmarks.go
+	// Expired counts the expired records that this region's workers have read of it.
 	Expired uint64
 
 	superseded bool // see Generation.Superseded
@@ -122,7 +123,7 @@ func (s *SourceState) Superseded() bool { return s.superseded }
 func (s *SourceState) Unread() bool { return s.First != nil && s.Point == *s.First }
 
 func newState() *State {
-	return &State{Format: 1, generations: map[crdt.GenerationID]*Generation{}, registry: registry.New(), regions: &members.State{},
+	return &State{Format: format.Newest, generations: map[crdt.GenerationID]*Generation{}, registry: registry.New(), regions: &members.State{},
 		seals: &seals.State{}, tables: tables.New(), tells: lists.Map(registry.Tells, func(k registry.TellKind) registry.Tell { return k.New() })}
 }
 

@@ -40,14 +40,13 @@ func newSteppedShard(t *testing.T) *steppedShard {
 }
 
 func newSteppedShardOf(t *testing.T, file []byte) *steppedShard {
-	p, err := job.Load("count", file, job.BuiltinsAt(format.Consistent))
+	p, err := job.Load("count", file, job.BuiltinsAt(format.Newest))
 	if err != nil {
 		t.Fatal(err)
 	}
 	x := &steppedShard{fedShard{TB: t, fs: vfs.NewMem(), id: registry.GenerationOf(1, 1), job: p}, map[string]crdt.Point{}}
 	x.m = openMachine(t, twoRegions(), x.fs)
 	t.Cleanup(func() { closeMachine(t, x.m) })
-	x.do(Applied, &Raise{Format: format.Consistent})
 	x.do(Applied, &AddGeneration{ID: x.id, Name: "count", File: file, Meaning: p.Meaning(), Pinned: job.BuiltinsOf(p)})
 	return x
 }
@@ -198,7 +197,7 @@ func TestACopiedStateIsShownOnlyByACutThatCoversIt(t *testing.T) {
 func TestAStepDecodesToItself(t *testing.T) {
 	c := new(steppedShard).stepAt(3, 4, -5)
 	raw := Encode(c)
-	if got, err := Decode(raw); err != nil || !reflect.DeepEqual(got, Command(c)) || FormatOf(c) != format.Consistent {
+	if got, err := Decode(raw); err != nil || !reflect.DeepEqual(got, Command(c)) || commandFormat(c) != 19 {
 		t.Errorf("%+v came back as %+v, %v", c, got, err)
 	}
 	for i := range raw {

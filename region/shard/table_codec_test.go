@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt/table"
-	"github.com/watershed-db/watershed/internal/format"
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
@@ -53,7 +52,7 @@ func TestCommandsWithRandomActorIDsDecodeAndNeedTheirFormat(t *testing.T) {
 	} {
 		raw := Encode(c)
 		got, err := Decode(raw)
-		if err != nil || !reflect.DeepEqual(got, c) || raw[1] != format.DrawnActors || KindOf(raw) != kind(c) {
+		if err != nil || !reflect.DeepEqual(got, c) || raw[1] != 2 || KindOf(raw) != kind(c) {
 			t.Errorf("%T of format %d came back as %+v, %v", c, raw[1], got, err)
 		}
 		if raw[1] = 1; second(Decode(raw)) == nil {

@@ -1,7 +1,6 @@
 package shard
 
 import (
-	"errors"
 	"fmt"
 	"reflect"
 	"testing"
@@ -9,7 +8,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/crdt/table"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -28,7 +26,7 @@ func addition(to tables.Live, n int) *tables.Write {
 		Limits: table.Limits{Open: 1, Gaps: 1}}
 }
 
-func TestCommandsWithPartsDecodeAndNeedTheirFormat(t *testing.T) {
+func TestCommandsWithPartsDecode(t *testing.T) {
 	large := partedSet(tabledef.MaxParts)
 	w := addition(large, 0)
 	row := tables.RowName(w.Table, w.Key)
@@ -43,12 +41,6 @@ func TestCommandsWithPartsDecodeAndNeedTheirFormat(t *testing.T) {
 	} {
 		if got, err := Decode(Encode(c)); err != nil || !reflect.DeepEqual(got, c) {
 			t.Errorf("%T came back as %+v, %v", c, got, err)
-		}
-		cfg, st := &Config{Shards: 1}, newState()
-		for _, st.Format = range []uint32{format.TableParts - 1, format.TableParts} {
-			if err := cfg.Validate(st, c); errors.Is(err, ErrInvalid) != (st.Format < format.TableParts) {
-				t.Errorf("%T while format %d is in force: %v", c, st.Format, err)
-			}
 		}
 	}
 }
@@ -110,7 +102,6 @@ func BenchmarkSetAddition(b *testing.B) {
 					b.Fatalf("%T: %+v", c, res)
 				}
 			}
-			must(&Raise{Format: Format})
 			must(&tables.Tell{At: large.ID, Live: []tables.Live{large}})
 			must(&tables.Begin{Actor: 1})
 			n := 0

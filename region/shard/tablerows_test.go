@@ -5,13 +5,12 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
 func TestAReplayNeedsTheRowsThatAFilterRejectsButNotDeletedOnes(t *testing.T) {
 	const table = 1
-	r := joinRigOf(t, openMachine(t, twoRegions(), vfs.NewMem()), format.Inheritance, []byte(`{
+	r := joinRigOf(t, openMachine(t, twoRegions(), vfs.NewMem()), []byte(`{
 		name: j, retention: forever, join: {type: inner}, window: {global: true}, select: {l: l.v, r: r.v}, sources: [
 		{as: l, topic: l, format: json, time: {field: ts, unit: ms}, key: [k]},
 		{as: r, topic: r, format: json, time: {field: ts, unit: ms}, key: [k], table: true, envelope: debezium, where: v > 5}]}`))

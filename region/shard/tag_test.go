@@ -1,7 +1,6 @@
 package shard
 
 import (
-	"errors"
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -29,14 +28,6 @@ func TestAJobKeepsTheTagOfTheCommandThatBeganIt(t *testing.T) {
 	}
 	old := apply("old", "")
 	untagged := do(&old).Generation
-	list := []registry.Entry{{Epoch: epoch, Position: 2, Op: registry.JobAdded, Tag: registry.Tag{1}}}
-	if err := cfg.Validate(m.State(), &RegistryCopy{list}); !errors.Is(err, ErrInvalid) {
-		t.Errorf("with format 1 in force a tag is taken: %v", err)
-	}
-	if err := cfg.Validate(m.State(), &registry.JobApplyTagged{JobApply: apply("new", ""), Tag: registry.Tag{1}}); !errors.Is(err, ErrInvalid) {
-		t.Errorf("with format 1 in force a job gets a tag: %v", err)
-	}
-	do(&Raise{2})
 	tagged := do(&registry.JobApplyTagged{JobApply: apply("new", ""), Tag: registry.Tag{1}}).Generation
 	do(&registry.JobApplyTagged{JobApply: apply("new", "retention: 1h"), Tag: registry.Tag{2}})
 	do(&registry.JobApplyTagged{JobApply: apply("old", "retention: 1h"), Tag: registry.Tag{3}})

@@ -110,7 +110,7 @@ func TestOneMoreRecordOfACostlyKeyReadsNoneOfItsSlots(t *testing.T) {
 }
 
 func TestAnInstallEndsTheTotalOfASetInParts(t *testing.T) {
-	s := newVisitors(t, "{global: true}", Format)
+	s := newVisitors(t, "{global: true}")
 	s.visit("a", "k", 0, 10)
 	s.visit("b", "k", 5, 40_000)
 	s.write()

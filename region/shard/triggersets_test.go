@@ -27,7 +27,7 @@ func newTriggerReplica(t *testing.T, file []byte, seed uint64, limit int64) *tri
 	memory := &budgettest.Memory{Limit: limit}
 	t.Cleanup(func() { memory.WantReleased(t, 0) })
 	file = bytes.Replace(file, []byte("count()"), []byte("count()\n      ids: distinct(id)\n      vs: distinct(v)"), 1)
-	r := &triggerReplica{oneJob: newOneJob(t, file, Format), file: file, rng: rand.New(rand.NewPCG(seed, 1))}
+	r := &triggerReplica{oneJob: newOneJob(t, file), file: file, rng: rand.New(rand.NewPCG(seed, 1))}
 	if limit > 0 {
 		r.pool = cache.NewPool(memory)
 		r.o.TotalsMemory = r.pool

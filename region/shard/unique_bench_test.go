@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/batcher"
@@ -80,7 +79,6 @@ func replicate(b *testing.B, file string, records []log.Record) {
 	}
 	id, source := crdt.GenerationID{1}, topicSource("a", 0)
 	first, feed := crdt.FirstPoint(source, 0), batcher.New(j, id, "a", 1)
-	apply(&Raise{Format: format.Repair})
 	apply(&AddGeneration{ID: id, Name: j.Name, File: []byte(file), Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)})
 	apply(&AddSources{Generation: id, Origin: "a", Sources: []crdt.SourcePoint{{Source: source, Point: first}}})
 	_, err = feed.Add(source, decode.Layout{}, []crdt.Point{first})

@@ -10,7 +10,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/batcher"
 	"github.com/watershed-db/watershed/processor/decode"
@@ -39,7 +38,6 @@ func newWorkedShard(t *testing.T, file string) *workedShard {
 	t.Cleanup(func() { closeMachine(t, w.m) })
 	j, err := job.LoadJob("test", []byte(file))
 	w.must(err)
-	w.apply(&Raise{Format: format.Newest})
 	w.apply(&AddGeneration{ID: w.id, Name: j.Name, File: []byte(file), Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)})
 	for _, region := range cfg.Regions {
 		w.feeds[region] = batcher.New(j, w.id, region, cfg.Shards)

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -36,7 +35,6 @@ func TestAShardKeepsToVerdicts(t *testing.T) {
 			at = to
 		}
 	}
-	step(&Raise{format.Verdicts}, Applied)
 	step(&AddGeneration{ID: v.Generation, Name: "count", File: jobFile("{tumbling: 10ms}")}, Applied)
 	step(&AddSources{v.Generation, "a", []crdt.SourcePoint{{Source: v.Source, Point: at}}}, Applied)
 	open := &registry.TellVerdicts{At: v.Case, Verdicts: []registry.Verdict{v}}

@@ -189,7 +189,7 @@ func (s *Snapshot) NoteWithheld(g *StageView, row rows.Withheld) {
 	if g.unnoted {
 		return
 	}
-	if s.Format < format.Withheld && row.Limit < rows.StoredCaveats { // Feeds carry it as a caveat, which nothing clears
+	if s.Format < format.Newest && row.Limit < rows.StoredCaveats { // Feeds carry it as a caveat, which nothing clears
 		s.found.add(g, Withheld{Any: true, Limit: row.Limit, Last: row.End}.caveats())
 	}
 	all, id := s.suspects, Withholder{g.ID, g.Spec.Number}

@@ -7,7 +7,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -23,7 +22,6 @@ func TestATableThatAnotherRegionWritesHoldsNothingBack(t *testing.T) {
 		{Outlet: "kafka", Full: 120, Shown: 120, Open: &outbox.OpenPlan{To: 180}}, {Outlet: "postgres db/t", Full: 60, Shown: 60},
 	}}
 	st := newState()
-	st.Format = format.SinkWriters
 	st.own.Record.Promised = 7
 	if !st.EmitsBy(g, &g.outboxes[0]) || st.EmitsBy(g, &g.outboxes[1]) || st.EmitsAll(g) || st.Finished(g) != 120 {
 		t.Errorf("a region that is not the owner should write only the topic, and has finished up to %d", st.Finished(g))
@@ -36,7 +34,6 @@ func TestATableThatAnotherRegionWritesHoldsNothingBack(t *testing.T) {
 func TestAShardFollowsAnEditionThatTheFileNoLongerNames(t *testing.T) {
 	fs, cfg := vfs.NewMem(), twoRegions()
 	w := newRegionWorld(t, cfg, fs, "emit: {sinks: [{kafka: {topic: out}}]}")
-	w.do(Applied, &Raise{Format: format.SinkWriters})
 	g := w.m.State().Generation(w.id)
 	update := &UpdateGeneration{ID: g.ID, File: g.Plan.File, Meaning: g.Meaning, Edition: true}
 	w.do(Applied, update)
@@ -55,8 +52,8 @@ func TestTheRulesOfSinksAreEncodedInTheirFormat(t *testing.T) {
 		&Absent{Absence: Absence{Excused: true}},
 		outbox.To("postgres db/t", &outbox.Repair{Step: outbox.RepairShared}),
 	} {
-		if got, err := Decode(Encode(c)); err != nil || !reflect.DeepEqual(got, c) || FormatOf(c) != format.SinkWriters {
-			t.Errorf("%+v has format %d, and came back as %+v, %v", c, FormatOf(c), got, err)
+		if got, err := Decode(Encode(c)); err != nil || !reflect.DeepEqual(got, c) || commandFormat(c) != 18 {
+			t.Errorf("%+v has format %d, and came back as %+v, %v", c, commandFormat(c), got, err)
 		}
 	}
 	set := outbox.NewSet()

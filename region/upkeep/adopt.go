@@ -1,7 +1,6 @@
 package upkeep
 
 import (
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -9,7 +8,7 @@ import (
 // adoptTime gives generations that nobody reads here the watermarks of the regions whose records the shard has: see shard.AdoptTime.
 func adoptTime(s *Observation) (list []shard.Command) {
 	for _, g := range s.State.Generations() {
-		if s.State.Format < format.History || !s.State.AdoptsTime(g, s.Self) || !g.Plan.Needs().Queries {
+		if !s.State.AdoptsTime(g, s.Self) || !g.Plan.Needs().Queries {
 			continue
 		}
 		for i := range s.Peers {

@@ -4,10 +4,8 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/peer/peertest"
-	"github.com/watershed-db/watershed/region/shard"
 )
 
 func TestAPausedGenerationTakesTheTimeOfARegionWhoseRecordsItHas(t *testing.T) {
@@ -20,7 +18,7 @@ func TestAPausedGenerationTakesTheTimeOfARegionWhoseRecordsItHas(t *testing.T) {
 		}
 	}
 	source := peertest.Source("b", 0)
-	b.apply(&shard.Raise{Format: format.Repair}, b.job.Step(source, "x", 0, 10, "k"))
+	b.apply(b.job.Step(source, "x", 0, 10, "k"))
 	b.tell(0, 10, false)
 	b.peers[0].Told[b.job.ID].Watermark = 1000
 	b.peers[1].Told[b.job.ID].Watermark = crdt.MinTime

@@ -7,7 +7,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
 	"github.com/watershed-db/watershed/region/peer"
@@ -209,8 +208,8 @@ func (d *Decider) unreachable(s *Observation, p *peer.View) bool {
 	return slices.Contains(s.State.Unreachable, p.Region) && !p.Connected
 }
 
-// reach returns which regions can't be reached, where that has changed. Before format.Absence it also says which of them each
-// generation fires without. From then on region/internal/absence decides that.
+// reach returns which regions can't be reached, where that has changed. It also ends the exclusions of whole regions, since
+// region/internal/absence decides what a generation fires without.
 func (d *Decider) reach(s *Observation) shard.Command {
 	c := &shard.Reach{}
 	for i := range s.Peers {
@@ -219,23 +218,8 @@ func (d *Decider) reach(s *Observation) shard.Command {
 		}
 	}
 	slices.Sort(c.Unreachable)
-	changed := !slices.Equal(c.Unreachable, s.State.Unreachable)
-	for _, g := range s.State.Generations() {
-		var without []crdt.RegionID
-		for i := range s.Peers {
-			p := &s.Peers[i]
-			partial := g.Plan.Emit.Partial && s.Now.Sub(p.Heard) >= time.Duration(g.Plan.Emit.PartialAfter)*time.Millisecond
-			if slices.Contains(c.Unreachable, p.Region) && partial && s.State.Format < format.Absence {
-				without = append(without, p.Region)
-			}
-		}
-		slices.Sort(without)
-		changed = changed || !slices.Equal(without, g.Excluded)
-		if len(without) > 0 {
-			c.Excluded = append(c.Excluded, shard.Exclusion{Generation: g.ID, Regions: without})
-		}
-	}
-	if !changed {
+	excludes := func(g *shard.Generation) bool { return len(g.Excluded) > 0 }
+	if slices.Equal(c.Unreachable, s.State.Unreachable) && !slices.ContainsFunc(s.State.Generations(), excludes) {
 		return nil
 	}
 	return c

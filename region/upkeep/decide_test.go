@@ -174,19 +174,11 @@ func TestANewLeaderKeepsItsPredecessorsViewOfWhoIsReachable(t *testing.T) {
 	}
 }
 
-func TestPartialFiringLeavesOutASilentRegionUntilItIsBack(t *testing.T) {
+func TestTheLeaderEndsTheExclusionOfAWholeRegion(t *testing.T) {
 	b := newBench(t, "emit: {from: owner, sinks: [{kafka: {topic: out}}], unreachable: {partial: 5s}}")
-	b.pass(2*time.Second, 0)
-	b.settle()
-	if g := b.generation(); len(g.Excluded) > 0 {
-		t.Fatalf("left out too early: %v", g.Excluded)
-	}
-	b.pass(3*time.Second, 0)
-	b.settle()
-	if g := b.generation(); !slices.Equal(g.Excluded, []crdt.RegionID{"c"}) {
-		t.Fatalf("leaves out %v, want c", g.Excluded)
-	}
-	b.pass(0, 0, 1)
+	b.pass(5*time.Second, 0)
+	c := []crdt.RegionID{"c"}
+	b.apply(&shard.Reach{Unreachable: c, Excluded: []shard.Exclusion{{Generation: b.job.ID, Regions: c}}})
 	b.settle()
 	if g := b.generation(); len(g.Excluded) > 0 {
 		t.Errorf("still leaves out %v", g.Excluded)

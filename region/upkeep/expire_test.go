@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/batcher"
 	"github.com/watershed-db/watershed/processor/decode"
@@ -37,9 +36,6 @@ func expiringIn(t *testing.T, w *peertest.World, file string) *expiring {
 	p, err := job.LoadJob("count", []byte(file))
 	x.must(err)
 	x.job.Add.Pinned = job.BuiltinsOf(p)
-	for _, r := range x.Regions {
-		r.Must(&shard.Raise{Format: format.Newest})
-	}
 	for _, r := range x.Regions {
 		name := string(r.Name)
 		r.Must(x.job.Add, x.job.Sources(name, 1))

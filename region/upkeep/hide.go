@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -29,7 +28,7 @@ func (h *hider) round(ctx context.Context) (err error) {
 	st, last := h.replica.State(), h.due
 	h.due = map[crdt.GenerationID]int64{}
 	for _, g := range st.Generations() {
-		if st.Format < format.Hiding || g.Plan.TTL == 0 {
+		if g.Plan.TTL == 0 {
 			continue
 		}
 		upTo := int64(crdt.MinTime)

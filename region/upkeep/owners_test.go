@@ -5,7 +5,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 	"github.com/watershed-db/watershed/region/peer"
@@ -25,7 +24,7 @@ func TestALastStageThatAnotherRegionSendsKeepsWhatItsPresentOwnerHasNotSent(t *t
 	}
 	j.Add.Pinned = job.BuiltinsOf(parsed)
 	epoch := election.EpochOf(3, 2)
-	b.apply(&shard.Raise{Format: format.Stages}, j.Add, &ownedlog.Change{Command: election.Command{Kind: election.Promise, Epoch: epoch}},
+	b.apply(j.Add, &ownedlog.Change{Command: election.Command{Kind: election.Promise, Epoch: epoch}},
 		&shard.Feed{Generation: j.ID, Edge: 1, Cursor: shard.FeedCursor{Index: 1, To: 9000}, Watermark: 9000, Settled: crdt.MinTime, Horizon: crdt.MinTime})
 	wantFloor := func(want int64) {
 		t.Helper()

@@ -4,10 +4,8 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/peer/peertest"
-	"github.com/watershed-db/watershed/region/shard"
 )
 
 // setRate tells the shard of the job's rate, as of an entry of the registry.
@@ -20,7 +18,6 @@ func (b *bench) setRate(position uint64, rate int64) {
 // Records come to all logs during a pause. The first source that is read again must not close windows over the others.
 func TestAPauseWithIdlePartitionsClosesNoWindowOverUnreadOnes(t *testing.T) {
 	b := newBench(t)
-	b.apply(&shard.Raise{Format: format.Lineages})
 	b.flag(0)
 	b.tell(0, 0, true)
 	b.tell(1, 0, true)

@@ -5,8 +5,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -19,14 +17,14 @@ type pinner struct {
 	looked map[pinOf]lookup
 }
 
-// pinOf names a pin. For one on eras, the source has only its region.
+// pinOf names a pin.
 type pinOf struct {
 	generation crdt.GenerationID
-	source     crdt.Source
+	origin     crdt.RegionID
 	region     crdt.RegionID
 }
 
-// lookup is the number of a mark or an era, and what it depends on: a reported offset, or the sum of several with the count of eras.
+// lookup is the number of an era, and what it depends on: the sum of the reported offsets and the count of eras.
 type lookup struct {
 	report, number uint64
 }
@@ -44,7 +42,7 @@ type pinRound struct {
 
 // commands returns what brings the pins up to date.
 func (p *pinner) commands(peers []peer.View) (list []shard.Command, err error) {
-	if st := p.replica.State(); st.Format < format.PinnedMarks || len(st.Generations()) == 0 {
+	if len(p.replica.State().Generations()) == 0 {
 		return nil, nil
 	}
 	snap, err := p.replica.Snapshot()
@@ -55,11 +53,7 @@ func (p *pinner) commands(peers []peer.View) (list []shard.Command, err error) {
 	r := &pinRound{pinner: p, snap: snap, last: p.looked}
 	p.looked = map[pinOf]lookup{}
 	for _, g := range snap.Generations() {
-		if snap.Format >= format.Eras {
-			list = append(list, r.pinEras(g, peersOf(g, peers))...)
-		} else {
-			list = append(list, r.pinSourceMarks(g, peers)...)
-		}
+		list = append(list, r.pinEras(g, peersOf(g, peers))...)
 	}
 	if r.err != nil {
 		clear(p.looked)
@@ -98,12 +92,14 @@ func (r *pinRound) pinEras(g *shard.Generation, peers []peer.View) (list []shard
 				report = new(eras.Kept + offsetSum(told.Points, origin))
 			}
 			find := func() (uint64, error) { return r.snap.EraOf(g, origin, told.Points.Frontier()) }
-			if era, move := r.target(pinOf{g.ID, crdt.Source{Region: origin}, to}, eras, r.replica.Config().KeptEras(), report, find); move {
+			if era, move := r.target(pinOf{g.ID, origin, to}, eras, r.replica.Config().KeptEras(), report, find); move {
 				list = append(list, &shard.PinEras{Generation: g.ID, Origin: origin, Region: to, Era: era})
 			}
 		}
-		for _, region := range r.appendGone(nil, eras) {
-			list = append(list, &shard.PinEras{Generation: g.ID, Origin: origin, Region: region, Remove: true})
+		for _, pin := range eras.Pins {
+			if !slices.Contains(r.snap.Members(r.replica.Config()), pin.Region) {
+				list = append(list, &shard.PinEras{Generation: g.ID, Origin: origin, Region: pin.Region, Remove: true})
+			}
 		}
 	}
 	return list
@@ -117,59 +113,4 @@ func offsetSum(points peer.Points, origin crdt.RegionID) (sum uint64) {
 		}
 	}
 	return sum
-}
-
-// pinSourceMarks is pinEras for the formats before format.Eras.
-func (r *pinRound) pinSourceMarks(g *shard.Generation, peers []peer.View) (list []shard.Command) {
-	var sources []*shard.SourceState
-	for _, origin := range g.Origins() {
-		sources = slices.AppendSeq(sources, g.Sources(origin))
-	}
-	for i := range peers {
-		if c := r.moveSourceMarks(g, sources, &peers[i]); len(c.Sources) > 0 {
-			list = append(list, c)
-		}
-	}
-	var gone []crdt.RegionID
-	for _, st := range sources {
-		gone = r.appendGone(gone, st.Ring)
-	}
-	return append(list, lists.Map(gone, func(region crdt.RegionID) shard.Command {
-		return &shard.PinSourceMarks{Generation: g.ID, Region: region}
-	})...)
-}
-
-// moveSourceMarks returns the command that moves those of a region's pins on sources that trail it.
-func (r *pinRound) moveSourceMarks(g *shard.Generation, sources []*shard.SourceState, to *peer.View) *shard.PinSourceMarks {
-	c := &shard.PinSourceMarks{Generation: g.ID, Region: to.Region}
-	var reported peer.Points
-	if told := to.Told[g.ID]; told != nil {
-		reported = told.Points
-	}
-	for _, st := range sources {
-		var report *uint64
-		point, known := reported.Point(st.Source)
-		if known {
-			report = new(uint64(point.Offset))
-		}
-		number, move := r.target(pinOf{g.ID, st.Source, to.Region}, st.Ring, r.replica.Config().KeptSourceMarks(), report, func() (uint64, error) {
-			_, number, err := r.snap.NearSourceMarks(g, st.Source, point.Offset)
-			return number, err
-		})
-		if move {
-			c.Sources = append(c.Sources, shard.SourceMarkNumber{Source: st.Source, Number: number})
-		}
-	}
-	slices.SortFunc(c.Sources, func(a, b shard.SourceMarkNumber) int { return crdt.CompareSources(a.Source, b.Source) })
-	return c
-}
-
-// appendGone appends the regions that have a pin on a ring and are no members any more, unless they are listed.
-func (r *pinRound) appendGone(gone []crdt.RegionID, ring shard.Ring) []crdt.RegionID {
-	for _, pin := range ring.Pins {
-		if !slices.Contains(r.snap.Members(r.replica.Config()), pin.Region) && !slices.Contains(gone, pin.Region) {
-			gone = append(gone, pin.Region)
-		}
-	}
-	return gone
 }

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/state/members"
@@ -18,14 +17,6 @@ import (
 // Neither the Raft log nor Kafka reaches back to a cut, and the ring of marks has turned over several times.
 func TestARegionComesBackAfterCutsOfAnyLength(t *testing.T) {
 	long.Test(t, "it plays many random histories")
-	for name, formats := range map[string][2]uint32{"marks": {format.PinnedMarks, format.PinnedMarks}, "eras": {format.Eras, format.Eras},
-		"raised in the cut": {format.PinnedMarks, format.Eras}} {
-		t.Run(name, func(t *testing.T) { cutForLong(t, formats[0], formats[1]) })
-	}
-}
-
-// cutForLong cuts two regions apart twice. One format is in force before the first cut, and the other from the middle of it.
-func cutForLong(t *testing.T, before, after uint32) {
 	const ring = 16 // an era has one mark
 	w := peertest.New(t, peertest.Options{Marks: ring, Group: func(c *group.Config) { c.TrailingEntries = 1 },
 		Lead: func(ctx context.Context, r *peertest.Region) {
@@ -33,16 +24,9 @@ func cutForLong(t *testing.T, before, after uint32) {
 		}}, "a", "b")
 	j, source, a := peertest.NewJob(t, 1, peertest.File()), peertest.Source("a", 0), w.Region("a")
 	for _, r := range w.Regions {
-		r.Must(&shard.Raise{Format: before}, j.Add, j.Sources(string(r.Name), 1))
+		r.Must(j.Add, j.Sources(string(r.Name), 1))
 	}
-	kept := func() shard.Ring {
-		g := a.Replica.State().Generation(j.ID)
-		if eras := g.Eras("a"); eras.Kept > 0 {
-			return eras
-		}
-		st, _ := g.SourceState(source)
-		return st.Ring
-	}
+	kept := func() shard.Ring { return a.Replica.State().Generation(j.ID).Eras("a") }
 	pin := func() (shard.Pin, bool) { return kept().Pin("b") }
 	at := int64(0)
 	advance := func(n int) {
@@ -56,9 +40,7 @@ func cutForLong(t *testing.T, before, after uint32) {
 		w.Await("the pin to follow the region", func() bool { p, _ := pin(); return p.At+ring/8 >= kept().Kept })
 		advance(2) // the region may take these without saying so
 		w.Between("a", "b", (*peertest.Proxy).Cut)
-		advance(ring)
-		a.Propose(&shard.Raise{Format: after})
-		advance(ring / 2)
+		advance(3 * ring / 2)
 		w.Await("a pin", func() bool { _, ok := pin(); return ok })
 		advance(2 * ring)
 		if err := a.Host.Group(0).Snapshot(); err != nil {

@@ -45,26 +45,24 @@ func TestOnlyEventsAdvanceRetention(t *testing.T) {
 func TestATableFromTheFutureMovesNeitherWatermarkNorRetention(t *testing.T) {
 	const file = `{name: lookup, retention: 1s, join: {lookup: t}, select: {n: t.n}, sources: [{as: e, topic: events, format: json, time: ts, key: [k]},
 		{as: t, topic: table, format: json, table: true, envelope: upsert, key: [k]}]}`
-	for inForce, watermark := range map[uint32]int64{format.Lossless - 1: 90_000, format.Lossless: 4000} {
-		b := newBench(t)
-		b.job = peertest.NewJob(t, 2, []byte(file))
-		b.job.Add.Pinned = job.BuiltinsAt(inForce)
-		b.apply(&shard.Raise{Format: inForce}, b.job.Add, b.job.Sources("b", 0), b.job.Sources("c", 0))
-		for i := range b.peers {
-			b.peers[i].Told[b.job.ID] = &peer.Summary{Floor: crdt.MinTime}
-		}
-		events := peertest.Source("a", 0)
-		table := crdt.Source{Input: 1, Region: "a", Topic: "table"}
-		future := peertest.Point(table, "x", 900)
-		b.apply(&shard.AddSources{Generation: b.job.ID, Origin: "a",
-			Sources: []crdt.SourcePoint{{Source: events, Point: peertest.Point(events, "x", 30)}, {Source: table, Point: future}}})
-		b.apply(&shard.Idle{Generation: b.job.ID, Idle: true, Sources: []shard.SourceMark{{Source: table, Mark: future.Mark()}}})
-		b.flag(30)
-		b.wantTimes("in a pause", watermark, 2000)
+	b := newBench(t)
+	b.job = peertest.NewJob(t, 2, []byte(file))
+	b.job.Add.Pinned = job.BuiltinsAt(format.Newest)
+	b.apply(b.job.Add, b.job.Sources("b", 0), b.job.Sources("c", 0))
+	for i := range b.peers {
+		b.peers[i].Told[b.job.ID] = &peer.Summary{Floor: crdt.MinTime}
+	}
+	events := peertest.Source("a", 0)
+	table := crdt.Source{Input: 1, Region: "a", Topic: "table"}
+	future := peertest.Point(table, "x", 900)
+	b.apply(&shard.AddSources{Generation: b.job.ID, Origin: "a",
+		Sources: []crdt.SourcePoint{{Source: events, Point: peertest.Point(events, "x", 30)}, {Source: table, Point: future}}})
+	b.apply(&shard.Idle{Generation: b.job.ID, Idle: true, Sources: []shard.SourceMark{{Source: table, Mark: future.Mark()}}})
+	b.flag(30)
+	b.wantTimes("in a pause", 4000, 2000)
 
-		b.apply(&shard.Idle{Generation: b.job.ID, Idle: true, Sources: []shard.SourceMark{{Source: table, Mark: future.Mark()}}})
-		if again := b.settle(); len(again) > 0 {
-			t.Errorf("the leader goes on with %T", again[0])
-		}
+	b.apply(&shard.Idle{Generation: b.job.ID, Idle: true, Sources: []shard.SourceMark{{Source: table, Mark: future.Mark()}}})
+	if again := b.settle(); len(again) > 0 {
+		t.Errorf("the leader goes on with %T", again[0])
 	}
 }

@@ -214,7 +214,7 @@ func runOnce(ctx context.Context, o Options, d *Decider, vouch func(context.Cont
 		}
 		d.dueAt(s.Now) // also if it was refused before it reached the shard
 		if r, ok := c.(*shard.Reach); ok {
-			logger.Info("regions that can't be reached", "regions", lists.Strings(r.Unreachable), "left out by", len(r.Excluded))
+			logger.Info("regions that can't be reached", "regions", lists.Strings(r.Unreachable))
 		}
 		if res.Code == shard.Malformed {
 			return fmt.Errorf("%T: %s", c, res.Reason)

@@ -32,7 +32,7 @@ func (d *Decider) tables(s *Observation) (list []shard.Command) {
 		others = append(others, s.Peers[i].TableSummary)
 	}
 	if !begun && takesWrites(s.State) {
-		if s.Actor == 0 || s.Actor.Drawn() && !s.Begins {
+		if s.Actor == 0 || !s.Begins {
 			d.dueAt(s.Now) // a new leader waits for a few seconds at most
 		} else if c := t.BeginAs(s.Actor, s.Wall.Add(-beginLife).UnixMilli(), others); c != nil {
 			list = append(list, c)

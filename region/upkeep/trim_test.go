@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/processor/rows"
@@ -32,7 +31,7 @@ func TestVersionsAreTrimmedOnceNoLookupCanReadThem(t *testing.T) {
 		t.Fatal(err)
 	}
 	j.Add.Pinned = job.BuiltinsOf(parsed)
-	a.Must(&shard.Raise{Format: format.Newest}, j.Add,
+	a.Must(j.Add,
 		&shard.AddSources{Generation: j.ID, Origin: "a", Sources: []crdt.SourcePoint{{Source: source, Point: crdt.FirstPoint(source, 0)}}})
 
 	const many = shard.TrimSlots + 10

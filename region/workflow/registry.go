@@ -167,7 +167,7 @@ func (w *Runner) prepare(command shard.Command) (shard.Command, error) {
 		return sent, nil
 	case registry.Command:
 		state := w.Router.State(0)
-		return sent.Prepare(registry.Owner{Epoch: state.Registry().EpochFor(uint64(state.Epoch())), Format: state.Format, Random: rand.Reader})
+		return sent.Prepare(registry.Owner{Epoch: uint64(state.Epoch()), Random: rand.Reader})
 	}
 	return nil, fmt.Errorf("internal error: a %T is not a catalog command", command)
 }

@@ -99,7 +99,8 @@ func (w *Runner) Holders() []config.Region {
 // HelloOf returns what a node of a region says of itself.
 func HelloOf(c config.Config, of string) *peerv1.Hello {
 	r, _ := c.Member(of)
-	return &peerv1.Hello{Deployment: c.Deployment, Region: r.Name, Member: uint32(r.Member), Shards: uint32(c.Shards), Version: peer.Version}
+	return &peerv1.Hello{Deployment: c.Deployment, Region: r.Name, Member: uint32(r.Member), Shards: uint32(c.Shards), Version: peer.Version,
+		Format: shard.Format}
 }
 
 func (w *Runner) hello() *peerv1.Hello { return HelloOf(w.Config, w.Region) }

@@ -10,7 +10,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
@@ -50,11 +49,7 @@ func newRig(t *testing.T, emit string) *rig {
 	r.a, r.b, r.c = &r.regions[0], &r.regions[1], &r.regions[2]
 	r.open()
 	t.Cleanup(func() { r.must(r.machine.Close()) })
-	inForce := uint32(format.Absence)
-	if emit == partialAuto {
-		inForce = format.AutoPartial
-	}
-	r.apply(&shard.Raise{Format: inForce}, r.job.Add, r.job.Sources("a", 1), r.job.Sources("b", 2), r.job.Sources("c", 1))
+	r.apply(r.job.Add, r.job.Sources("a", 1), r.job.Sources("b", 2), r.job.Sources("c", 1))
 	r.read(10, a0, b0, b1, c0)
 	r.earlier = r.state
 	return r

@@ -12,7 +12,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/timing"
 	"github.com/watershed-db/watershed/region/internal/autoflip"
@@ -92,13 +91,6 @@ func Run(ctx context.Context, o Options) {
 	faults := make(chan autoflip.Fault)
 	defer clock.Beside(ctx, func(ctx context.Context) { l.report(ctx, faults) })()
 	for sleep(ctx, lookEvery, nil); ctx.Err() == nil; {
-		if o.Replica.State().Format < format.Absence {
-			if changed := o.Replica.Changed(); o.Replica.State().Format < format.Absence {
-				_ = clock.Await(ctx, changed) // the loop ends with the context
-			}
-			sleep(ctx, lookEvery, nil)
-			continue
-		}
 		troubled, judged, first := o.Logs.Troubled(), o.Liveness.News(), o.First()
 		stirred, calm := o.Calm()
 		s := l.look(time.Now())

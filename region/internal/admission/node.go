@@ -46,7 +46,6 @@ type Node struct {
 	genesis    atomic.Pointer[genesis] // what each shard's owned log begins with
 	firstTable *placement.Table
 	bootstrap  bootstrap
-	founds     bool          // see Founds
 	opened     chan struct{} // has a value after a replica was opened
 }
 

@@ -32,9 +32,6 @@ func firstConfiguration(t *placement.Table, shard int) []group.Seat {
 	return out
 }
 
-// Founds reports whether OpenReplicas has found an empty folder, with which this node founds the region.
-func (n *Node) Founds() bool { return n.founds }
-
 // OpenReplicas starts, by open, the replicas that this node holds, several at once: each may have some log to replay. A node that
 // founds the region begins with its share of it, one that joins with shard 0, which tells it of the others. open gets a
 // group's first configuration if the node founds it.
@@ -51,7 +48,6 @@ func (n *Node) OpenReplicas(host *group.Host, open func(shard int, first []group
 	}
 	fresh, decided := !begun, datadir.Founding(c.Data)
 	founds := fresh && !c.Joins()
-	n.founds = founds && mark == nil
 	if founds && !decided && mark == nil && (len(c.Nodes) > 1 || c.Join == config.JoinAuto) { // a restored node knows that the region is new
 		if err := n.bootstrap.start(c); err != nil {
 			return err

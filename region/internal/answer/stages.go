@@ -3,7 +3,6 @@ package answer
 import (
 	"cmp"
 
-	"github.com/watershed-db/watershed/internal/format"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -32,7 +31,7 @@ func stageStates(st *shard.State, g *shard.Generation) (all []*watershedv1.Stage
 			in.WatermarkMs = watermark
 			if s.Spec.Computed != nil { // no rows pass until they are read
 				in.WatermarkMs = s.Watermark
-			} else if st.Format >= format.Graphs {
+			} else {
 				in.Rows = &rows
 			}
 		}

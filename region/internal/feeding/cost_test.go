@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/backlog"
 	"github.com/watershed-db/watershed/region/shard"
@@ -206,66 +204,4 @@ func TestLateVersionsCostTheRowsThatTheyChange(t *testing.T) {
 		t.Errorf("it reads %d rows, and sends %+v", r.rowsFed()-before, got)
 	}
 	r.check()
-}
-
-func TestDirtyRowsFromBeforeTheRaiseAreFedWithTheMarks(t *testing.T) {
-	long.Test(t, "it plays many histories")
-	for seed, first := range []string{table, joinOf(events, events, "join: {type: full, between: [-2s, 3s]}"),
-		joinOf(events, upserts, "join: {type: left, lookup: b}"), joinOf(events, upserts, "join: {type: full}")} {
-		r := newRegionAt(t, format.Marks-1, 2, fileOf(first, byKey), usualLimits)
-		playAtRandom(r, uint64(seed))
-		late := func(v int) {
-			for k := range 48 {
-				r.put(k/24%len(r.offsets), 110_000+int64(v), k%24, 0, v)
-			}
-			r.flush()
-		}
-		late(1)
-		for _, id := range keyspace.Shards(2) {
-			r.apply(id, &shard.Raise{Format: format.Marks})
-		}
-		late(2)
-		r.pass(time.Minute)
-		r.check()
-	}
-}
-
-func TestARoundThatIsOpenAtTheRaiseIsFinishedByAnyLeader(t *testing.T) {
-	long.Test(t, "it plays many histories")
-	for seed, first := range []string{table, joinOf(events, events, "join: {type: full, between: [-2s, 3s]}"),
-		joinOf(events, upserts, "join: {type: left, lookup: b}"), joinOf(events, upserts, "join: {type: full}")} {
-		for _, lead := range []func(*region, keyspace.ShardID){(*region).elect, (*region).restart} {
-			r := newRegionAt(t, format.Marks-1, 2, fileOf(first, byKey), usualLimits)
-			playAtRandom(r, uint64(seed))
-			late := func(v int) {
-				for k := range 48 {
-					r.put(k/24%len(r.offsets), 110_000+int64(v), k%24, 0, v)
-				}
-				r.flush()
-			}
-			late(1)
-			r.carry = func(to keyspace.ShardID, f *shard.Feed, apply func()) error {
-				if to == 1 && f.Cursor != (shard.FeedCursor{}) {
-					return errLost
-				}
-				apply()
-				return nil
-			}
-			for try := 0; r.generation(0).For(shard.FeederOutlet(1)).Outbox.Open == nil; try++ {
-				r.clock = r.clock.Add(time.Minute)
-				if _, err := r.step(r.feeders[0][0]); try == 10 {
-					t.Fatalf("no round of %s stays open: %v", first, err)
-				}
-			}
-			r.carry = nil
-			late(2)
-			for _, id := range keyspace.Shards(2) {
-				r.apply(id, &shard.Raise{Format: format.Marks})
-			}
-			late(3)
-			lead(r, 0)
-			r.pass(time.Minute)
-			r.check()
-		}
-	}
 }

@@ -244,7 +244,7 @@ func (c *Courier) propose(ctx context.Context, to keyspace.ShardID, feeds *shard
 	slices.SortFunc(feeds.List, func(a, b *shard.Feed) int { return cmp.Compare(a.From, b.From) })
 	res, err := c.shards.Propose(ctx, to, feeds)
 	switch {
-	case errors.Is(err, shard.ErrInvalid): // shards are raised one by one, and this one may lack the feeder's format
+	case errors.Is(err, shard.ErrInvalid): // one Feed may be invalid, or need a format that this shard lacks yet
 		return c.proposeEach(ctx, to, feeds.List)
 	case err == nil && len(res.Each) != len(feeds.List):
 		return nil, fmt.Errorf("%s: %s", res.Code, res.Reason)

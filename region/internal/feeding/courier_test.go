@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/shard"
@@ -41,37 +40,33 @@ func ignore(keyspace.ShardID, *shard.Result, error) {}
 
 func TestAWindowWithoutRowsCostsEachShardOneCommand(t *testing.T) {
 	const shards = 6
-	for inForce, want := range map[uint32]int{format.Newest: shards, format.Feeds - 1: shards * shards} {
-		r := newRegionAt(t, inForce, shards, fileOf("{"+summed+"{tumbling: 1s}}", sums), usualLimits)
-		r.put(0, 1000, 0, 3, 0)
-		r.pass(time.Second)
-		r.put(0, 2000, 0, 3, 0)
-		r.flush()
+	r := newRegion(t, shards, fileOf("{"+summed+"{tumbling: 1s}}", sums), usualLimits)
+	r.put(0, 1000, 0, 3, 0)
+	r.pass(time.Second)
+	r.put(0, 2000, 0, 3, 0)
+	r.flush()
 
-		r.courier, r.sent = patient(r), traffic{}
-		r.stepAll(0)
-		for _, id := range keyspace.Shards(shards) {
-			if got := r.generation(id).Result().Watermark; got != 2000 || r.sent.feeds != want {
-				t.Errorf("shard %d is at %d after %d commands, want %d", id, got, r.sent.feeds, want)
-			}
+	r.courier, r.sent = patient(r), traffic{}
+	r.stepAll(0)
+	for _, id := range keyspace.Shards(shards) {
+		if got := r.generation(id).Result().Watermark; got != 2000 || r.sent.feeds != shards {
+			t.Errorf("shard %d is at %d after %d commands, want %d", id, got, r.sent.feeds, shards)
 		}
 	}
 }
 
 func TestAShuffleCostsEachShardOneCommand(t *testing.T) {
-	for inForce, want := range map[uint32]int{format.SharedFeeds: minWide, format.SharedFeeds - 1: minWide * minWide} {
-		r := newRegionAt(t, inForce, minWide, fileOf(table, sums), usualLimits)
-		r.pass(time.Minute)
-		for k := range 2000 {
-			r.put(0, 1000, k, k+1, k)
-		}
-		r.flush()
+	r := newRegion(t, minWide, fileOf(table, sums), usualLimits)
+	r.pass(time.Minute)
+	for k := range 2000 {
+		r.put(0, 1000, k, k+1, k)
+	}
+	r.flush()
 
-		r.courier, r.sent = patient(r), traffic{}
-		r.stepAll(0)
-		if slots := r.check(); slots != 2000 || r.sent.feeds != want {
-			t.Errorf("format %d: %d slots take %d commands, want 2000 and %d", inForce, slots, r.sent.feeds, want)
-		}
+	r.courier, r.sent = patient(r), traffic{}
+	r.stepAll(0)
+	if slots := r.check(); slots != 2000 || r.sent.feeds != minWide {
+		t.Errorf("%d slots take %d commands, want 2000 and %d", slots, r.sent.feeds, minWide)
 	}
 }
 
@@ -214,23 +209,5 @@ func TestFeedersThatRestAboutAsLongBeginTogether(t *testing.T) {
 	}
 	if len(courier.booked) != 1 {
 		t.Errorf("past times are kept: %v", courier.booked)
-	}
-}
-
-func TestAShardThatIsNotRaisedYetGetsItsFeedsOneByOne(t *testing.T) {
-	for _, raised := range []uint32{format.Feeds, format.SharedFeeds} {
-		r := newRegionAt(t, raised-1, minWide, fileOf(table, sums), usualLimits)
-		r.apply(0, &shard.Raise{Format: raised})
-		r.feeders[0][0].c.Courier = NewCourier(shardsFunc(func(ctx context.Context, to keyspace.ShardID, c shard.Command) (shard.Result, error) {
-			return r.machines[to].Propose(ctx, c)
-		}))
-		r.pass(time.Second)
-		for k := range 100 {
-			r.put(0, 1000, k, k+1, 0)
-		}
-		r.pass(5 * time.Second)
-		if n := r.check(); n != 100 {
-			t.Errorf("format %d: %d slots are fed", raised, n)
-		}
 	}
 }

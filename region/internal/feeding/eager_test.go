@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/beat"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -45,15 +44,13 @@ func (r *region) trickle(records int, pause time.Duration) {
 func TestASteadyPassTakesOneCommitForEachStage(t *testing.T) {
 	const entries = 5 // the Advance, and for each edge a Feed and a FeedDone
 	for name, c := range map[string]struct {
-		inForce uint32
 		pause   time.Duration
 		commits int
 	}{
-		"steady":          {format.EagerSinks, 40 * time.Millisecond, 3},
-		"rare records":    {format.EagerSinks, beat.SteadyWithin + time.Millisecond, 5},
-		"an older format": {format.EagerSinks - 1, 40 * time.Millisecond, 5},
+		"steady":       {40 * time.Millisecond, 3},
+		"rare records": {beat.SteadyWithin + time.Millisecond, 5},
 	} {
-		r := newRegionAt(t, c.inForce, 1, runningSums, usualLimits)
+		r := newRegionOfRounds(t, 1, runningSums, usualLimits)
 		r.trickle(2, c.pause)
 		m, deferred := r.machines[0], 0
 		r.feeders[0][0].c.Replica = deferring{m, func(*shard.OutletView) { deferred++ }}

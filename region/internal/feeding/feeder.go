@@ -15,7 +15,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/beat"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/income"
 	"github.com/watershed-db/watershed/internal/phrases"
 	"github.com/watershed-db/watershed/internal/stack"
@@ -277,9 +276,9 @@ func (f *feeder) feed(ctx context.Context, g *shard.OutletView, to int64, rows b
 	// wait to hear that no row is partial any more.
 	told, windowed := progressOf(g, goal(g)), r.link.to.Kind != keyspace.Global
 	r.skipsEmpty = !told.closes(f.schedule.told, windowed) && rows &&
-		taken.Before(f.schedule.pollAt()) && told.partial == f.schedule.told.partial && snap.Format >= format.Marks
+		taken.Before(f.schedule.pollAt()) && told.partial == f.schedule.told.partial
 	f.sent.Store(0)
-	if rows && snap.Format >= format.Delivery {
+	if rows {
 		r.feed.Arrived = snap.Arrived(g.StageView, max(f.calm, g.Outbox.Fed.Index))
 	}
 	position := positionOf(g, taken)
@@ -330,7 +329,7 @@ func (f *feeder) closePlan(ctx context.Context, r *round) error {
 	g := r.g
 	done := &shard.FeedDone{Generation: f.generation, Edge: f.edge, N: g.Outbox.Last, Cursor: r.feed.Cursor, Floor: f.floor(),
 		Behind: r.behind(), Eager: !r.catchesUp && f.schedule.eager(g, r.now())}
-	waits := done.Eager && g.Spec.Window.Kind == keyspace.Global && f.schedule.beat.Steady() && r.snap.Format >= format.EagerSinks
+	waits := done.Eager && g.Spec.Window.Kind == keyspace.Global && f.schedule.beat.Steady()
 	if f.leavesToCommands(r) || !waits {
 		return f.propose(ctx, done)
 	}
@@ -368,14 +367,9 @@ type tooWide struct{ place crdt.Slot }
 
 func (*tooWide) Error() string { return "the Feed replaces too much" }
 
-// hasCourier reports whether Feeds can share commands. The feeder's own shard stands for the others.
-func (f *feeder) hasCourier() bool {
-	return f.c.Courier != nil && f.c.Replica.State().Format >= format.Feeds
-}
-
 // sendAll is send for Feeds that may share commands with those of other feeders. Both lists are by shard, and a shard's Feed may be nil.
 func (f *feeder) sendAll(ctx context.Context, feeds []*shard.Feed, errs []error) {
-	if f.hasCourier() {
+	if f.c.Courier != nil {
 		f.c.Courier.send(ctx, f.route(), feeds, f.release, func(to keyspace.ShardID, res *shard.Result, err error) {
 			errs[to] = f.note(to, feeds[to], res, err)
 		})

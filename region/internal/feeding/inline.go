@@ -24,7 +24,7 @@ func (f *feeder) countInline(g *shard.OutletView) {
 
 // leavesToCommands reports whether a round's plan is closed at once, since the next change is likely to be fed inline then.
 func (f *feeder) leavesToCommands(r *round) bool {
-	if !r.snap.FeedsInline(r.g.Generation, f.edge) || r.g.Outbox.Pending > shard.MaxInlineSlots || r.read > shard.MaxInlineRows {
+	if !r.g.FeedsInline(f.edge) || r.g.Outbox.Pending > shard.MaxInlineSlots || r.read > shard.MaxInlineRows {
 		return false
 	}
 	if f.inline.skips > 0 {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/shard"
@@ -83,8 +82,8 @@ func TestChangesFromMemoryGiveTheBytesThatTheStoreGives(t *testing.T) {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			t.Parallel()
 			for seed := range long.Rounds(uint64(6)) {
-				inForce := []uint32{format.Inline, format.Inline - 1}[seed%2]
-				r, random := newRegionAt(t, inForce, 1+int(seed+uint64(i))%3/2, j.file, usualLimits), rand.New(rand.NewPCG(seed, uint64(i)))
+				config := shard.Config{Rounds: seed%2 == 1}
+				r, random := newRegionWith(t, config, 1+int(seed+uint64(i))%3/2, j.file, usualLimits), rand.New(rand.NewPCG(seed, uint64(i)))
 				r.totals.most = []int64{0, 60_000}[random.IntN(2)]
 				follower := r.follow()
 				playChanges(r, seed, func() {
@@ -107,7 +106,7 @@ func TestChangesFromMemoryGiveTheBytesThatTheStoreGives(t *testing.T) {
 // Replicas of two builds that decide differently stop each other. So a failure here calls for a new format, and not for a new digest.
 func TestWhatIsFedInlineNeverChanges(t *testing.T) {
 	for i, j := range globalJobs {
-		r, decisions := newRegionAt(t, format.Inline, 1, j.file, usualLimits), ""
+		r, decisions := newRegion(t, 1, j.file, usualLimits), ""
 		r.pass(2 * time.Second)
 		playChanges(r, 0, func() {
 			for _, box := range r.generation(0).Feeders() {

@@ -13,7 +13,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/batcher"
@@ -60,6 +59,7 @@ func (m *machine) Linearizable(context.Context) error { return nil }
 
 // region is some machines with one job. A test steps their feeders, by a clock of its own.
 type region struct {
+	config        shard.Config // see newRegionWith
 	t             testing.TB
 	id            crdt.GenerationID
 	job           *job.Job
@@ -90,24 +90,24 @@ type traffic struct{ asks, feeds, added, subtracted, replaced int }
 // newRegion returns a region whose job has the newest pins, except those named in lacks.
 func newRegion(t testing.TB, shards int, file string, l limits, lacks ...string) *region {
 	t.Helper()
-	return newRegionAt(t, format.Newest, shards, file, l, lacks...)
+	return newRegionWith(t, shard.Config{}, shards, file, l, lacks...)
 }
 
-// newRegionOfRounds is newRegion at a format in which every change takes a round.
+// newRegionOfRounds is newRegion in which every change takes a round.
 func newRegionOfRounds(t testing.TB, shards int, file string, l limits, lacks ...string) *region {
 	t.Helper()
-	return newRegionAt(t, format.Inline-1, shards, file, l, lacks...)
+	return newRegionWith(t, shard.Config{Rounds: true}, shards, file, l, lacks...)
 }
 
 // viewLife is that of the machines' views, in bytes of commands.
 const viewLife = 16 << 20
 
-func newRegionAt(t testing.TB, inForce uint32, shards int, file string, l limits, lacks ...string) *region {
+// newRegionWith is newRegion with the Format and Rounds of a configuration.
+func newRegionWith(t testing.TB, config shard.Config, shards int, file string, l limits, lacks ...string) *region {
 	t.Helper()
-	r := &region{t: t, id: registry.GenerationOf(1, 1), limits: l}
+	r := &region{t: t, id: registry.GenerationOf(1, 1), limits: l, config: config}
 	for _, id := range keyspace.Shards(shards) {
 		r.machines = append(r.machines, r.newMachine(id, shards))
-		r.apply(id, &shard.Raise{Format: inForce})
 	}
 	return r.start("a", file, lacks...)
 }
@@ -160,7 +160,7 @@ func (r *region) newMachineIn(files vfs.FS, dir string, id keyspace.ShardID, sha
 	store, err := keyspace.Open(keyspace.Options{Dir: dir, FS: files, Cache: cache, Fatal: fatal})
 	r.must(err)
 	m, err := shard.Open(shard.Options{Store: store, Fatal: fatal, ViewLife: viewLife, Memory: &r.reads, ViewMemory: &r.views, TotalsMemory: &r.totals,
-		Config: shard.Config{Self: "a", Regions: []crdt.RegionID{"a"}, Shard: id, Shards: shards, Owner: true, Replaced: r.limits.held}})
+		Config: shard.Config{Format: r.config.Format, Rounds: r.config.Rounds, Self: "a", Regions: []crdt.RegionID{"a"}, Shard: id, Shards: shards, Owner: true, Replaced: r.limits.held}})
 	r.must(err)
 	r.t.Cleanup(func() { r.must(m.Close()) })
 	return &machine{Machine: m, store: store, files: files}

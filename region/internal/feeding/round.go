@@ -11,7 +11,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/stack"
 	"github.com/watershed-db/watershed/keyspace"
@@ -66,7 +65,7 @@ type round struct {
 }
 
 func (f *feeder) newRound(ctx context.Context, snap *shard.Snapshot, g *shard.OutletView, now func() time.Time) *round {
-	shares := f.hasCourier() && len(f.targets) >= minWide && snap.Format >= format.SharedFeeds && g.Stage(g.Edge(f.edge).To).SharesFeeds()
+	shares := f.c.Courier != nil && len(f.targets) >= minWide && g.Stage(g.Edge(f.edge).To).SharesFeeds()
 	return &round{feeder: f, ctx: ctx, now: now, snap: snap, g: g, link: newLink(g.Plan, g.Edge(f.edge)), feed: snap.NewFeed(g),
 		retraced: make([]*shard.FeedCursor, len(f.targets)), errs: make([]error, len(f.targets)), sharesSlots: shares}
 }
@@ -332,10 +331,10 @@ func (r *round) start(changes []change, last bool, needs func(keyspace.ShardID) 
 	if err := r.await(); err != nil {
 		return err
 	}
-	r.feed.Caveats = r.snap.FeedCaveats(r.g.StageView)
+	r.feed.Caveats = r.snap.Found(r.g.StageView)
 	r.tellWithheld(last)
 	to := lists.Filter(r.group, needs)
-	if last && r.hasCourier() {
+	if last && r.c.Courier != nil {
 		to = r.startShared(changes, to)
 	} else {
 		r.release()
@@ -382,7 +381,7 @@ func (r *round) feedOf(id keyspace.ShardID, chunk change, more bool) shard.Feed 
 	feed, at := r.feed, r.targets[id].at
 	feed.After, feed.Back, feed.More = at, at.Index > feed.Cursor.Index, more
 	feed.Replace, feed.Deltas, feed.Subtract = chunk.ranges(), chunk.deltas, chunk.subtract
-	feed.Torn = chunk.torn && r.snap.Format >= format.Repair
+	feed.Torn = chunk.torn
 	return feed
 }
 

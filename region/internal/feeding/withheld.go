@@ -41,7 +41,7 @@ func (r *round) recheck() (err error) {
 
 // tellWithheld sets what the next Feeds say of withheld rows. Only the last one clears any, since a shard has all other rows only then.
 func (r *round) tellWithheld(last bool) {
-	if r.snap.Format < format.Withheld {
+	if r.snap.Format < format.Newest {
 		return
 	}
 	w := &r.withholding

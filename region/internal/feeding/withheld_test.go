@@ -81,8 +81,8 @@ func TestNoLaterStageGivesAWrongRowWhileOneIsWithheld(t *testing.T) {
 func TestEveryShardOfTheLastStageLearnsOfRowsThatAnEdgeWithholds(t *testing.T) {
 	const first = `{sources: [{topic: a, ` + events + `, aggregates: {v: "topn(v, ts, 9)"}}], window: {global: true}}`
 	file := fileOf(first+`, mid: {sources: [{stage: in, explode: v, key: [v], aggregates: {n: count()}}]}`, `sources: [{stage: mid}], select: {n: n}`)
-	for _, inForce := range []uint32{format.Withheld - 1, format.Withheld} {
-		r := newRegionAt(t, inForce, 3, file, usualLimits)
+	for _, inForce := range []uint32{format.Previous, format.Newest} {
+		r := newRegionWith(t, shard.Config{Format: inForce}, 3, file, usualLimits)
 		r.put(0, 2000, 7, 0, largeValue) // too long for a key
 		r.pass(time.Minute)
 		r.put(0, 2000, 8, 0, 1)
@@ -106,7 +106,7 @@ func TestARowIsWithheldWhileSQLFailsForItFromTheRaiseOn(t *testing.T) {
 		"a later sum":     {sums + `, derive: {q: "div(6, v)"}}`, `sources: [{stage: sums, aggregates: {q: sum(q), n: count()}}]`, 3},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newRegionAt(t, format.Previous, 3, fileOf(c.first, c.last+", nulls: sql"), usualLimits)
+			r := newRegionWith(t, shard.Config{Format: format.Previous}, 3, fileOf(c.first, c.last+", nulls: sql"), usualLimits)
 			expect := func(when string, know, blocked int) {
 				t.Helper()
 				r.flush()

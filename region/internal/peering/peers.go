@@ -74,6 +74,12 @@ func New(o Options) *Peers {
 	c := o.Config
 	id := peer.Identity{Deployment: c.Deployment, Self: c.RegionID(), Shards: c.Shards,
 		Registry: func() *registry.Registry { return o.Router.State(0).Registry() }}
+	id.Format = func() uint32 {
+		if st := o.Router.State(0); st != nil {
+			return st.Format
+		}
+		return shard.Unfounded
+	}
 	for _, r := range c.Regions {
 		id.Members = append(id.Members, peer.Member{Region: crdt.RegionID(r.Name), Number: r.Member, Addresses: r.GRPC, Witness: r.Witness})
 	}
@@ -98,6 +104,9 @@ func New(o Options) *Peers {
 		Shard: func(id keyspace.ShardID) *peer.Shard { return p.shards[id].Load() }}
 	return p
 }
+
+// Version returns the version of the protocol in which this node exchanges state.
+func (p *Peers) Version() uint32 { return p.id.Version() }
 
 // DialOptions secures and compresses a connection that replicates with another region. Connections that forward the calls of clients
 // don't use it, so that no credentials are compressed together with data.
@@ -199,7 +208,7 @@ func (p *Peers) Actor(id keyspace.ShardID) (table.Actor, error) {
 	if s == nil {
 		return 0, fmt.Errorf("%w: shard %d is not open yet", group.ErrUnavailable, id)
 	}
-	return s.Numbers(p.o.Config.Peers.UnreachableAfter.D())
+	return s.Numbers()
 }
 
 // CheckTimely fails if a command would move time on too early on a shard that this node leads; see peer.Shard.

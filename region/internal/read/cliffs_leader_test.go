@@ -14,7 +14,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/batcher"
@@ -59,7 +58,7 @@ func newLeader(t *testing.T, j *job.Job) *leader { return newLeaderWith(t, j, tr
 func newLeaderWith(t *testing.T, j *job.Job, carries bool) *leader {
 	l := &leader{t: t, id: registry.GenerationOf(1, 1), job: j, proposed: make(chan struct{}, 1), observer: func(shard.Change) {}}
 	l.open(carries)
-	l.addJob(carries)
+	l.addJob()
 	l.start(feeding.New(feeding.Config{Replica: l, Shards: ownShard{l}}).Run)
 	l.start(func(ctx context.Context) {
 		emission.New(emission.Config{Replica: l, Sinks: &sink{rows: &l.rows}}).Run(ctx, nil)
@@ -78,12 +77,12 @@ func (l *leader) open(carries bool) {
 	l.store, err = keyspace.Open(keyspace.Options{Dir: "store", FS: vfs.NewMem(), MaxAge: 24 * time.Hour, Fatal: fatal})
 	l.must(err)
 	l.Machine, err = shard.Open(shard.Options{Store: l.store, Fatal: fatal, Observe: l.notify, Memory: ample, TotalsMemory: ample,
-		SinkMemory: forLogs, Config: shard.Config{Self: "a", Regions: []crdt.RegionID{"a"}, Shards: 1, Owner: true}})
+		SinkMemory: forLogs, Config: shard.Config{Self: "a", Regions: []crdt.RegionID{"a"}, Shards: 1, Owner: true, Rounds: !carries}})
 	l.must(err)
 	l.t.Cleanup(func() { l.must(l.Close()) })
 }
 
-func (l *leader) addJob(carries bool) {
+func (l *leader) addJob() {
 	l.worker = batcher.New(l.job.Plan(), l.id, "a", 1)
 	var sources []crdt.SourcePoint
 	for input := range l.job.Sources() {
@@ -93,11 +92,6 @@ func (l *leader) addJob(carries bool) {
 		l.must(err)
 	}
 	slices.SortFunc(sources, func(a, b crdt.SourcePoint) int { return crdt.CompareSources(a.Source, b.Source) })
-	inForce := uint32(format.Newest)
-	if !carries {
-		inForce = format.Inline - 1
-	}
-	l.apply(&shard.Raise{Format: inForce})
 	l.apply(&shard.AddGeneration{ID: l.id, Name: l.job.Plan().Name, File: l.job.Plan().File, Meaning: l.job.Meaning(), Pinned: l.job.Builtins()})
 	l.apply(&shard.AddSources{Generation: l.id, Origin: "a", Sources: sources})
 }

@@ -9,7 +9,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/flush"
 	"github.com/watershed-db/watershed/processor/job"
@@ -234,16 +233,12 @@ func lowerPoints(points []*watershedv1.SourcePoint, g *shard.StageView, end int6
 func (x *segment) checkRetired(st *shard.State, v view) error {
 	part, _ := v.lineage.Generation(x.generation)
 	g, upTo := x.in(st), x.records.lastWindow(x.upTo)
-	if g == nil || upTo == crdt.MaxTime || !part.StoppedForGood() || (x.stage == 0 && st.Format < format.History) {
+	if g == nil || upTo == crdt.MaxTime || !part.StoppedForGood() {
 		return nil
 	}
 	if g.Regional() || g.Watermark != crdt.MinTime || g.Horizon >= upTo {
 		return nil
 	}
-	advice := "try again"
-	if st.Format < format.History {
-		advice = "run watershed upgrade"
-	}
-	return status.Errorf(codes.Unavailable, "this region has not yet copied the older windows of %s from the other regions: %s, or read only the newer windows with --from %s",
-		part.Label(), advice, time.UnixMilli(upTo).UTC().Format(time.RFC3339Nano))
+	return status.Errorf(codes.Unavailable, "this region has not yet copied the older windows of %s from the other regions: try again, or read only the newer windows with --from %s",
+		part.Label(), time.UnixMilli(upTo).UTC().Format(time.RFC3339Nano))
 }

@@ -10,7 +10,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/record"
@@ -54,7 +53,6 @@ func TestAStageIsRefusedUntilEveryShardHasFedIt(t *testing.T) {
 		mustApply(t, m, c)
 		return checkFed(m.State().Generation(id).Result())
 	}
-	_ = apply(&shard.Raise{Format: format.Stages})
 	_ = apply(&shard.AddGeneration{ID: id, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: j.Builtins()})
 	feed := shard.Feed{Generation: id, Edge: 1, Cursor: shard.FeedCursor{Index: 1}}
 	if err := apply(&feed); status.Code(err) != codes.Unavailable || !strings.Contains(err.Error(), "its stage (last) is still waiting for the first batch from shard 1") {

@@ -47,7 +47,6 @@ func newRegions(t *testing.T) (a, b *region) {
 		}
 		t.Cleanup(func() { r.Close() })
 		r.Registrar = New(Options{Replica: r, Log: r, Logger: hclog.NewNullLogger()})
-		r.apply(&shard.Raise{Format: shard.Format})
 		return r
 	}
 	a, b = open("a"), open("b")

@@ -111,7 +111,7 @@ func (w *Watch) store(ctx context.Context) error {
 		}
 	}
 	st := w.replica.State()
-	if st.Format < format.Withheld || bytes.Equal(value, st.Note(noteName).Value) {
+	if st.Format < format.Newest || bytes.Equal(value, st.Note(noteName).Value) {
 		return nil
 	}
 	res, err := w.replica.Propose(ctx, &shard.Note{Name: noteName, Revision: w.revision, Value: value})

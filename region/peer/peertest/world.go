@@ -40,6 +40,7 @@ type World struct {
 
 // Options adjusts a World.
 type Options struct {
+	Format uint32 // see shard.Config
 	Timing peer.Timing
 	// Group adjusts the nodes' Raft configuration.
 	Group func(*group.Config)
@@ -113,7 +114,7 @@ func (w *World) start(name string, names []string, l net.Listener, o Options) *R
 		members = append(members, m.Region)
 	}
 	slices.Sort(members)
-	r.open(shard.Config{Self: r.Name, Regions: members, Shards: 1, Owner: name == names[0], Marks: o.Marks}, o)
+	r.open(shard.Config{Self: r.Name, Regions: members, Shards: 1, Owner: name == names[0], Marks: o.Marks, Format: o.Format}, o)
 	links := peer.NewLinks(grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(o.MaxMessage)))
 	r.Links = links
 	r.Shard = peer.New(peer.Options{Identity: r.ID, Replica: r.Replica, Links: links, Timing: o.Timing, Vouched: o.Vouched, Memory: o.Memory,

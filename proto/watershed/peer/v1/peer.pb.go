@@ -9,12 +9,14 @@
 package peerv1
 
 import (
-	v1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
+
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+
+	v1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
 const (
@@ -90,6 +92,7 @@ type Hello struct {
 	Shards        uint32                 `protobuf:"varint,5,opt,name=shards,proto3" json:"shards,omitempty"`
 	Version       uint32                 `protobuf:"varint,6,opt,name=version,proto3" json:"version,omitempty"` // of this protocol
 	Kafka         string                 `protobuf:"bytes,7,opt,name=kafka,proto3" json:"kafka,omitempty"`      // id of the Kafka cluster that the region reads; "" if unknown
+	Format        uint32                 `protobuf:"varint,8,opt,name=format,proto3" json:"format,omitempty"`   // the newest storage format that the caller's build knows; 0 from the previous release
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -173,6 +176,13 @@ func (x *Hello) GetKafka() string {
 	return ""
 }
 
+func (x *Hello) GetFormat() uint32 {
+	if x != nil {
+		return x.Format
+	}
+	return 0
+}
+
 // Removed is attached to the refusal of a region that was removed from the deployment. It holds the command that told the
 // answering region of the removal.
 type Removed struct {
@@ -220,16 +230,17 @@ func (x *Removed) GetRegions() []byte {
 }
 
 type PullRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Hello         *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`                                       // in the first message
-	Cursor        uint64                 `protobuf:"varint,2,opt,name=cursor,proto3" json:"cursor,omitempty"`                                    // in the first message: last index taken from this region's log; 0: none
-	Credit        uint64                 `protobuf:"varint,3,opt,name=credit,proto3" json:"credit,omitempty"`                                    // additional bytes the peer may send
-	Standings     []*Standing            `protobuf:"bytes,4,rep,name=standings,proto3" json:"standings,omitempty"`                               // the puller's, when they have changed
-	Registry      uint64                 `protobuf:"varint,5,opt,name=registry,proto3" json:"registry,omitempty"`                                // position of the last registry entry taken (shard 0)
-	RegistryEpoch uint64                 `protobuf:"varint,7,opt,name=registry_epoch,json=registryEpoch,proto3" json:"registry_epoch,omitempty"` // of that entry: two registries that hold it are identical up to it
-	Marks         []byte                 `protobuf:"bytes,6,opt,name=marks,proto3" json:"marks,omitempty"`                                       // crdt/table's Marks of the puller, when they have changed
-	TakesParts    bool                   `protobuf:"varint,8,opt,name=takes_parts,json=takesParts,proto3" json:"takes_parts,omitempty"`          // in the first message, always set: the previous release sends PullResponse.more_standings only then
-	TakesShort    bool                   `protobuf:"varint,9,opt,name=takes_short,json=takesShort,proto3" json:"takes_short,omitempty"`          // in the first message: the puller understands Standing.moves and Entry.ranges
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Hello     *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`         // in the first message
+	Cursor    uint64                 `protobuf:"varint,2,opt,name=cursor,proto3" json:"cursor,omitempty"`      // in the first message: last index taken from this region's log; 0: none
+	Credit    uint64                 `protobuf:"varint,3,opt,name=credit,proto3" json:"credit,omitempty"`      // additional bytes the peer may send
+	Standings []*Standing            `protobuf:"bytes,4,rep,name=standings,proto3" json:"standings,omitempty"` // the puller's, when they have changed
+	// In the first message, both always the greatest number: otherwise the previous release sends registry entries.
+	Registry      uint64 `protobuf:"varint,5,opt,name=registry,proto3" json:"registry,omitempty"`
+	RegistryEpoch uint64 `protobuf:"varint,7,opt,name=registry_epoch,json=registryEpoch,proto3" json:"registry_epoch,omitempty"`
+	Marks         []byte `protobuf:"bytes,6,opt,name=marks,proto3" json:"marks,omitempty"`                              // crdt/table's Marks of the puller, when they have changed
+	TakesParts    bool   `protobuf:"varint,8,opt,name=takes_parts,json=takesParts,proto3" json:"takes_parts,omitempty"` // in the first message, always set: the previous release sends PullResponse.more_standings only then
+	TakesShort    bool   `protobuf:"varint,9,opt,name=takes_short,json=takesShort,proto3" json:"takes_short,omitempty"` // in the first message: the puller understands Standing.moves and Entry.ranges
 	// The reply to a Heartbeat: it stands for an empty request on each of these streams of the link. In ascending order.
 	IdleStreams []uint64 `protobuf:"varint,12,rep,packed,name=idle_streams,json=idleStreams,proto3" json:"idle_streams,omitempty"`
 	// In the first message: a random number that the puller's streams over one connection share, and this stream's number among them. The
@@ -702,7 +713,6 @@ type PullResponse struct {
 	Standings      []*Standing            `protobuf:"bytes,2,rep,name=standings,proto3" json:"standings,omitempty"`
 	Applied        uint64                 `protobuf:"varint,3,opt,name=applied,proto3" json:"applied,omitempty"`                                     // index up to which the peer has sent everything (heartbeat)
 	BeyondLog      bool                   `protobuf:"varint,4,opt,name=beyond_log,json=beyondLog,proto3" json:"beyond_log,omitempty"`                // the cursor is before the log's start: copy the state, then continue from `applied`
-	Registry       [][]byte               `protobuf:"bytes,5,rep,name=registry,proto3" json:"registry,omitempty"`                                    // registry entries, in order
 	StandingsIndex uint64                 `protobuf:"varint,6,opt,name=standings_index,json=standingsIndex,proto3" json:"standings_index,omitempty"` // of the peer's log, at which the standings were taken
 	Marks          []byte                 `protobuf:"bytes,7,opt,name=marks,proto3" json:"marks,omitempty"`                                          // crdt/table's Marks of the peer, when they have changed
 	MarksIndex     uint64                 `protobuf:"varint,8,opt,name=marks_index,json=marksIndex,proto3" json:"marks_index,omitempty"`             // of the peer's log, at which the marks were taken
@@ -773,13 +783,6 @@ func (x *PullResponse) GetBeyondLog() bool {
 		return x.BeyondLog
 	}
 	return false
-}
-
-func (x *PullResponse) GetRegistry() [][]byte {
-	if x != nil {
-		return x.Registry
-	}
-	return nil
 }
 
 func (x *PullResponse) GetStandingsIndex() uint64 {
@@ -2320,7 +2323,7 @@ type SummaryResponse struct {
 	Jobs          [][]byte               `protobuf:"bytes,2,rep,name=jobs,proto3" json:"jobs,omitempty"`                                         // generations that this region runs on all its shards
 	Registry      uint64                 `protobuf:"varint,3,opt,name=registry,proto3" json:"registry,omitempty"`                                // position of the last registry entry that all its shards have applied
 	RegistryEpoch uint64                 `protobuf:"varint,4,opt,name=registry_epoch,json=registryEpoch,proto3" json:"registry_epoch,omitempty"` // of that entry
-	LastEntry     []byte                 `protobuf:"bytes,5,opt,name=last_entry,json=lastEntry,proto3" json:"last_entry,omitempty"`              // the id of the registry's last entry, whatever the shards have applied; from format 19 on
+	LastEntry     []byte                 `protobuf:"bytes,5,opt,name=last_entry,json=lastEntry,proto3" json:"last_entry,omitempty"`              // the id of the registry's last entry, whatever the shards have applied
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4390,7 +4393,7 @@ type SinkRequest struct {
 	Epoch         uint64                 `protobuf:"varint,4,opt,name=epoch,proto3" json:"epoch,omitempty"`   // the caller's
 	After         int64                  `protobuf:"zigzag64,5,opt,name=after,proto3" json:"after,omitempty"` // only windows that end later
 	Place         uint32                 `protobuf:"varint,6,opt,name=place,proto3" json:"place,omitempty"`   // among the outlet's sinks
-	Tail          *SinkTail              `protobuf:"bytes,7,opt,name=tail,proto3" json:"tail,omitempty"`      // from format 18 on
+	Tail          *SinkTail              `protobuf:"bytes,7,opt,name=tail,proto3" json:"tail,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4481,7 +4484,7 @@ type SinkTail struct {
 	Offsets       []int64                `protobuf:"varint,2,rep,packed,name=offsets,proto3" json:"offsets,omitempty"`
 	Tombstones    bool                   `protobuf:"varint,3,opt,name=tombstones,proto3" json:"tombstones,omitempty"`
 	Restated      bool                   `protobuf:"varint,4,opt,name=restated,proto3" json:"restated,omitempty"`
-	Frozen        bool                   `protobuf:"varint,5,opt,name=frozen,proto3" json:"frozen,omitempty"` // these two from format 19 on
+	Frozen        bool                   `protobuf:"varint,5,opt,name=frozen,proto3" json:"frozen,omitempty"`
 	Records       bool                   `protobuf:"varint,6,opt,name=records,proto3" json:"records,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5578,7 +5581,7 @@ var File_watershed_peer_v1_peer_proto protoreflect.FileDescriptor
 
 const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\n" +
-	"\x1cwatershed/peer/v1/peer.proto\x12\x11watershed.peer.v1\x1a\x16watershed/v1/job.proto\"\xb5\x01\n" +
+	"\x1cwatershed/peer/v1/peer.proto\x12\x11watershed.peer.v1\x1a\x16watershed/v1/job.proto\"\xcd\x01\n" +
 	"\x05Hello\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +
@@ -5588,7 +5591,8 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x05shard\x18\x04 \x01(\rR\x05shard\x12\x16\n" +
 	"\x06shards\x18\x05 \x01(\rR\x06shards\x12\x18\n" +
 	"\aversion\x18\x06 \x01(\rR\aversion\x12\x14\n" +
-	"\x05kafka\x18\a \x01(\tR\x05kafka\"#\n" +
+	"\x05kafka\x18\a \x01(\tR\x05kafka\x12\x16\n" +
+	"\x06format\x18\b \x01(\rR\x06format\"#\n" +
 	"\aRemoved\x12\x18\n" +
 	"\aregions\x18\x01 \x01(\fR\aregions\"\xe7\x04\n" +
 	"\vPullRequest\x12.\n" +
@@ -5645,14 +5649,13 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x06_shownB\b\n" +
 	"\x06_movesB\f\n" +
 	"\n" +
-	"_idle_bits\"\x9b\x04\n" +
+	"_idle_bits\"\x85\x04\n" +
 	"\fPullResponse\x122\n" +
 	"\aentries\x18\x01 \x03(\v2\x18.watershed.peer.v1.EntryR\aentries\x129\n" +
 	"\tstandings\x18\x02 \x03(\v2\x1b.watershed.peer.v1.StandingR\tstandings\x12\x18\n" +
 	"\aapplied\x18\x03 \x01(\x04R\aapplied\x12\x1d\n" +
 	"\n" +
-	"beyond_log\x18\x04 \x01(\bR\tbeyondLog\x12\x1a\n" +
-	"\bregistry\x18\x05 \x03(\fR\bregistry\x12'\n" +
+	"beyond_log\x18\x04 \x01(\bR\tbeyondLog\x12'\n" +
 	"\x0fstandings_index\x18\x06 \x01(\x04R\x0estandingsIndex\x12\x14\n" +
 	"\x05marks\x18\a \x01(\fR\x05marks\x12\x1f\n" +
 	"\vmarks_index\x18\b \x01(\x04R\n" +
@@ -5665,7 +5668,7 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\vtakes_short\x18\r \x01(\bR\n" +
 	"takesShort\x12!\n" +
 	"\fskips_echoes\x18\x0f \x01(\bR\vskipsEchoes\x12:\n" +
-	"\theartbeat\x18\x0e \x01(\v2\x1c.watershed.peer.v1.HeartbeatR\theartbeat\"|\n" +
+	"\theartbeat\x18\x0e \x01(\v2\x1c.watershed.peer.v1.HeartbeatR\theartbeatJ\x04\b\x05\x10\x06\"|\n" +
 	"\tHeartbeat\x12\x18\n" +
 	"\astreams\x18\x01 \x03(\x04R\astreams\x12\x12\n" +
 	"\x04sent\x18\x02 \x03(\x04R\x04sent\x12\x18\n" +

@@ -12,7 +12,6 @@ import (
 // progress. Chunks keep their numbers and their ends, so positions stay valid.
 type Division struct {
 	View   *ownedtable.View // of the held state
-	Format uint32           // of the shard
 	Parts  int
 	PartOf func(key []byte) (int, error)
 }
@@ -62,7 +61,7 @@ func (d *Division) head(t ownedtable.TableID, key []byte, row ownedtable.Row, ke
 	})
 	for part := 0; part < d.Parts && err == nil; part++ {
 		h.Keys = keys[part]
-		row.Value, err = h.value(d.Format)
+		row.Value, err = h.value()
 		if err == nil {
 			keep(part, row)
 		}

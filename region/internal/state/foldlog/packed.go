@@ -7,7 +7,6 @@ import (
 	"io"
 
 	"github.com/watershed-db/watershed/failover/ownedtable"
-	"github.com/watershed-db/watershed/internal/format"
 )
 
 const (
@@ -18,28 +17,24 @@ const (
 	maxUnpacked = 64 << 20
 )
 
-// value returns the head as a row's value in a shard of a format. It fails if it doesn't fit.
-func (h *Head) value(inForce uint32) ([]byte, error) {
+// value returns the head as a row's value. It fails if it doesn't fit.
+func (h *Head) value() ([]byte, error) {
 	plain := h.encode()
 	if len(plain) <= ownedtable.MaxValue {
 		return plain, nil
 	}
-	advice := "run watershed upgrade"
-	if inForce >= format.PackedHeads {
-		packed := bytes.NewBuffer([]byte{packedVersion})
-		w, _ := flate.NewWriter(packed, flate.BestSpeed) // the level is valid, and a buffer takes every write
-		_, _ = w.Write(plain)
-		_ = w.Close()
-		if packed.Len() <= ownedtable.MaxValue && len(plain) <= maxUnpacked {
-			return packed.Bytes(), nil
-		}
-		advice = "divide its topics among several jobs"
+	packed := bytes.NewBuffer([]byte{packedVersion})
+	w, _ := flate.NewWriter(packed, flate.BestSpeed) // the level is valid, and a buffer takes every write
+	_, _ = w.Write(plain)
+	_ = w.Close()
+	if packed.Len() <= ownedtable.MaxValue && len(plain) <= maxUnpacked {
+		return packed.Bytes(), nil
 	}
 	sources := len(h.Done.Sources)
 	if h.Open != nil {
 		sources = len(h.Open.Sources)
 	}
-	return nil, fmt.Errorf("the job's stateful UDF reads too many partitions (%d), whose stored offsets exceed the limit of %d MiB: %s", sources, ownedtable.MaxValue>>20, advice)
+	return nil, fmt.Errorf("the job's stateful UDF reads too many partitions (%d), whose stored offsets exceed the limit of %d MiB: divide its topics among several jobs", sources, ownedtable.MaxValue>>20)
 }
 
 // unpack returns the usual encoding of a row's value.

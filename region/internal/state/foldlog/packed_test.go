@@ -3,12 +3,10 @@ package foldlog
 import (
 	"math/rand/v2"
 	"reflect"
-	"strings"
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/ownedtable"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -20,10 +18,7 @@ func TestAStepOverManySourcesFitsIntoTheLog(t *testing.T) {
 		p.Sources[source] = fold.Reached{Offset: rand.Int64N(1 << 34), Watermark: p.End + rand.Int64N(60_000)}
 	}
 	b, j := &Batch{head: Head{Done: p}, to: p, next: []byte("k")}, &job.Job{Name: "j"}
-	if _, err := b.Entries(j.Plan(), format.PackedHeads-1); err == nil || !strings.Contains(err.Error(), "partitions (30000), whose stored offsets exceed the limit of 1 MiB: run watershed upgrade") {
-		t.Errorf("in an earlier format: %v", err)
-	}
-	entries, err := b.Entries(j.Plan(), format.PackedHeads)
+	entries, err := b.Entries(j.Plan())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,7 +33,7 @@ func TestAStepOverManySourcesFitsIntoTheLog(t *testing.T) {
 }
 
 func TestAHeadThatFitsIsNotPacked(t *testing.T) {
-	if value, err := new(Head).value(format.PackedHeads); err != nil || value[0] != version {
+	if value, err := new(Head).value(); err != nil || value[0] != version {
 		t.Errorf("%x: %v", value, err)
 	}
 }

@@ -60,9 +60,9 @@ func (v *View) Load(work []*fold.Work, to fold.Progress, limit []byte) (*Batch, 
 
 // Entries returns the entries that log a folded batch. The first one must expect the head that the batch was loaded at,
 // each other one the head of the entry before it. The log may end after any of them: a key's state and its rows count with
-// the same head. format is the shard's. Entries fails if the job has too many sources for a head.
-func (b *Batch) Entries(j *plan.Plan, format uint32) ([]*ownedtable.Op, error) {
-	p := &piece{format: format, table: b.table, head: b.head, from: b.head.Numbered, stands: b.to.End == b.head.Done.End}
+// the same head. Entries fails if the job has too many sources for a head.
+func (b *Batch) Entries(j *plan.Plan) ([]*ownedtable.Op, error) {
+	p := &piece{table: b.table, head: b.head, from: b.head.Numbered, stands: b.to.End == b.head.Done.End}
 	p.head.Job = j.Name
 	p.whole, p.chunk.End = p.head, p.head.Written
 	for i, w := range b.Work {
@@ -81,7 +81,6 @@ func (b *Batch) Entries(j *plan.Plan, format uint32) ([]*ownedtable.Op, error) {
 // piece gathers whole keys for one entry. Rows that don't fit go ahead in entries of their own, and count only with that one.
 type piece struct {
 	table   ownedtable.TableID
-	format  uint32
 	entries []*ownedtable.Op
 	err     error // why a head does not fit
 	whole   Head  // after the last piece
@@ -175,7 +174,7 @@ func (p *piece) end(to fold.Progress, next []byte) {
 
 func (p *piece) entry(h *Head, sets []ownedtable.Set) {
 	key := []byte{keyHead}
-	value, err := h.value(p.format)
+	value, err := h.value()
 	p.err = cmp.Or(p.err, err)
 	p.entries = append(p.entries, &ownedtable.Op{Kind: ownedtable.Step, Table: p.table, Key: key, Sets: append(sets, ownedtable.Set{Key: key, Value: value})})
 }

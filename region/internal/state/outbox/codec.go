@@ -8,7 +8,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -16,11 +15,11 @@ import (
 // MaxOutletName bounds the name of an outlet. Job files stay below it.
 const MaxOutletName = 2048
 
-// unnamedOutlet is the only outlet of shard format 1, which therefore stores and sends no name for it. Every generation has its
+// unnamedOutlet is the outlet whose name is neither stored nor sent. Every generation has its
 // outbox, as the first of its Set, and its commands stand outside a For. Only this file tells it from the others.
 const unnamedOutlet = "kafka"
 
-// EncodedName returns what commands call an outlet: its name, or "" for the one of format 1.
+// EncodedName returns what commands call an outlet: its name, or "" for unnamedOutlet.
 func EncodedName(outlet string) string {
 	if outlet == unnamedOutlet {
 		return ""
@@ -73,15 +72,12 @@ func (o *State) key(id crdt.GenerationID) []byte {
 }
 
 // Prefixes returns what the names of the set's dirty rows begin with.
-func (s Set) Prefixes(id crdt.GenerationID, inForce uint32) [][]byte {
+func (s Set) Prefixes(id crdt.GenerationID) [][]byte {
 	list := [][]byte{prefix(unnamedPrefix, id[:]...)}
-	if len(s) > 1 { // without named outlets, a command writes what builds before format 5 do
+	if len(s) > 1 {
 		list = append(list, prefix(namedPrefix, id[:]...))
 	}
-	if inForce >= format.Marks {
-		list = append(list, prefix(marksPrefix, id[:]...))
-	}
-	return list
+	return append(list, prefix(marksPrefix, id[:]...))
 }
 
 // LoadDirtyRows loads the stored dirty rows of all generations. scan calls f with each value below a prefix, and the rest of its
@@ -114,28 +110,28 @@ func (s Set) Append(b []byte) []byte {
 		return b
 	}
 	b = wire.AppendList(b, s[1:], func(o State, b []byte) []byte { return o.Append(wire.AppendBytes(b, o.Outlet)) })
-	for i := 0; i < len(s) && corrected; i++ { // since format.Lineages
+	for i := 0; i < len(s) && corrected; i++ {
 		b = binary.AppendUvarint(wire.AppendBool(s[i].Corrections.append(b), s[i].Void), s[i].Rescan)
 	}
-	for i := 0; i < len(s) && repaired; i++ { // since format.Repair
+	for i := 0; i < len(s) && repaired; i++ {
 		b = s[i].Repairs.append(b)
 	}
-	for i := 0; i < len(s) && marked; i++ { // since format.Marks
+	for i := 0; i < len(s) && marked; i++ {
 		b = s[i].marks.append(b)
 	}
-	for i := 0; i < len(s) && delivers; i++ { // since format.Delivery
+	for i := 0; i < len(s) && delivers; i++ {
 		b = wire.AppendBool(s[i].releasing.append(s[i].Release.append(b)), s[i].Eager)
 	}
-	for i := 0; i < len(s) && restates; i++ { // since format.Restating
+	for i := 0; i < len(s) && restates; i++ {
 		b = wire.AppendList(b, s[i].Restatements, Restatement.append)
 	}
-	for i := 0; i < len(s) && shared; i++ { // since format.SinkWriters
+	for i := 0; i < len(s) && shared; i++ {
 		b = wire.AppendBool(b, s[i].SharedTarget)
 	}
-	for i := 0; i < len(s) && rescaled; i++ { // since format.Parallelism
+	for i := 0; i < len(s) && rescaled; i++ {
 		b = s[i].Handoff.append(b)
 	}
-	for i := 0; i < len(s) && unfilled; i++ { // since format.Filling
+	for i := 0; i < len(s) && unfilled; i++ {
 		b = binary.AppendUvarint(b, s[i].Unfilled)
 	}
 	return b
@@ -217,13 +213,13 @@ func To(outlet string, c Command) Body {
 	return &For{Outlet: outlet, Command: c}
 }
 
-// Shared reports whether an entry of a shard's log is about the outbox of a shared sink in a way that needs format.Lineages.
+// Shared reports whether an entry of a shard's log says what only the outbox of a shared sink has.
 func Shared(c Body) bool {
 	inherit, ok := bare(c).(*Inherit)
 	return ok && inherit.shared()
 }
 
-// Staged reports whether an entry of a shard's log needs format.Stages.
+// Staged reports whether an entry of a shard's log is a Done for all dirty rows.
 func Staged(c Body) bool {
 	done, ok := bare(c).(*Done)
 	return ok && done.All
@@ -235,14 +231,14 @@ func Refills(c Body) bool {
 	return ok && inherit.Step == InheritLost
 }
 
-// Repairing reports whether an entry of a shard's log needs format.Repair.
+// Repairing reports whether an entry of a shard's log is a Repair, or a Done that is Written.
 func Repairing(c Body) bool {
 	done, closes := bare(c).(*Done)
 	_, repairs := bare(c).(*Repair)
 	return repairs || (closes && done.Written)
 }
 
-// ClosesEagerly reports whether an entry of a shard's log needs format.EagerSinks.
+// ClosesEagerly reports whether an entry of a shard's log is a Done that is Eager.
 func ClosesEagerly(c Body) bool {
 	done, ok := bare(c).(*Done)
 	return ok && done.Eager

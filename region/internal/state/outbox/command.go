@@ -25,9 +25,9 @@ type Done struct {
 	N          uint64
 	Index      uint64
 	Dirty      []DirtyRow // which dirty rows the batch covered; their own Index is not used
-	All        bool       // it covered all that the view had, so Dirty is empty. It belongs to format.Stages
-	Written    bool       // the sink has committed it, which an empty batch does not need. It belongs to format.Repair
-	Eager      bool       // it also opens the next batch, if rows have changed; see Step.DoneEagerly. It belongs to format.EagerSinks
+	All        bool       // it covered all that the view had, so Dirty is empty
+	Written    bool       // the sink has committed it, which an empty batch does not need
+	Eager      bool       // it also opens the next batch, if rows have changed; see Step.DoneEagerly
 }
 
 // DirtyRow is a window and key whose row changed after it was planned or sent. The Key of a session ends with its start; see Session.
@@ -61,10 +61,10 @@ const (
 	// InheritShown notes, of a region that sends, that another one may have sent rows up to Shown.
 	InheritShown
 	// InheritReturned notes, of a region that sends, that it has the keys of all lost owners, and that these may have sent siblings' rows
-	// up to Shown. It belongs to format.Lineages.
+	// up to Shown.
 	InheritReturned
-	// InheritLost notes, of a region that sends, that its sink may have lost rows: everything above the horizon is sent again. It belongs
-	// to format.Refill.
+	// InheritLost notes, of a region that sends, that its sink may have lost rows: everything above the horizon is sent again. Leaders ask for a
+	// repair instead.
 	InheritLost
 )
 
@@ -78,7 +78,7 @@ type Inherit struct {
 	Full, Partial, Shown int64
 	At                   []crdt.SourcePoint
 	Dirty                []DirtyRow
-	// These two are the former owner's, and zero below format.Lineages. Timeline is the Digest of its Share, which must be the shard's.
+	// These two are the former owner's. Timeline is the Digest of its Share, which must be the shard's.
 	Timeline    uint64
 	Corrections Corrections
 }

@@ -13,7 +13,7 @@ import (
 
 // FollowTargets adapts the outbox to a new file. before has the outlet's sinks in the last one.
 func (s *Step) FollowTargets(before []sinks.Sink) {
-	if s.Format < format.Filling || s.Feeds > 0 || (len(before) == 0 && s.MayHaveShown() == crdt.MinTime) {
+	if s.Format < format.Newest || s.Feeds > 0 || (len(before) == 0 && s.MayHaveShown() == crdt.MinTime) {
 		return
 	}
 	var unfilled uint64
@@ -49,7 +49,7 @@ func (s *Step) endFill() {
 	}
 }
 
-// Fills reports whether an entry of a shard's log needs format.Filling.
+// Fills reports whether an entry of a shard's log is a Repair for added topics.
 func Fills(c Body) bool {
 	repair, ok := bare(c).(*Repair)
 	return ok && repair.Causes.Has(Added)

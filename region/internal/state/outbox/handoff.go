@@ -47,7 +47,7 @@ type Predecessors struct {
 	Shards     int
 }
 
-// Handoff is what an outbox knows of rescales. It is stored from format.Parallelism on.
+// Handoff is what an outbox knows of rescales.
 type Handoff struct {
 	Role    Role
 	Attempt Attempt // the last one that it has taken part in
@@ -156,7 +156,7 @@ func (s *Step) lapse() {
 	s.Changed, s.Role = true, Lapsed
 }
 
-// HandsOff reports whether an entry of a shard's log needs format.Parallelism.
+// HandsOff reports whether an entry of a shard's log is a step of a handoff.
 func HandsOff(c Body) bool {
 	repair, ok := bare(c).(*Repair)
 	return ok && (repair.Step >= RepairDrained || repair.Causes.Has(Rescaled))

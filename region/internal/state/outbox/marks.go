@@ -6,7 +6,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
@@ -89,10 +88,10 @@ func (o *State) SweptAfter() (index uint64, swept bool) {
 }
 
 func (s *Step) marking() bool {
-	return s.Format >= format.Marks && (s.Feeds > 0 || HasMarks(s.Stage, s.Outlet, s.Delivery))
+	return s.Feeds > 0 || HasMarks(s.Stage, s.Outlet, s.Delivery)
 }
 
-// HasMarks reports whether the outbox of a sink has marks in place of dirty rows, from format.Marks on. Only dirty rows can be handed
+// HasMarks reports whether the outbox of a sink has marks in place of dirty rows. Only dirty rows can be handed
 // over, so an owner keeps those where it can. They may overflow, which would repeat appended rows.
 func HasMarks(stage *plan.Stage, outlet string, d plan.Delivery) bool {
 	return Sweeps(stage) || d.Compared || (d.ByRow && (d.Once || stage.Plan.Emit.FromEveryRegion(outlet)))

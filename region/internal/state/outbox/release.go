@@ -85,7 +85,7 @@ func readRelease(r *registry.Reader) Release {
 	return Release{ByRow: true, Final: r.Varint(), Shown: r.Varint()}
 }
 
-// Delivering reports whether an entry of a shard's log needs format.Delivery.
+// Delivering reports whether an entry of a shard's log releases single rows.
 func Delivering(c Body) bool {
 	plan, ok := bare(c).(*Batch)
 	return ok && plan.Release.ByRow

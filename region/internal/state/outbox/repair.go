@@ -7,7 +7,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/failover/election"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -29,7 +28,7 @@ const (
 	Removed                        // a region's target counts as empty from now on
 	Overflowed                     // there were too many dirty rows to remember those that are gone
 	Remainder                      // the sink has rows of windows that were open during the last pass
-	Upgraded                       // before format.Repair, rows were voided without a retraction
+	Upgraded                       // the sink was written under rules that retract fewer rows
 	Rescaled                       // other shards have written the rows, and may have had others, or lost commits
 	Added                          // the outlet has Unfilled topics
 
@@ -84,7 +83,7 @@ func (d *PendingRepair) Skipped() int64 {
 	return d.Skip
 }
 
-// Repairs is the repair state of an outbox. It is stored from format.Repair on.
+// Repairs is the repair state of an outbox.
 type Repairs struct {
 	PendingRepair PendingRepair
 	// Away is set while another region's copy of the sink has not been read. It is handed over with the cursors.
@@ -114,16 +113,16 @@ func (o *State) Repaired() int64 {
 	return crdt.MaxTime
 }
 
-// Compares reports whether the sink gets only differences under a format. Otherwise it gets all rows that may have changed.
-func (o *State) Compares(inForce uint32) bool {
-	return inForce >= format.Repair && sinks.KindOf(o.Outlet).Readable && !o.Unreadable
+// Compares reports whether the sink gets only differences. Otherwise it gets all rows that may have changed.
+func (o *State) Compares() bool {
+	return sinks.KindOf(o.Outlet).Readable && !o.Unreadable
 }
 
 // Serves reports whether the outbox sends any windows at all.
 func (o *State) Serves() bool { return o.Share.Skip(crdt.MinTime) < crdt.MaxTime }
 
 // compares reports whether this command may leave rows to a repair.
-func (s *Step) compares() bool { return s.Compares(s.Format) && s.Emits && s.From == "" }
+func (s *Step) compares() bool { return s.Compares() && s.Emits && s.From == "" }
 
 // owe requests a repair of the windows that end after a time, and invalidates a pass in progress. Batches leave the windows up to skip
 // to that repair.
@@ -162,7 +161,7 @@ func (s *Step) Revise() {
 
 // FollowKeyTypes revises a sink whose key had other types before, since it may now take rows that it has rejected.
 func (s *Step) FollowKeyTypes(before []sinks.Sink) {
-	if s.Format >= format.Cutovers && s.Emits && sinks.KeyRetyped(s.Stage.Plan.Emit.SinksOf(s.Outlet), before) {
+	if s.Emits && sinks.KeyRetyped(s.Stage.Plan.Emit.SinksOf(s.Outlet), before) {
 		s.Revise()
 	}
 }
@@ -171,13 +170,6 @@ func (s *Step) FollowKeyTypes(before []sinks.Sink) {
 func (s *Step) LoseRegion() {
 	if s.compares() {
 		s.owe(Removed, crdt.MinTime, crdt.MinTime)
-	}
-}
-
-// BeginRepairs notes that format.Repair is in force. A repair then retracts what only sweeps or the rules for sessions have voided.
-func (s *Step) BeginRepairs() {
-	if s.compares() && s.rowsVanish() && s.Planned() > crdt.MinTime {
-		s.owe(Upgraded, crdt.MinTime, crdt.MinTime)
 	}
 }
 
@@ -225,13 +217,13 @@ func (s *Step) followRepairs(e Edit, skip int64, count uint64) {
 	// A successor that waits for the handover can't tell that the edit corrects anything, so the handover asks it for the repair.
 	// Batches alone would not retract a session that has grown since it was sent. A job that switches by offset has no sessions.
 	handsOver := !s.Emits && s.Until > 0
-	if corrected && handsOver && !s.Share.ByOffset() && s.Format >= format.Parallelism && s.Compares(s.Format) {
+	if corrected && handsOver && !s.Share.ByOffset() && s.Compares() {
 		s.Away = true
 	}
 	if corrected && s.compares() {
 		causes |= Corrected
 		skip = max(skip, LastEnd(s.Stage, min(e.Shown, s.PartialWatermark)))
-		if s.Format >= format.Cutovers && (s.Delivery.ByRow || s.Stage.Stateless) { // siblings have sent rows ahead of this watermark
+		if s.Delivery.ByRow || s.Stage.Stateless { // siblings have sent rows ahead of this watermark
 			skip = max(skip, s.endFrom(max(e.Shown, s.Shown)))
 		}
 	}
@@ -270,10 +262,9 @@ const (
 	RepairRestate
 	// RepairRestated ends a pass of the restatement with the index Asked.
 	RepairRestated
-	// RepairShared leaves the sink to the owner, since another region writes to its target. It belongs to format.SinkWriters.
+	// RepairShared leaves the sink to the owner, since another region writes to its target.
 	RepairShared
-	// RepairDrained notes that the sink has all rows up to Full and Partial, in the Attempt with the number Asked. It and the next steps
-	// belong to format.Parallelism.
+	// RepairDrained notes that the sink has all rows up to Full and Partial, in the Attempt with the number Asked.
 	RepairDrained
 	// RepairLapsed gives up the wait for the outcome of a handoff.
 	RepairLapsed
@@ -281,7 +272,7 @@ const (
 	RepairFenced
 )
 
-// Repair is the command that requests, advances or completes a pending repair. It requires format.Repair.
+// Repair is the command that requests, advances or completes a pending repair.
 type Repair struct {
 	Generation crdt.GenerationID
 	Epoch      election.Epoch // the sender's, which must still be current

@@ -27,7 +27,7 @@ type Restatement struct {
 	// copy only tombstones count.
 	Outage bool
 	// Frozen says that this copy may lack rows that are frozen. The leader copies the last record of each key that only the other
-	// copy has, in one pass. There are no offsets. It requires format.FrozenCopy.
+	// copy has, in one pass. There are no offsets.
 	Frozen bool
 	// Theirs and Ours have an offset for each partition. One that is missing is 0. The slices are never modified.
 	Theirs, Ours []int64
@@ -97,13 +97,13 @@ func (s *Step) endRestatementPass(asked uint64) {
 	s.Changed, s.Restatements = true, list
 }
 
-// Restates reports whether an entry of a shard's log needs format.Restating.
+// Restates reports whether an entry of a shard's log is a step of a restatement.
 func Restates(c Body) bool {
 	repair, ok := bare(c).(*Repair)
 	return ok && (repair.Step == RepairRestate || repair.Step == RepairRestated)
 }
 
-// CopiesFrozen reports whether an entry of a shard's log needs format.FrozenCopy.
+// CopiesFrozen reports whether an entry of a shard's log requests the frozen rows of another region.
 func CopiesFrozen(c Body) bool {
 	repair, ok := bare(c).(*Repair)
 	return ok && repair.Restatement.Frozen

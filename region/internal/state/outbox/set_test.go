@@ -11,7 +11,7 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
-// Builds before format 5 read and write this outbox, whether or not the job has its outlet.
+// Every generation stores this outbox, whether or not the job has its outlet.
 func TestTheOutboxOfFormat1IsStoredWithoutAName(t *testing.T) {
 	first := New()
 	for _, outlets := range [][]string{nil, {"kafka"}} {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -320,20 +319,13 @@ func (s *Step) Unsent(c *Unsent) {
 
 // Succeed makes a new owner wait for the handover from the former one, which is "" if there can be none. A region that succeeds itself
 // can't trust its own cursors: unknown to it, another region may have owned the shard in between, and written versions that rank
-// higher. Before format 2 it keeps them nevertheless.
+// higher.
 func (s *Step) Succeed(former crdt.RegionID, self bool) {
-	switch {
-	case Sweeps(s.Stage) && s.Format >= format.Repair:
+	if Sweeps(s.Stage) || former == "" || self {
 		s.succeedUnsure()
-	case Sweeps(s.Stage):
-		s.beginAgain()
-	case s.Until == s.Epoch && s.Until > 0 && s.Format < 2:
-		s.Until = 0
-	case former == "" || self:
-		s.alone(crdt.MinTime)
-	default:
-		s.From, s.Since, s.Until = former, 0, 0
+		return
 	}
+	s.From, s.Since, s.Until = former, 0, 0
 }
 
 // Cede makes a region that ceases to be the owner keep a handover of what it has sent, for the next owner.
@@ -350,17 +342,6 @@ func (s *Step) Cede() {
 		s.Until = 0 // it does not know what the sink has, or has no list of dirty rows
 	}
 	s.From, s.Since = "", 0
-}
-
-// alone continues without a handover, by a repair. Before format.Repair it writes everything above the horizon again.
-func (s *Step) alone(shown int64) {
-	if s.Format >= format.Repair {
-		s.succeedUnsure()
-		return
-	}
-	s.Rewind(s.Horizon)
-	s.From, s.Since, s.Until = "", 0, 0
-	s.suspect(shown)
 }
 
 // suspect notes that another region may have sent rows of any window, up to the latest time that a source is known to have reached.
@@ -403,7 +384,7 @@ func (s *Step) Inherit(c *Inherit) {
 // takeOver applies an Inherit that has passed validation.
 func (s *Step) takeOver(c *Inherit) {
 	if c.Step == InheritNothing {
-		s.alone(c.Shown)
+		s.succeedUnsure()
 		return
 	}
 	if c.Step == InheritLost {

@@ -78,10 +78,6 @@ func (s *Step) Touch(deltas []crdt.Delta, stored keyspace.Lookup) error {
 		s.markSlots(deltas)
 		return nil
 	}
-	if s.Stage.Needs().Pairs {
-		s.touchJoin(deltas)
-		return nil
-	}
 	if s.unplanned(deltas) {
 		return nil
 	}
@@ -150,7 +146,7 @@ func (s *Step) touchGlobal(deltas []crdt.Delta, stored keyspace.Lookup) error {
 	for i := 0; i < len(deltas) && s.Planned() >= GlobalEnd; i++ {
 		if maker == nil {
 			maker = rows.NewMaker(s.Stage)
-			maker.FiresWithheld = s.Format >= format.Withheld
+			maker.FiresWithheld = s.Format >= format.Newest
 		}
 		fires, err := maker.Fires(deltas[i].Slot, deltas[i].Cell, stored, s.SetCache)
 		if err != nil {

@@ -1,7 +1,6 @@
 package outbox
 
 import (
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -10,7 +9,7 @@ func (o *State) EveryRegion(p *plan.Plan) bool {
 	return p.Emit.FromEveryRegion(o.Outlet) && !(o.SharedTarget && p.FallsBackToOwner(o.Outlet))
 }
 
-// SharesTarget reports whether an entry of a shard's log needs format.SinkWriters.
+// SharesTarget reports whether an entry of a shard's log leaves a sink to the owner.
 func SharesTarget(c Body) bool {
 	repair, ok := bare(c).(*Repair)
 	return ok && repair.Step == RepairShared
@@ -32,7 +31,7 @@ func (s *Step) leaveToOwner() {
 
 // FollowWriters adapts the outbox of a sink to a new file, which may name other regions to write it.
 func (s *Step) FollowWriters(before *plan.Plan) {
-	if s.Format < format.SinkWriters || s.Feeds > 0 || s.Unused {
+	if s.Feeds > 0 || s.Unused {
 		return
 	}
 	s.SharedTarget = s.SharedTarget && s.Stage.Plan.FallsBackToOwner(s.Outlet)

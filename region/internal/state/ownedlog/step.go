@@ -6,7 +6,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/failover/ownedtable"
-	"github.com/watershed-db/watershed/internal/format"
 )
 
 // Shard is what a command on the owned log needs of the machine that applies it. A command that is not ended otherwise was applied.
@@ -25,11 +24,10 @@ type Shard interface {
 // Home says what the shard knows of its region beside the log.
 type Home struct {
 	Region  crdt.RegionID
-	Witness bool   // also before the log's members say so
-	Removed bool   // the shard was told that the region is removed
-	Alone   bool   // no other region holds data, and no job relies on FirstEpoch, which every restore of all regions must raise
-	Tables  bool   // the shard was ever told of a table
-	Format  uint32 // in force
+	Witness bool // also before the log's members say so
+	Removed bool // the shard was told that the region is removed
+	Alone   bool // no other region holds data, and no job relies on FirstEpoch, which every restore of all regions must raise
+	Tables  bool // the shard was ever told of a table
 }
 
 // Step applies one command. Copy and Entries are a part of its result.
@@ -143,10 +141,8 @@ func (s *Step) applyEffects(l *ownedtable.Log, c *Change, base election.Position
 	case c.Command.Kind == election.Append:
 		s.take(l, c, out)
 	case c.Command.Kind == election.Install && !s.Record.Holds(c.Command.EntryID):
-		aside := out.Aside && (s.home.Format < format.Repair || l.MayLoseWrites(s.home.Tables))
-		if s.home.Format >= format.Catalog && !l.Timed() { // it has only the registry's entries, which the region offers again
-			aside = false
-		}
+		// A log that is not Timed has only the registry's entries, which the region offers again.
+		aside := out.Aside && l.MayLoseWrites(s.home.Tables) && l.Timed()
 		l.Install(c.Command.EntryID, aside, by)
 		s.Whole = true
 	}

@@ -2,7 +2,7 @@ package registry
 
 import "github.com/watershed-db/watershed/crdt/wire"
 
-// changesVersion is the first byte of a Lineage that needs format.Cutovers. The fields of that format follow those of historyVersion.
+// changesVersion is the first byte of a Lineage that switches by offset or inherits state. Those fields follow those of historyVersion.
 const changesVersion = 3
 
 // hasChanges reports whether a field of changesVersion is set.

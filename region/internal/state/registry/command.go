@@ -36,7 +36,6 @@ type Pinning interface {
 // Owner is the region that owns the registry, at the moment when it proposes a command.
 type Owner struct {
 	Epoch  uint64 // counter x 2^16 + member number, so that no two regions can own one epoch
-	Format uint32 // in force
 	Random io.Reader
 }
 

@@ -5,7 +5,6 @@ import (
 	"math"
 
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/internal/format"
 )
 
 // Defaults is what a deployment has chosen for the jobs whose files make no choice.
@@ -21,9 +20,9 @@ const partialFlag, autoFlag = 1, 2
 // Format returns the first format that can store the Defaults.
 func (d Defaults) Format() uint32 {
 	if d.Auto {
-		return format.AutoPartial
+		return 19
 	}
-	return format.Absence
+	return 13
 }
 
 func (d Defaults) appendTo(b []byte) []byte {

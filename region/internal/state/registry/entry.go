@@ -9,7 +9,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rowid"
@@ -21,24 +20,14 @@ type EntryOp uint8
 // opRule is a row of ops.
 type opRule struct {
 	format uint32                 // the first one that has the op
-	noun   string                 // names such an entry where its format is refused
 	enter  func(*Registry, Entry) // applies an entry to a clone of the registry
 	value  func(*Reader)          // if set, reads the value that an entry's File encodes, to check it
 }
 
-// CheckFormat fails if a shard may not store the entry's op, Lineage or Table while a format is in force.
+// CheckFormat fails if a shard may not store the entry's Lineage while a format is in force.
 func (e Entry) CheckFormat(inForce uint32) error {
 	if e.Lineage != nil && inForce < e.Lineage.Format() {
 		return fmt.Errorf("pausing, starting or replaying job %s needs storage format %[2]d, but format %[3]d is in force: run `watershed upgrade --to %[2]d`", e.Lineage.Job, e.Lineage.Format(), inForce)
-	}
-	if e.Table.Parts > 0 && inForce < format.TableParts {
-		return fmt.Errorf("the setting `parts` of table %s needs storage format %[2]d, but format %[3]d is in force: run `watershed upgrade --to %[2]d`", e.Name, format.TableParts, inForce)
-	}
-	if e.Op == DefaultsSet && e.defaults().Auto && inForce < format.AutoPartial {
-		return fmt.Errorf("the default `partial=auto` needs storage format %[1]d, but format %[2]d is in force: run `watershed upgrade --to %[1]d`", format.AutoPartial, inForce)
-	}
-	if rule := ops[e.Op]; inForce < rule.format {
-		return fmt.Errorf("%s needs storage format %[2]d, but format %[3]d is in force: run `watershed upgrade --to %[2]d`", rule.noun, rule.format, inForce)
 	}
 	return nil
 }
@@ -89,7 +78,7 @@ func compareIDs(a, b crdt.GenerationID) int { return bytes.Compare(a[:], b[:]) }
 
 // compareOrder orders entries by their ids, so that each comes after all that its owner knew of.
 func compareOrder(a, b crdt.GenerationID) int {
-	if !Drawn(a) && !Drawn(b) { // before format.Succession, the epochs of a registry could fall
+	if !Drawn(a) && !Drawn(b) { // the epochs of copied entries may fall
 		return cmp.Or(bytes.Compare(a[8:], b[8:]), compareIDs(a, b))
 	}
 	return compareIDs(a, b)
@@ -103,6 +92,9 @@ const (
 	pinsFifth                        = pinsThird | pinsFourth
 	formatFollows                    = pinsNewer | pinsThird | pinsFourth
 )
+
+// lineageFormat is the format from which an encoded entry says whether it has a Lineage.
+const lineageFormat = 9
 
 // formatBits has those bits of the formats from 1.
 var formatBits = []byte{0, pinsNewer, pinsThird, pinsFourth, pinsFifth}
@@ -164,7 +156,7 @@ func (e Entry) AppendTo(b []byte) []byte {
 	if e.Tag != (Tag{}) {
 		b = append(b, e.Tag[:]...)
 	}
-	if e.format() >= format.Lineages {
+	if e.format() >= lineageFormat {
 		if b = wire.AppendBool(b, e.Lineage != nil); e.Lineage != nil {
 			b = e.Lineage.AppendTo(b)
 		}
@@ -197,7 +189,7 @@ func (r *Reader) Entry() (e Entry) {
 	if hasTag {
 		e.Tag = r.Tag()
 	}
-	if written >= format.Lineages && r.Bool() {
+	if written >= lineageFormat && r.Bool() {
 		l := r.storedLineage()
 		e.Lineage = &l
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// historyVersion is the first byte of a Lineage that needs format.History. What that brings follows the other fields.
+// historyVersion is the first byte of a Lineage that has borrowed logs, dropped regions or seams. Those follow the other fields.
 const historyVersion = 2
 
 // Borrowed is a log of a lost or removed region that a generation reads from a mirror's copy. That region can't decide where the
@@ -34,24 +34,24 @@ type Seam struct {
 	plan.Seam
 }
 
-// Format returns the format that must be in force for the Lineage.
+// Format returns the first format that has the Lineage. Its encoding says so, and the numbers never change.
 func (l Lineage) Format() uint32 {
 	if l.AcceptsLoss {
 		return format.Newest
 	}
 	if l.Rescale != nil {
-		return format.Parallelism
+		return 18
 	}
 	if l.Copying() {
-		return format.Upstreams
+		return 19
 	}
 	if l.hasChanges() {
-		return format.Cutovers
+		return 18
 	}
 	if len(l.Borrowed)+len(l.Dropped)+len(l.Seams) > 0 || (l.Hold != nil && (len(l.Hold.Drop) > 0 || l.Hold.Seams)) {
-		return format.History
+		return 13
 	}
-	return format.Lineages
+	return lineageFormat
 }
 
 // LineageFormat returns the format that a command needs for its Lineages, or 0 if it has none.
@@ -63,11 +63,11 @@ func LineageFormat(command Body) (needs uint32) {
 		return c.Lineage.Format()
 	case *JobBatch:
 		if slices.ContainsFunc(c.Jobs, func(j JobBegin) bool { return j.Lineage.Copying() }) {
-			return format.Upstreams
+			return 19
 		}
 	case *TellLineages:
 		if len(c.Shelved) > 0 {
-			needs = format.Catalog
+			needs = 19
 		}
 		for _, l := range c.Lineages {
 			needs = max(needs, l.Format())

@@ -7,7 +7,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -21,14 +20,14 @@ func lineageWithHistory() Lineage {
 	return l
 }
 
-func TestALineageWithHistoryIsStoredWholeAndWaitsForItsFormat(t *testing.T) {
+func TestALineageWithHistoryIsStoredWhole(t *testing.T) {
 	l := lineageWithHistory()
 	e, err := DecodeEntry(Entry{Epoch: 1, Position: 2, Op: JobSet, Lineage: &l}.AppendTo(nil))
 	if err != nil || fmt.Sprint(e.Lineage.Borrowed, e.Lineage.Seams, e.Lineage.Dropped, e.Lineage.Hold) != fmt.Sprint(l.Borrowed, l.Seams, l.Dropped, l.Hold) {
 		t.Fatalf("%+v, %v", e.Lineage, err)
 	}
-	if e.CheckFormat(format.Repair-1) == nil || LineageFormat(&TellLineages{Lineages: []Lineage{l}}) != format.Repair {
-		t.Error("an older build would get it")
+	if LineageFormat(&TellLineages{Lineages: []Lineage{l}}) != 13 {
+		t.Error("its command names another format")
 	}
 }
 

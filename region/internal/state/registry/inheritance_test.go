@@ -29,7 +29,7 @@ func TestACutoverIsRecordedOnceAndSurvivesItsEncoding(t *testing.T) {
 	}
 	r := Reader{Reader: wire.Reader{B: l.AppendTo(nil)}}
 	h := r.Lineage().InheritanceOf(l.At)
-	if r.Done() != nil || !reflect.DeepEqual(h, l.Inheritances[0]) || l.Format() != format.Inheritance {
+	if r.Done() != nil || !reflect.DeepEqual(h, l.Inheritances[0]) || l.Format() != 18 {
 		t.Fatalf("decoded %+v in format %d: %v", h, l.Format(), r.Err)
 	}
 	if h.CutoverOf(usageLog) != 7 || h.CopierOf("b").Done || before.Inheritances[0].CopierOf("a").Done {

@@ -12,7 +12,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rowid"
@@ -20,7 +19,7 @@ import (
 
 // Tag is the random part of the names that a job's transactions and consumer groups have in Kafka. Without it two
 // deployments of one name would use the same names and fence each other. It is drawn when a job is applied and is stored in
-// the job's registry entries, so that all regions have it. Jobs that were applied under format 1 have none, the zero Tag.
+// the job's registry entries, so that all regions have it. A stored job may have none, the zero Tag.
 type Tag [8]byte
 
 // Suffix returns the end of such a name, after the generation or the job.
@@ -109,16 +108,13 @@ func (c *JobApply) HasStart() bool {
 	})
 }
 
-// Prepare checks the job's file, and draws its tag and its secret if the format in force has those.
+// Prepare checks the job's file, and draws its tag and its secret.
 func (c *JobApply) Prepare(o Owner) (Command, error) {
 	j, err := job.Load(c.Name, c.File, c.Pinned)
 	if err != nil || j.Name != c.Name || j.Meaning() != c.Meaning {
 		return nil, errors.New("the job file is invalid on this node, or is read differently than on the node that submitted it: check that all nodes run the same version of watershed, and apply the file again")
 	}
 	c.Epoch = o.Epoch
-	if o.Format < format.Tags {
-		return c, nil
-	}
 	withTag := &JobApplyTagged{JobApply: *c}
 	_, err = io.ReadFull(o.Random, withTag.Tag[:])
 	return withTag, errors.Join(err, withTag.drawSecret(o))

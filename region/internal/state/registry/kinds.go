@@ -2,7 +2,6 @@ package registry
 
 import (
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 )
 
 // This file lists all that the registry knows. Numbers, names and formats are stored or exported, and never change.
@@ -16,23 +15,23 @@ var Commands = []CommandKind{
 	{Kind: Kind{24, 1, "unregister_table"}, New: newCommand[UnregisterTable]},
 	{Kind: Kind{42, 1, ""}, New: newCommand[ChangeRegion]},
 	{Kind: Kind{44, 1, ""}, New: newCommand[SealLog]},
-	{Kind: Kind{51, format.Tags, "job_apply_tagged"}, New: newCommand[JobApplyTagged], Grows: true},
-	{Kind: Kind{53, format.Verdicts, "enter_verdict"}, New: newCommand[EnterVerdict]},
-	{Kind: Kind{128, format.Lineages, "set_lineage"}, New: newCommand[SetLineage]},
-	{Kind: Kind{129, format.Lineages, "job_begin"}, New: newCommand[JobBegin], Grows: true},
-	{Kind: Kind{171, format.Absence, "set_defaults"}, New: newCommand[SetDefaults]},
-	{Kind: Kind{176, format.Undo, "job_undo"}, New: newCommand[JobUndo]},
-	{Kind: Kind{190, format.Completion, "job_batch"}, New: newCommand[JobBatch], Grows: true},
-	{Kind: Kind{200, format.Catalog, "agree"}, New: newCommand[Agree]},
-	{Kind: Kind{201, format.Catalog, "settle_conflict"}, New: newCommand[SettleConflict]},
-	{Kind: Kind{220, format.Declarations, "declare"}, New: newCommand[Declare], Grows: true},
-	{Kind: Kind{221, format.Declarations, "job_swap"}, New: newCommand[JobSwap], Grows: true},
+	{Kind: Kind{51, 2, "job_apply_tagged"}, New: newCommand[JobApplyTagged], Grows: true},
+	{Kind: Kind{53, 5, "enter_verdict"}, New: newCommand[EnterVerdict]},
+	{Kind: Kind{128, 9, "set_lineage"}, New: newCommand[SetLineage]},
+	{Kind: Kind{129, 9, "job_begin"}, New: newCommand[JobBegin], Grows: true},
+	{Kind: Kind{171, 13, "set_defaults"}, New: newCommand[SetDefaults]},
+	{Kind: Kind{176, 16, "job_undo"}, New: newCommand[JobUndo]},
+	{Kind: Kind{190, 17, "job_batch"}, New: newCommand[JobBatch], Grows: true},
+	{Kind: Kind{200, 19, "agree"}, New: newCommand[Agree]},
+	{Kind: Kind{201, 19, "settle_conflict"}, New: newCommand[SettleConflict]},
+	{Kind: Kind{220, 19, "declare"}, New: newCommand[Declare], Grows: true},
+	{Kind: Kind{221, 19, "job_swap"}, New: newCommand[JobSwap], Grows: true},
 }
 
 // Tells has a row for each part of the registry that every shard keeps as it was told.
 var Tells = []TellKind{
-	{Kind: Kind{54, format.Verdicts, "tell_verdicts"}, New: newTell[TellVerdicts], Op: VerdictEntered, Record: "V"},
-	{Kind: Kind{130, format.Lineages, "tell_lineages"}, New: newTell[TellLineages], Op: JobSet, Record: "RL"},
+	{Kind: Kind{54, 5, "tell_verdicts"}, New: newTell[TellVerdicts], Op: VerdictEntered, Record: "V"},
+	{Kind: Kind{130, 9, "tell_lineages"}, New: newTell[TellLineages], Op: JobSet, Record: "RL"},
 }
 
 // What registry entries do. The numbers are on disk.
@@ -67,15 +66,15 @@ var ops = map[EntryOp]opRule{
 	RegionLeaves:   {format: 1, enter: (*Registry).enterRegion},
 	RegionRemoved:  {format: 1, enter: (*Registry).enterRegion},
 	LogSealed:      {format: 1, enter: (*Registry).enterSeal, value: func(r *Reader) { r.Seal() }},
-	VerdictEntered: {format: format.Verdicts, enter: (*Registry).enterVerdict, value: func(r *Reader) { r.Verdict() }, noun: "a verdict"},
-	JobSet:         {format: format.Lineages, enter: func(*Registry, Entry) {}},
-	DefaultsSet:    {format: format.Absence, enter: (*Registry).enterDefaults, value: func(r *Reader) { r.defaults() }, noun: "defaults for jobs"},
-	BatchBegun:     {format: format.Completion, enter: func(*Registry, Entry) {}, value: func(r *Reader) { r.UvarintTo(maxBatchJobs) }, noun: "a batch of jobs"},
+	VerdictEntered: {format: 5, enter: (*Registry).enterVerdict, value: func(r *Reader) { r.Verdict() }},
+	JobSet:         {format: 9, enter: func(*Registry, Entry) {}},
+	DefaultsSet:    {format: 13, enter: (*Registry).enterDefaults, value: func(r *Reader) { r.defaults() }},
+	BatchBegun:     {format: 17, enter: func(*Registry, Entry) {}, value: func(r *Reader) { r.UvarintTo(maxBatchJobs) }},
 
-	Agreed:           {format: format.Catalog, enter: (*Registry).enterAgreement, value: func(r *Reader) { r.agreement() }, noun: "an agreement"},
-	VersionChosen:    {format: format.Catalog, enter: func(*Registry, Entry) {}, noun: "settling a conflict"},
-	VersionDiscarded: {format: format.Catalog, enter: func(*Registry, Entry) {}, noun: "settling a conflict"},
-	Declared:         {format: format.Declarations, enter: (*Registry).enterDeclaration, noun: "a declaration in SQL"},
+	Agreed:           {format: 19, enter: (*Registry).enterAgreement, value: func(r *Reader) { r.agreement() }},
+	VersionChosen:    {format: 19, enter: func(*Registry, Entry) {}},
+	VersionDiscarded: {format: 19, enter: func(*Registry, Entry) {}},
+	Declared:         {format: 19, enter: (*Registry).enterDeclaration},
 }
 
 // parts holds what ops keep in a Registry. Its clones share the values, so an op replaces a value and never changes it.

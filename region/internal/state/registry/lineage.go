@@ -11,7 +11,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 )
 
@@ -207,11 +206,11 @@ func (l Lineage) version() byte {
 		return rescaleVersion
 	}
 	switch l.Format() {
-	case format.Upstreams:
+	case 19:
 		return upstreamVersion
-	case format.Cutovers:
+	case 18:
 		return changesVersion
-	case format.History:
+	case 13:
 		return historyVersion
 	}
 	return RecordVersion

@@ -146,7 +146,7 @@ func (c *JobBegin) Entry(r *Registry, d Deployment) (Entry, error) {
 type TellLineages struct {
 	At       crdt.GenerationID   // see AsOf
 	Lineages []Lineage           // by job
-	Shelved  []crdt.GenerationID // in order; since format.Catalog
+	Shelved  []crdt.GenerationID // in order
 }
 
 // AppendBody appends the command's encoding.

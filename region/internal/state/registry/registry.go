@@ -37,7 +37,7 @@ func (d *Decided) Read(r *Reader) { d.Point, d.TopicID = r.Point(), r.Text(MaxTo
 type Stopped struct {
 	Source crdt.Source
 	Reason string
-	Cause  string // a log.Cause; "" if none was recorded, as before format.StopCauses
+	Cause  string // a log.Cause; "" if none was recorded
 }
 
 // Compare orders the records of sources.
@@ -67,7 +67,7 @@ type Registry struct {
 
 	shelved, purged map[crdt.GenerationID]bool // generations and tables
 	merged          bool                       // see Copied
-	lastCopied      crdt.GenerationID          // the highest id of an entry from before format.Catalog
+	lastCopied      crdt.GenerationID          // the highest id of a copied entry
 	writer          *Writer                    // set only while Decide runs
 	parts
 }
@@ -96,7 +96,7 @@ func (r *Registry) Fingerprint(position uint64) uint64 {
 	if position == 0 || position > r.Position() {
 		return 0
 	}
-	if e := r.entries[position-1]; e.ID() == e.stamp() { // from before format.Catalog, when regions compared epochs
+	if e := r.entries[position-1]; e.ID() == e.stamp() { // copied entries are compared by their epochs
 		return e.Epoch
 	}
 	return r.sums[position-1]

@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/processor/rowid"
 )
 
-// The secret of a job's row ids follows its pins wherever those are stored. Generations from before format 20 have none.
+// The secret of a job's row ids follows its pins wherever those are stored. A generation that an earlier release began has none.
 
 func hasSecret(pins []job.Pinned) bool {
 	return slices.ContainsFunc(pins, func(p job.Pinned) bool { return p.Name == plan.FilePin })

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -29,7 +28,7 @@ func placed(t *testing.T, r *Registry, c Command) keyspace.ShardRange {
 	}
 	r.Enter(e)
 	shards := r.ShardsOf(e.Generation, deployedShards)
-	if shards != job.ShardsOf(e.Pinned, deployedShards) || shards.Narrow() != (FormatOf(e.Pinned) == format.Parallelism) {
+	if shards != job.ShardsOf(e.Pinned, deployedShards) || shards.Narrow() != (FormatOf(e.Pinned) == 18) {
 		t.Fatalf("a generation on %v has the pins %v", shards, e.Pinned)
 	}
 	return shards

@@ -16,7 +16,7 @@ func (r *Registry) Gone(id crdt.GenerationID, name string) bool {
 	if r.isLive(id, name) || r.shelved[id] {
 		return false
 	}
-	return r.purged[id] || !Earlier(r.lastCopied, id) // before format.Catalog, to be absent is to be deleted
+	return r.purged[id] || !Earlier(r.lastCopied, id) // a copied entry that is absent was deleted
 }
 
 func (r *Registry) isLive(id crdt.GenerationID, name string) bool {

@@ -67,7 +67,7 @@ func SkipFormat(command Body) uint32 {
 		verdicts = c.Verdicts
 	}
 	if slices.ContainsFunc(verdicts, func(v Verdict) bool { return v.Finding == Skipped }) {
-		return format.Skips
+		return format.Newest
 	}
 	return 0
 }

@@ -52,7 +52,7 @@ func (r *Registry) enterTable(e Entry) {
 	}
 }
 
-// hasParts is added to the type of a table with parts, which builds that know none refuse.
+// hasParts is added to the type of a table with parts.
 const hasParts = 0x80
 
 // AppendTable appends a table's definition.
@@ -100,7 +100,7 @@ func (c *RegisterTable) ReadBody(r *Reader) {
 	c.Epoch, c.File, c.Def = r.Uvarint(), r.Bytes(table.MaxFileBytes), r.Table()
 }
 
-// Parted reports whether the command needs format.TableParts.
+// Parted reports whether the command is about a table with parts.
 func (c *RegisterTable) Parted() bool { return c.Def.Parts > 0 }
 
 // Prepare checks the table's file.

@@ -41,7 +41,7 @@ func (k TellKind) Of(r *Registry) Tell {
 }
 
 // After returns what a shard whose latest Tell is last must be told of r, or nil. While there was never anything to say, the
-// shard is told nothing: its format may not have the command.
+// shard is told nothing.
 func (k TellKind) After(last Tell, r *Registry) Tell {
 	if !Earlier(last.AsOf(), r.ChangedAt(k.Op)) {
 		return nil

@@ -7,7 +7,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -52,7 +51,7 @@ func TestAnUpstreamStaysUntilItIsCopied(t *testing.T) {
 	}
 	l, _ := r.Lineage("middle")
 	reader := Reader{Reader: wire.Reader{B: l.AppendTo(nil)}}
-	if got := reader.Lineage(); reader.Done() != nil || !reflect.DeepEqual(got.Generations, l.Generations) || got.Upstream != base.Generation || l.Format() != format.Upstreams {
+	if got := reader.Lineage(); reader.Done() != nil || !reflect.DeepEqual(got.Generations, l.Generations) || got.Upstream != base.Generation || l.Format() != 19 {
 		t.Errorf("the lineage is read as %+v: %v", got, reader.Err)
 	}
 

@@ -97,7 +97,7 @@ func (r *Reader) Point() crdt.Point {
 	return p
 }
 
-// hasAnswers is added to the offset of a mark with Answers, which builds that know no functions refuse.
+// hasAnswers is added to the offset of a mark with Answers.
 const hasAnswers = 1 << 63
 
 // AppendSourceMark appends a mark: offset, chain, and answers if there are any.

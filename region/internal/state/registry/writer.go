@@ -8,10 +8,10 @@ import (
 )
 
 // drawnBit is set in the Epoch of every entry that a Writer makes. So its id is above those of all copied entries, and a region that
-// has yet to raise its format takes no new job or table for one that was deleted.
+// has only those takes no new job or table for one that was deleted.
 const drawnBit = 1 << 62
 
-// Drawn reports whether an id or a stamp is that of an entry from format.Catalog on.
+// Drawn reports whether an id or a stamp is that of an entry that a Writer has made.
 func Drawn(id [16]byte) bool { return binary.BigEndian.Uint64(id[:])&drawnBit != 0 }
 
 // EpochOf returns the epoch of the owner that has written the entry with an id or a stamp, or a later one that the owner knew of.

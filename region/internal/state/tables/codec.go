@@ -13,7 +13,7 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
-// Commands that mention drawn actors need format 2.
+// A command's header says whether it mentions drawn actors.
 func (c *Write) Drawn() bool      { return c.Actor.Drawn() }
 func (c *Forward) Drawn() bool    { return c.Actor.Drawn() }
 func (c *Close) Drawn() bool      { return c.Actor.Drawn() }

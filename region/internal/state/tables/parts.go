@@ -8,7 +8,7 @@ import (
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
 )
 
-// Commands that mention parts of sets need format.TableParts.
+// A command's header says whether it mentions parts of sets.
 func (c *Write) Parted() bool   { return isPart(c.Key) }
 func (c *Forward) Parted() bool { return c.Op != nil && isPart(c.Op.Key) }
 func (c *Merge) Parted() bool   { return slices.ContainsFunc(c.Keys, namesPart) }

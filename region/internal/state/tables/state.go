@@ -113,7 +113,7 @@ func (t *State) appendHead(b []byte) []byte {
 		b = wire.AppendBool(binary.AppendUvarint(binary.AppendUvarint(b, uint64(x.Copy)), uint64(x.Chunks)), x.Adopted)
 		b = wire.AppendBytes(binary.AppendUvarint(binary.AppendUvarint(b, uint64(x.Own)), uint64(x.Theirs)), x.Merged)
 	}
-	if t.Swept > 0 { // of format 2
+	if t.Swept > 0 {
 		b = binary.AppendUvarint(b, uint64(t.Swept))
 	}
 	return b

@@ -19,8 +19,6 @@ type Shard interface {
 	ForPeers(actor table.Actor, m table.Tip)
 	// Leaves reports whether the region has stopped accepting new writes.
 	Leaves() bool
-	// FormatInForce is the shard's.
-	FormatInForce() uint32
 }
 
 // Step applies one command. Copy and Refusal are a part of its result.

@@ -10,7 +10,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/internal/format"
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard/shardtest"
@@ -78,8 +77,6 @@ func (m *shard) rows() (n int) {
 func (m *shard) ForPeers(table.Actor, table.Tip) {}
 
 func (m *shard) Leaves() bool { return m.leaves }
-
-func (m *shard) FormatInForce() uint32 { return format.DrawnActors }
 
 var (
 	clicks = Live{tabledef.IDOf(1, 1), tabledef.Def{Name: "clicks", Type: tabledef.Counter, MaxBytes: 1 << 10}}

@@ -7,7 +7,6 @@ import (
 	"maps"
 
 	"github.com/watershed-db/watershed/crdt/table"
-	"github.com/watershed-db/watershed/internal/format"
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
 )
 
@@ -273,17 +272,12 @@ func (s *Step) Begin(c *Begin) {
 	if t.Tips[c.Actor] == (table.Tip{}) {
 		delete(tips, c.Actor)
 	}
-	closed := max(c.Floor, t.sessions.Floor())
-	if s.FormatInForce() >= format.DrawnActors { // before, a replica that was opened again took more than the others
-		closed = max(closed, c.Closed, t.promised(c.Actor.Member()))
-	}
+	closed := max(c.Floor, t.sessions.Floor(), c.Closed, t.promised(c.Actor.Member()))
 	if _, err := tips.Begin(c.Actor, closed); err != nil {
 		s.refuse(RefusedActor, "%v", err)
 		return
 	}
-	if s.FormatInForce() >= format.DrawnActors {
-		t.sessions.Close(closed)
-	}
+	t.sessions.Close(closed)
 	if c.Floor > t.sessions.Floor() {
 		s.raise(c.Floor)
 		s.Need = c.Need

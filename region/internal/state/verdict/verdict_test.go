@@ -155,7 +155,11 @@ func (m *model) takeOver() {
 		return
 	}
 	m.epoch += 1 << 16
-	r = r.Cut(r.Position())
+	kept := r.After(0)[:r.Position()-1]
+	r = registry.New()
+	for _, e := range kept {
+		r.Enter(e)
+	}
 	r.Enter(r.Next(m.epoch, registry.JobDeleted)) // of no job: its first entry
 	m.history = append(m.history, r)
 }
