@@ -37,7 +37,7 @@ func TestEveryAggregateKeepsTheContract(t *testing.T) {
 	}
 	for _, op := range allOps {
 		for _, law := range laws {
-			t.Run(strings.TrimPrefix(op.Spec().Pin(), "aggregate.")+"/"+law.name, func(t *testing.T) { law.check(t, op) })
+			t.Run(callOf(op)+"/"+law.name, func(t *testing.T) { law.check(t, op) })
 		}
 	}
 }
@@ -53,12 +53,20 @@ func overRecords(law func(*rapid.T, *Schema, []record)) func(*testing.T, Op) {
 	}
 }
 
+// callOf returns what tells an aggregate from the others in a job file.
+func callOf(op Op) string {
+	if op.Spec().Takes == aggregate.Nothing {
+		return op.Spec().Name + "()"
+	}
+	return op.Spec().Name
+}
+
 func rowIsWhole(t *testing.T, op Op) {
 	row := ops[op]
-	if row.Name == "" || row.Gives == 0 || len(row.Formats) == 0 || op&colEmpty != 0 {
+	if row.Name == "" || row.Gives == 0 || op&colEmpty != 0 {
 		t.Fatalf("op %d has the row %+v", op, row)
 	}
-	if first := slices.IndexFunc(allOps, func(o Op) bool { return o.Spec().Pin() == row.Pin() }); allOps[first] != op {
+	if first := slices.IndexFunc(allOps, func(o Op) bool { return callOf(o) == callOf(op) }); allOps[first] != op {
 		t.Errorf("op %d has the name and arguments of op %d", op, allOps[first])
 	}
 	if row.new != nil && NewTallies(&Schema{Ops: []Op{op}}) != nil {

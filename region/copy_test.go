@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -54,7 +53,7 @@ func convertsAgain(t *testing.T, copier crdt.RegionID) {
 	regions[0].expect(0, &watershedv1.ScanRequest{Selection: &watershedv1.Selection{Job: "toy"}}, want)
 
 	// The filter fails on z.
-	changed, err := job.Load("toy", []byte(strings.Replace(toyJob, "key:", "where: 'k != \"z\" || int(k) > 0'\n    key:", 1)), job.BuiltinsAt(format.Newest))
+	changed, err := job.LoadEither("toy", []byte(strings.Replace(toyJob, "key:", "where: 'k != \"z\" || int(k) > 0'\n    key:", 1)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,7 +64,7 @@ func convertsAgain(t *testing.T, copier crdt.RegionID) {
 			l.Inheritances = []registry.Inheritance{{Inputs: []registry.InheritedInput{{Converted: true}}, Cutover: lostAt,
 				Copiers: []registry.Copier{{Origin: "a", By: "a"}, {Origin: "b", By: copier, Done: true}}}}
 			begin := &registry.JobBegin{Lineage: *l}
-			begin.JobApply = registry.JobApply{Name: "toy-v2", File: changed.File, Meaning: changed.Meaning(), Pinned: job.BuiltinsOf(changed)}
+			begin.JobApply = registry.JobApply{Name: "toy-v2", File: changed.File, Meaning: changed.Meaning(), Pinned: job.PinsOf(changed)}
 			return begin, nil
 		})
 		return err

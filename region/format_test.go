@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/migrate/migratetest"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -76,13 +77,13 @@ func TestAllShardsOfAllRegionsFollowOneThatIsRaised(t *testing.T) {
 // enterAsThePreviousRelease gives the catalog a job whose file is not marked as one of this release.
 func (c *cluster) enterAsThePreviousRelease(name, file string) {
 	c.t.Helper()
-	j, err := job.Load(name, []byte(file), job.BuiltinsAt(format.Previous))
+	j, err := job.Load(name, []byte(file), migratetest.PinsAt(format.Previous))
 	if err != nil {
 		c.t.Fatal(err)
 	}
 	until(c.t, "the previous release's job", func(ctx context.Context) error {
 		r := c.nodes[0].node.env.Router
-		apply := &registry.JobApply{Epoch: uint64(r.State(0).Epoch()), Name: name, File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}
+		apply := &registry.JobApply{Epoch: uint64(r.State(0).Epoch()), Name: name, File: j.File, Meaning: j.Meaning(), Pinned: job.PinsOf(j)}
 		result, err := r.Propose(ctx, 0, apply)
 		if err == nil && !result.Code.Accepted() {
 			err = fmt.Errorf("%v: %s", result.Code, result.Reason)

@@ -2,12 +2,10 @@ package region
 
 import (
 	"context"
-	"fmt"
 	"maps"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/checkpoint"
 	"github.com/watershed-db/watershed/region/coordinator"
 	"github.com/watershed-db/watershed/region/emission"
@@ -49,20 +47,4 @@ func (n *Node) found(ctx context.Context) error {
 		inForce = n.server.Workflows.FoundingFormat(ctx)
 	}
 	return n.server.Workflows.Found(ctx, inForce)
-}
-
-// checkPins refuses to run with a live job that uses what this build does not have.
-func (n *Node) checkPins() error {
-	have := map[string]uint16{}
-	for _, p := range job.WithEdition(append(job.Announced(), job.UniqueRows()), true) {
-		have[p.Name] = p.Version
-	}
-	for _, e := range n.local.Get(0).State().Registry().Jobs() {
-		for _, p := range job.WithShards(e.Pinned, keyspace.ShardRange{}) {
-			if have[p.Name] < p.Version {
-				return fmt.Errorf("%w: job %s uses %s in version %d, but this build has version %d; upgrade this node", ErrTooOld, e.Name, p.Name, p.Version, have[p.Name])
-			}
-		}
-	}
-	return nil
 }

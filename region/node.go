@@ -63,8 +63,6 @@ import (
 )
 
 var (
-	// ErrTooOld says that a live job uses a built-in in a version that this build does not have.
-	ErrTooOld = errors.New("this node's version of watershed is too old for a running job")
 	// ErrOld says that Run ended because the data folder is an old copy. The next Open puts it aside.
 	ErrOld = admission.ErrStale
 	// ErrRemoved says that Run ended because the node was removed from its region. The error is a *RemovedError.
@@ -236,9 +234,6 @@ func Open(o Options) (node *Node, err error) {
 		return nil, err
 	}
 	if err := n.openReplicas(); err != nil {
-		return nil, err
-	}
-	if err := n.checkPins(); err != nil {
 		return nil, err
 	}
 	if err := n.wire(); err != nil {

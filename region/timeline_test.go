@@ -39,7 +39,7 @@ func newTwins(c *cluster, file string) *twins {
 	second := (&twins{cluster: c}).swap(0, func(l *registry.Lineage) registry.Command {
 		l.Generations = append(l.Generations[:1], registry.Generation{Number: 2, Name: "toy-v2", Rate: registry.Unlimited, Start: crdt.MinTime})
 		begin := &registry.JobBegin{Lineage: *l}
-		begin.JobApply = registry.JobApply{Name: "toy-v2", File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}
+		begin.JobApply = registry.JobApply{Name: "toy-v2", File: j.File, Meaning: j.Meaning(), Pinned: job.PinsOf(j)}
 		return begin
 	}).At
 	w := &twins{c, [2]*feed{c.feed(first, 0), c.feed(first, 1)}, [2]*feed{c.feed(second[:], 0), c.feed(second[:], 1)}}

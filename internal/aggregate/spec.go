@@ -1,4 +1,4 @@
-// Package aggregate has the terms in which crdt's table describes an aggregate to the rest of Watershed. Job files, pins, column
+// Package aggregate has the terms in which crdt's table describes an aggregate to the rest of Watershed. Job files, column
 // types and the processor read a Spec, and never ask which aggregate they have. The package is pure.
 package aggregate
 
@@ -9,8 +9,6 @@ type Spec struct {
 	Takes     Argument
 	Parameter Parameter
 	Gives     Result
-	// Formats lists, for each version from 1 on, the first shard format whose builds all have it. Released ones never change.
-	Formats []uint32
 	// Additive says that the result is the total of what each record contributes, so a later record can undo an earlier one.
 	Additive bool
 	// Subtracts says that crdt.Cell.Subtract can take its values away again.
@@ -20,14 +18,6 @@ type Spec struct {
 	// Mean says that over decimals the result is a decimal of QuotientPlaces more, and not a Float.
 	Mean  bool
 	Picks Pick
-}
-
-// Pin returns the name under which a job pins the aggregate's version.
-func (s Spec) Pin() string {
-	if s.Takes == Nothing {
-		return "aggregate." + s.Name + "()"
-	}
-	return "aggregate." + s.Name
 }
 
 // Argument says what an aggregate takes of a record, and so what crdt.Check makes of a value.

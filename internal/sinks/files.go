@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-
-	"github.com/watershed-db/watershed/internal/format"
 )
 
 // FilesKind is the name of the kind of a FilesSink.
@@ -15,17 +13,12 @@ const FilesKind = "files"
 
 var files = &Kind{
 	Name:          FilesKind,
-	Version:       1,
-	Format:        5,
-	Options:       []Pin{filesForm},
 	parse:         parseFiles,
 	Settings:      []Setting{{Name: "url", Form: Location}, region},
 	Transactional: true,
 	Readable:      true,
 	ForFolds:      "files with format: jsonl",
 }
-
-var filesForm = Pin{Name: PinPrefix + "files.form", Version: 1, Format: format.FlatFiles}
 
 // FilesSink is a set of files below one of the nodes' targets, a folder or a place in a bucket.
 type FilesSink struct {
@@ -48,7 +41,6 @@ func (s FilesSink) Target() string { return s.Store + "/" + s.Path }
 func (s FilesSink) traits() Traits {
 	t := Traits{TakesFold: !s.Parquet, MinInterval: s.Every}
 	if s.Flat != nil {
-		t.Options = []Pin{filesForm}
 		t.Flat = s.Flat
 		t.Once = true
 	}

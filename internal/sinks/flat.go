@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 )
 
@@ -52,11 +51,10 @@ type Flat struct {
 	ValueEncoding      Encoding `json:",omitzero"`
 	Partitioner        string   `json:",omitzero"` // one of Partitioners, if the file names one
 	RejectsCorrections bool     `json:",omitzero"` // a row is appended once
-	inherits           bool     // the job pins kafkaInherits
+	inherits           bool     // see Job.HashedKeys
 }
 
-// InheritsKeys reports whether keys get the bytes and partitions that their topic already has. Builds before format.AdoptedSink would
-// write others beside them.
+// InheritsKeys reports whether keys get the bytes and partitions that their topic already has.
 func (f *Flat) InheritsKeys() bool { return f.inherits || f.hasEncoding() }
 
 func (f *Flat) hasEncoding() bool {
@@ -82,29 +80,8 @@ type FlatColumn struct {
 	Base64 bool `json:",omitzero"`
 }
 
-// flatJSON is what a sink of any kind pins if it knows of documents.
-var flatJSON = Pin{Name: PinPrefix + "json", Version: 1, Format: format.Documents}
-
-// flatDatabaseTypes is what it pins if it has bytes, or says how a database gets its texts and times.
-var flatDatabaseTypes = Pin{Name: PinPrefix + "database_types", Version: 1, Format: format.TableCopies}
-
-// pins returns what the columns need in any kind of sink. f may be nil.
-func (f *Flat) pins() (all []Pin) {
-	if f != nil && (f.Documents || slices.ContainsFunc(f.Columns, FlatColumn.HasJSON)) {
-		all = append(all, flatJSON)
-	}
-	if f != nil && (f.Zone != "" || slices.ContainsFunc(f.Columns, FlatColumn.hasBytes)) {
-		all = append(all, flatDatabaseTypes)
-	}
-	return all
-}
-
 // HasJSON reports whether the column, or a part of it, is a document.
 func (c FlatColumn) HasJSON() bool { return c.JSON || slices.ContainsFunc(c.Parts, FlatColumn.HasJSON) }
-
-func (c FlatColumn) hasBytes() bool {
-	return c.Type == "bytes" || c.Base64 || slices.ContainsFunc(c.Parts, FlatColumn.hasBytes)
-}
 
 // flatTypes has the types of flat columns, each with the Column.Types that it takes beside any.
 var flatTypes = map[string]string{

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/recordformat"
 )
 
@@ -15,7 +14,6 @@ const KafkaKind = "kafka"
 
 var kafka = &Kind{
 	Name:          KafkaKind,
-	Options:       []Pin{kafkaFormat, kafkaPartitionBy, kafkaForm, kafkaInherits, kafkaEncoding, kafkaEnums, kafkaTimestamp},
 	parse:         parseKafka,
 	Transactional: true,
 	Readable:      true,
@@ -27,16 +25,6 @@ var kafka = &Kind{
 	TakesEachChange: true,
 }
 
-var (
-	kafkaFormat      = Pin{Name: PinPrefix + "kafka.format", Version: 1, Format: 5}
-	kafkaPartitionBy = Pin{Name: PinPrefix + "kafka.partition_by", Version: 1, Format: 7}
-	kafkaForm        = Pin{Name: PinPrefix + "kafka.form", Version: 1, Format: 14}
-	kafkaInherits    = Pin{Name: kafkaForm.Name, Version: 2, Format: format.AdoptedSink}
-	kafkaEncoding    = Pin{Name: PinPrefix + "kafka.encoding", Version: 1, Format: format.AdoptedSink}
-	kafkaEnums       = Pin{Name: PinPrefix + "kafka.enums", Version: 1, Format: format.MoreTypes}
-	kafkaTimestamp   = Pin{Name: PinPrefix + "kafka.timestamp", Version: 1, Format: format.AdoptedSink}
-)
-
 // KafkaSink is a topic in the Kafka cluster of the region that sends.
 type KafkaSink struct {
 	Topic string
@@ -46,6 +34,12 @@ type KafkaSink struct {
 	PartitionBy string `json:",omitempty"`
 	// Flat is nil, unless the file names a form.
 	Flat *Flat `json:",omitempty"`
+}
+
+// HasHashedKeys reports whether a sink is a flat KafkaSink whose keys don't continue those that its topic already has.
+func HasHashedKeys(s Sink) bool {
+	topic, is := s.(KafkaSink)
+	return is && topic.Flat != nil && !topic.Flat.InheritsKeys()
 }
 
 // Kind implements Sink.
@@ -64,38 +58,14 @@ func (s KafkaSink) ByShard() bool { return s.PartitionBy == "shard" }
 
 func (s KafkaSink) traits() Traits {
 	t := Traits{TakesFold: !s.HasSchema(), Ordered: s.ByShard(), NeedsRegistry: s.HasSchema(), Topic: s.Topic}
-	if s.Format != 0 {
-		t.Options = append(t.Options, kafkaFormat)
-	}
-	if s.PartitionBy != "" {
-		t.Options = append(t.Options, kafkaPartitionBy)
-	}
 	if s.Flat != nil {
-		t.Options = append(t.Options, s.flatPins()...)
 		t.Flat = s.Flat
 		t.TakesFold = false
 		t.Once = s.Flat.RejectsCorrections
 		t.SkipsUnchanged = s.Flat.Upsert
 		t.NeedsRegistry = t.NeedsRegistry || s.Flat.KeyFormat == "avro"
-		if s.Flat.Timestamp != nil {
-			t.Options = append(t.Options, kafkaTimestamp)
-		}
 	}
 	return t
-}
-
-func (s KafkaSink) flatPins() []Pin {
-	pins := []Pin{kafkaForm}
-	if s.Flat.inherits {
-		pins[0] = kafkaInherits
-	}
-	if s.Flat.hasEncoding() {
-		pins = append(pins, kafkaEncoding)
-	}
-	if s.Flat.KeyEncoding.WritesEnums() || s.Flat.ValueEncoding.WritesEnums() {
-		pins = append(pins, kafkaEnums)
-	}
-	return pins
 }
 
 func (s KafkaSink) overlap(sink Sink, _ func(Sink) string) Overlap {
@@ -157,7 +127,7 @@ func (s KafkaSink) parseEncoding(m map[string]Field, j *Job) {
 	f.TextDecimals = m["decimals"].Choice("number", "text") == "text"
 	s.parseJSONColumns(m["json_columns"], j)
 	f.Partitioner = m["partitioner"].Choice(Partitioners...)
-	f.inherits = j.Versions[kafkaInherits.Name] >= kafkaInherits.Version
+	f.inherits = !j.HashedKeys
 	if f.Columns != nil {
 		f.KeyEncoding = parseEncodingOf(m, "key_", f.KeyFormat, f.Key)
 		f.ValueEncoding = parseEncodingOf(m, "", cmp.Or(recordformat.Names[s.Format], "json"), f.Values())

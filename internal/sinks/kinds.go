@@ -26,12 +26,6 @@ var Kinds = []*Kind{
 type Kind struct {
 	// Name is the sink's field in a job file, and its list in a node's targets.
 	Name string
-	// Version is what a job pins that has such a sink, and Format is the first shard format whose builds all have it. A kind that
-	// every build has is not pinned, and has neither.
-	Version uint16
-	Format  uint32
-	// Options are the pins of what the kind has gained in later formats. One may be a later version of the kind itself.
-	Options []Pin
 
 	// parse reads the sink's mapping in a job file. It returns nil if a mistake leaves the sink's Target unknown.
 	parse func(f Field, j *Job) described
@@ -109,36 +103,4 @@ func ForFolds() string {
 	slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(len(a), len(b)) })
 	last := len(names) - 1
 	return strings.Join(names[:last], ", ") + ", or " + names[last]
-}
-
-// PinPrefix begins the names of the pins that sinks need.
-const PinPrefix = "sink."
-
-// Pin is a version that a job pins, with the first shard format whose builds all have it.
-type Pin struct {
-	Name    string
-	Version uint16
-	Format  uint32
-}
-
-// pins returns what every sink of the kind pins.
-func (k *Kind) pins() []Pin {
-	if k.Version == 0 {
-		return nil
-	}
-	return []Pin{{PinPrefix + k.Name, k.Version, k.Format}}
-}
-
-// PinsOf returns what a job pins for a sink.
-func PinsOf(s Sink) []Pin {
-	traits := TraitsOf(s)
-	return slices.Concat(Named(s.Kind()).pins(), traits.Options, traits.Flat.pins())
-}
-
-// AllPins returns everything that a sink can pin.
-func AllPins() (all []Pin) {
-	for _, k := range Kinds {
-		all = slices.Concat(all, k.pins(), k.Options)
-	}
-	return append(all, flatJSON, flatDatabaseTypes)
 }

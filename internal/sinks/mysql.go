@@ -4,14 +4,11 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 )
 
 var mysql = &Kind{
 	Name:          "mysql",
-	Version:       1,
-	Format:        format.MySQLSinks,
 	parse:         parseMySQL,
 	OnlyForm:      "upsert",
 	Settings:      []Setting{{Name: "dsn", Form: Secret}, region},

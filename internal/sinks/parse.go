@@ -66,8 +66,8 @@ type Job struct {
 	Changes bool
 	// Opaque says that only the member row tells the rows of a window apart. It is set for NameWarnings.
 	Opaque bool
-	// Versions are those that the job may pin, by name.
-	Versions map[string]uint16
+	// RowInNames and HashedKeys say that its sinks keep the names and the keys that an earlier release gave their rows, as in plan.Stored.
+	RowInNames, HashedKeys bool
 	// Columns returns the keys and values with their types. After a mistake in the file they are not known, and it returns nil.
 	Columns func() []Column
 }

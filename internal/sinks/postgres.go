@@ -6,15 +6,11 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 )
 
 var postgres = &Kind{
 	Name:          "postgres",
-	Version:       1,
-	Format:        5,
-	Options:       []Pin{postgresForm, postgresLookup},
 	parse:         parsePostgres,
 	Settings:      []Setting{{Name: "dsn", Form: Secret}, region},
 	Transactional: true,
@@ -24,11 +20,6 @@ var postgres = &Kind{
 
 	TakesDocuments: true,
 }
-
-var (
-	postgresForm   = Pin{Name: PinPrefix + "postgres.form", Version: 1, Format: 14}
-	postgresLookup = Pin{Name: PinPrefix + "postgres.lookup", Version: 1, Format: format.AdoptedSink}
-)
 
 // PostgresSink is a table of a PostgreSQL database. Exactly one of Database and DSN is set.
 type PostgresSink struct {
@@ -84,12 +75,6 @@ func (s PostgresSink) Target() string {
 
 func (s PostgresSink) traits() Traits {
 	t := Traits{Flat: s.Flat}
-	if s.Flat != nil {
-		t.Options = append(t.Options, postgresForm)
-	}
-	if s.SearchPath != "" || s.FoldCase {
-		t.Options = append(t.Options, postgresLookup)
-	}
 	return t
 }
 

@@ -4,8 +4,6 @@ import "slices"
 
 var pulsar = &Kind{
 	Name:     "pulsar",
-	Version:  1,
-	Format:   12,
 	parse:    parsePulsar,
 	Readable: true,
 	Settings: []Setting{

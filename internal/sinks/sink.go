@@ -23,8 +23,6 @@ type described interface {
 
 // Traits are what depends on a sink's fields, and not on its Kind alone.
 type Traits struct {
-	// Options are those of the kind's that the sink uses.
-	Options []Pin
 	// TakesFold says that the sink can hold the rows of a fold, which have no window and of which a key may have many at one time.
 	TakesFold bool
 	// MinInterval is the least time between two batches of a shard, in ms.

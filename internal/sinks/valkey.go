@@ -4,16 +4,11 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/watershed-db/watershed/internal/format"
 )
 
 var valkey = &Kind{
-	Name:    "valkey",
-	Version: 1,
-	Format:  format.Refill,
-	Options: []Pin{valkeyAddresses},
-	parse:   parseValkey,
+	Name:  "valkey",
+	parse: parseValkey,
 	Settings: []Setting{
 		{Name: "url", Form: Secret},
 		{Name: "ca", Form: Secret, Optional: true}, // these three hold PEM
@@ -30,9 +25,6 @@ var valkey = &Kind{
 	TakesEachChange: true,
 }
 
-// valkeyAddresses is the version of a sink that is Addressed.
-var valkeyAddresses = Pin{Name: PinPrefix + "valkey", Version: 2, Format: format.RevisedSQL}
-
 // ValkeySink is a set of keys in a server of Valkey or Redis.
 type ValkeySink struct {
 	Server  string // the name of a target in the nodes' configuration
@@ -41,8 +33,13 @@ type ValkeySink struct {
 	TTL     int64  // how long a row stays after its window's end, in ms; 0: for ever
 	Shared  bool   `json:",omitempty"` // other jobs may write the same keys
 	// Addressed says that names leave out the member row where they can, and escape only quotes and backslashes.
-	// It follows from the job's pins, so the keys of a running job keep their names.
 	Addressed bool
+}
+
+// HasRowInNames reports whether a sink is a ValkeySink that is not Addressed.
+func HasRowInNames(s Sink) bool {
+	valkey, is := s.(ValkeySink)
+	return is && !valkey.Addressed
 }
 
 // Kind implements Sink.
@@ -56,12 +53,7 @@ func (s ValkeySink) Target() string {
 	return s.Server + "/" + s.Prefix
 }
 
-func (s ValkeySink) traits() Traits {
-	if s.Addressed {
-		return Traits{Options: []Pin{valkeyAddresses}}
-	}
-	return Traits{}
-}
+func (ValkeySink) traits() Traits { return Traits{} }
 
 func (s ValkeySink) nameWarnings(j *Job) []string {
 	if !j.Opaque {
@@ -98,7 +90,7 @@ func parseValkey(f Field, j *Job) described {
 	m := f.Fields("target", "prefix", "keep", "ttl", "shared")
 	name, ok := targetName(m["target"])
 	s := ValkeySink{Server: name, Prefix: j.Name, Windows: m["keep"].Choice("latest", "windows") == "windows", Shared: m["shared"].Flag()}
-	s.Addressed = j.Versions[valkeyAddresses.Name] >= valkeyAddresses.Version
+	s.Addressed = !j.RowInNames
 	if prefix := m["prefix"]; prefix.Given() {
 		const expected = "letters, digits, ., _ and -, with : between such parts"
 		text, given := prefix.Text(expected)

@@ -3,10 +3,8 @@ package sinks
 import "slices"
 
 var webhook = &Kind{
-	Name:    "webhook",
-	Version: 1,
-	Format:  5,
-	parse:   parseWebhook,
+	Name:  "webhook",
+	parse: parseWebhook,
 	Settings: []Setting{
 		{Name: "url", Form: URL},
 		{Name: "authorization", Form: Secret, Optional: true}, // the value of that header

@@ -41,7 +41,7 @@ func (x *expansion) within(n *yaml.Node) bool {
 			x.Fail(child, "an alias outside its anchor", "the alias *%s is part of what it names", Shorten(child.Value))
 			return false
 		}
-		x.Aliased, n.Content[i] = true, x.copy(child.Alias)
+		n.Content[i] = x.copy(child.Alias)
 		if x.exceeded() {
 			x.Fail(child, fmt.Sprintf("at most %d values with %d MiB", MaxAliasedValues, MaxAliasedBytes>>20), "the aliases up to here stand for too much")
 			return false
@@ -81,7 +81,6 @@ func (x *expansion) merge(n *yaml.Node) bool {
 			members = append(members, pair...)
 			continue
 		}
-		x.Aliased = true
 		from := pair[1:]
 		if pair[1].Kind == yaml.SequenceNode {
 			from = pair[1].Content

@@ -40,7 +40,7 @@ func TestAliasesAreExpandedWithinABound(t *testing.T) {
 		got := ""
 		if root := r.Document([]byte(text), "thing", ""); root == nil {
 			got = r.Errs.Error()
-		} else if r.Aliased {
+		} else {
 			got = flat(root)
 		}
 		if !strings.Contains(got, want) {

@@ -20,8 +20,6 @@ type Reader struct {
 	Lines [][]rune // of the file, set by Document
 	Errs  ErrorList
 
-	Aliased bool // the file has aliases or merge keys, which Document has resolved
-
 	root  *yaml.Node
 	steps map[*yaml.Node]step // see pathOf
 }
@@ -260,11 +258,6 @@ func (r *Reader) Choice(n *yaml.Node, what string, allowed ...string) (string, b
 	}
 	r.Fail(n, expected, "%s is %q%s", what, Shorten(s), DidYouMean(s, allowed))
 	return "", false
-}
-
-// Later reports a feature that the file format names but this version lacks.
-func (r *Reader) Later(n *yaml.Node, what, expected string) {
-	r.Fail(n, expected, "%s is not supported yet", what)
 }
 
 // Place returns where in the file the character at offset (in runes) of a scalar's value stands. White space may be

@@ -14,10 +14,6 @@ import (
 	"time"
 )
 
-// Version numbers the database: jobs that name a zone pin it. 1 is 2025c. A later release of the database is added as a new
-// version beside this one.
-const Version = 1
-
 // database is what Go distributes as lib/time/zoneinfo.zip, public domain: a compiled file for each zone.
 //
 //go:embed 2025c.zip

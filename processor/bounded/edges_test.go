@@ -30,7 +30,7 @@ func inSQL(t *testing.T, options, query string) *job.Job {
 	if err != nil {
 		t.Fatal(err)
 	}
-	j, err := job.ParsePinned("j", f.Text, parse(t, string(f.Text)).Builtins()) // as a replica does
+	j, err := job.ParsePinned("j", f.Text, job.PinsOf(parse(t, string(f.Text)).Plan())) // as a replica does
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,13 +2,11 @@ package bounded
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -142,7 +140,7 @@ func TestAJoinOfTwoTablesFollowsUpdatesAndDeletes(t *testing.T) {
 }
 
 func TestRowsThatAStageLeavesOutAreCountedAndNamed(t *testing.T) {
-	j, err := job.ParsePinned("j.yaml", []byte(`
+	j, err := job.Parse("j.yaml", []byte(`
 name: j
 stages:
   pairs:
@@ -150,7 +148,7 @@ stages:
     window: {tumbling: 1s}
     join: {}
     select: {v: "div(6, l.v)"}
-sources: [{stage: pairs, aggregates: {total: "sum(div(6, v))"}}]`), job.BuiltinsAt(format.WholeJoins-1))
+sources: [{stage: pairs, aggregates: {total: "sum(div(6, v))"}}]`))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -167,10 +165,6 @@ sources: [{stage: pairs, aggregates: {total: "sum(div(6, v))"}}]`), job.Builtins
 		if len(got) != 3 || !strings.HasPrefix(got[i], want) {
 			t.Fatalf("line %d does not begin with %s:\n%s", i, want, strings.Join(got, "\n"))
 		}
-	}
-	_, err = countRows(t, configOver(t, j, "t", strings.Repeat(`{"k":"hot","ts":0,"v":1}`+"\n", 1001)))
-	if !errors.Is(err, ErrWithheld) || !strings.Contains(err.Error(), `stage pairs: k="hot" in the window that ends at 1970-01-01T00:00:01Z: a key of a join has more`) {
-		t.Errorf("a key with too many pairs gives the error %v", err)
 	}
 }
 

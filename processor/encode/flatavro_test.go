@@ -1,7 +1,6 @@
 package encode
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
@@ -26,10 +25,7 @@ emit:
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !slices.ContainsFunc(j.Builtins(), func(b job.Pinned) bool { return b.Name == "sink.kafka.enums" }) {
-		t.Error("older builds, which reject the schema, would get the job")
-	}
-	pinned, err := job.Load("x.yaml", j.Plan().File, job.VersionsOf(j.Plan()))
+	pinned, err := job.Load("x.yaml", j.Plan().File, job.PinsOf(j.Plan()))
 	if err != nil {
 		t.Fatal(err)
 	}

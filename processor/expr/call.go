@@ -16,10 +16,8 @@ import (
 // someFunction is what a message asks for, since there are too many to list.
 const someFunction = "a function of docs/reference/expressions.md"
 
-// moreArguments ends the pin of a call with more arguments than its function had at first.
-const moreArguments = ".more"
-
-func (f function) isLater(arguments int) bool { return f.later > 0 && arguments >= f.later }
+// ofFieldMicros are the functions for which the time of a field must have its microseconds.
+var ofFieldMicros = []string{"timestamp_us", "micros", "fit_time"}
 
 // typeOf returns what the function takes as an argument.
 func (f function) typeOf(argument int) Type { return f.takes[min(argument, len(f.takes)-1)] }
@@ -65,9 +63,7 @@ func (c *check) unknownFunction(at int, name string) *Node {
 // apply returns the call of a function with as many arguments as it takes.
 func (c *check) apply(at int, name string, args ...*Node) *Node {
 	f := functions[name]
-	if !c.job.HasFunction(name) || f.isLater(len(args)) && !c.job.HasFunction(name+moreArguments) {
-		return c.fail(at, "a newer format in force (watershed upgrade)", "this call of %s is newer than the job's versions", name)
-	}
+	c.job.ReadsMicros = c.job.ReadsMicros || slices.Contains(ofFieldMicros, name)
 	if name == copiedName {
 		args[0].Copies = true
 		return args[0]

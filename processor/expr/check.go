@@ -61,7 +61,6 @@ type Use struct {
 
 // Checker checks and compiles the expressions of one job.
 type Checker struct {
-	HasFunction func(name string) bool // the job may use a built-in function
 	IsAggregate func(name string) bool // for a hint where one is called as a function
 	// SQLNulls makes ==, != and in give null for a null operand, and lets null pass wherever a Use says NullFails.
 	SQLNulls bool
@@ -70,10 +69,8 @@ type Checker struct {
 	// Totals names the sums among the members of rows. From the first expression on that reads one, integers beyond 64 bits are decimals
 	// in expressions over rows: what is derived from a sum may be read again.
 	Totals []string
-	// LongLists is set once an expression is within its limits only because lists don't count.
-	LongLists bool
-	// LongExpressions is set once an expression has more than MaxBytes outside its lists.
-	LongExpressions bool
+	// ReadsMicros is set once an expression may read the microseconds of a field's time.
+	ReadsMicros bool
 	// Interrupt, if set, is called during long searches, which fail if it does. Only one goroutine may then use the programs.
 	Interrupt func() error
 
@@ -109,7 +106,7 @@ func (k *Checker) Check(p Parsed, use Use) (*Program, []Problem) {
 	}
 	prog := &Program{source: p.source, place: use.Scope.place(tree.At), tree: tree, bare: -1, compiler: g.settings()}
 	switch path, named := pathOf(p.root); {
-	case named && tree.Op == Literal && k.HasFunction(nullWord):
+	case named && tree.Op == Literal:
 		return prog.converted(nullWord, constant(crdt.Null())), nil
 	case tree.Op == Computed:
 		prog.eval = tree.compute
@@ -200,9 +197,6 @@ func (c *check) unscaled(n ast.Node) *Node {
 		c.tooLarge = true
 		return c.fail(at, fmt.Sprintf("at most %d parts, beside %d numbers and texts in the file's lists", maxParts, MaxListItems), "the expression is too large")
 	}
-	if c.parts > maxParts {
-		c.job.LongLists = true
-	}
 	literal := func(v crdt.Value, t Type, canon string) *Node {
 		return &Node{Op: Literal, Type: t, At: at, Name: canon, Value: v}
 	}
@@ -238,7 +232,7 @@ func (c *check) unscaled(n ast.Node) *Node {
 		c.want(cond, Bool, "the condition of ?:")
 		return &Node{Op: Conditional, Type: a.Type | b.Type, At: at, Name: "?", Args: []*Node{cond, a, b}, Texts: eitherTexts(a, b)}
 	case *ast.CallNode:
-		if id, ok := n.Callee.(*ast.IdentifierNode); ok && id.Value == rowName && c.job.HasFunction(rowName) {
+		if id, ok := n.Callee.(*ast.IdentifierNode); ok && id.Value == rowName {
 			return c.row(at, n)
 		}
 		return c.call(at, n)

@@ -23,7 +23,7 @@ func compile(src string) (*Program, []string, error) {
 		return Binding{Slot: slices.Index(fields, name), Type: Any, Texts: new(crdt.Notation)}, ""
 	}}
 	told := func(p Problem) error { return fmt.Errorf("expr:%d: %s; expected %s", p.At+1, p.What, p.Expected) }
-	c := Checker{HasFunction: func(string) bool { return true }, IsAggregate: func(name string) bool { return name == "sum" }}
+	c := Checker{IsAggregate: func(name string) bool { return name == "sum" }}
 	parsed, problem := c.Parse(src, "expr")
 	if problem != nil {
 		return nil, nil, told(*problem)

@@ -10,23 +10,17 @@ import (
 	"github.com/watershed-db/watershed/processor/decimal"
 )
 
-// function is one built-in of expressions: its signature, its pin and its entry in the reference. Running jobs pin its version,
-// so a change of what it computes is a new version.
+// function is one built-in of expressions: its signature, and its entry in the reference.
 type function struct {
 	name string
 	// subject is what its errors call it, if users know it by other names.
 	subject string
-	// since is the first shard format whose builds all have it. A new function has the one that is not released yet.
-	since uint32
 
 	usage    string
 	takes    []Type // of each argument; nil for coalesce and row, which compile to nodes of their own
 	optional int    // the last arguments that a call may leave out
 	folds    bool   // it takes any number of its one argument, two by two from the left
 	nulls    bool   // it is evaluated with null arguments too; else one of them makes the result null
-	// later is the first number of arguments that came after the function itself, or 0. Such a call has a pin of its own, NAME.more.
-	later      int
-	laterSince uint32
 
 	gives   Type
 	numbers Numbers
@@ -72,15 +66,6 @@ func byName() map[string]function {
 
 // Functions lists the names of the built-in functions, sorted.
 var Functions = slices.Sorted(slices.Values(lists.Map(slices.Concat(tables...), func(f function) string { return f.name })))
-
-// Pins gives each name that Node.Functions can return, with the first shard format that has it.
-func Pins(yield func(name string, format uint32) bool) {
-	for _, f := range slices.Concat(tables...) {
-		if !yield(f.name, f.since) || (f.later > 0 && !yield(f.name+moreArguments, f.laterSince)) {
-			return
-		}
-	}
-}
 
 // anything is what a function takes that looks only at whether values are null or equal.
 const anything = Any | List

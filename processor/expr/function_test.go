@@ -124,7 +124,7 @@ func TestWithSQLNullsAComparisonWithNullIsNull(t *testing.T) {
 		`nn in [1]`: `null`, `i in [nn, 1]`: `true`, `i not in [2, nn]`: `null`, `i in [2]`: `false`, `nn in [1, 2, 3, 4, 5, 6, 7, 8, 9]`: `null`,
 		`i == null`: `isnull(x) or !isnull(x)`,
 	} {
-		k := Checker{HasFunction: func(string) bool { return true }, SQLNulls: true}
+		k := Checker{SQLNulls: true}
 		parsed, _ := k.Parse(src, "where")
 		var got string
 		if prog, problems := k.Check(parsed, Use{Scope: scope, Want: Any, NullFails: true}); problems != nil {

@@ -2,7 +2,7 @@ package expr
 
 import "github.com/watershed-db/watershed/crdt"
 
-// nullWord is the pin of an expression that is the word null alone. Without it, such an expression reads a field of that name.
+// nullWord names the conversion of an expression that is the word null alone.
 const nullWord = "null"
 
 // compares finishes ==, != and in, which give null for a null operand where nulls are SQL's.

@@ -78,13 +78,11 @@ func (c *Checker) Parse(source, where string) (_ Parsed, problem *Problem) {
 		}
 	}()
 	if len(source) > MaxBytes {
-		c.LongLists = true
 		length, tokens := sizeWithoutLists(source)
 		if length > MaxLongBytes || tokens > maxTokens {
 			return Parsed{}, &Problem{At: Whole, What: fmt.Sprintf("%s has %d bytes", where, len(source)),
 				Expected: fmt.Sprintf("at most %d bytes and %d tokens outside lists of numbers and texts", MaxLongBytes, maxTokens)}
 		}
-		c.LongExpressions = c.LongExpressions || length > MaxBytes
 	}
 	tree, err := parser.ParseWithConfig(source, &conf.Config{MaxNodes: maxNodes, Functions: allNames})
 	if err == nil {

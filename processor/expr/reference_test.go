@@ -43,8 +43,8 @@ func TestTheReferenceHasTheRowOfEachFunction(t *testing.T) {
 	for i, table := range tables {
 		want.WriteString(prose[i] + "| function | result | in SQL |\n|---|---|---|\n")
 		for _, f := range table {
-			if f.since == 0 || f.doc == "" || !strings.Contains(f.usage, f.name) {
-				t.Errorf("the row of %s lacks its format, its description or its usage", f.name)
+			if f.doc == "" || !strings.Contains(f.usage, f.name) {
+				t.Errorf("the row of %s lacks its description or its usage", f.name)
 			}
 			fmt.Fprintf(&want, "| %s | %s | %s |\n", callInUsage.ReplaceAllString(f.usage, "`$0`"), f.doc, columnInSQL(f))
 		}

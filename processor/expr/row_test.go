@@ -10,7 +10,7 @@ import (
 
 // Derived values could else double a row, or nest it deeper, one after the other.
 func TestARowIsBoundedInSizeAndDepth(t *testing.T) {
-	k := Checker{HasFunction: func(string) bool { return true }}
+	k := Checker{}
 	scope := Scope{Field: func([]string) (Binding, string) { return Binding{Type: Any | List}, "" }}
 	for _, x := range []struct {
 		source string
@@ -32,7 +32,7 @@ func TestARowIsBoundedInSizeAndDepth(t *testing.T) {
 }
 
 func TestAnIndexDoesNotAllocate(t *testing.T) {
-	k := Checker{HasFunction: func(string) bool { return true }}
+	k := Checker{}
 	parsed, _ := k.Parse("x[1]", "a")
 	p, problems := k.Check(parsed, Use{Scope: Scope{Field: func([]string) (Binding, string) { return Binding{Type: Any | List}, "" }}, Want: Any | List})
 	if problems != nil {

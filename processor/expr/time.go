@@ -27,11 +27,6 @@ func allTimes(parts ...*Node) bool {
 		!slices.ContainsFunc(parts, func(p *Node) bool { return !p.Time && p.Type != Null })
 }
 
-// Zoned reports whether the expression names a time zone.
-func (n *Node) Zoned() bool {
-	return n.Has(func(part *Node) bool { return part.zoned })
-}
-
 // takesTime checks an argument that is a time.
 func (c *check) takesTime(call, arg *Node) {
 	if arg.Op == Field && c.Scope.TimeOf != nil {

@@ -141,7 +141,7 @@ func (n *Node) Has(matches func(*Node) bool) (found bool) {
 	return found
 }
 
-// Functions returns the names under which the expression's calls of built-in functions are pinned.
+// Functions returns the names of the built-in functions that the expression calls.
 func (n *Node) Functions() (names []string) {
 	n.walk(func(part *Node) bool {
 		if part.Op == Call || part.Op == Coalesce && part.Name == coalesceName || part.Op == Convert && part.Name != "" {
@@ -151,9 +151,6 @@ func (n *Node) Functions() (names []string) {
 		}
 		if part.Copies {
 			names = append(names, copiedName)
-		}
-		if part.Op == Call && functions[part.Name].isLater(len(part.Args)) {
-			names = append(names, part.Name+moreArguments)
 		}
 		return true
 	})

@@ -440,13 +440,3 @@ func TestATimerBeyondForgetAfterIsWarnedOf(t *testing.T) {
 		}
 	}
 }
-
-func TestAJobOfTheFirstVersionHasNoOverdueTimers(t *testing.T) {
-	j, err := job.Load("job.yaml", testJob(t).File, job.BuiltinsAt(6))
-	if err != nil || j.Fold.Past != 0 || testJob(t).Fold.Past != forgetAfter {
-		t.Fatalf("%+v, %v", j.Fold, err)
-	}
-	if _, err := foldOne(j, fold.Reply{Taken: 1, Timers: []fold.Timer{{"a", 99}}}, 1000); err == nil || !strings.Contains(err.Error(), `"a" set for 99`) {
-		t.Error(err)
-	}
-}

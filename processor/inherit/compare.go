@@ -84,7 +84,7 @@ func (m *Match) compareTables() string {
 	switch old, changed := m.old, m.new; {
 	case old.isLookedUp() != changed.isLookedUp():
 		return "only one of the two versions reads it in a temporal join"
-	case old.TableRules != changed.TableRules, old.FollowsSweeps != changed.FollowsSweeps, old.FollowsRebuilds != changed.FollowsRebuilds,
+	case old.PartitionTimes != changed.PartitionTimes, old.FollowsSweeps != changed.FollowsSweeps, old.FollowsRebuilds != changed.FollowsRebuilds,
 		old.Truncates() && !changed.Truncates():
 		return "the job orders its rows by the rules of an earlier release"
 	case old.FollowsSweeps && old.index != changed.index:
@@ -124,6 +124,9 @@ func (m *Match) compareReading() string {
 	}
 	if m.old.stage.Plan.SQLNulls != m.new.stage.Plan.SQLNulls {
 		m.Caveat = "the stored records were evaluated with other rules for null"
+	}
+	if was := m.old.stage.Plan.Stored; (was.FloatDecimals || was.UntypedConnect) && m.old.KeepsDecimals != m.new.KeepsDecimals {
+		m.add(NoItem, "the exact decimals that an earlier release did not read")
 	}
 	if m.old.ProcessingTime != m.new.ProcessingTime {
 		m.Caveat = "only one of the two versions orders records by their arrival"

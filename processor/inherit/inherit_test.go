@@ -16,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/processor/inherit"
 	"github.com/watershed-db/watershed/processor/input"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/migrate/migratetest"
 	"github.com/watershed-db/watershed/processor/outcome"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
@@ -97,7 +98,7 @@ var inexact = map[string][2]string{
 func load(t *testing.T, files [2]string) (old, changed *plan.Plan, matches []*inherit.Match) {
 	t.Helper()
 	plans := lists.Map(files[:], func(file string) *plan.Plan {
-		p, err := job.Load("job.yaml", []byte("name: j\nnulls: sql\n"+file), job.BuiltinsAt(format.Newest))
+		p, err := job.LoadEither("job.yaml", []byte("name: j\nnulls: sql\n"+file))
 		check(t, err)
 		return p
 	})
@@ -368,7 +369,7 @@ func TestACopyWithholdsTheRowsForWhichAnExpressionFails(t *testing.T) {
 func TestRowsWithoutPositionsAreKeptOnlyOnRequestAndTruncatedByTheirTimes(t *testing.T) {
 	file := rowsOf("", "a: n")
 	_, changed, _ := load(t, [2]string{file, file})
-	old, err := job.Load("job.yaml", []byte("name: j\nnulls: sql\n"+file), job.BuiltinsAt(format.Defaults-1))
+	old, err := job.LoadIn(format.Previous, "job.yaml", []byte("name: j\nnulls: sql\n"+file), migratetest.PinsAt(format.Previous))
 	check(t, err)
 	if m := inherit.Matches(old, changed)[0]; m.Fit != inherit.Partial {
 		t.Errorf("the fit is %v", m.Fit)

@@ -10,36 +10,21 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// settleChain sets what a stage does for the sake of the others, as far as the job's versions have it. The later stages are settled.
+// settleChain sets what a stage does for the sake of the others. The later stages are settled.
 func (j *Job) settleChain() {
 	j.settleProcessingTime()
 	j.settleDelivery()
 	j.byEvent = j.showsEventOrder()
 	j.tellsEvents = j.tellsEvents || j.sortsByEvent()
-	if j.versions.has("event_order") && j.byEvent {
+	if j.byEvent {
 		for _, e := range j.wiring.Edges {
 			j.chain[e.From].tellsEvents = j.chain[e.From].hasEvents
 			j.Inputs[e.Input].ByEvent = true
 		}
 	}
-	if j.versions.has("late_by_result") {
-		j.closedBy = j.countingWindow()
-	}
-	if j.versions.has(computedPin) {
-		j.computed = j.computable()
-	}
-	j.total = (j.versions.has("empty_total") && j.totalsTable()) || (j.versions.has("event_total") && j.totalsEvents())
-}
-
-// mayBeLopsided reports whether the stage is a join whose pairs no window bounds, or in which all rows of a window may meet one total.
-func (j *Job) mayBeLopsided() bool {
-	return j.join() != nil && j.join().Kind == plan.InWindow && (j.Window.Kind == keyspace.Global || j.wiring.IsFed())
-}
-
-// limitedPairs reports whether the stage is a join that has a limit on a key's pairs before format.WholeJoins.
-func (j *Job) limitedPairs() bool {
-	isTable := func(in plan.Input) bool { return in.TableRules > 1 }
-	return j.join() != nil && j.join().Kind != plan.Lookup && !j.hasOver() && !slices.ContainsFunc(j.Inputs, isTable)
+	j.closedBy = j.countingWindow()
+	j.computed = j.computable()
+	j.total = j.totalsTable() || j.totalsEvents()
 }
 
 // picksRecords reports whether the stage's aggregates only choose among records, and all in one way, as those of a ranking do.

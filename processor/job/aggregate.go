@@ -1,8 +1,6 @@
 package job
 
 import (
-	"fmt"
-
 	"go.yaml.in/yaml/v3"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -44,7 +42,7 @@ func (p *parser) aggregates(n *yaml.Node, what string, s *scope, input int) {
 		switch {
 		case claimed && ok:
 			p.job.Aggregates = append(p.job.Aggregates, a)
-			if a.Op == crdt.OpSum && !p.job.sqlNulls && p.job.versions.has(totalsPin) {
+			if a.Op == crdt.OpSum && !p.job.sqlNulls {
 				p.expressions.Totals = append(p.expressions.Totals, name)
 			}
 		case claimed:
@@ -57,10 +55,6 @@ func (p *parser) aggregates(n *yaml.Node, what string, s *scope, input int) {
 func (p *parser) aggregate(n *yaml.Node, what string, s *scope) (plan.Aggregate, bool) {
 	if n.Kind != yaml.MappingNode {
 		return p.aggregateCall(n, what, s)
-	}
-	if !p.job.versions.has("aggregate_where") {
-		p.Fail(n, newerFormat, "%s: an aggregate with of and where is not supported by the versions that the job has pinned", what)
-		return plan.Aggregate{}, false
 	}
 	m := p.Fields(n, what, "of", "where")
 	of, ok := p.Need(n, m, what, "of", "an aggregate such as sum(fare)")
@@ -91,11 +85,6 @@ func (p *parser) aggregateCall(n *yaml.Node, what string, s *scope) (plan.Aggreg
 		return plan.Aggregate{}, false
 	}
 	a, spec := plan.Aggregate{Op: c.op, Param: c.param}, c.op.Spec()
-	pin := Pinned{spec.Pin(), p.job.versions.of(spec.Pin())}
-	if pin.Version == 0 {
-		p.report(n, expr.Problem{At: parsed.At(), What: fmt.Sprintf("aggregate %s is not supported by the versions that the job has pinned", c.op), Expected: newerFormat})
-		return a, false
-	}
 	use := expr.Use{Where: what, Want: expr.Any | expr.List, Aggregated: true}
 	switch spec.Takes {
 	case aggregate.Nothing:
@@ -106,25 +95,24 @@ func (p *parser) aggregateCall(n *yaml.Node, what string, s *scope) (plan.Aggreg
 	a.Arg = p.check(n, c.arg, s, use)
 	switch spec.Takes {
 	case aggregate.Ordered:
-		a.Arg = ordered(a.Arg, s, pin)
+		a.Arg = ordered(a.Arg, s)
 	case aggregate.Ranked:
-		a.By = ordered(p.check(n, c.by, s, use), s, pin)
+		a.By = ordered(p.check(n, c.by, s, use), s)
 		return a, a.Arg != nil && a.By != nil
 	}
 	return a, a.Arg != nil
 }
 
 // ordered returns the argument of an aggregate that compares it by size, or nil for nil.
-func ordered(arg *expr.Program, s *scope, pin Pinned) *expr.Program {
+func ordered(arg *expr.Program, s *scope) *expr.Program {
 	if arg == nil || expr.Tree(arg).Op == expr.Row {
 		return arg
 	}
-	untyped := s.raw() && pin.Format() > 1 // the first format compares untyped texts as texts
 	enveloped := s.input != nil && plan.HasImages(s.input.Envelope) || s.other != nil && s.digits
-	if untyped || enveloped {
+	if s.raw() || enveloped {
 		s.computeWith(arg)
 	}
-	if untyped || enveloped && s.digits && expr.Tree(arg).Type&expr.Number != 0 {
+	if s.raw() || enveloped && s.digits && expr.Tree(arg).Type&expr.Number != 0 {
 		return expr.Spelled(arg)
 	}
 	return arg

@@ -5,9 +5,6 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// MaxStages bounds the entries of a file's stages before format 13.
-const MaxStages = plan.MaxChained
-
 // Stages returns the job's stages in order, each as a Job. Each reads topics or earlier stages,
 // and the last is the one that Parse returns. All have the name, file, outputs, meaning and pins of the whole job.
 func (j *Job) Stages() []*Job {
@@ -58,6 +55,5 @@ func (j *Job) stage() *plan.Stage {
 	return &plan.Stage{Name: j.stageName, Number: j.number, Inputs: j.Inputs, Key: j.KeyNames, Body: body, Wiring: j.wiring, Inherits: j.inherits,
 		Window: j.Window, Trigger: j.Trigger, Lateness: j.Lateness, Total: j.total, TTL: j.ttl, TellsEvents: j.tellsEvents, ClosedBy: j.closedBy,
 		EachChange: j.eachChange || j.prompted, BySource: j.bySource, Order: j.order,
-		Computed: j.computed, Sorts: j.versions.has("sorted_slots") && j.needsSorting(),
-		Frequencies: j.versions.has(frequenciesPin) && j.sortsTopK()}
+		Computed: j.computed, Sorts: j.needsSorting(), Frequencies: j.sortsTopK()}
 }

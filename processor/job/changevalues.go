@@ -12,7 +12,7 @@ import (
 // noteChangeValues tells a stage's inputs what its expressions make of the values that Debezium writes, so that each record can be
 // checked when it is read.
 func (j *Job) noteChangeValues() {
-	named := j.hasPart(func(n *expr.Node) bool {
+	named := j.stage().HasPart(func(n *expr.Node) bool {
 		return n.Op == expr.Literal && strings.Contains(n.Value.Text(), special.Placeholder)
 	})
 	for i := range j.Inputs {
@@ -27,13 +27,13 @@ func (j *Job) noteChangeValues() {
 // noteUnits finds the units in which the stage reads an input's times, and the times that lose their microseconds.
 func (j *Job) noteUnits(in *plan.Input) {
 	dates := map[*expr.Node]bool{} // the DATE columns of stored jobs
-	j.hasPart(func(n *expr.Node) bool {
+	j.stage().HasPart(func(n *expr.Node) bool {
 		if isCall(n, "truncate_time") && n.Args[1].Value.Text() == "day" {
 			dates[n.Args[0]] = true
 		}
 		return false
 	})
-	j.hasPart(func(n *expr.Node) bool {
+	j.stage().HasPart(func(n *expr.Node) bool {
 		fits := isCall(n, "fit_time")
 		if !(fits || isCall(n, "timestamp") || isCall(n, "timestamp_us")) || n.Args[0].Op != expr.Field || (fits && dates[n] && n.Args[1].Value.Text() == "ms") {
 			return false
@@ -52,6 +52,8 @@ func (j *Job) noteUnits(in *plan.Input) {
 		return false
 	})
 }
+
+func isCall(n *expr.Node, function string) bool { return n.Op == expr.Call && n.Name == function }
 
 func appendNew[T comparable](list []T, item T) []T {
 	if slices.Contains(list, item) {

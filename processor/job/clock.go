@@ -15,9 +15,7 @@ const clockTable = `{topic: ` + plan.ClockTopic + `, format: json, table: true, 
   columns: {time: int}, time: {field: time, unit: ms}, max_future: none, idle_after: 5s}`
 
 // isClock reports whether a source is meant to be the clock.
-func (p *parser) isClock(source *yaml.Node) bool {
-	return p.job.versions.has(plan.ClockPin) && memberOf(source, "clock") != nil
-}
+func isClock(source *yaml.Node) bool { return memberOf(source, "clock") != nil }
 
 // clockSource reads a source that is the clock. It has no other members, since a job may read it without a grant.
 func (p *parser) clockSource(n *yaml.Node, what string, index int) {

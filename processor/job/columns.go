@@ -16,8 +16,6 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-const newerFormat = "format 8 in every region (watershed upgrade)"
-
 var (
 	plainTypes  = plan.TypeNames[plan.Text:plan.Decimal] // those without parameters
 	decimalType = regexp.MustCompile(`^decimal\(\s*(?:(\d{1,4})\s*,\s*)?(\d{1,4})\s*\)$`)
@@ -31,10 +29,6 @@ func (p *parser) columns(c strict.Pair, what string, in *plan.Input, s *scope) {
 		return
 	}
 	nested := in.Format != recordformat.CSV && in.Format != 0
-	if nested && !p.job.versions.has("columns") {
-		p.Fail(c.Key, "columns with "+p.sourceMap.Say("format: csv")+" only, or "+newerFormat, "%s has columns, which the format %s does not support", what, in.Format)
-		return
-	}
 	joinDecimals(c.Value)
 	s.columns, s.types = make(map[string]plan.Column), make(map[string]expr.Type)
 	for i, member := range p.Pairs(c.Value, what+".columns", "names and types such as {city: text, fare: float}") {
@@ -82,13 +76,9 @@ func joinDecimals(n *yaml.Node) {
 // column reads a name and its type. The type is Untyped if it is wrong.
 func (p *parser) column(member strict.Pair, what string) plan.Column {
 	c, n := plan.Column{Name: member.Key.Value}, member.Value
-	its, decimals := "the type of column "+strict.Shorten(c.Name), p.job.versions.has("columns")
+	its := "the type of column " + strict.Shorten(c.Name)
 	if !strings.HasPrefix(n.Value, plan.Decimal.String()) {
-		allowed := plainTypes
-		if decimals {
-			allowed = append(slices.Clip(allowed), "decimal(p,s)")
-		}
-		name, _ := p.Choice(n, its, allowed...)
+		name, _ := p.Choice(n, its, append(slices.Clip(plainTypes), "decimal(p,s)")...)
 		c.Type = typeNamed(name)
 		return c
 	}
@@ -100,20 +90,12 @@ func (p *parser) column(member strict.Pair, what string) plan.Column {
 			c.Precision, _ = strconv.Atoi(parts[1])
 		}
 	}
-	maxPrecision := plan.MaxPrecision
-	if p.job.versions.has(plan.DatabaseTypesPin) {
-		maxPrecision = crdt.MaxDecimalDigits
+	if c.Precision < max(1, c.Scale) || c.Precision > crdt.MaxDecimalDigits || c.Scale > plan.MaxPrecision {
+		expected := fmt.Sprintf("decimal(s) or decimal(p,s), with at most %d places among %d digits", plan.MaxPrecision, crdt.MaxDecimalDigits)
+		p.Fail(n, expected, "%s is %q", its, strict.Shorten(n.Value))
+		return c
 	}
-	switch {
-	case !decimals:
-		p.Fail(n, newerFormat, "%s is a decimal", its)
-	case c.Precision < max(1, c.Scale) || c.Precision > maxPrecision || c.Scale > plan.MaxPrecision:
-		p.Fail(n, fmt.Sprintf("decimal(s) or decimal(p,s), with at most %d places among %d digits", plan.MaxPrecision, maxPrecision), "%s is %q", its, strict.Shorten(n.Value))
-	case c.Precision > plan.NarrowDigits && !p.job.versions.has(plan.WideColumnsPin):
-		p.Fail(n, "a newer format in force (watershed upgrade)", "%s has more than %d digits", its, plan.NarrowDigits)
-	default:
-		c.Type = plan.Decimal
-	}
+	c.Type = plan.Decimal
 	return c
 }
 

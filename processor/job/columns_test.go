@@ -2,7 +2,6 @@ package job
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -11,23 +10,19 @@ func withColumns(source string) []byte {
 	return []byte("name: j\nwindow: {global: true}\nsources: [{topic: t, time: $timestamp, key: [k, d], aggregates: {n: count()}, " + source + "}]")
 }
 
-func TestColumnsTypeTheKeyOnlyWithTheirPin(t *testing.T) {
+func TestColumnsTypeTheKeyUnlessTheyArePlainOnesOfCSV(t *testing.T) {
 	for source, want := range map[string]string{
-		"format: json, columns: {k: text, d: decimal(12,2), e: decimal(4, 2)}": "[{k text 0} {d decimal 2}] true",
-		"format: json, columns: {k: int}":                                      "[{k int 0} {d any 0}] true",
-		"format: csv, columns: {k: bool, d: decimal(3)}":                       "[{k bool 0} {d decimal 3}] true",
-		"format: csv, columns: {k: text, d: float}":                            "[{k any 0} {d any 0}] false",
+		"format: json, columns: {k: text, d: decimal(12,2), e: decimal(4, 2)}": "[{k text 0} {d decimal 2}]",
+		"format: json, columns: {k: int}":                                      "[{k int 0} {d any 0}]",
+		"format: csv, columns: {k: bool, d: decimal(3)}":                       "[{k bool 0} {d decimal 3}]",
+		"format: csv, columns: {k: text, d: float}":                            "[{k any 0} {d any 0}]",
 	} {
 		j, err := Parse("j", withColumns(source))
 		if err != nil {
 			t.Fatal(err)
 		}
-		pinned := slices.Contains(j.Builtins(), Pinned{"columns", 1})
-		if got := fmt.Sprint(j.KeyColumns(), pinned); got != want {
+		if got := fmt.Sprint(j.KeyColumns()); got != want {
 			t.Errorf("%s: %s, want %s", source, got, want)
-		}
-		if _, err := ParsePinned("j", j.File, BuiltinsAt(7)); (err != nil) != pinned {
-			t.Errorf("%s at format 7: %v", source, err)
 		}
 	}
 }

@@ -10,9 +10,6 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// computedPin is pinned by a job whose last select is not stored.
-const computedPin = "computed_select"
-
 // maxKeyInName bounds the members of a key that a row's name holds.
 const maxKeyInName = 4
 

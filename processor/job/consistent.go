@@ -24,7 +24,7 @@ type consistency struct {
 
 // readConsistency precedes the stages.
 func (p *parser) readConsistency(m map[string]strict.Pair) {
-	if f := m[plan.ConsistentPin]; f.Given() {
+	if f := m["consistent"]; f.Given() {
 		if f.Value.ShortTag() != "!!bool" {
 			p.Fail(f.Value, "true or false", "consistent is %s", strict.KindOf(f.Value))
 		}

@@ -11,7 +11,7 @@ import (
 // LoadIn is Load for those who judge records or keep their cells, while a format is in force. A job that an earlier release has stored
 // follows that release's rules until the raise, since both builds share its records. Then it follows today's, from a crdt.Cutover on.
 func LoadIn(inForce uint32, filename string, src []byte, pins []Pinned) (*plan.Plan, error) {
-	if slices.ContainsFunc(pins, func(p Pinned) bool { return p.Name == plan.FilePin }) {
+	if HasPin(pins, plan.FilePin) {
 		return Load(filename, src, pins)
 	}
 	if inForce < format.Newest {

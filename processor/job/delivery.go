@@ -15,28 +15,8 @@ import (
 // arrivalIdleAfter is the default idle_after of a source that is timed by arrival, in ms. No record is on its way for longer.
 const arrivalIdleAfter = 1000
 
-// idlePin is pinned by a job whose default idle_after is at least its out_of_orderness: a record may be on its way for that long.
-const idlePin = "idle_after_delay"
-
-// hasLongDelay reports whether idlePin can affect the stage, also once an idle_after is removed from its file.
-func (j *Job) hasLongDelay() bool {
-	return slices.ContainsFunc(j.Inputs, func(in plan.Input) bool {
-		return in.Bound > defaultIdleAfter || ((in.Table || in.ProcessingTime) && in.Bound > min(tableIdleAfter, arrivalIdleAfter))
-	})
-}
-
 // hasRows reports whether shards make the stage's rows, which they don't for a fold or a pipe.
 func (j *Job) hasRows() bool { return j.Needs().Queries }
-
-// waitsForSlices reports whether the stage's rows would wait for a slice of time without plan.DeliveryPin.
-func (j *Job) waitsForSlices() bool {
-	return j.join() != nil && j.join().Kind != plan.InWindow
-}
-
-// hidesOpenWindows reports whether the stage is the last one of a job that plan.OpenWindowsPin concerns.
-func (j *Job) hidesOpenWindows() bool {
-	return j.wiring.IsFed() && j == j.Last() && plan.HidesOpenWindows(lists.Map(j.Stages(), (*Job).stage))
-}
 
 // early reads whether a sink gets rows that are not final. Sinks that share an outlet get the same rows.
 func (p *parser) early(m strict.Pair, at *yaml.Node, what string, s sinks.Sink) {
@@ -116,16 +96,13 @@ func (j *Job) canKeepSourceOrder() bool {
 
 // keepsSourceOrder is plan.Stage.BySource. The sinks decide that for a new job. A running one keeps its cells whatever sinks it gets.
 func (j *Job) keepsSourceOrder() bool {
-	if !j.versions.has(plan.SourceOrderPin) {
-		return false
-	}
-	if j.versions.ofFormat() {
+	if j.terms.begins() {
 		return j.appendsStatelessRows()
 	}
-	return j.canKeepSourceOrder()
+	return j.terms.stored.SourceOrder && j.canKeepSourceOrder()
 }
 
-// settleDelivery gives the stage's inputs the defaults of plan.DeliveryPin. It follows settleProcessingTime.
+// settleDelivery gives the stage's inputs their default idle_after. It follows settleProcessingTime.
 func (j *Job) settleDelivery() {
 	j.bySource = j.keepsSourceOrder()
 	for i := range j.Inputs {
@@ -140,7 +117,7 @@ func (j *Job) settleDelivery() {
 		case in.Table && in.Bound > 0 && j.join() != nil && j.join().Kind == plan.Lookup: // its changes are known to come late
 			in.IdleAfter = defaultIdleAfter
 		}
-		if j.versions.has(idlePin) && !slices.Contains(j.saysIdleAfter, i) {
+		if !slices.Contains(j.saysIdleAfter, i) { // a record may be on its way for that long
 			in.IdleAfter = max(in.IdleAfter, in.Bound)
 		}
 	}

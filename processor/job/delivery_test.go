@@ -3,8 +3,6 @@ package job
 import (
 	"strings"
 	"testing"
-
-	"github.com/watershed-db/watershed/internal/format"
 )
 
 func TestOptionsOfDeliveryThatCantHoldAreRefused(t *testing.T) {
@@ -15,22 +13,16 @@ func TestOptionsOfDeliveryThatCantHoldAreRefused(t *testing.T) {
 		minute = counts + "{tumbling: 1m}"
 		hook   = "{webhook: {target: h}}"
 	)
-	for _, c := range []struct {
-		body, sinks string
-		inForce     uint32
-		want        string
-	}{
-		{minute, "{kafka: {topic: o, form: append, corrections: reject, early: true}}", format.Delivery, "each row's first version"},
-		{minute, "{kafka: {topic: o, early: true}}, {kafka: {topic: p}}", format.Delivery, "written in one transaction"},
-		{minute, "{kafka: {topic: o, early: true, partition_by: shard}}", format.Delivery, "no order in time"},
-		{minute, "{kafka: {topic: o, early: true}}, " + hook, format.Delivery, ""},
-		{totals, "{kafka: {topic: o, early: true}}, " + hook, format.Delivery, "all read one global stage"},
-		{timed, hook, format.Delivery, "have no event time"},
-		{minute, "{kafka: {topic: o, early: true}}", format.Delivery - 1, "watershed upgrade"},
-		{counts + "{global: true, every: change}", hook, format.Delivery - 1, "watershed upgrade"},
+	for _, c := range []struct{ body, sinks, want string }{
+		{minute, "{kafka: {topic: o, form: append, corrections: reject, early: true}}", "each row's first version"},
+		{minute, "{kafka: {topic: o, early: true}}, {kafka: {topic: p}}", "written in one transaction"},
+		{minute, "{kafka: {topic: o, early: true, partition_by: shard}}", "no order in time"},
+		{minute, "{kafka: {topic: o, early: true}}, " + hook, ""},
+		{totals, "{kafka: {topic: o, early: true}}, " + hook, "all read one global stage"},
+		{timed, hook, "have no event time"},
 	} {
 		file := "{name: j, retention: forever, " + c.body + ", emit: {from: every-region, sinks: [" + c.sinks + "]}}"
-		_, err := ParsePinned("job.yaml", []byte(file), BuiltinsAt(c.inForce))
+		_, err := LoadJob("job.yaml", []byte(file))
 		if (err == nil) != (c.want == "") || (err != nil && !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s\nsays %v, want %q", file, err, c.want)
 		}
@@ -38,24 +30,15 @@ func TestOptionsOfDeliveryThatCantHoldAreRefused(t *testing.T) {
 }
 
 func TestNoPartitionIsIdleWithinItsWatermarkDelayByDefault(t *testing.T) {
-	for source, want := range map[string][2]int64{ // in formats 17 and 18
-		"out_of_orderness: 5s":                                            {30_000, 30_000},
-		"out_of_orderness: 90s":                                           {30_000, 90_000},
-		"out_of_orderness: 90s, idle_after: 2s":                           {2000, 2000},
-		"out_of_orderness: 5s, table: true, envelope: debezium, key: [k]": {1000, 5000},
+	for source, want := range map[string]int64{
+		"out_of_orderness: 5s":                                            30_000,
+		"out_of_orderness: 90s":                                           90_000,
+		"out_of_orderness: 90s, idle_after: 2s":                           2000,
+		"out_of_orderness: 5s, table: true, envelope: debezium, key: [k]": 5000,
 	} {
-		file := []byte("{name: a, sources: [{topic: t, format: json, time: at, " + source + "}], select: {n: n}}")
-		for i, inForce := range []uint32{17, 18} {
-			p, err := Load("a.yaml", file, BuiltinsAt(inForce))
-			if err == nil {
-				p, err = Load("a.yaml", file, BuiltinsOf(p))
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
-			if got := p.Sources()[0].IdleAfter; got != want[i] {
-				t.Errorf("%s in format %d: idle after %d ms, want %d", source, inForce, got, want[i])
-			}
+		p := storedAt(t, "{name: a, sources: [{topic: t, format: json, time: at, "+source+"}], select: {n: n}}", nil)
+		if got := p.Sources()[0].IdleAfter; got != want {
+			t.Errorf("%s: idle after %d ms, want %d", source, got, want)
 		}
 	}
 }

@@ -83,7 +83,7 @@ func TestTheExamplesOfJobFilesAreValid(t *testing.T) {
 		t.Errorf("%s has no example", name)
 	}
 	for _, example := range examples {
-		j, err := ParsePinned(name, []byte(example[1]), Announced())
+		j, err := ParseEither(name, []byte(example[1]))
 		if err == nil {
 			err = j.RequireTopics(name)
 		}

@@ -11,11 +11,6 @@ import (
 	"github.com/watershed-db/watershed/processor/expr"
 )
 
-// checker returns what checks the expressions of a job with these versions.
-func (v versions) checker() expr.Checker {
-	return expr.Checker{HasFunction: func(name string) bool { return v.has("function." + name) }, IsAggregate: isAggregate}
-}
-
 // expression compiles the text of a scalar; its values must be of a type in want (or null). It returns nil when it has
 // reported an error.
 func (p *parser) expression(n *yaml.Node, what string, s *scope, want expr.Type) *expr.Program {

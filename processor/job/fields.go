@@ -22,19 +22,11 @@ const MaxNesting = 7
 // allHeaders is the column that has a record's headers as a map.
 const allHeaders = "$headers"
 
-// readingMembers returns the members of a source that reading reads, if the job may have them.
-func (v versions) readingMembers() []string {
-	if !v.has(plan.FieldsPin) {
-		return nil
-	}
-	return []string{"mistyped", "whole", "key_fields", "read_as"}
-}
+// readingMembers are the members of a source that reading reads.
+var readingMembers = []string{"mistyped", "whole", "key_fields", "read_as"}
 
 // reading reads where a source's fields are. It takes from m what has another meaning here than for Avro or for a table.
 func (p *parser) reading(m map[string]strict.Pair, what string, in *plan.Input) {
-	if !p.job.versions.has(plan.FieldsPin) {
-		return
-	}
 	r := &in.Reading
 	if in.Format == recordformat.JSON {
 		r.Framed = p.choice(m["framing"], what+".framing", "confluent") != ""
@@ -103,19 +95,14 @@ func (p *parser) nestedColumn(member strict.Pair, what string, depth int) plan.C
 	if depth > 0 {
 		clocks = []string{string(plan.TimeForm), string(plan.MicroTimeForm), string(plan.DateForm)}
 	}
-	ofDatabases := p.job.versions.has(plan.DatabaseTypesPin)
-	if ofDatabases {
-		clocks = append(clocks, string(plan.TimeOfDayForm))
-	}
+	clocks = append(clocks, string(plan.TimeOfDayForm))
 	its := "the type of column " + strict.Shorten(c.Name)
 	switch {
-	case !p.job.versions.has(plan.FieldsPin):
-		return p.column(member, what)
 	case c.Nested.Form == plan.JSONForm || slices.Contains(clocks, n.Value) || (depth > 0 && c.Nested.Form == plan.NumericForm):
 		return c
-	case ofDatabases && slices.Contains(plan.DatabaseForms, c.Nested.Form):
+	case slices.Contains(plan.DatabaseForms, c.Nested.Form):
 		return c
-	case ofDatabases && depth > 0 && n.Value == "smallint":
+	case depth > 0 && n.Value == "smallint":
 		return plan.Column{Name: c.Name, Type: plan.Integer, Precision: plan.SmallDigits}
 	case n.Kind != yaml.MappingNode:
 		return p.column(member, what)
@@ -166,9 +153,7 @@ func nestedType(in *plan.Input, f plan.Field) (t expr.Type, problem string) {
 }
 
 // isComputed reports whether the time or explode of a source is {of: EXPRESSION}.
-func (p *parser) isComputed(n *yaml.Node) bool {
-	return p.job.versions.has(plan.FieldsPin) && memberOf(n, "of") != nil
-}
+func isComputed(n *yaml.Node) bool { return memberOf(n, "of") != nil }
 
 // computedTime reads an event time that an expression gives.
 func (p *parser) computedTime(n *yaml.Node, what string, s *scope) plan.Time {
@@ -188,7 +173,7 @@ func (p *parser) computedTime(n *yaml.Node, what string, s *scope) plan.Time {
 // computedItems reads the list that a source explodes, if an expression gives it. From then on its element has a name.
 func (p *parser) computedItems(m map[string]strict.Pair, what string, s *scope) {
 	e := m["explode"]
-	if !p.isComputed(e.Value) {
+	if !isComputed(e.Value) {
 		return
 	}
 	p.without(m, "a source with explode", "one of them: a function takes one row for each record", "process")

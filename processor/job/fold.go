@@ -45,11 +45,9 @@ func (p *parser) fold(m map[string]strict.Pair) {
 	}
 	p.duration(&f.Every, fields["every"], "fold.every", 10)
 	p.duration(&f.ForgetAfter, fields["forget_after"], "fold.forget_after", 1)
-	if j.versions.of("fold") > 1 { // further back is a mistake, such as seconds for milliseconds
-		f.Past = f.ForgetAfter
-		if f.ForgetAfter == plan.Forever {
-			f.Past = defaultFoldPast
-		}
+	f.Past = f.ForgetAfter // further back is a mistake, such as seconds for milliseconds
+	if f.ForgetAfter == plan.Forever {
+		f.Past = defaultFoldPast
 	}
 }
 

@@ -32,18 +32,12 @@ func TestMistakesInAFoldAreRefusedWithTheReason(t *testing.T) {
 			t.Errorf("with %s: %v; want %s", c.new, err, c.want)
 		}
 	}
-	if _, err := job.ParsePinned("job.yaml", []byte(foldFile), job.Released()); err == nil {
-		t.Error("a fold is read by versions that have none")
-	}
 }
 
 func TestAFoldsMeaningHasItsVersionAndInputsButNotItsInterval(t *testing.T) {
 	j, err := job.Parse("job.yaml", []byte(foldFile))
 	if err != nil {
 		t.Fatal(err)
-	}
-	if !slices.Contains(j.Builtins(), job.Pinned{Name: "fold", Version: 2}) {
-		t.Errorf("it pins %v", j.Builtins())
 	}
 	for _, c := range []struct {
 		old, new string
@@ -54,7 +48,7 @@ func TestAFoldsMeaningHasItsVersionAndInputsButNotItsInterval(t *testing.T) {
 		{"version: 1", "version: 1, forget_after: 1d", []string{"fold.forget_after"}},
 		{"'block'", "'stop'", []string{"sources[1].takes"}},
 	} {
-		other, err := job.ParsePinned("job.yaml", []byte(strings.Replace(foldFile, c.old, c.new, 1)), j.Builtins())
+		other, err := job.ParsePinned("job.yaml", []byte(strings.Replace(foldFile, c.old, c.new, 1)), job.PinsOf(j.Plan()))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -6,7 +6,6 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
@@ -184,9 +183,6 @@ func (p *parser) checkGraph(root *yaml.Node) {
 			p.Fail(e.Key, "stage: "+e.Key.Value+" in a source of a later stage", "nothing reads the stage %s", e.Key.Value)
 		}
 		read = append(read, p.graph.reads(e.Value)...)
-	}
-	if len(p.Errs) == 0 && !p.job.versions.has(plan.GraphPin) && !p.job.isChain() {
-		p.Fail(root, "a new job or a replay, after watershed upgrade", "the stages do not form a chain of at most %d, which needs format %d", MaxStages, format.Graphs)
 	}
 }
 

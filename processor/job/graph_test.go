@@ -1,12 +1,8 @@
 package job
 
 import (
-	"slices"
 	"strings"
 	"testing"
-
-	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/processor/plan"
 )
 
 const joinOfStages = `name: twice
@@ -15,24 +11,6 @@ sources: [{as: a, stage: x}, {as: b, stage: x}]
 join: {between: [0s, 1s]}
 select: {n: a.n}
 `
-
-func TestOnlyAJobThatIsNoChainNeedsTheFormatOfGraphs(t *testing.T) {
-	for file, graph := range map[string]bool{joinOfStages: true, bestCountries: false, intervalJoin: false} {
-		j, err := Parse("job.yaml", []byte(file))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if pins := slices.Contains(j.Builtins(), Pinned{plan.GraphPin, 1}); pins != graph {
-			t.Errorf("%s pins %v", j.Name, j.Builtins())
-		}
-		if _, err := ParsePinned("job.yaml", j.File, j.Builtins()); err != nil {
-			t.Errorf("%s with its own pins: %v", j.Name, err)
-		}
-		if _, err := ParsePinned("job.yaml", j.File, BuiltinsAt(format.Graphs-1)); (err != nil) != graph {
-			t.Errorf("%s in the format before: %v", j.Name, err)
-		}
-	}
-}
 
 func TestTheMeaningHasEachEdgeAndEachSelectOfAUnion(t *testing.T) {
 	const file = `name: union

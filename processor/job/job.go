@@ -1,12 +1,11 @@
 // Package job reads the files of jobs and pipes. It checks a file, and reports each mistake with its place. A Job holds what the
-// file says, and tells its meaning, its pins and the rows of its cells. The package is pure: no I/O, no clock, no environment.
+// file says, and tells its meaning and the rows of its cells. The package is pure: no I/O, no clock, no environment.
 package job
 
 import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
@@ -73,18 +72,14 @@ type Job struct {
 	computed    *plan.Computed
 	total       bool // as in rows.Maker
 
-	selects      *plan.Select     // nil without; with one, Window, Trigger and Lateness repeat its own, and there are no Aggregates
-	show         []int            // as in plan.Windows
-	clamps       []plan.Clamp     // the same
-	sourcesAt    map[int]position // in the file, by input
-	outward      plan.Outward
-	saysOutward  bool // the file has one of outwardMembers
-	hasSinkRules bool // see sinkRulesPin
-	namesEdition bool
-	parallelism  int // as in plan.Plan
+	selects     *plan.Select     // nil without; with one, Window, Trigger and Lateness repeat its own, and there are no Aggregates
+	show        []int            // as in plan.Windows
+	clamps      []plan.Clamp     // the same
+	sourcesAt   map[int]position // in the file, by input
+	outward     plan.Outward
+	parallelism int // as in plan.Plan
 	consistency
-	keepsShards    bool  // the stored file is from before parallelism had the default auto
-	saysAuto       bool  // the file has parallelism: auto
+	keepsShards    bool  // the stored file has no parallelism, and its release no default auto
 	saysIdleAfter  []int // the inputs for which the file does
 	saysDelay      []int // the same, for out_of_orderness
 	saysLateness   bool
@@ -94,20 +89,15 @@ type Job struct {
 	json           rows.JSON
 	columns        []plan.RowColumn // as in rows.Maker
 	keys           plan.Keys
-	versions       versions
+	terms          terms
 	ttl, freeze    int64    // as in plan.Plan
 	forgetsDeletes bool     // the same; only the last stage has it
 	idleRetention  []string // the warning, if the file's retention frees nothing
-	saysForever    bool     // the file has that retention
-	saysDelivery   bool     // or this one
+	saysDelivery   bool     // the file has that retention
 	sqlNulls       bool
 	where          plan.Scope
-	saysGlobal     bool       // the file spells out that default
 	start          plan.Start // as the file says it
 	from           plan.Start // that, unless From has replaced it
-	// The file has YAML aliases, or lists beyond the limits of an expression. Older builds read neither.
-	aliases, longLists bool
-	longExpressions    bool // one has more than expr.MaxBytes
 }
 
 var formatNames = recordformat.Names
@@ -126,9 +116,8 @@ func (j *Job) InAnyOrder() *Job {
 
 // Warnings lists what a job asks for and does not get, and what it gets without asking.
 func (j *Job) Warnings() []string {
-	ofRecords := slices.Concat(lists.Map(j.Stages(), (*Job).recordWarnings)...)
-	return slices.Concat(j.Last().returning(), ofRecords, j.Last().triggerWarnings(), j.Last().nameWarnings(),
-		j.Last().plainKeyWarnings(), j.Last().idleRetention, j.Last().CorrectionWarnings())
+	return slices.Concat(j.Last().returning(), j.Last().triggerWarnings(), j.Last().nameWarnings(),
+		j.Last().plainKeyWarnings(), j.Last().idleRetention)
 }
 
 // RequireTopics checks what a job needs when its sources are topics: a CSV source must declare its columns, since a

@@ -1,23 +1,19 @@
 package job
 
 import (
-	"slices"
-
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// rebuildsPin is pinned by a job that follows a regional job's rows through a rebuild of their region.
-const rebuildsPin = "rebuilds"
-
-// settleJobRows sets how a stage reads the rows of other jobs, as far as the job's versions have it.
+// settleJobRows sets how a stage reads the rows of other jobs.
 func (j *Job) settleJobRows() {
-	unique := j.versions.has(plan.UniqueRowsPin) && j.stage().CanDeduplicateRows()
+	stored := j.terms.stored
+	unique := stored.UniqueRows && j.stage().CanDeduplicateRows()
 	for i := range j.Inputs {
 		in := &j.Inputs[i]
 		in.UniqueRows = unique
-		in.RanksRevisions = j.versions.has(plan.UpsertRevisionsPin) && j.mergesUpserts(*in)
-		in.OrdersRevisions = in.RanksRevisions && j.versions.of(plan.UpsertRevisionsPin) > 1
-		in.FollowsRebuilds = j.versions.has(rebuildsPin) && j.isOneRegionsRows(*in)
+		in.RanksRevisions = !stored.UnrankedUpserts && j.mergesUpserts(*in)
+		in.OrdersRevisions = in.RanksRevisions && !stored.UnorderedUpserts
+		in.FollowsRebuilds = !stored.UnrankedTopics && j.isOneRegionsRows(*in)
 	}
 }
 
@@ -25,8 +21,6 @@ func (j *Job) settleJobRows() {
 func (j *Job) isOneRegionsRows(in plan.Input) bool {
 	return in.RegionalRows || (in.Envelope == plan.JobRows && j.where.Regional)
 }
-
-func readsOneRegionsRows(j *Job) bool { return slices.ContainsFunc(j.Inputs, j.isOneRegionsRows) }
 
 // mergesUpserts reports whether an input keeps one current row of all regions' upserts. A temporal join keeps each by its time.
 func (j *Job) mergesUpserts(in plan.Input) bool {

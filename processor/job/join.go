@@ -55,11 +55,7 @@ func (p *parser) alias(n *yaml.Node, m map[string]strict.Pair, what string, in *
 // join reads a join, and the values of its select, which may be nil.
 func (p *parser) join(at strict.Pair, values *yaml.Node, b *plan.Select) {
 	what, inputs := p.stage.prefix+"join", p.job.Inputs
-	known := []string{"type", "between", "every", "lookup", "on"}
-	if p.job.versions.has(plan.SortPin) {
-		known = append(known, "range")
-	}
-	m := p.Fields(at.Value, what, known...)
+	m := p.Fields(at.Value, what, "type", "between", "every", "lookup", "on", "range")
 	if len(inputs) != 2 {
 		if len(inputs) > 0 {
 			p.Fail(at.Key, "two sources; for a third, an entry of stages that joins two, and a join that reads that stage", "%s has %d sources", what, len(inputs))
@@ -82,11 +78,7 @@ func (p *parser) join(at strict.Pair, values *yaml.Node, b *plan.Select) {
 }
 
 func (p *parser) joinType(m strict.Pair, what string) plan.JoinType {
-	known := plan.JoinTypes
-	if !p.job.versions.has("semi_join") {
-		known = known[:plan.Semi]
-	}
-	return plan.JoinType(max(0, slices.Index(known, p.choice(m, what, known...))))
+	return plan.JoinType(max(0, slices.Index(plan.JoinTypes, p.choice(m, what, plan.JoinTypes...))))
 }
 
 func (p *parser) lookup(m map[string]strict.Pair, what string, join *plan.Join) {

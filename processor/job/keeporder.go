@@ -18,10 +18,10 @@ func (p *parser) keepOrder(m strict.Pair) {
 	j := p.job
 	switch {
 	case j.Fold != nil || j.Pipe != nil:
-		p.Fail(m.Key, "no "+plan.OrderPin, "%s is only for a job with select or aggregates", plan.OrderPin)
+		p.Fail(m.Key, "no "+plan.KeepOrder, "%s is only for a job with select or aggregates", plan.KeepOrder)
 		return
 	case readsTable(j) || (j.selects != nil && plan.HasUnique(j.Inputs)):
-		p.Fail(m.Key, "a last stage that selects these rows", "%s can't move the records of a table, or of a source with unique", plan.OrderPin)
+		p.Fail(m.Key, "a last stage that selects these rows", "%s can't move the records of a table, or of a source with unique", plan.KeepOrder)
 		return
 	}
 	members := j.KeyNames
@@ -32,14 +32,14 @@ func (p *parser) keepOrder(m strict.Pair) {
 	readsTopics := slices.ContainsFunc(j.Inputs, func(in plan.Input) bool { return !in.Staged })
 	expected := "a list of selected values: " + strings.Join(names, ", ")
 	j.order = new(plan.KeptOrder)
-	for _, item := range p.Items(m.Value, plan.OrderPin, expected) {
-		name, ok := p.Text(item, plan.OrderPin, expected)
+	for _, item := range p.Items(m.Value, plan.KeepOrder, expected) {
+		name, ok := p.Text(item, plan.KeepOrder, expected)
 		switch i := slices.Index(names, name); {
 		case !ok:
 		case j.selects != nil && len(members) > 0 && readsTopics:
-			p.Fail(item, "[], or rows without a key", "%s names a column, and the key of a topic's rows determines their shards", plan.OrderPin)
+			p.Fail(item, "[], or rows without a key", "%s names a column, and the key of a topic's rows determines their shards", plan.KeepOrder)
 		case i < 0:
-			p.Fail(item, expected, "%s: unknown name %q%s", plan.OrderPin, strict.Shorten(name), strict.DidYouMean(name, names))
+			p.Fail(item, expected, "%s: unknown name %q%s", plan.KeepOrder, strict.Shorten(name), strict.DidYouMean(name, names))
 		default:
 			j.order.By = append(j.order.By, i)
 		}

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 )
 
 func TestKeepOrderNamesColumnsOfRowsThatMayMove(t *testing.T) {
@@ -24,9 +23,6 @@ func TestKeepOrderNamesColumnsOfRowsThatMayMove(t *testing.T) {
 		if _, err := LoadJob("v.yaml", fmt.Appendf(nil, file, c.source, c.order)); !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%s%s: %v, want %s", c.order, c.source, err, c.want)
 		}
-	}
-	if _, err := Load("v.yaml", fmt.Appendf(nil, file, "", "[b]"), BuiltinsAt(format.KeptOrder-1)); err == nil {
-		t.Error("a released format has keep_order")
 	}
 }
 

@@ -23,7 +23,7 @@ func withWhere(where string) []byte {
 	return []byte("name: a\nwindow: {tumbling: 1m}\nsources:\n- {topic: t, format: json, time: at, key: [id], aggregates: {n: count()}, where: '" + where + "'}")
 }
 
-func TestALongListIsReadAndPinned(t *testing.T) {
+func TestALongListIsRead(t *testing.T) {
 	for format, member := range map[string]crdt.Value{"%d": crdt.Int(29997), "-%d": crdt.Int(-29997), `"%036d"`: crdt.Text(fmt.Sprintf("%036d", 29997))} {
 		j, err := Parse("job.yaml", withWhere("id in "+ids(10_000, format)))
 		if err != nil {
@@ -34,12 +34,6 @@ func TestALongListIsReadAndPinned(t *testing.T) {
 				t.Errorf("%v in a list of %s: %v, %v", v, format, got, err)
 			}
 		}
-		if !slices.Contains(j.Builtins(), Pinned{listsPin, 1}) {
-			t.Errorf("an older build would be given a long list of %s", format)
-		}
-	}
-	if j := mustParse(t, string(withWhere("id in "+ids(100, "%d")))); slices.Contains(j.Builtins(), Pinned{listsPin, 1}) {
-		t.Error("a list that every build reads needs a newer format")
 	}
 }
 
@@ -65,8 +59,5 @@ func TestAliasesChangeNoMeaning(t *testing.T) {
 	aliased := mustParse(t, "name: a\nwindow: {tumbling: 1m}\nsources:\n- &s {topic: t, "+source+", aggregates: {n: count()}}\n- {<<: *s, topic: u, aggregates: {m: count()}}")
 	if plain.Meaning() != aliased.Meaning() {
 		t.Error("the meanings differ")
-	}
-	if pin := (Pinned{aliasesPin, 1}); slices.Contains(plain.Builtins(), pin) || !slices.Contains(aliased.Builtins(), pin) || !pin.KeepsResults() {
-		t.Errorf("the pins are %v and %v", plain.Builtins(), aliased.Builtins())
 	}
 }

@@ -2,9 +2,31 @@ package job
 
 import "github.com/watershed-db/watershed/processor/plan"
 
-// Load is ParsePinned for Watershed's own packages. A node makes its plans here, and never holds a Job.
+// Load reads the file of a job or a pipe that has begun with some pins, or a file that is to take its place.
 func Load(filename string, src []byte, pins []Pinned) (*plan.Plan, error) {
 	return load(filename, src, func(filename string, src []byte) (*Job, error) { return ParsePinned(filename, src, pins) })
+}
+
+// Begin is LoadEither for a generation that begins with some of plan.Stored. SourceOrder and FixedEpoch follow from its sinks.
+func Begin(filename string, src []byte, stored plan.Stored) (*plan.Plan, error) {
+	return load(filename, src, func(filename string, src []byte) (*Job, error) {
+		return parseAs(filename, src, terms{stored: stored}, "job", jobMembers, (*parser).jobOrPipe)
+	})
+}
+
+// LoadAs reads the file of a generation that has begun again, as if it had another plan.Stored.
+func LoadAs(p *plan.Plan, stored plan.Stored) (*plan.Plan, error) {
+	return load(p.Name, p.File, func(filename string, src []byte) (*Job, error) {
+		return parseAs(filename, src, terms{p.Review.Pins, stored}, "job", jobMembers, (*parser).jobOrPipe)
+	})
+}
+
+// loadLike reads another file for the generation that a plan is of.
+func loadLike(filename string, src []byte, p *plan.Plan) (*plan.Plan, error) {
+	if p.Review.Begins {
+		return Begin(filename, src, p.Stored)
+	}
+	return Load(filename, src, PinsOf(p))
 }
 
 // LoadJob is Parse for Watershed's own packages.
@@ -30,28 +52,12 @@ func load(filename string, src []byte, parse func(string, []byte) (*Job, error))
 func (j *Job) reviewed(filename string) *plan.Plan {
 	p := j.bare()
 	p.Review = plan.Review{
-		Uses:         j.uses(),
-		SinkFormat:   formatOf(j.SinkPins()),
-		SyntaxFormat: formatOf(j.SyntaxPins()),
-		Warnings:     j.Warnings(),
-		Corrections:  j.CorrectionWarnings(),
-		Consistency:  j.consistencyWarnings(p),
-		Loop:         j.Loop(),
-		Unsaid:       j.RequireTopics(filename),
-		Unfit:        j.RequireFit(filename),
+		Warnings:    j.Warnings(),
+		Consistency: j.consistencyWarnings(p),
+		Loop:        j.Loop(),
+		Unsaid:      j.RequireTopics(filename),
+		Unfit:       j.RequireFit(filename),
 	}
+	j.settleStored(p)
 	return p
 }
-
-func formatOf(pins []Pinned) (format uint32) {
-	for _, p := range pins {
-		format = max(format, p.Format())
-	}
-	return format
-}
-
-// BuiltinsOf is Job.Builtins for a plan.
-func BuiltinsOf(p *plan.Plan) []Pinned { return sortedPins(p.Review.Uses) }
-
-// VersionsOf returns all versions that a plan was loaded with, for Watershed's own packages.
-func VersionsOf(p *plan.Plan) []Pinned { return sortedPins(p.Versions) }

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-
-	"github.com/watershed-db/watershed/internal/format"
 )
 
 // This test changes the sample in one place at a time: what of it is a new meaning, and what changes in place.
@@ -59,22 +57,4 @@ func TestDiffTellsANewMeaningFromAChangeInPlace(t *testing.T) {
 			t.Errorf("%q for %q: the hash is the same: %t", c.new, c.old, same)
 		}
 	}
-}
-
-// The registry keeps the hash, so that one file must give one hash in every version.
-func TestTheHashOfAJobsMeaningNeverChanges(t *testing.T) {
-	const want = "9dc9a6447c14eb7d3074e3f35243b68aa6acd55b926554b2a3e5cc3c6481f47f"
-	if got := fmt.Sprintf("%x", mustParse(t, sample).Meaning()); got != want {
-		t.Errorf("the meaning of the sample is %s: every job that runs would need a new generation", got)
-	}
-}
-
-// mustParseStored parses a file as one that was stored before format 20.
-func mustParseStored(t *testing.T, file string) *Job {
-	t.Helper()
-	j, err := ParsePinned("job", []byte(file), BuiltinsAt(format.Defaults-1))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return j
 }

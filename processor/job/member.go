@@ -71,7 +71,9 @@ func (p *parser) nullRules(m strict.Pair) {
 	p.expressions.SQLNumbers = p.job.sqlNumbers()
 }
 
-// flag reads a member that is true, or not given. With false the job would not pin what reads the member.
+func (j *Job) sqlNumbers() bool { return j.sqlNulls && !j.terms.stored.UntypedNumbers }
+
+// flag reads a member that is true, or not given.
 func (p *parser) flag(m strict.Pair, what string) bool {
 	if m.Given() && (m.Value.Kind != yaml.ScalarNode || m.Value.ShortTag() != "!!bool" || !isTrue(m.Value)) {
 		p.Fail(m.Value, "true, or no "+m.Key.Value, "%s is not true", what)

@@ -19,11 +19,6 @@ func (p *parser) outward(m map[string]strict.Pair) {
 	j := p.job
 	j.outward.PlainKeys = p.choice(m["row_keys"], "row_keys", "opaque", "plain") == "plain"
 	j.outward.JSONColumns = p.choice(m["json_columns"], "json_columns", sinks.JSONAsDocument, sinks.JSONAsText)
-	for _, name := range outwardMembers {
-		if m[name].Given() && m[name].Key.Line > 0 { // else processor/migrate has added it
-			j.saysOutward = true
-		}
-	}
 	switch {
 	case len(p.Errs) > 0:
 	case j.Fold != nil:
@@ -98,6 +93,6 @@ func (j *Job) plainKeyWarnings() []string {
 	if !j.outward.PlainKeys || len(j.outward.Hidden) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("sinks and readers get %s, which the job does not select, because it has plain row_keys, as do all jobs from before format 20: "+
+	return []string{fmt.Sprintf("sinks and readers get %s, which the job does not select, because it has plain row_keys, as do all jobs of earlier releases: "+
 		"set row_keys to opaque, name new targets for sinks that are not flat, and apply the file with --replace", strings.Join(j.outward.Hidden, ", "))}
 }

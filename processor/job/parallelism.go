@@ -1,9 +1,6 @@
 package job
 
 import (
-	"slices"
-	"strings"
-
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
@@ -11,8 +8,8 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// The catalog pins a generation's range of shards beside its versions, so the range gets wherever the job's file does. These two pins
-// hold numbers in place of versions. A generation without them runs on all shards.
+// The catalog pins a generation's range of shards beside its file, so the range gets wherever that does. These two pins
+// hold numbers. A generation without them runs on all shards.
 const (
 	firstShardPin = "shards.first"
 	shardCountPin = "shards.count"
@@ -50,9 +47,8 @@ func WithShards(pins []Pinned, r keyspace.ShardRange) []Pinned {
 	pins = lists.Filter(pins, func(p Pinned) bool { return !p.ofShards() })
 	if r.Count > 0 {
 		pins = append(pins, Pinned{shardCountPin, uint16(r.Count)}, Pinned{firstShardPin, uint16(r.First)})
-		slices.SortStableFunc(pins, func(a, b Pinned) int { return strings.Compare(a.Name, b.Name) })
 	}
-	return pins
+	return sorted(pins)
 }
 
 // parallelism reads that member, after the job's stages and sinks.
@@ -64,7 +60,6 @@ func (p *parser) parallelism(f strict.Pair) {
 	case migrate.Implied(f.Value): // unlike a file that says all, it asks for no rescale
 		p.job.keepsShards = true
 	case f.Value.Value == "auto":
-		p.job.saysAuto = true
 	case f.Value.Value == "all":
 		p.job.parallelism = plan.AllShards
 	case f.Value.ShortTag() != "!!int":

@@ -5,11 +5,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/watershed-db/watershed/internal/format"
 )
 
-func TestParallelismNeedsItsFormatAndChangesNoMeaning(t *testing.T) {
+func TestParallelismChangesNoMeaning(t *testing.T) {
 	wide, err := LoadJob("a.yaml", []byte(minuteJob))
 	if err != nil {
 		t.Fatal(err)
@@ -18,8 +16,8 @@ func TestParallelismNeedsItsFormatAndChangesNoMeaning(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if narrow.Parallelism != 4 || narrow.Review.SyntaxFormat != format.Parallelism {
-		t.Errorf("the parallelism is %d, and needs format %d", narrow.Parallelism, narrow.Review.SyntaxFormat)
+	if narrow.Parallelism != 4 {
+		t.Errorf("the parallelism is %d", narrow.Parallelism)
 	}
 	if _, updates := wide.Diff(narrow); wide.Meaning() != narrow.Meaning() || !slices.Equal(updates, []string{"parallelism"}) {
 		t.Errorf("the meaning changes, or these change in place: %q", updates)
@@ -67,8 +65,8 @@ func TestAJobAutoscalesUnlessItHasAnotherParallelism(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%q: %v", more, err)
 		}
-		if j.Autoscales != want || (strings.Contains(more, "parallelism") && j.Review.SyntaxFormat != format.Parallelism) {
-			t.Errorf("%q: autoscales is %t, and it needs format %d", more, j.Autoscales, j.Review.SyntaxFormat)
+		if j.Autoscales != want {
+			t.Errorf("%q: autoscales is %t", more, j.Autoscales)
 		}
 	}
 }

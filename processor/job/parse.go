@@ -25,32 +25,30 @@ var (
 	memberName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]{0,62}$`)
 )
 
-// Parse reads and checks a job file with the newest version of everything. filename is only used to prefix messages. The
+// Parse reads and checks a job file. filename is only used to prefix messages. The
 // error is a strict.ErrorList: everything that is wrong, each with its line and column. src is kept.
 func Parse(filename string, src []byte) (*Job, error) {
-	return parseAs(filename, src, newestVersions, "job", jobMembers, (*parser).jobAlone)
+	return parseAs(filename, src, terms{}, "job", jobMembers, (*parser).jobAlone)
 }
 
-// ParsePinned is Parse with the versions that a job has pinned; anything that pins does not name has version 1. It reads
-// pipes too.
+// ParsePinned is ParseEither for a generation that has begun with some pins.
 func ParsePinned(filename string, src []byte, pins []Pinned) (*Job, error) {
-	return parseAs(filename, src, versionsOf(pins), "job", jobMembers, (*parser).jobOrPipe)
+	return parseAs(filename, src, termsOf(pins), "job", jobMembers, (*parser).jobOrPipe)
 }
 
 const jobMembers = "name, sources and window"
 
-func parseAs(filename string, src []byte, v versions, what, members string, read func(*parser, *yaml.Node)) (*Job, error) {
-	p := newParser(filename, src, v)
+func parseAs(filename string, src []byte, t terms, what, members string, read func(*parser, *yaml.Node)) (*Job, error) {
+	p := newParser(filename, src, t)
 	if root := p.Root(src, MaxFileBytes, what, members); root != nil {
-		if !v.has(plan.FilePin) {
-			migrate.Job(root, migrate.Pins(v))
+		if t.migrates() {
+			migrate.Job(root, t.pins)
 			if p.sourceMap != nil {
 				migrate.Script(root, p.sourceMap.Dialect, p.sourceMap.SQL)
 			}
 		}
-		named := p.readEdition(root)
+		p.checkEdition(root)
 		read(p, root)
-		p.job.namesEdition = named
 	}
 	if len(p.Errs) > 0 {
 		p.withoutCuts()
@@ -59,8 +57,6 @@ func parseAs(filename string, src []byte, v versions, what, members string, read
 		}
 		return nil, p.sourceMap.Errors(p.Errs)
 	}
-	p.job.aliases, p.job.longLists = p.Aliased, p.expressions.LongLists
-	p.job.longExpressions = p.expressions.LongExpressions
 	p.job.makeRoom()
 	for _, s := range p.job.Stages() {
 		s.noteChangeValues()
@@ -92,9 +88,9 @@ type parser struct {
 	consistency
 }
 
-func newParser(filename string, src []byte, v versions) *parser {
-	return &parser{Reader: strict.Reader{File: filename}, job: &Job{File: src, versions: v, sourcesAt: make(map[int]position)}, names: make(map[string]taken),
-		expressions: v.checker(), sourceMap: sourcemap.Of(src)}
+func newParser(filename string, src []byte, t terms) *parser {
+	return &parser{Reader: strict.Reader{File: filename}, job: &Job{File: src, terms: t, sourcesAt: make(map[int]position)}, names: make(map[string]taken),
+		expressions: expr.Checker{IsAggregate: isAggregate}, sourceMap: sourcemap.Of(src)}
 }
 
 // taken says what already has a name.
@@ -103,25 +99,12 @@ type taken struct {
 	line int
 }
 
+var rootMembers = []string{"name", "sources", "window", "allowed_lateness", "retention", "ttl", "max_session", "start", "derive", "having", "show", "emit",
+	"side_outputs", "schemas", "scope", "regions", "edition", "parallelism", "fold", "nulls", "stages", "join", "over", "select", "freeze", plan.KeepOrder,
+	"consistent", transactionsMember, transactionsFromMember}
+
 func (p *parser) root(root *yaml.Node) {
-	known := []string{"name", "sources", "window", "allowed_lateness", "retention", "max_session", "start", "derive", "having", "emit", "side_outputs", "schemas", "scope", "regions", "edition", "parallelism"}
-	if p.job.versions.has("fold") {
-		known = append(known, "fold")
-	}
-	if p.job.versions.has(plan.TTLPin) {
-		known = slices.Insert(known, slices.Index(known, "max_session"), "ttl")
-	}
-	if p.job.versions.has("show") {
-		known = slices.Insert(known, slices.Index(known, "emit"), "show")
-	}
-	if p.job.versions.has("nulls") {
-		known = append(known, "nulls")
-	}
-	known = append(known, p.job.versions.those("stages", "join", "over", "select", plan.FreezePin, plan.OrderPin)...)
-	if p.job.versions.has(plan.ConsistentPin) {
-		known = append(known, plan.ConsistentPin, transactionsMember, transactionsFromMember)
-	}
-	m := p.Fields(root, "the job", slices.Concat(known, outwardMembers)...)
+	m := p.Fields(root, "the job", slices.Concat(rootMembers, outwardMembers)...)
 	if root.Kind != yaml.MappingNode {
 		return
 	}
@@ -135,7 +118,7 @@ func (p *parser) root(root *yaml.Node) {
 	p.stages(root, m)
 	p.outward(m)
 	p.expiry(m)
-	p.freezing(m[plan.FreezePin])
+	p.freezing(m["freeze"])
 	p.regionScope(m)
 	p.checkSchemasUsed(m["schemas"])
 	if e := m["emit"]; e.Given() {
@@ -146,7 +129,7 @@ func (p *parser) root(root *yaml.Node) {
 		p.sideOutputs(s.Value)
 	}
 	p.parallelism(m["parallelism"])
-	p.settleConsistency(m[plan.ConsistentPin])
+	p.settleConsistency(m["consistent"])
 }
 
 func isTrue(n *yaml.Node) bool {
@@ -173,7 +156,7 @@ func (p *parser) claim(n *yaml.Node, what, name string, pattern *regexp.Regexp) 
 			"duplicate name %q of the %s, taken by the %s at line %d", name, what, t.what, t.line)
 		return false
 	}
-	hidesBound := plan.IsBound(name) && p.job.sqlNulls && p.job.Pipe == nil && p.job.Fold == nil && p.job.versions.has(plan.BoundValuesPin)
+	hidesBound := plan.IsBound(name) && p.job.sqlNulls && p.job.Pipe == nil && p.job.Fold == nil
 	if what != "key" && slices.Contains(rowMembers, name) && !hidesBound {
 		p.Fail(n, "another name", "the %s is named %q, as a member of every row is", what, name)
 		return false
@@ -225,9 +208,7 @@ func (p *parser) keepType(s *scope, c plan.RowColumn) {
 
 // derive reads derive and having, over the key's members, the aggregates, and the derived values before.
 func (p *parser) derive(m map[string]strict.Pair) {
-	if p.job.versions.of("aggregate.quantile") > 1 {
-		p.job.clamps = plan.Clamps(p.job.Aggregates)
-	}
+	p.job.clamps = plan.Clamps(p.job.Aggregates)
 	s := p.rowScope()
 	if d := m["derive"]; d.Given() {
 		for i, member := range p.Pairs(d.Value, "derive", `a mapping such as {ratio: "a / b"}`) {

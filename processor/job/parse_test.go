@@ -92,15 +92,8 @@ func TestTheSampleJobParsesToItsSettings(t *testing.T) {
 	if s := j.Schema(); s.Spans || !reflect.DeepEqual(s.Ops, ops) || j.Aggregates[0].Arg != nil || j.Aggregates[2].Input != 1 {
 		t.Errorf("%+v", s)
 	}
-	if got := fmt.Sprint(j.Builtins()); got != "[{aggregate.count() 1} {aggregate.distinct 1} {aggregate.sum 1} {delivery 1} {expression 2} {file 1} {fixed_epoch 1} "+
-		"{format.json 1} {function.geohash 1} {function.max 1} {large_rows 1} {sink.rules 1} {time 2}]" {
+	if got := fmt.Sprint(PinsOf(j.Plan())); got != "[{file 1} {fixed_epoch 1}]" {
 		t.Error(got)
-	}
-	known := fmt.Sprint(Announced())
-	for _, p := range j.Builtins() {
-		if !strings.Contains(known, fmt.Sprint(p)) {
-			t.Errorf("%v is pinned and not announced", p)
-		}
 	}
 }
 
@@ -271,7 +264,7 @@ func FuzzParse(f *testing.F) {
 				t.Error(err)
 			}
 		}
-		if _, err := ParsePinned("job.yaml", src, j.Builtins()); err != nil && (j.First().Stage().Keys().Named || j.First() != j) {
+		if _, err := ParsePinned("job.yaml", src, PinsOf(j.Plan())); err != nil && (j.First().Stage().Keys().Named || j.First() != j) {
 			t.Errorf("with its own pins: %v", err)
 		}
 		again := mustParse(t, string(src))

@@ -2,14 +2,11 @@ package job
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
-
-	"github.com/watershed-db/watershed/internal/format"
 )
 
-func TestPartialAutoNeedsItsFormat(t *testing.T) {
+func TestPartialAutoWaitsAtMostThreeSeconds(t *testing.T) {
 	const file = `name: j
 sources: [{topic: in, format: json, time: {field: ts, unit: s}, key: [k], aggregates: {n: count()}}]
 window: {tumbling: 1s}
@@ -19,9 +16,6 @@ emit: {unreachable: {partial: %s}, sinks: [{kafka: {topic: out}}]}
 		j, err := Parse("j.yaml", fmt.Appendf(nil, file, partial))
 		if err != nil || j.Emit.Auto != auto || !j.Emit.Partial || j.Emit.PartialAfter != 3000 {
 			t.Fatalf("%s: %+v, %v", partial, j, err)
-		}
-		if needs := slices.ContainsFunc(j.Builtins(), func(p Pinned) bool { return p.Format() == format.AutoPartial }); needs != auto {
-			t.Errorf("%s pins %v", partial, j.Builtins())
 		}
 	}
 	if _, err := Parse("j.yaml", fmt.Appendf(nil, file, "automatic")); err == nil || !strings.Contains(err.Error(), "auto, or a duration") {

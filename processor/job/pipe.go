@@ -17,12 +17,12 @@ const recordID = "$id"
 
 // ParsePipe is Parse for the file of a pipe.
 func ParsePipe(filename string, src []byte) (*Job, error) {
-	return parseAs(filename, src, newestVersions, "pipe", "name, from, process and to", (*parser).pipe)
+	return parseAs(filename, src, terms{}, "pipe", "name, from, process and to", (*parser).pipe)
 }
 
 // ParseEither is Parse for the file of a job or of a pipe.
 func ParseEither(filename string, src []byte) (*Job, error) {
-	return parseAs(filename, src, newestVersions, "job", jobMembers, (*parser).jobOrPipe)
+	return parseAs(filename, src, terms{}, "job", jobMembers, (*parser).jobOrPipe)
 }
 
 // isPipe reports whether a document is the file of a pipe.
@@ -51,13 +51,10 @@ func (p *parser) jobAlone(root *yaml.Node) {
 
 // jobOrPipe reads either.
 func (p *parser) jobOrPipe(root *yaml.Node) {
-	switch {
-	case !isPipe(root):
-		p.root(root)
-	case !p.job.versions.has("pipe"):
-		p.Fail(root, "a job", "this file defines a pipe")
-	default:
+	if isPipe(root) {
 		p.pipe(root)
+	} else {
+		p.root(root)
 	}
 }
 
@@ -66,8 +63,8 @@ func (p *parser) pipe(root *yaml.Node) {
 		p.Fail(root, "a pipe, with from and to; watershed job apply takes jobs", "this file defines a job")
 		return
 	}
-	known := []string{"name", "from", "process", "keep", "to", "side_outputs", "lost_cursor", "scope", "regions", "edition"}
-	m := p.Fields(root, "the pipe", append(known, p.job.versions.those("select", "nulls", "copy")...)...)
+	known := []string{"name", "from", "process", "keep", "to", "side_outputs", "lost_cursor", "scope", "regions", "edition", "select", "nulls", "copy"}
+	m := p.Fields(root, "the pipe", known...)
 	if root.Kind != yaml.MappingNode {
 		return
 	}
@@ -111,15 +108,16 @@ func (p *parser) pipe(root *yaml.Node) {
 	for i := range in.Fields {
 		in.Fields[i].Number = s.numbers[i]
 	}
+	in.DatabaseTypes = mayBeOfDatabase(in) || slices.ContainsFunc(in.Columns, isOfDatabase)
 	j.Inputs = []plan.Input{in}
 	j.settleAlternatives(p.alternatives)
 }
 
 // from reads what a pipe reads. It returns what expressions can name: unknown, where from says nothing.
 func (p *parser) from(n *yaml.Node, in *plan.Input, unknown *scope) *scope {
-	known := append([]string{"topic", "format", "csv", "columns", "idle_after", "where"}, p.job.versions.those("not_null")...)
-	if more := p.job.versions.readingMembers(); more != nil && p.stage.selects {
-		known = slices.Concat(known, more, []string{"key_format", "framing"})
+	known := []string{"topic", "format", "csv", "columns", "idle_after", "where", "not_null"}
+	if p.stage.selects {
+		known = slices.Concat(known, readingMembers, []string{"key_format", "framing"})
 	}
 	m := p.Fields(n, "from", known...)
 	if n.Kind != yaml.MappingNode {
@@ -220,11 +218,6 @@ func addKept(list *[]plan.Kept, path []string, field int) bool {
 
 // Kind returns "job" or "pipe".
 func (j *Job) Kind() string { return j.bare().Kind() }
-
-// PinsAPipe reports whether the versions that a job has pinned are those of a pipe.
-func PinsAPipe(pins []Pinned) bool {
-	return slices.ContainsFunc(pins, func(p Pinned) bool { return p.Name == "pipe" })
-}
 
 // OverFiles returns a job whose rows are the records that a pipe with select writes, by region, partition and offset if all have one
 // timestamp. It is for `watershed run`, and nil for any other pipe or job.

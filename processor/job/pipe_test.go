@@ -41,9 +41,6 @@ func TestMistakesInAPipeAreRefusedWithTheReason(t *testing.T) {
 	if _, err := Parse("p.yaml", []byte(pipeFile)); err == nil || !strings.Contains(err.Error(), "watershed pipe apply") {
 		t.Errorf("a pipe as a job: %v", err)
 	}
-	if _, err := ParsePinned("p.yaml", []byte(pipeFile), Released()); err == nil {
-		t.Error("a pipe is read with versions that have none")
-	}
 }
 
 // Everything but its topics and its format.
@@ -52,8 +49,8 @@ func TestAPipeMayChangeAllButItsTopicsAndFormat(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if takes := first.Inputs[0].Process.Takes; takes[0].Name != "id" || !takes[0].IsID() || takes[1].IsID() || !PinsAPipe(first.Builtins()) {
-		t.Errorf("it takes %v and pins %v", takes, first.Builtins())
+	if takes := first.Inputs[0].Process.Takes; takes[0].Name != "id" || !takes[0].IsID() || takes[1].IsID() || !PinsAPipe(PinsOf(first.Plan())) {
+		t.Errorf("it takes %v and pins %v", takes, PinsOf(first.Plan()))
 	}
 	for _, c := range []struct {
 		old, with string
@@ -65,7 +62,7 @@ func TestAPipeMayChangeAllButItsTopicsAndFormat(t *testing.T) {
 		{"topic: payments", "topic: other", []string{"from.topic"}},
 		{"topic: scored", "topic: other", []string{"to.topic"}},
 	} {
-		next, err := ParsePinned("p.yaml", changedPipe(c.old, c.with), first.Builtins())
+		next, err := ParsePinned("p.yaml", changedPipe(c.old, c.with), PinsOf(first.Plan()))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -95,7 +92,7 @@ func FuzzParsePipe(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if again, err := ParsePinned("p.yaml", file, j.Builtins()); err != nil || again.Meaning() != j.Meaning() {
+		if again, err := ParsePinned("p.yaml", file, PinsOf(j.Plan())); err != nil || again.Meaning() != j.Meaning() {
 			t.Errorf("with its own pins: %v", err)
 		}
 	})

@@ -14,7 +14,7 @@ func (j *Job) Plan() *plan.Plan { return j.reviewed(j.Name) }
 func (j *Job) bare() *plan.Plan {
 	p := plan.New(plan.Plan{Name: j.Name, File: j.File, Stages: lists.Map(j.Stages(), (*Job).stage), Emit: j.Emit, SideOutputs: j.SideOutputs,
 		Retention: j.Retention, OnlyDelivers: j.saysDelivery && j.Retention != plan.Forever,
-		MaxSession: j.MaxSession, SQLNulls: j.sqlNulls, Start: j.start, Versions: j.versions, Outward: j.Last().outward,
+		MaxSession: j.MaxSession, SQLNulls: j.sqlNulls, Start: j.start, Stored: j.terms.stored, Outward: j.Last().outward,
 		Scope: j.where, Consistent: j.consistent, TTL: j.ttl, Freeze: j.Last().freeze, ForgetsDeletes: j.Last().forgetsDeletes, Parallelism: j.Last().parallelism, Autoscales: j.Last().autoscales()})
 	if j.from.Kind == plan.StartAt {
 		return p.From(j.from.Time)

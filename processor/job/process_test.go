@@ -61,18 +61,6 @@ func TestAFunctionTakesTheRecordsFieldsAndItsResultsHideThem(t *testing.T) {
 	}
 }
 
-func TestAJobWithAFunctionPinsItsVersions(t *testing.T) {
-	pins := fmt.Sprint(mustParse(t, zonesJob).Builtins())
-	for _, want := range []string{"{process 1}", "{function.float 1}", "{function.int 1}", "{function.string 1}"} {
-		if !strings.Contains(pins, want) {
-			t.Errorf("%s is not among %s", want, pins)
-		}
-	}
-	if _, err := ParsePinned("job.yaml", []byte(zonesJob), Released()); err == nil || !strings.Contains(err.Error(), `unknown field "process"`) {
-		t.Errorf("a job of the released build: %v", err)
-	}
-}
-
 func TestMistakesInAProcessBlockAreReportedAtTheirPlace(t *testing.T) {
 	for _, c := range []struct{ old, new, want string }{
 		{"zones.zone", "zone", `8:13: sources[0].process.call is "zone"; expected processor.function`},

@@ -1,8 +1,6 @@
 package job
 
 import (
-	"slices"
-
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/plan"
 )
@@ -28,14 +26,10 @@ func (j *Job) defaultsToProcessingTime(in plan.Input) bool {
 	return rows.UsesOrder && !rows.UsesEventTime && plan.TimedByLog(&in) && !in.Table && in.Bound == 0 && !in.SaysProcessingTime
 }
 
-func (j *Job) ordersByArrival() bool {
-	return slices.ContainsFunc(j.Inputs, j.defaultsToProcessingTime)
-}
-
 // settleProcessingTime gives the stage's inputs that default.
 func (j *Job) settleProcessingTime() {
 	for i, in := range j.Inputs {
-		if j.versions.has(plan.ProcessingTimePin) && j.defaultsToProcessingTime(in) {
+		if j.defaultsToProcessingTime(in) {
 			j.Inputs[i].ProcessingTime = true
 		}
 	}

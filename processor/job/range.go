@@ -16,11 +16,7 @@ const rangeExpected = "a value of one source and bounds of the other, such as {o
 // joinRange reads the range of a join, and has both sources sorted for it. s is the scope of the pair.
 func (p *parser) joinRange(at strict.Pair, join *plan.Join, s *scope, pair *pairScope) {
 	what := p.stage.prefix + "join.range"
-	known := []string{"of", "from", "above", "to", "below", "single"}
-	if p.job.versions.has(plan.NearestPin) {
-		known = append(known, "nearest")
-	}
-	m := p.Fields(at.Value, what, known...)
+	m := p.Fields(at.Value, what, "of", "from", "above", "to", "below", "single", "nearest")
 	of, ok := p.Need(at.Value, m, what, "of", rangeExpected)
 	if !ok || !p.canSort(at.Key, what, join) {
 		return

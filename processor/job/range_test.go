@@ -3,8 +3,6 @@ package job
 import (
 	"strings"
 	"testing"
-
-	"github.com/watershed-db/watershed/internal/format"
 )
 
 const rangeFile = `name: j
@@ -33,15 +31,12 @@ func TestARangeThatCannotBeSortedForIsRejected(t *testing.T) {
 	}
 }
 
-func TestARangeNeedsItsFormatAndIsPartOfTheMeaning(t *testing.T) {
-	if _, err := ParsePinned("j.yaml", []byte(rangeFile), BuiltinsAt(format.SortedInput-1)); err == nil {
-		t.Error("an earlier format takes it")
-	}
+func TestARangeIsPartOfTheMeaning(t *testing.T) {
 	seen := map[[32]byte]bool{}
 	for _, bounds := range []string{"from: b.y", "from: b.x", "above: b.y", "to: b.y", "below: b.y", "from: b.y, single: true"} {
 		j, err := Parse("j.yaml", []byte(strings.Replace(rangeFile, "from: b.y", bounds, 1)))
 		if err == nil {
-			j, err = ParsePinned("j.yaml", j.File, j.Builtins())
+			j, err = ParsePinned("j.yaml", j.File, PinsOf(j.Plan()))
 		}
 		if err != nil || seen[j.Plan().Meaning()] {
 			t.Fatalf("%s has the meaning of another range, or fails: %v", bounds, err)

@@ -11,10 +11,6 @@ import (
 
 // readAs reads in which engine's way a source takes its records.
 func (p *parser) readAs(member strict.Pair, what string, in *plan.Input) {
-	if !p.job.versions.has(plan.ReadAsPin) {
-		p.Fail(member.Key, "a newer format in force (watershed upgrade)", "%s is not supported by the versions that the job has pinned", what)
-		return
-	}
 	if in.Reading.Mistyped == plan.ConvertOrNull {
 		p.Fail(member.Key, p.sourceMap.Say("mistyped: convert"), "%s already defines which values are null", what)
 	}
@@ -28,9 +24,6 @@ func (p *parser) readAs(member strict.Pair, what string, in *plan.Input) {
 	as.Instants = oneOf(p, m["instants"], what+".instants", recordformat.AllInstants)
 	as.SignedZeros = p.choice(m["minus_zero"], what+".minus_zero", "invalid") != ""
 	as.Required = p.choice(m["missing"], what+".missing", "invalid") != ""
-	if as.Required && !p.job.versions.has(plan.RequiredPin) {
-		p.Fail(m["missing"].Key, "a newer format in force (watershed upgrade)", "%s.missing is not supported by the versions that the job has pinned", what)
-	}
 	if as.Value == "" && as.Key == "" && !as.SignedZeros && !as.Required {
 		p.Fail(member.Key, "value, key, minus_zero or missing", "%s has no effect", what)
 	}

@@ -13,7 +13,7 @@ func TestAJobWithReadAsLoadsUnderItsOwnPins(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if pinned, err := Load("job.yaml", j.File, BuiltinsOf(j)); err != nil || pinned.Meaning() != j.Meaning() {
+	if pinned, err := Load("job.yaml", j.File, PinsOf(j)); err != nil || pinned.Meaning() != j.Meaning() {
 		t.Errorf("it has another meaning: %v", err)
 	}
 	if _, err := LoadJob("job.yaml", fmt.Appendf(nil, file, "{types: {k: int}}")); !strings.Contains(fmt.Sprint(err), "has no effect") {

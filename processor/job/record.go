@@ -13,47 +13,36 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// IsRecordPin reports whether a pin is one of how records are read, beside JSON and CSV.
-//
-// Deprecated: Pinned.Format says which format a pin needs.
-func IsRecordPin(p Pinned) bool {
-	return slices.Contains([]string{"format.avro", "format.protobuf", "record", "explode", "envelope"}, p.Name)
-}
-
-// formats returns the formats that a source may have.
-func (v versions) formats() []string {
-	return slices.DeleteFunc(slices.Clone(formatNames[1:]), func(name string) bool { return !v.has("format." + name) })
-}
-
-// members returns the members that a source may have besides those of the first versions.
-func (v versions) members() (names []string) {
-	if len(v.formats()) > 2 {
-		names = []string{"schema", "message", "framing", "unframed"}
-	} else if v.has(plan.FieldsPin) {
-		names = []string{"framing"}
-	}
-	for _, name := range []string{"envelope", "explode"} {
-		if v.has(name) {
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
-// pinRecord turns on what the job's versions have for an input whose aggregates are read.
-func (p *parser) pinRecord(in *plan.Input) {
-	v, aggregates := p.job.versions, p.job.Aggregates[in.FirstAggregate:]
-	in.CountsItems = v.of("explode") > 1 && countsOnly(in)
-	in.Time.Integers = v.has("time_digits") && hasTimeInDigits(*in)
-	in.FollowsSweeps = v.has("sweeps") && in.Envelope == plan.JobRows
-	in.OrdersRows = v.has("row_order") && needsRowOrder(in, aggregates)
-	in.Connect = v.has("connect") && (in.Format == recordformat.JSON || in.Encoding != nil && in.Encoding.JSON) &&
+// settleRecord sets how an input reads its records, once its aggregates are known.
+func (p *parser) settleRecord(in *plan.Input) {
+	stored, aggregates := p.job.terms.stored, p.job.Aggregates[in.FirstAggregate:]
+	in.CountsItems = countsOnly(in)
+	in.Time.Integers = hasTimeInDigits(*in)
+	in.FollowsSweeps = !stored.UntaggedRows && in.Envelope == plan.JobRows
+	in.OrdersRows = needsRowOrder(in, aggregates)
+	in.Connect = !stored.UntypedConnect && (in.Format == recordformat.JSON || in.Encoding != nil && in.Encoding.JSON) &&
 		(in.Envelope != plan.NoEnvelope || slices.ContainsFunc(in.Fields, func(f plan.Field) bool { return strings.HasPrefix(f.Name, "payload.") }))
-	in.KeepsDecimals = in.Encoding != nil && v.of("format."+in.Format.String()) > 2 || in.Connect && v.of("connect") > 1
-	in.DatabaseTypes = in.DatabaseTypes && mayBeOfDatabase(*in)
-	in.KeepsMicros = v.has("function.timestamp_us") || v.has("function.micros") || v.has("function.fit_time")
+	in.KeepsDecimals = !stored.FloatDecimals && (in.Encoding != nil || in.Connect)
+	in.DatabaseTypes = mayBeOfDatabase(*in)
 	in.Undoes = plan.HasImages(in.Envelope) && in.Process == nil && slices.ContainsFunc(aggregates, func(a plan.Aggregate) bool {
 		return a.Op.Spec().Additive && (readsChange(a.Arg) || readsChange(a.Where))
+	})
+}
+
+func hasTimeInDigits(in plan.Input) bool {
+	return in.Time.Layout != "" && strings.Trim(in.Time.Layout, "0123456789") == ""
+}
+
+// mayBeOfDatabase reports whether an input's records or their keys may have a schema, or are changes.
+func mayBeOfDatabase(in plan.Input) bool {
+	return in.Connect || in.Encoding != nil || in.KeyFormat != 0 || plan.HasImages(in.Envelope) || in.Envelope == plan.Upsert
+}
+
+// isOfDatabase reports whether a column, or a part of it, has a type that only databases have.
+func isOfDatabase(c plan.Column) bool {
+	return c.HasPart(func(part plan.Column) bool {
+		isSmall := part.Type == plan.Integer && part.Precision > 0
+		return isSmall || part.Precision > plan.MaxPrecision || (part.Nested != nil && slices.Contains(plan.DatabaseForms, part.Nested.Form))
 	})
 }
 
@@ -76,62 +65,24 @@ func needsRowOrder(in *plan.Input, aggregates []plan.Aggregate) bool {
 
 // readsDigits reports whether the job has a source whose texts may be Debezium's decimals.
 func (j *Job) readsDigits() bool {
-	return j.versions.of("envelope") > 1 && slices.ContainsFunc(j.upstream(), func(s *Job) bool {
+	return slices.ContainsFunc(j.upstream(), func(s *Job) bool {
 		return slices.ContainsFunc(s.Inputs, func(in plan.Input) bool { return plan.HasImages(in.Envelope) })
 	})
 }
 
-// recordWarnings lists what may surprise about how the job reads its records.
-func (j *Job) recordWarnings() (list []string) {
-	for i := range j.Inputs {
-		in := &j.Inputs[i]
-		if in.Staged {
-			continue
-		}
-		const newJob = "that needs a new job, and format 7 in every region (watershed upgrade)"
-		if countsOnly(in) && !in.CountsItems {
-			list = append(list, fmt.Sprintf("%s: every record is invalid, since no expression reads the elements of %s: to count them, %s",
-				in.Label, in.Explode, newJob))
-		}
-		if in.Explode != "" && !in.OrdersRows && needsRowOrder(in, j.Aggregates[in.FirstAggregate:][:in.Aggregates]) {
-			list = append(list, fmt.Sprintf("%s: first and last take the least and the greatest value among a record's elements: to go by their order, %s",
-				in.Label, newJob))
-		}
-		for _, f := range in.Fields {
-			if f.Own == 0 && ownOf(f.Name) != 0 && !j.versions.has("record") {
-				list = append(list, fmt.Sprintf("%s: %s is only a field of the record's value: the record's own needs a new job, "+
-					"and format 5 in every region (watershed upgrade)", in.Label, f.Name))
-			}
-		}
-	}
-	return list
-}
-
 // unwrap reads envelope and explode, before anything names a field.
 func (p *parser) unwrap(m map[string]strict.Pair, what string, in *plan.Input, s *scope) {
-	s.input, s.owns = in, p.job.versions.has("record")
+	s.input, s.owns = in, true
 	for _, name := range []string{"envelope", "explode"} {
-		if m[name].Given() && in.Format == recordformat.CSV && !p.isComputed(m[name].Value) && !(name == "envelope" && p.isPlainTable(m)) {
+		if m[name].Given() && in.Format == recordformat.CSV && !isComputed(m[name].Value) && !(name == "envelope" && isPlainTable(m)) {
 			p.Fail(m[name].Key, name+" with "+p.sourceMap.Say("format: json")+", avro or protobuf only", "%s.%s is not supported for a csv source", what, name)
 			return
 		}
 	}
-	if e := m["envelope"]; p.isPlainTable(m) {
+	if e := m["envelope"]; isPlainTable(m) {
 		in.VersionsByTime = e.Value.Value == plan.VersionedEnvelope
 	} else if e.Given() {
-		names := plan.EnvelopeNames[1:]
-		if !p.job.versions.has("table") {
-			names = plan.EnvelopeNames[1:plan.Upsert]
-		}
-		if p.job.versions.has(plan.RegionalRowsPin) {
-			names = append(slices.Clip(names), regionalRows)
-		}
-		if p.job.versions.has(plan.PlainTablePin) {
-			names = append(slices.Clip(names), plainEnvelopes...)
-		}
-		if p.job.versions.has(plan.OldRowsPin) {
-			names = append(slices.Clip(names), plan.OldRowsEnvelope)
-		}
+		names := slices.Concat(plan.EnvelopeNames[1:], []string{regionalRows}, plainEnvelopes, []string{plan.OldRowsEnvelope})
 		name, _ := p.Choice(e.Value, what+".envelope", names...)
 		if name == plan.OldRowsEnvelope {
 			name = plan.EnvelopeNames[plan.DebeziumWithDeletes]
@@ -142,8 +93,8 @@ func (p *parser) unwrap(m map[string]strict.Pair, what string, in *plan.Input, s
 			in.RegionalRows = true
 		}
 		in.Envelope = plan.Envelope(max(0, slices.Index(plan.EnvelopeNames, name)))
-		in.SpelledTombstones = in.Format == recordformat.JSON && p.job.versions.of("envelope") > 1
-		s.digits = plan.HasImages(in.Envelope) && p.job.versions.of("envelope") > 1
+		in.SpelledTombstones = in.Format == recordformat.JSON
+		s.digits = plan.HasImages(in.Envelope)
 		if _, problem := typeOf(in, plan.Field{Name: plan.EnvelopePrefix + plan.OpPath[0]}); problem != "" && plan.HasImages(in.Envelope) {
 			p.Fail(e.Value, "the schema of the whole envelope", "%s.envelope: %s", what, problem)
 		}
@@ -152,7 +103,7 @@ func (p *parser) unwrap(m map[string]strict.Pair, what string, in *plan.Input, s
 	if !e.Given() {
 		return
 	}
-	if p.isComputed(e.Value) { // computedItems reads it, once the time is known
+	if isComputed(e.Value) { // computedItems reads it, once the time is known
 		in.Explode = plan.ItemField
 		s.fields = append(s.fields, plan.Field{Name: plan.ItemField, Own: plan.OwnComputed, Item: true})
 		return

@@ -5,7 +5,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/strict"
-	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // maxRegions bounds the regions that a file names.
@@ -17,16 +16,12 @@ const regionalRows = "regional-rows"
 // regionScope reads scope and regions.
 func (p *parser) regionScope(m map[string]strict.Pair) {
 	j := p.job
-	said := p.choice(m["scope"], "scope", "global", "region")
-	j.saysGlobal = said == "global"
-	j.where.Regional = said == "region"
+	j.where.Regional = p.choice(m["scope"], "scope", "global", "region") == "region"
 	regional := p.sourceMap.Either("scope: region", "scope = 'region'")
 	switch {
 	case !j.where.Regional && m["regions"].Given():
 		p.Fail(m["regions"].Key, regional+" beside it", "regions is given, but a global job runs in all of them")
 	case !j.where.Regional:
-	case !j.versions.has(plan.ScopePin):
-		p.Fail(m["scope"].Value, "global", "the versions that the job has pinned don't support regional jobs")
 	case m["fold"].Given():
 		p.Fail(m["scope"].Key, "windows, a select or a pipe", "a fold can't have %s: every region stores its state, for failover", regional)
 	case m["regions"].Given():
@@ -66,9 +61,4 @@ func (p *parser) everyRegion(from strict.Pair) bool {
 		p.Fail(from.Value, "no emit.from", "emit.from is owner, but each region emits its own rows of a regional job")
 	}
 	return said == fromEveryRegion || p.job.where.Regional
-}
-
-// PinsAScope reports whether the versions that a job has pinned are those of a regional one.
-func PinsAScope(pins []Pinned) bool {
-	return slices.ContainsFunc(pins, func(p Pinned) bool { return p.Name == plan.ScopePin })
 }

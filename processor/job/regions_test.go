@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -20,9 +19,9 @@ const (
 
 func scopedPlan(t *testing.T, file string) *plan.Plan {
 	t.Helper()
-	p, err := Load("job.yaml", []byte(file), Announced())
+	p, err := LoadEither("job.yaml", []byte(file))
 	if err == nil { // as shards read it
-		p, err = Load("job.yaml", []byte(file), BuiltinsOf(p))
+		p, err = Load("job.yaml", []byte(file), PinsOf(p))
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -36,14 +35,8 @@ func TestTheScopeIsMeaningAndTheRegionsAreNot(t *testing.T) {
 	if plain.Meaning() != global.Meaning() || plain.Meaning() == all.Meaning() || all.Meaning() != one.Meaning() {
 		t.Error("the meanings are not those of the scopes")
 	}
-	pinsScope := func(p *plan.Plan) bool {
-		return slices.ContainsFunc(BuiltinsOf(p), func(pin Pinned) bool { return formatOf([]Pinned{pin}) == format.Scopes })
-	}
-	if !pinsScope(global) || !pinsScope(all) {
-		t.Error("a build that can't read the file would be given it")
-	}
-	if _, err := ParsePinned("job.yaml", all.File, BuiltinsAt(format.Scopes-1)); err == nil {
-		t.Error("an earlier format has regional jobs")
+	if PinsAScope(PinsOf(global)) || !PinsAScope(PinsOf(all)) {
+		t.Error("the catalog would not know the scope")
 	}
 }
 

@@ -38,9 +38,7 @@ func (p *parser) retention(m strict.Pair) (ok bool) {
 	byClock := slices.ContainsFunc(j.Stages(), (*Job).expires)
 	j.Retention = plan.Forever
 	switch {
-	case !m.Given(), j.ttl > 0:
-	case m.Value.Value == "forever":
-		j.saysForever = true
+	case !m.Given(), j.ttl > 0, m.Value.Value == "forever":
 	case m.Value.Value == plan.ForDelivery:
 		j.saysDelivery = true
 		if grows == "" && !byClock && j.Window.Kind != keyspace.Global {
@@ -52,7 +50,7 @@ func (p *parser) retention(m strict.Pair) (ok bool) {
 	default:
 		j.Retention, ok = p.Duration(m.Value, "retention", 0)
 		if ok && grows != "" {
-			p.Fail(m.Value, "forever; or windows that end"+j.orTTL(), "retention is %s, but %s", m.Value.Value, grows)
+			p.Fail(m.Value, "forever; or windows that end"+orTTL, "retention is %s, but %s", m.Value.Value, grows)
 		}
 		return ok
 	}
@@ -88,7 +86,7 @@ func (p *parser) maxSession(m strict.Pair) {
 	case w.Kind == 0: // its mistake is told already
 	case w.Kind != keyspace.Session:
 		p.Fail(m.Key, "max_session with {session: ...} only", "the window has no \"max_session\"")
-	case ok && j.MaxSession < w.Size && j.versions.has(plan.FilePin): // a converted file has its retention there
+	case ok && j.MaxSession < w.Size && !j.terms.migrates(): // a converted file has its retention there
 		p.Fail(m.Value, "at least "+strict.FormatDuration(w.Size), "max_session %s is less than the gap", strict.FormatDuration(j.MaxSession))
 	}
 }

@@ -70,7 +70,7 @@ func TestNoSessionIsTooLongUnlessTheJobSaysSo(t *testing.T) {
 
 func loadStored(t *testing.T, file []byte) *plan.Plan {
 	t.Helper()
-	p, err := Load("job.yaml", file, BuiltinsAt(format.Defaults-1))
+	p, err := Load("job.yaml", file, pinsAt(format.Previous))
 	if err != nil {
 		t.Fatalf("%s\n%v", file, err)
 	}

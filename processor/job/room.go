@@ -24,7 +24,7 @@ func (j *Job) needsRoom(a plan.Aggregate) bool {
 func (j *Job) makeRoom() {
 	for _, s := range j.Stages() {
 		for i, a := range s.Aggregates {
-			if j.versions.has("long_rankings") && j.needsRoom(a) {
+			if !j.terms.stored.ShortRankings && j.needsRoom(a) {
 				s.Aggregates[i].Param |= aggregate.Roomy
 			}
 		}

@@ -24,7 +24,7 @@ func (j *Job) NeedsRegistry() bool { return j.bare().NeedsRegistry() }
 // Bundle returns a job file with the schema files that it names added under `schemas`, so that it means the same wherever it is read. Its lines
 // keep their numbers. read gets paths with slashes, from the job file's folder. Bundle reports nothing: Parse finds what is wrong or missing.
 func Bundle(src []byte, read func(name string) ([]byte, error)) []byte {
-	p := newParser("", src, newestVersions)
+	p := newParser("", src, terms{})
 	p.schemas.read = read
 	root := p.Root(src, MaxFileBytes, "job", "")
 	if root == nil {
@@ -108,7 +108,7 @@ func (p *parser) schemaTexts(m strict.Pair) {
 	}
 }
 
-// checkSchemasUsed refuses the member `schemas` in a job that pins no format with schemas: older builds would take such a job, and fail on it.
+// checkSchemasUsed refuses the member `schemas` in a job that has no use for it.
 func (p *parser) checkSchemasUsed(m strict.Pair) {
 	if m.Given() && len(p.Errs) == 0 && !slices.ContainsFunc(p.job.Sources(), func(in plan.Input) bool { return in.Encoding != nil }) {
 		p.Fail(m.Key, "schemas with a source of avro or protobuf only", "no source reads schemas")

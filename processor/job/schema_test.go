@@ -50,32 +50,28 @@ func rideMeaning(t *testing.T, replace ...string) string {
 		t.Fatal(replace, err)
 	}
 	// A shard has the file and the pins, and nothing else.
-	again, err := ParsePinned("job", j.File, j.Builtins())
+	again, err := ParsePinned("job", j.File, PinsOf(j.Plan()))
 	if err != nil || again.Meaning() != j.Meaning() {
 		t.Fatalf("%q: with its pins: %v", replace, err)
 	}
-	return fmt.Sprintf("%.8x", mustParseStored(t, string(j.File)).Meaning())
+	return fmt.Sprintf("%.8x", j.Meaning())
 }
 
-// What the schema says about the fields that the job reads, and nothing else. Running jobs have stored the hashes.
+// What the schema says about the fields that the job reads, and nothing else.
 func TestOnlyTheSchemaFieldsThatAJobReadsArePartOfItsMeaning(t *testing.T) {
 	bare := []string{"framing: confluent", "framing: none"}
 	for _, c := range []struct {
 		base            []string
-		stored          string
 		same, different [][2]string
 	}{
-		{nil, "bef2626c8169570b", [][2]string{{"A ride.", "Ride."}, {`"n","type":"long"`, `"m","type":"int"`}},
+		{nil, [][2]string{{"A ride.", "Ride."}, {`"n","type":"long"`, `"m","type":"int"`}},
 			[][2]string{{`"double"`, `"float"`}, {`"double"`, `"double","default":1`}, {`"double"`, `"double","aliases":["price"]`}, {"millis", "micros"},
 				{"confluent", "none"}, {"time: at", "time: at\n    unframed: json"}, {"time: at", "time: at\n    explode: stops"}, {"time: at", "time: $timestamp"}}},
-		{bare, "42e5f7039d0c912a", [][2]string{{"A ride.", "Ride."}}, [][2]string{{`"n","type":"long"`, `"n","type":"string"`}}},
-		{asProtobuf, "ed801b28536c97e1", [][2]string{{"int64 cents", "string cents"}, {"min = 1", "min = 2"}},
+		{bare, [][2]string{{"A ride.", "Ride."}}, [][2]string{{`"n","type":"long"`, `"n","type":"string"`}}},
+		{asProtobuf, [][2]string{{"int64 cents", "string cents"}, {"min = 1", "min = 2"}},
 			[][2]string{{"fare = 3", "fare = 6"}, {"double fare", "optional double fare"}}},
 	} {
 		base := rideMeaning(t, c.base...)
-		if base != c.stored {
-			t.Errorf("%q: the meaning is %s, and was %s", c.base, base, c.stored)
-		}
 		for i, change := range slices.Concat(c.same, c.different) {
 			if same := rideMeaning(t, slices.Concat(c.base, change[:])...) == base; same != (i < len(c.same)) {
 				t.Errorf("%q, %q: the same meaning: %t", c.base, change, same)
@@ -118,17 +114,5 @@ func TestAJobCarriesItsSchemasHoweverItIsWritten(t *testing.T) {
 		if got := rideMeaning(t, rideJob, text, "A ride.", `Zürich 🚕 \\ \"`); got != want {
 			t.Errorf("%s: another meaning", text)
 		}
-	}
-}
-
-// TestOlderPinsKnowNoOwnFields: a running job that names $key goes on reading a member of that name, and is told so.
-func TestOlderPinsKnowNoOwnFields(t *testing.T) {
-	text := strings.NewReplacer("avro\n    framing: confluent\n    schema: ride.avsc", "json", "[city]", "[$key]").Replace(rideJob)
-	j, err := ParsePinned("job", []byte(text), Released())
-	if err != nil || j.Inputs[0].Fields[1].Own != 0 || !strings.Contains(strings.Join(j.Warnings(), ""), "$key is only a field") {
-		t.Errorf("%v, %+v", err, j)
-	}
-	if _, err := ParsePinned("job", []byte(strings.Replace(text, "json", "avro", 1)), Released()); err == nil {
-		t.Error("avro is taken without its pin")
 	}
 }

@@ -32,19 +32,9 @@ func TestShowChoosesAndOrdersTheValuesOfRows(t *testing.T) {
 	}
 }
 
-func TestAJobWithShowIsReadAgainWithItsPins(t *testing.T) {
-	j := mustParse(t, showing+"show: [n, total, mean]")
-	if _, err := ParsePinned("f", j.File, j.Builtins()); err != nil {
-		t.Error(err)
-	}
-	if _, err := ParsePinned("f", j.File, BuiltinsAt(7)); err == nil {
-		t.Error("show is taken at format 7")
-	}
-}
-
 func TestAValueNamedAsABoundIsPinnedEvenIfItIsNotShown(t *testing.T) {
 	file := strings.Replace(showing, "mean:", "window_end:", 1) + "nulls: sql\nshow: [n]\n"
-	if _, err := ParsePinned("a.yaml", []byte(file), mustParse(t, file).Builtins()); err != nil {
+	if _, err := ParsePinned("a.yaml", []byte(file), PinsOf(mustParse(t, file).Plan())); err != nil {
 		t.Errorf("the job can't be read with its own pins: %v", err)
 	}
 }

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/processor/migrate"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -29,12 +29,15 @@ func rulesOf(p *plan.Plan) string {
 	}), "")
 }
 
-// storedAt returns the plan of a file that was applied while a format was in force, as a shard loads it.
+// storedAt returns the plan of a file with some pins, or without them that of a new job, as a shard loads it.
 func storedAt(t *testing.T, file string, pins []Pinned) *plan.Plan {
 	t.Helper()
 	p, err := Load("a.yaml", []byte(file), pins)
+	if pins == nil {
+		p, err = LoadJob("a.yaml", []byte(file))
+	}
 	if err == nil {
-		p, err = Load("a.yaml", p.File, BuiltinsOf(p))
+		p, err = Load("a.yaml", p.File, PinsOf(p))
 	}
 	if err != nil {
 		t.Fatal(file, err)
@@ -43,7 +46,7 @@ func storedAt(t *testing.T, file string, pins []Pinned) *plan.Plan {
 }
 
 // The pins of format 19, without and with edition 2027.
-var ofFormat19, ofEdition = BuiltinsAt(19), WithEdition(BuiltinsAt(19), true)
+var ofFormat19, ofEdition = pinsAt(19), WithPin(pinsAt(19), migrate.EditionPin, true)
 
 func TestAStoredJobKeepsTheDefaultsThatItBeganWith(t *testing.T) {
 	const table = "}}, {postgres: {target: db, table: t"
@@ -64,21 +67,12 @@ func TestAStoredJobKeepsTheDefaultsThatItBeganWith(t *testing.T) {
 		{changeJob, "", "", "[]", "[every-region]"},
 	} {
 		file := fmt.Sprintf("%semit: {%s sinks: [{kafka: {topic: out%s}}]}", c.job, c.emit, c.sink)
-		earlier, current := storedAt(t, file, ofFormat19), storedAt(t, file, Announced())
+		earlier, current := storedAt(t, file, ofFormat19), storedAt(t, file, nil)
 		if rulesOf(earlier) != c.earlier || rulesOf(current) != c.current || rulesOf(storedAt(t, file, ofEdition)) != c.current {
 			t.Errorf("%s\nhas %s as a stored job and %s as a new one, want %s and %s", file, rulesOf(earlier), rulesOf(current), c.earlier, c.current)
 		}
 		if earlier.Meaning() != storedAt(t, file, ofEdition).Meaning() || earlier.Autoscales != strings.Contains(file, "edition") || !current.Autoscales {
 			t.Errorf("%s\nhas another meaning or parallelism", file)
-		}
-	}
-}
-
-func TestTheDefaultsOfAStoredJobNeedNoLaterFormat(t *testing.T) {
-	for inForce, sink := range map[uint32]string{1: "", 14: ", form: append", 17: ", form: append"} {
-		p := storedAt(t, minuteJob+"emit: {sinks: [{kafka: {topic: out"+sink+"}}]}", BuiltinsAt(inForce))
-		if needs := formatOf(BuiltinsOf(p)); needs > inForce || p.Parallelism != 0 || p.Emit.FromEveryRegion(sinks.KafkaKind) {
-			t.Errorf("a job of format %d needs format %d, and has %s on %d shards", inForce, needs, rulesOf(p), p.Parallelism)
 		}
 	}
 }
@@ -98,7 +92,7 @@ func TestAFilesSinkGetsABatchEachMinuteByDefault(t *testing.T) {
 		pins    []Pinned
 		options string
 		every   int64
-	}{{ofFormat19, "", 10_000}, {ofEdition, "", 60_000}, {Announced(), "", 60_000}, {Announced(), ", every: 1s", 1000}} {
+	}{{ofFormat19, "", 10_000}, {ofEdition, "", 60_000}, {nil, "", 60_000}, {nil, ", every: 1s", 1000}} {
 		p := storedAt(t, totalsJob+"emit: {sinks: [{files: {target: lake"+c.options+"}}]}", c.pins)
 		if got := p.Emit.Every(p.Emit.Outlets()[0]); got != c.every {
 			t.Errorf("a batch every %d ms, want %d", got, c.every)
@@ -120,10 +114,10 @@ func TestAChangedFileKeepsTheTopicsOfItsRunningJob(t *testing.T) {
 		"a writer that is named":    {ofFormat19, file(minuteJob, "out"), file(minuteJob, "out, from: every-region"), "[every-region]"},
 		"a form that is named":      {ofFormat19, file(minuteJob, "out"), file(minuteJob, "out, form: upsert"), "[every-region upsert]"},
 		"appended corrections":      {ofFormat19, file(minuteJob, "out, form: append"), file(minuteJob, "out, form: append"), "[append wait]"},
-		"appends that gain a key":   {Announced(), file(filterJob, "out"), file(minuteJob, "out"), "[append every-region reject wait]"},
-		"upserts that lose it":      {Announced(), file(minuteJob, "out"), file(changeJob, "out"), "keep their form upsert"},
+		"appends that gain a key":   {nil, file(filterJob, "out"), file(minuteJob, "out"), "[append every-region reject wait]"},
+		"upserts that lose it":      {nil, file(minuteJob, "out"), file(changeJob, "out"), "keep their form upsert"},
 	} {
-		anew := storedAt(t, c.changed, Announced())
+		anew := storedAt(t, c.changed, nil)
 		changed, _ := LoadJob("a.yaml", []byte(c.changed))
 		kept, err := KeepTopics("a.yaml", changed, storedAt(t, c.before, c.pins))
 		if err != nil {
@@ -132,13 +126,13 @@ func TestAChangedFileKeepsTheTopicsOfItsRunningJob(t *testing.T) {
 			}
 			continue
 		}
-		if got := rulesOf(storedAt(t, string(kept.File), Announced())); got != c.want || (KeptTopics(kept, anew) == nil) != (got == rulesOf(anew)) {
+		if got := rulesOf(storedAt(t, string(kept.File), nil)); got != c.want || (KeptTopics(kept, anew) == nil) != (got == rulesOf(anew)) {
 			t.Errorf("%s: %s, want %s; the warnings are %q", name, got, c.want, KeptTopics(kept, anew))
 		}
 	}
 }
 
-func TestTheRulesOfASinkAreCheckedAndNeedTheirFormat(t *testing.T) {
+func TestTheRulesOfASinkAreChecked(t *testing.T) {
 	for options, mistake := range map[string]string{
 		"from: owner": "", "form: rows": "", "form: upsert": "", "unreachable: wait": "",
 		"from: all":                 "every-region",
@@ -147,12 +141,9 @@ func TestTheRulesOfASinkAreCheckedAndNeedTheirFormat(t *testing.T) {
 		"form: rows, key: [k]":      "only for flat rows",
 		"from: owner}}, {kafka: {topic: b, from: every-region": "differ in from",
 	} {
-		p, err := LoadJob("a.yaml", []byte(minuteJob+"emit: {sinks: [{kafka: {topic: out, "+options+"}}]}"))
+		_, err := LoadJob("a.yaml", []byte(minuteJob+"emit: {sinks: [{kafka: {topic: out, "+options+"}}]}"))
 		if (err == nil) != (mistake == "") || !strings.Contains(fmt.Sprint(err), mistake) {
 			t.Errorf("%s: got %v, want %q", options, err, mistake)
-		}
-		if err == nil && p.Review.SinkFormat != format.SinkWriters {
-			t.Errorf("%s needs format %d", options, p.Review.SinkFormat)
 		}
 	}
 }

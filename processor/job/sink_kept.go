@@ -55,7 +55,7 @@ func KeepTopics(filename string, changed, running *plan.Plan) (*plan.Plan, error
 	if err != nil {
 		return nil, err
 	}
-	kept, err := Load(filename, file, VersionsOf(changed))
+	kept, err := loadLike(filename, file, changed)
 	if err != nil {
 		return nil, fmt.Errorf("the job's topics keep their %s, which does not suit this file: name another form, or another topic\n%w",
 			strings.Join(written, " and "), err)

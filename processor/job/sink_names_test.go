@@ -23,7 +23,7 @@ func TestNamesThatATargetCannotTakeAreRefusedAndStillParse(t *testing.T) {
 	} {
 		j, err := Parse("j.yaml", withSink(c[0], c[1]))
 		if err == nil {
-			j, err = ParsePinned("j.yaml", j.File, j.Builtins())
+			j, err = ParsePinned("j.yaml", j.File, PinsOf(j.Plan()))
 		}
 		if err != nil {
 			t.Fatal(err)

@@ -12,7 +12,6 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/migrate"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -97,10 +96,6 @@ func (p *parser) sinkItems(n *yaml.Node, what string) (items []sinkItem) {
 
 // sink adds a sink to the job.
 func (p *parser) sink(item sinkItem) {
-	stated := func(value *yaml.Node) bool { return value != nil && !migrate.Implied(value) }
-	if stated(item.from.Value) || stated(item.unreachable.Value) || (item.option("form") == sinks.RowsForm && stated(memberOf(item.fields.Value, "form"))) {
-		p.job.hasSinkRules = true
-	}
 	s := p.parseSink(p.withDefaults(item))
 	if s == nil {
 		return
@@ -144,7 +139,7 @@ var boundsOf = map[keyspace.WindowKind][][]string{
 // forSinks returns what a kind of sink may know of the job, without Columns and EveryRegion.
 func (j *Job) forSinks() *sinks.Job {
 	s := &sinks.Job{Name: j.Name, Keys: j.publicKey(), Values: j.valueNames(), Members: rowMembers, Staged: j.revises(),
-		Sources: lists.Map(j.Sources(), func(in plan.Input) string { return in.Topic }), Versions: j.versions}
+		Sources: lists.Map(j.Sources(), func(in plan.Input) string { return in.Topic }), RowInNames: j.terms.stored.RowInNames, HashedKeys: j.terms.stored.HashedKeys}
 	s.Selects = len(j.Inputs) > 0 && len(j.KeyNames) > len(j.Inputs[0].Key)
 	s.Expires = j.ttl > 0
 	s.TextJSON = j.outward.JSONColumns == sinks.JSONAsText

@@ -8,9 +8,6 @@ import (
 
 // This file reads which regions write a sink, and whether it waits for a region that is unreachable.
 
-// sinkRulesPin is pinned by a job in which a sink says either, or has the form rows.
-const sinkRulesPin = sinks.PinPrefix + "rules"
-
 // The values of from.
 const (
 	fromOwner       = "owner"
@@ -26,7 +23,6 @@ func (p *parser) topicWriters(topics []sinkItem, jobSaysFrom bool) {
 	case len(topics) == 0 || jobSaysFrom || j.where.Regional || j.Fold != nil:
 	default:
 		plan.ChooseFrom(&j.Emit, sinks.KafkaKind, true)
-		j.hasSinkRules = true
 	}
 }
 

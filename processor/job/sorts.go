@@ -9,12 +9,6 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// sketchesPin extends sorted slots to approx_distinct.
-const sketchesPin = "sorted_sketches"
-
-// frequenciesPin gives the sorted slots of topk counters, so that a reader needs only the first ones.
-const frequenciesPin = "sorted_frequencies"
-
 // needsSorting reports whether a change would cost the stage all its rows without sorted slots, and only that change with them.
 // A window bounds that cost by itself. A distinct has it even if rows only grow, since its set is read whole.
 func (j *Job) needsSorting() bool {
@@ -24,7 +18,7 @@ func (j *Job) needsSorting() bool {
 	}
 	grows := j.readsGrowingRows()
 	if j.hasSketch() {
-		return !grows && j.versions.has(sketchesPin)
+		return !grows
 	}
 	return slices.ContainsFunc(j.Aggregates, func(a plan.Aggregate) bool { return a.Op == crdt.OpDistinct || (a.Op.Spec().Sorts && !grows) })
 }

@@ -25,7 +25,7 @@ func (p *parser) sources(n *yaml.Node) {
 		}
 		if what := fmt.Sprintf("%ssources[%d]", p.stage.prefix, i); p.isStaged(item) {
 			p.stagedSource(item, what, i)
-		} else if p.isClock(item) {
+		} else if isClock(item) {
 			p.clockSource(item, what, i)
 		} else {
 			p.source(item, what, i)
@@ -35,51 +35,23 @@ func (p *parser) sources(n *yaml.Node) {
 
 // isStaged reports whether a source is meant to be a stage.
 func (p *parser) isStaged(source *yaml.Node) bool {
-	if memberOf(source, "stage") != nil {
-		return p.job.versions.has("stages")
-	}
-	return p.job.number > 0 && memberOf(source, "topic") == nil && memberOf(source, "format") == nil && !p.isClock(source)
+	namesNothing := memberOf(source, "topic") == nil && memberOf(source, "format") == nil && !isClock(source)
+	return memberOf(source, "stage") != nil || (p.job.number > 0 && namesNothing)
 }
 
 // sourceMembers returns the members that a source may have if it is a topic.
 func (p *parser) sourceMembers() []string {
-	known := []string{"topic", "format", "columns", "time", "out_of_orderness", "max_future", "idle_after", "start", "where", "key",
-		"aggregates"}
-	if p.job.versions.of("format.csv") > 1 {
-		known = slices.Insert(known, 2, "csv")
-	}
-	if p.job.versions.has("columns") {
-		known = slices.Insert(known, slices.Index(known, "columns")+1, "decimals")
-	}
-	if p.job.versions.has("not_null") {
-		known = slices.Insert(known, slices.Index(known, "where"), "not_null")
-	}
-	if p.job.versions.has("max_past") {
-		known = slices.Insert(known, slices.Index(known, "max_future")+1, "max_past")
-	}
-	if p.job.versions.has("process") {
-		known = slices.Insert(known, slices.Index(known, "key"), "process")
-	}
-	known = append(p.foldMembers(known), p.job.versions.those("unique", plan.StartupPin, plan.ProcessingTimePin, plan.RepeatedHourPin)...)
-	if p.job.versions.has("table") {
-		known = append(known, "table", "key_format", "copy")
-	} else if p.job.versions.has(plan.FieldsPin) {
-		known = append(known, "key_format")
-	}
-	if !p.job.versions.has("table") && p.job.versions.has(plan.EventCopyPin) {
-		known = append(known, "copy")
-	}
-	known = append(known, p.job.versions.readingMembers()...)
-	if p.job.versions.has("join") {
-		known = append(known, "as")
-	}
-	if p.stage.joins && p.job.versions.has(plan.DistinctPin) {
+	known := p.foldMembers([]string{"topic", "format", "csv", "columns", "decimals", "schema", "message", "framing", "unframed", "envelope", "explode",
+		"time", "out_of_orderness", "max_future", "max_past", "idle_after", "start", "not_null", "where", "process", "key", "aggregates"})
+	known = append(known, "unique", "startup", "processing_time", plan.MergeRepeatedHour, "table", "key_format", "copy")
+	known = append(append(known, readingMembers...), "as")
+	if p.stage.joins {
 		known = append(known, "distinct", "distinct_stage")
 	}
 	if p.stage.unites {
 		known = append(known, "select")
 	}
-	return slices.Insert(known, slices.Index(known, "time"), p.job.versions.members()...)
+	return known
 }
 
 // source reads a source that is a topic.
@@ -110,7 +82,7 @@ func (p *parser) source(n *yaml.Node, what string, index int) {
 	p.sourceStart(m["start"], what)
 	in.Startup = p.startup(m["startup"], what+".startup")
 	p.processingTime(m["processing_time"], what+".processing_time", s, &in)
-	in.RepeatedHour = p.repeatedHour(m[plan.RepeatedHourPin], what+"."+plan.RepeatedHourPin)
+	in.RepeatedHour = p.repeatedHour(m[plan.MergeRepeatedHour], what+"."+plan.MergeRepeatedHour)
 	in.NotNull = p.notNull(m["not_null"], what+".not_null", s)
 	if w := m["where"]; w.Given() {
 		in.Where = p.decision(w.Value, what+".where", s, expr.Bool)
@@ -178,7 +150,7 @@ func (p *parser) closeInputs() {
 		}
 		if !in.Staged {
 			in.Time.Shared = s.again[in.Time.Field]
-			p.pinRecord(in)
+			p.settleRecord(in)
 		}
 	}
 }
@@ -188,14 +160,14 @@ func (p *parser) recordScope(n *yaml.Node, m map[string]strict.Pair, what string
 	in.SourceMap = p.sourceMap
 	in.Label = p.sourceMap.Name(what)
 	s := &scope{what: "the record", record: true, slots: make(map[string]int), again: make(map[int]bool)}
-	formats := p.job.versions.formats()
+	formats := formatNames[1:]
 	if f, ok := p.Need(n, m, what, "format", strings.Join(formats, " | ")); ok {
 		if name, ok := p.Choice(f, what+".format", formats...); ok {
 			in.Format = recordformat.Format(slices.Index(formatNames, name))
 		}
 		s.nested = in.Format != recordformat.CSV
 	}
-	in.DatabaseTypes = p.job.versions.has(plan.DatabaseTypesPin)
+	in.DatabaseTypes = true
 	p.reading(m, what, in)
 	p.encoding(m, what, in)
 	p.csv(m, what, in)
@@ -212,7 +184,7 @@ const keyExpected = `a list of fields such as [channel], or names and expression
 
 // mayLackKey reports whether a source may do without a key.
 func (p *parser) mayLackKey(in *plan.Input) bool {
-	return p.job.Fold == nil && p.job.versions.has("no_key") && (!in.Table || in.Envelope == plan.JobRows)
+	return p.job.Fold == nil && (!in.Table || in.Envelope == plan.JobRows)
 }
 
 // noKey notes that a source has no key. The first source must have none either.

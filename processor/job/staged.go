@@ -21,7 +21,6 @@ type columnScope struct {
 	names    []string
 	bindings []expr.Binding // by name, without slots
 	unknown  bool           // the stage has mistakes, so any name will do
-	ordered  bool           // the rows have plan.Order
 	exploded string         // the column whose name stands for one of its items
 }
 
@@ -114,7 +113,7 @@ func (c *columnScope) bind(path []string, _ bool) (b expr.Binding, problem strin
 	switch {
 	case c.unknown:
 		return unknownBinding(), ""
-	case i < 0 && name == plan.Order && c.ordered:
+	case i < 0 && name == plan.Order:
 		return typed(expr.Binding{Slot: c.slot(plan.Field{Name: name})}, plan.RowColumn{Type: plan.RowText}), ""
 	case i < 0 && name == plan.Rank:
 		return b, plan.Rank + " numbers the items of a list, and the source has no explode"

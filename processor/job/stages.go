@@ -42,10 +42,7 @@ func (p *parser) stages(root *yaml.Node, m map[string]strict.Pair) {
 	for _, e := range p.graph.entries {
 		name := e.Key.Value
 		p.job.stageName, p.stage.what, p.stage.prefix = name, "the stage "+name, "stages."+name+"."
-		known := append([]string{"sources", "window", "derive", "having"}, p.job.versions.those("show", "join", "over", "select")...)
-		if p.job.versions.has(plan.ClockPin) {
-			known = append(known, "expire")
-		}
+		known := []string{"sources", "window", "derive", "having", "show", "join", "over", "select", "expire"}
 		if members := p.Fields(e.Value, p.stage.what, known...); e.Value.Kind == yaml.MappingNode {
 			p.readStage(e.Value, members)
 			p.expire(members["expire"])
@@ -58,7 +55,7 @@ func (p *parser) stages(root *yaml.Node, m map[string]strict.Pair) {
 	if p.stage.joins {
 		p.hiddenStage(cmp.Or(m["join"].Key, m["over"].Key))
 	}
-	p.keepOrder(m[plan.OrderPin])
+	p.keepOrder(m[plan.KeepOrder])
 	if len(p.Errs) == 0 {
 		p.job.properties = plan.PropertiesOf(lists.Map(p.job.Stages(), (*Job).stage))[p.job.number]
 	}
@@ -126,7 +123,7 @@ func (p *parser) nextStage() {
 	done.hasEvents = done.givesEvents()
 	p.graph.rows = append(p.graph.rows, p.columnsOf(done))
 	p.stage = stageState{}
-	p.job = &Job{Name: done.Name, File: done.File, versions: done.versions, sqlNulls: done.sqlNulls, start: done.start, from: done.from, ttl: done.ttl,
+	p.job = &Job{Name: done.Name, File: done.File, terms: done.terms, sqlNulls: done.sqlNulls, start: done.start, from: done.from, ttl: done.ttl,
 		number: done.number + 1, sourcesAt: make(map[int]position)}
 	p.job.chain = append(done.Stages(), p.job)
 	p.names, p.wrong = make(map[string]taken), nil
@@ -137,14 +134,13 @@ func (p *parser) share() {
 	last := p.job
 	for _, s := range last.Stages() {
 		s.chain, s.Emit, s.SideOutputs, s.unfit = last.chain, last.Emit, last.SideOutputs, last.unfit
-		s.Lateness, s.Retention, s.MaxSession, s.aliases, s.longLists = last.Lateness, last.Retention, last.MaxSession, last.aliases, last.longLists
-		s.longExpressions = last.longExpressions
+		s.Lateness, s.Retention, s.MaxSession = last.Lateness, last.Retention, last.MaxSession
 		s.where = last.where
-		s.saysGlobal = last.saysGlobal
-		s.saysForever, s.saysDelivery = last.saysForever, last.saysDelivery
+		s.saysDelivery = last.saysDelivery
 		if b := s.selects; b != nil {
 			b.Window, b.Trigger, b.Lateness = s.Window, s.Trigger, s.Lateness
 		}
+		s.settleMicros(p.expressions.ReadsMicros)
 		s.settleJobRows()
 		s.settleHalts(last)
 		s.settleAlternatives(p.alternatives)
@@ -184,10 +180,7 @@ func IsRowMember(name string) bool {
 // stagedSource reads a source that is, or must be, an earlier stage.
 func (p *parser) stagedSource(n *yaml.Node, what string, index int) {
 	in := plan.Input{Index: index, Staged: true, MaxFuture: plan.NoMaxFuture, MaxPast: plan.NoMaxFuture}
-	known := []string{"stage", "explode", "where", "key", "aggregates"}
-	if p.job.versions.has("stage_time") {
-		known = append(known, "time")
-	}
+	known := []string{"stage", "explode", "where", "key", "aggregates", "time"}
 	if p.stage.joins {
 		known = append(known, "as")
 	}
@@ -206,7 +199,6 @@ func (p *parser) stagedSource(n *yaml.Node, what string, index int) {
 		return
 	}
 	s, rows := p.addEdge(from, index)
-	rows.ordered = p.job.versions.has("event_order")
 	if t := m["time"]; t.Given() && t.Value.Value == plan.EventTime {
 		in.ByEventTime = p.eventTimeOf(p.job.chain[from], t.Value, what+".time")
 	} else {

@@ -106,7 +106,7 @@ func TestEveryStageHasWhatBelongsToTheWholeJob(t *testing.T) {
 	j := mustParse(t, bestCountries+"allowed_lateness: 1m\nemit: {from: owner, sinks: [{kafka: {topic: out}}]}\n")
 	for i, s := range j.Stages() {
 		if s.Name != j.Name || s.Retention != keyspace.Day || s.Stage().Cells().Lateness != 60_000 || len(s.Emit.Sinks) != 1 || s.Meaning() != j.Meaning() ||
-			!reflect.DeepEqual(s.Builtins(), j.Builtins()) || s.Last() != j || s.First() != j.First() || s.Stage().Number != i {
+			!reflect.DeepEqual(PinsOf(s.Plan()), PinsOf(j.Plan())) || s.Last() != j || s.First() != j.First() || s.Stage().Number != i {
 			t.Errorf("stage %d is %+v", i, s)
 		}
 	}
@@ -115,12 +115,9 @@ func TestEveryStageHasWhatBelongsToTheWholeJob(t *testing.T) {
 func TestAStagedFileIsReadAgainWithExactlyItsPins(t *testing.T) {
 	for _, file := range stagedFiles {
 		j := mustParse(t, file)
-		again, err := ParsePinned("job.yaml", j.File, j.Builtins())
-		if err != nil || again.Meaning() != j.Meaning() || !reflect.DeepEqual(again.Builtins(), j.Builtins()) {
-			t.Errorf("%s\nwith %v: %v", file, j.Builtins(), err)
-		}
-		if _, err := ParsePinned("job.yaml", j.File, BuiltinsAt(9)); err == nil {
-			t.Errorf("%s\nis read under format 9", file)
+		again, err := ParsePinned("job.yaml", j.File, PinsOf(j.Plan()))
+		if err != nil || again.Meaning() != j.Meaning() || !reflect.DeepEqual(PinsOf(again.Plan()), PinsOf(j.Plan())) {
+			t.Errorf("%s\nwith %v: %v", file, PinsOf(j.Plan()), err)
 		}
 	}
 }

@@ -145,7 +145,7 @@ func (p *parser) settleTrigger(window strict.Pair, sinks *yaml.Node) {
 		p.Fail(memberOf(window.Value, "count"), "every, such as {global: true, every: 10s}", "window.count is only for a job without stages, select, join or unique, and without a ttl")
 	}
 	// Replicas of all builds must agree on whether a stored job has a trigger.
-	sends := sinks != nil && len(sinks.Content) > 0 && j.versions.has(plan.FilePin)
+	sends := sinks != nil && len(sinks.Content) > 0 && !j.terms.migrates()
 	if j.Window.Kind == keyspace.Global && (!alone || sends) && !j.Trigger.Set() {
 		j.Trigger.Every, j.prompted = plan.DefaultEvery, true
 	}

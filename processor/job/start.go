@@ -31,13 +31,9 @@ func (p *parser) start(s strict.Pair) (start plan.Start, ok bool) {
 	if !s.Given() {
 		return start, true
 	}
-	has, expected := p.job.versions.has(plan.StartPin), "earliest"
-	if has {
-		expected = startExpected
-	}
 	text := s.Value.Value
-	if !has || s.Value.ShortTag() != "!!timestamp" {
-		if text, ok = p.Text(s.Value, "start", expected); !ok {
+	if s.Value.ShortTag() != "!!timestamp" {
+		if text, ok = p.Text(s.Value, "start", startExpected); !ok {
 			return start, false
 		}
 	}
@@ -45,14 +41,12 @@ func (p *parser) start(s strict.Pair) (start plan.Start, ok bool) {
 	switch {
 	case text == "earliest":
 		return start, true
-	case !has:
-		p.Later(s.Value, "start: "+strict.Shorten(text), expected)
 	case text == "latest":
 		return plan.Start{Kind: plan.Latest}, true
 	case err == nil:
 		return plan.Start{Kind: plan.StartAt, Time: at.UnixMilli()}, true
 	default:
-		p.Fail(s.Value, expected, "start is %q", strict.Shorten(text))
+		p.Fail(s.Value, startExpected, "start is %q", strict.Shorten(text))
 	}
 	return start, false
 }

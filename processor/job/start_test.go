@@ -2,7 +2,6 @@ package job
 
 import (
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -30,18 +29,12 @@ func TestAStartIsPartOfTheMeaningAndPinnedUnlessItIsEarliest(t *testing.T) {
 				t.Errorf("%q has a wrong meaning", starts)
 			}
 			meanings[j.Meaning()] = i
-			if slices.Contains(j.Builtins(), Pinned{"start", 1}) != (i > 0) {
-				t.Errorf("%q pins %v", starts, j.Builtins())
+			if slices.Contains(PinsOf(j.Plan()), Pinned{"start", 1}) != (i > 0) {
+				t.Errorf("%q pins %v", starts, PinsOf(j.Plan()))
 			}
 			if j.From(5).Meaning() != j.Meaning() || j.From(crdt.MinTime).Plan().First().FirstEvent() != crdt.MinTime {
 				t.Errorf("%q: From changes the meaning, or leaves the file's start", starts)
 			}
 		}
-	}
-}
-
-func TestAStartNeedsItsFormat(t *testing.T) {
-	if _, err := ParsePinned("a", withStart("start: latest", ""), BuiltinsAt(8)); err == nil || !strings.Contains(err.Error(), "expected earliest") {
-		t.Error(err)
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/expr"
-	"github.com/watershed-db/watershed/processor/migrate"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -18,10 +17,10 @@ const tableIdleAfter = 1000
 
 var plainEnvelopes = []string{plan.PlainEnvelope, plan.VersionedEnvelope}
 
-// isPlainTable reports whether the members of a source have one of the plainEnvelopes, and the job may.
-func (p *parser) isPlainTable(m map[string]strict.Pair) bool {
+// isPlainTable reports whether the members of a source have one of the plainEnvelopes.
+func isPlainTable(m map[string]strict.Pair) bool {
 	e := m["envelope"]
-	return e.Given() && slices.Contains(plainEnvelopes, e.Value.Value) && p.job.versions.has(plan.PlainTablePin)
+	return e.Given() && slices.Contains(plainEnvelopes, e.Value.Value)
 }
 
 // table reads whether a source is a table, and what only tables have. It follows unwrap, and gives m the default of time.
@@ -34,7 +33,7 @@ func (p *parser) table(n *yaml.Node, m map[string]strict.Pair, what string, in *
 	in.Table = p.flag(m["table"], what+".table")
 	switch e := m["envelope"]; {
 	case len(p.Errs) > before:
-	case !in.Table && (in.Envelope >= plan.Upsert || p.isPlainTable(m)):
+	case !in.Table && (in.Envelope >= plan.Upsert || isPlainTable(m)):
 		p.Fail(e.Value, "table: true as well", "%s.envelope is %s, which only a table has", what, e.Value.Value)
 	case in.Table && !e.Given():
 		p.Fail(m["table"].Key, envelopes, "%s is a table, but has no envelope that defines the format of its changes", what)
@@ -43,7 +42,7 @@ func (p *parser) table(n *yaml.Node, m map[string]strict.Pair, what string, in *
 	}
 	in.CommitTimed = in.Table && in.Envelope == plan.Debezium && !m["time"].Given()
 	in.ByCommit = in.CommitTimed
-	if (in.Envelope >= plan.Upsert || p.isPlainTable(m) || in.CommitTimed) && !m["time"].Given() {
+	if (in.Envelope >= plan.Upsert || isPlainTable(m) || in.CommitTimed) && !m["time"].Given() {
 		m["time"] = strict.Pair{Key: n, Value: &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: "$timestamp", Line: n.Line, Column: n.Column}}
 	}
 	p.keyFormat(m, what, in)
@@ -55,9 +54,9 @@ func (p *parser) table(n *yaml.Node, m map[string]strict.Pair, what string, in *
 		return
 	}
 	in.IdleAfter = tableIdleAfter
-	in.TableRules = p.job.versions.of("table")
-	in.MarksFailures = p.job.sqlNulls && !p.job.versions.has(migrate.BeforeRaise)
-	in.Unwraps = in.TableRules > 1 && in.Envelope == plan.Upsert && in.Format == recordformat.JSON
+	in.PartitionTimes = p.job.terms.stored.PartitionTimes
+	in.MarksFailures = p.job.sqlNulls && !p.job.terms.beforeRaise()
+	in.Unwraps = in.Envelope == plan.Upsert && in.Format == recordformat.JSON
 	p.without(m, "a table", "a source without table: true; a table has one row for each key", "explode", "process", "unique")
 	p.without(m, "a table", "none: a table is read from its first record, in the order of its log", "startup", "processing_time")
 	p.copyOfTopic(n, m, what, in)
@@ -113,9 +112,7 @@ func (p *parser) unique(m strict.Pair, what string, s, after *scope, in *plan.In
 	if in.Unique == nil {
 		return
 	}
-	if p.job.versions.of("unique") > 1 {
-		in.Unique = expr.NullIfAnyIs(in.Unique)
-	}
+	in.Unique = expr.NullIfAnyIs(in.Unique)
 	for _, f := range expr.Tree(in.Unique).Fields() {
 		if field := after.fields[f.Slot]; field.Item {
 			p.Fail(m.Value, "fields outside the array", "%s: %s belongs to an array element, but all elements of a record share one id", what, field.Name)
@@ -132,7 +129,7 @@ func readsTable(j *Job) bool {
 func (j *Job) settlePatches(keepsDeletes bool) {
 	for i := range j.Inputs {
 		in := &j.Inputs[i]
-		in.Patches = j.versions.has(plan.PatchesPin) && plan.MayPatch(*in)
+		in.Patches = !j.terms.stored.WholeRows && plan.MayPatch(*in)
 		in.KeepsDeletes = in.Patches && keepsDeletes
 	}
 }

@@ -17,7 +17,7 @@ const timeExpected = "the name of a field (RFC 3339), {field: ts, unit: ms} or "
 	`{field: ts, layout: "2006-01-02 15:04:05", zone: UTC}`
 
 func (p *parser) time(n *yaml.Node, what string, s *scope) plan.Time {
-	if p.isComputed(n) {
+	if isComputed(n) {
 		return p.computedTime(n, what, s)
 	}
 	t := plan.Time{Field: -1, Given: true}
@@ -132,4 +132,11 @@ func (s *scope) knowTime(is bool) {
 // keyIsTime reports whether a member of the key is a time in every source.
 func (p *parser) keyIsTime(i int) bool {
 	return lists.All(p.job.Inputs, func(in plan.Input) bool { return i < len(in.Key) && in.Key[i] != nil && expr.Tree(in.Key[i]).Time })
+}
+
+// settleMicros says whether the times of a stage's topics keep their microseconds, which costs time for each record.
+func (j *Job) settleMicros(read bool) {
+	for i := range j.Inputs {
+		j.Inputs[i].KeepsMicros = read && !j.Inputs[i].Staged && j.Pipe == nil
+	}
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/internal/strict"
-	"github.com/watershed-db/watershed/processor/migrate"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -133,7 +132,7 @@ func (p *parser) transactionsFrom(m strict.Pair) int64 {
 
 func (p *parser) tallySources(at *yaml.Node, topic string, from int64, tables []*yaml.Node) []*yaml.Node {
 	form := tallyByTables
-	if !p.job.versions.has(plan.FilePin) {
+	if p.job.terms.migrates() {
 		form = tallyByTopics(tables)
 	}
 	id, hash := form.weights("id")
@@ -185,7 +184,7 @@ func textOf(n *yaml.Node, member string) string {
 func (p *parser) followDatabase(n *yaml.Node, s *scope, in *plan.Input) {
 	in.Tallies = p.keepsTransactions && p.job.stageName == plan.TallyStage
 	// A stored job gains positions at the raise, unless its tally would have to change with them.
-	hasPositions := p.job.versions.has(plan.FilePin) || !(p.keepsTransactions || p.job.versions.has(migrate.BeforeRaise))
+	hasPositions := !p.job.terms.migrates() || !(p.keepsTransactions || p.job.terms.beforeRaise())
 	in.KeepsPositions = hasPositions && (in.Tallies || (in.Table && in.Envelope == plan.Debezium))
 	in.FiltersRepeats = in.Tallies || (p.keepsTransactions && plan.HasImages(in.Envelope))
 	switch {

@@ -16,12 +16,7 @@ const minTTL = 1000 // ms
 func (j *Job) revises() bool { return j.number > 0 || j.ttl > 0 || j.forgetsDeletes }
 
 // orTTL ends the advice to a job that would grow for ever.
-func (j *Job) orTTL() string {
-	if !j.versions.has(plan.TTLPin) {
-		return ""
-	}
-	return "; or a ttl in place of the retention, after which an event counts no more"
-}
+const orTTL = "; or a ttl in place of the retention, after which an event counts no more"
 
 // expiry checks that ttl and retention free something. It follows all stages.
 func (p *parser) expiry(m map[string]strict.Pair) {
@@ -66,7 +61,7 @@ func (j *Job) keepsDeletes(emit strict.Pair) string {
 	switch {
 	case len(tables) == 0:
 		return "a global window never ends. A ttl in its place lets old events go"
-	case !j.versions.has(plan.DeletesPin):
+	case j.terms.stored.KeepsDeletes:
 		return "the job keeps its tables' deletes, as it did when it began. A replay into new targets drops them"
 	case !slices.ContainsFunc(tables, func(in plan.Input) bool { return plan.HasOwnTimes(&in) }):
 		return "the retractions of another job have no time, and are kept"
@@ -88,7 +83,7 @@ func (j *Job) keepsDeletes(emit strict.Pair) string {
 // freezing reads freeze. A row's time is that of the event which the last stage picks, so it must keep the last one of each key.
 func (p *parser) freezing(m strict.Pair) {
 	j := p.job
-	p.duration(&j.freeze, m, plan.FreezePin, 1)
+	p.duration(&j.freeze, m, "freeze", 1)
 	isGlobal := func(s *Job) bool { return s.Window.Kind == keyspace.Global }
 	switch {
 	case len(p.Errs) > 0 || j.freeze == 0:

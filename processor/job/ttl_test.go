@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-
-	"github.com/watershed-db/watershed/internal/format"
 )
 
 func TestASettingThatWouldFreeNothingSaysSo(t *testing.T) {
@@ -34,7 +32,7 @@ func TestASettingThatWouldFreeNothingSaysSo(t *testing.T) {
 			t.Errorf("%s:\n%s\nwant %q", body, got, want)
 		}
 	}
-	old, err := Load("a.yaml", []byte("{name: a, retention: 1h, "+table+"}"), BuiltinsAt(format.TTL-1))
+	old, err := Load("a.yaml", []byte("{name: a, retention: 1h, "+table+"}"), pinsAt(12))
 	if err != nil || old.Expires() || !strings.Contains(fmt.Sprint(old.Review.Warnings), "as it did when it began") {
 		t.Errorf("a job of an earlier format: %+v, %v", old, err)
 	}

@@ -1,11 +1,11 @@
 package job_test
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/migrate/migratetest"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -29,9 +29,8 @@ func TestAStoredJobKeepsItsFormerDefaultsUntilTheRaise(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		pins := slices.DeleteFunc(job.BuiltinsOf(former), func(p job.Pinned) bool { return p.Name == plan.FilePin })
 		for inForce, want := range map[uint32]*plan.Plan{format.Previous: former, format.Newest: current} {
-			stored, err := job.LoadIn(inForce, "j", current.File, pins)
+			stored, err := job.LoadIn(inForce, "j", current.File, migratetest.PinsAt(format.Previous))
 			if err != nil {
 				t.Fatal(err)
 			}

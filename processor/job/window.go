@@ -12,7 +12,6 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/internal/zone"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/plan"
 )
 
 const windowExpected = "one of {tumbling: 30s}, {hopping: 1m, every: 10s}, {cumulative: 1d, every: 1h}, {session: 5m}, {global: true}"
@@ -43,9 +42,6 @@ func (p *parser) window(n *yaml.Node) bool {
 	if len(p.Errs) == before {
 		p.alignment(m)
 	}
-	if len(p.Errs) == before && !p.job.versions.has("window") && plan.PinsWindow(*w) {
-		p.Fail(n, "no cumulative, offset or zone, and an every that divides the length into at most 1000 slices", "this window needs format 5")
-	}
 	return len(p.Errs) == before
 }
 
@@ -69,9 +65,6 @@ func (p *parser) lengths(n *yaml.Node, m map[string]strict.Pair) {
 	}
 	var ok, ok2 bool
 	w.Months = inMonths.MatchString(size.Value) && w.Kind != keyspace.Session
-	if w.Months && !p.job.versions.has("months") {
-		p.Fail(size, "a newer format in force (watershed upgrade)", "a window of months needs format 8")
-	}
 	w.Size, ok = p.length(size, "window."+w.Kind.String(), 1)
 	if !sliced {
 		return

@@ -6,28 +6,6 @@ import (
 	"testing"
 )
 
-// A build that does not know a window must not run its job, so such windows pin a version; those that it knows don't.
-func TestWindowsArePinned(t *testing.T) {
-	pin := Pinned{"window", 1}
-	without := slices.DeleteFunc(Announced(), func(p Pinned) bool { return p == pin })
-	for window, pinned := range map[string]bool{
-		"{tumbling: 1d}": false, "{tumbling: 1d, zone: UTC, offset: 0s}": false, "{hopping: 1000s, every: 1s}": false,
-		"{hopping: 1001s, every: 1s}": true, "{hopping: 1m, every: 7s}": true, "{cumulative: 1d, every: 1m}": true,
-		"{tumbling: 1d, offset: 1h}": true, "{tumbling: 1d, zone: Asia/Tokyo}": true,
-	} {
-		j := rowsJob(t, window, "")
-		if slices.Contains(j.Builtins(), pin) != pinned || slices.Contains(j.Builtins(), Pinned{"zones", 1}) != strings.Contains(window, "Tokyo") {
-			t.Errorf("%s pins %v", window, j.Builtins())
-		}
-		if _, err := ParsePinned("job.yaml", j.File, without); (err != nil) != pinned {
-			t.Errorf("%s where the version is not pinned: %v", window, err)
-		}
-		if again, err := ParsePinned("job.yaml", j.File, j.Builtins()); err != nil || again.Meaning() != j.Meaning() {
-			t.Errorf("%s with its own pins: %v", window, err)
-		}
-	}
-}
-
 func TestOffsetAndZoneAreMeaning(t *testing.T) {
 	for _, c := range []struct{ a, b, differs string }{
 		{"{tumbling: 1d}", "{tumbling: 1d, offset: 0s, zone: UTC}", ""},
@@ -45,11 +23,7 @@ func TestOffsetAndZoneAreMeaning(t *testing.T) {
 	}
 }
 
-func TestWindowsOfMonthsArePinnedAndFitEveryMonth(t *testing.T) {
-	j := rowsJob(t, "{cumulative: 1mo, every: 1h, offset: 6h, zone: Asia/Tokyo}", "")
-	if _, err := ParsePinned("job.yaml", j.File, BuiltinsAt(7)); err == nil || !slices.Contains(j.Builtins(), Pinned{"months", 1}) {
-		t.Errorf("the job pins %v, and format 7 says %v", j.Builtins(), err)
-	}
+func TestWindowsOfMonthsFitEveryMonth(t *testing.T) {
 	good := string(rowsJob(t, "{tumbling: 1mo}", "").File)
 	for window, want := range map[string]string{
 		"{hopping: 1mo, every: 1d}":     "does not fit every month",
@@ -67,25 +41,11 @@ func TestWindowsOfMonthsArePinnedAndFitEveryMonth(t *testing.T) {
 	}
 }
 
-func TestEmittingSessionsAndGlobalWindowsPinsAVersionOrWarns(t *testing.T) {
-	const sinks = "emit: {from: owner, sinks: [{kafka: {topic: out}}]}"
-	for _, c := range []struct{ window, rest, pin, warning string }{
-		{"{session: 1m}", "", "", ""},
-		{"{session: 1m}", sinks, "sink.session", ""},
-		{"{global: true}", "", "", ""},
-		{"{global: true}", "side_outputs: {filtered: {topic: rest}}", "sink.filtered", ""},
-		{"{global: true}", sinks, "sink.global", ""},
-		{"{global: true, every: 1s}", sinks, "sink.global", ""},
-		{"{global: true, count: 5}", sinks, "sink.global", ""},
-		{"{global: true, count: 5}", "", "sink.global", "the job has no emit.sinks"},
-	} {
-		j, pin := rowsJob(t, c.window, c.rest), ""
-		for _, p := range j.SinkPins() {
-			pin += p.Name
-		}
-		warnings := strings.Join(j.Warnings(), "")
-		if pin != c.pin || !strings.Contains(warnings, c.warning) || (warnings == "") != (c.warning == "") {
-			t.Errorf("%s %s pins %q and warns %q", c.window, c.rest, pin, warnings)
+func TestATriggerChangesInPlaceAndWarnsWithoutASink(t *testing.T) {
+	for rest, want := range map[string]string{"emit: {from: owner, sinks: [{kafka: {topic: out}}]}": "", "": "the job has no emit.sinks"} {
+		warnings := strings.Join(rowsJob(t, "{global: true, count: 5}", rest).Warnings(), "")
+		if !strings.Contains(warnings, want) || (warnings == "") != (want == "") {
+			t.Errorf("with %q it warns %q", rest, warnings)
 		}
 	}
 	meaning, inPlace := rowsJob(t, "{global: true}", "").Diff(rowsJob(t, "{global: true, count: 5}", ""))

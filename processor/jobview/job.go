@@ -22,6 +22,7 @@ type Job struct {
 	Parallelism uint32     `json:"parallelism,omitempty"`
 	FirstShard  uint32     `json:"first_shard,omitempty"` // 0 if the job runs on all shards
 	Autoscale   *Autoscale `json:"autoscale,omitempty"`
+	Stored      []string   `json:"stored,omitempty"` // how an earlier release has laid out its state and its sinks
 	Sources     []Source   `json:"sources"`
 	Warnings    []string   `json:"warnings"`
 	LeftOut     []LeftOut  `json:"left_out,omitempty"`
@@ -54,7 +55,7 @@ func NewJob(j *watershedv1.Job) Job {
 	out := Job{
 		Name: j.GetName(), Generation: ID(j.GetGeneration()), State: j.GetState(), Sources: []Source{},
 		Warnings: append([]string{}, j.GetWarnings()...), LeftOut: lists.Map(j.GetLeftOut(), newLeftOut), Stalls: NewStalls(j),
-		Repairs: NewRepairs(j.GetRepairs()), Regional: newRegional(j.GetRegional()),
+		Repairs: NewRepairs(j.GetRepairs()), Regional: newRegional(j.GetRegional()), Stored: j.GetStored(),
 		Parallelism: j.GetShards().GetCount(), FirstShard: j.GetShards().GetFirst(), Autoscale: newAutoscale(j.GetAutoscale()),
 		Lineage: newLineage(j.GetLineage()), Additions: lists.Map(j.GetAdditions(), newAddition),
 		Reads: lists.Map(j.GetReads(), newDependency), ReadBy: lists.Map(j.GetReadBy(), newDependency),

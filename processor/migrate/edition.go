@@ -9,7 +9,7 @@ import (
 // keepDelivery writes out how a job delivers its rows that was stored without edition 2027, which is what today's defaults were called.
 func keepDelivery(root *yaml.Node, pins Pins) {
 	named := textOf(root, "edition")
-	if named == "2027" || (named == "" && pins["edition"] > 0) {
+	if named == "2027" || (named == "" && pins[EditionPin] > 0) {
 		return
 	}
 	for i := 0; i < len(root.Content); i += 2 {
@@ -34,7 +34,7 @@ func keepDelivery(root *yaml.Node, pins Pins) {
 	}
 	for _, topic := range topics {
 		imply(topic, "form", "rows")
-		if appends(topic) && pins["delivery"] > 0 { // without that version a topic can only append its corrections
+		if appends(topic) {
 			imply(topic, "corrections", "append")
 		}
 	}
@@ -79,5 +79,5 @@ func imply(mapping *yaml.Node, name, value string) {
 	}
 }
 
-// Implied reports whether a value is an option of delivery that the stored file lacks. Builds that don't know the option can read that file.
+// Implied reports whether a value is an option of delivery that the stored file lacks.
 func Implied(value *yaml.Node) bool { return value.Line == 0 }

@@ -10,7 +10,7 @@ import "go.yaml.in/yaml/v3"
 type Pins map[string]uint16
 
 // steps rewrite a file in this order. Each one is about one subject, and has a file of its own.
-var steps = []func(root *yaml.Node, pins Pins){keepUntilRaise, keepMaxSession, keepDelivery, keepOutward}
+var steps = []func(root *yaml.Node, pins Pins){quoteNull, keepUntilRaise, keepMaxSession, keepDelivery, keepOutward}
 
 // Job rewrites the tree of a job or a pipe that was stored before format 20. Its state keeps its meaning.
 func Job(root *yaml.Node, pins Pins) {

@@ -3,6 +3,7 @@ package migrate_test
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/migrate/migratetest"
 	"github.com/watershed-db/watershed/processor/migrate/retired"
 	"github.com/watershed-db/watershed/processor/plan"
 )
@@ -78,6 +80,47 @@ func TestRetiredRulesConcernOnlyTheJobsThatRanByThem(t *testing.T) {
 		stored, _ := lists.Find(jobs[c.release], func(s storedJob) bool { return s.Name == c.name })
 		if got := rulesOf(stored); got != c.want || stored.File == "" {
 			t.Errorf("%s of %s has the retired rules %q, want %q", c.name, c.release, got, c.want)
+		}
+	}
+}
+
+func TestAMigratedJobIsToldWhatItMayHaveWrongAndWhatItKeeps(t *testing.T) {
+	jobs := storedJobs(t)
+	for _, c := range []struct {
+		release, name, kept, warning string
+		affectsCells                 bool
+	}{
+		{"0.3.0", "costs", "partition_times whole_rows untyped_numbers", "`watershed job replay costs --switch --at earliest`", true},
+		{"0.3.0", "levels", "", "rows from before the upgrade may be wrong: a whole number that CSV writes as 5.0", true},
+		{"0.3.0", "totals", "", "", false},
+		{"0.7.0", "costs", "", "", false},
+	} {
+		stored, _ := lists.Find(jobs[c.release], func(s storedJob) bool { return s.Name == c.name })
+		p, err := job.Load(stored.Name, []byte(stored.File), stored.pins())
+		if err != nil {
+			t.Fatal(err)
+		}
+		kept, warning := strings.Join(retired.Kept(p), " "), strings.Join(retired.Warnings(p), "")
+		if kept != c.kept || !strings.Contains(warning, c.warning) || (warning == "") != (c.warning == "") || retired.AffectCells(p) != c.affectsCells {
+			t.Errorf("%s of %s keeps %q, has other cells: %t, and is warned: %s", c.name, c.release, kept, retired.AffectCells(p), warning)
+		}
+	}
+}
+
+func TestAFieldNamedNullStaysAField(t *testing.T) {
+	const file = `{name: j, window: {global: true}, derive: {d: 'null'}, sources: [{topic: t, format: json, time: ts,
+		key: {k: 'null'}, where: 'a.null != "null" && null > 0', aggregates: {n: count()}}]}`
+	for format, want := range map[uint32][]string{1: {"null", "a.null null", ""}, 7: {"null", "a.null", ""}, 8: {"", "a.null", ""}} {
+		p, err := job.Load("j", []byte(file), migratetest.PinsAt(format))
+		if err != nil {
+			t.Fatal(err)
+		}
+		in := p.Sources()[0]
+		got := lists.Map([]*expr.Program{in.Key[0], in.Where, p.Last().Aggregation().Derived[0].Program}, func(p *expr.Program) string {
+			return strings.Join(lists.Map(expr.Tree(p).Fields(), func(f *expr.Node) string { return f.Name }), " ")
+		})
+		if !slices.Equal(got, want) {
+			t.Errorf("a job of format %d reads %q, want %q", format, got, want)
 		}
 	}
 }

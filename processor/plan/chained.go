@@ -10,16 +10,6 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 )
 
-// UniqueRowsPin is pinned by a job whose aggregates deduplicate other jobs' rows by their headers. See Input.UniqueRows.
-const UniqueRowsPin = "unique_rows"
-
-// FixedEpochPin is pinned by a job whose topics every region has always written. The epoch in its topics does not follow the owners of its shards.
-// A job never gains it, and loses it once an owner emits its rows or those of a replay, since no later row could outrank those.
-const FixedEpochPin = "fixed_epoch"
-
-// UpsertRevisionsPin is pinned by a job whose tables rank another job's upserts by their revisions. See Input.RanksRevisions.
-const UpsertRevisionsPin = "upsert_revisions"
-
 // SkipsDuplicates reports whether an input leaves a row that every region writes to the row's home region. A table and `unique` merge
 // duplicates anyway, and a regional job reads only one topic.
 func (p *Plan) SkipsDuplicates(in *Input) bool {
@@ -27,7 +17,7 @@ func (p *Plan) SkipsDuplicates(in *Input) bool {
 }
 
 // CanDeduplicateRows reports whether the stage's inputs can have UniqueRows: all regions' records of a row meet in one slot, and it does not
-// matter which of them came first. What it says of a stage is a part of UniqueRowsPin's version.
+// matter which of them came first. Stored jobs rely on what it says.
 func (s *Stage) CanDeduplicateRows() bool {
 	w, ok := s.Body.(*Windows)
 	if !ok || slices.ContainsFunc(w.Aggregates, dependsOnOrder) {
@@ -53,7 +43,7 @@ func differsByRegion(f Field) bool {
 	return !slices.Contains([]Own{0, OwnKey, OwnTime, OwnComputed}, f.Own)
 }
 
-// WantsUniqueRows reports whether the job is to pin UniqueRowsPin, given the other jobs of a deployment with several regions. That stores
+// WantsUniqueRows reports whether the job is to have Stored.UniqueRows, given the other jobs of a deployment with several regions. That stores
 // each record, so it is only for stages that read nothing but appended rows. Every duplicate raises a revision, which would fire a count
 // early, and append a row again.
 func (p *Plan) WantsUniqueRows(others []*Plan) bool {

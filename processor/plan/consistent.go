@@ -7,9 +7,6 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 )
 
-// ConsistentPin is pinned by a job that is Consistent.
-const ConsistentPin = "consistent"
-
 // commitDisorder is by how many ms a database's commit times may go back in its log. It reads the clock before it writes a commit.
 const commitDisorder = 100
 

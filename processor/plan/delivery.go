@@ -9,10 +9,6 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 )
 
-// DeliveryPin is pinned by a job whose rows go to later stages at once, and to sinks as soon as they are final. Without it, rows wait
-// for the ends of their windows and slices.
-const DeliveryPin = "delivery"
-
 // DefaultEvery is the time between two batches of an updating result, in ms, for a sink that does not take each change.
 const DefaultEvery = 1000
 

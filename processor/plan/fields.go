@@ -9,19 +9,7 @@ import (
 	"github.com/watershed-db/watershed/processor/expr"
 )
 
-// FieldsPin is the version of all that this file describes. processor/internal/column/testdata/fields1 freezes how version 1 reads nested values.
-const FieldsPin = "fields"
-
-// DatabaseTypesPin is the version of how the values of a database's columns are read. With it:
-//
-//   - changes have booleans as 0 and 1 too, and JSON in a text;
-//   - a time that is infinite, or out of range in its schema's unit, is none in any other unit;
-//   - a decimal may have a negative scale in its schema, and more than MaxPrecision digits in its column;
-//   - columns may have the DatabaseForms, and items may be smallints or special values;
-//   - a table tells an array that an update has as null from one that was null; see MayKeepArrays.
-const DatabaseTypesPin = "database_types"
-
-// MaxPrecision bounds the digits of a column of decimals without that pin, and its places in any case.
+// MaxPrecision bounds the places of a column of decimals.
 const MaxPrecision = 38
 
 // ItemField names the element of the list that Reading.Items gives.
@@ -43,12 +31,6 @@ type Reading struct {
 	Time  *expr.Program // computes the field of the event time; else nil
 	Items *expr.Program // computes the list that is exploded, whose element is Fields[0]; else nil
 }
-
-// ReadAsPin is the version of what a ReadAs does.
-const ReadAsPin = "read_as"
-
-// RequiredPin is the version of ReadAs.Required.
-const RequiredPin = "read_as.missing"
 
 // ReadAs says that records are read as another engine reads them.
 type ReadAs struct {
@@ -116,7 +98,7 @@ const (
 	BitsForm      Form = "bits"        // the same from base64, the lowest byte first
 )
 
-// DatabaseForms need DatabaseTypesPin. They have no parts.
+// DatabaseForms are those that only databases write. They have no parts.
 var DatabaseForms = []Form{BytesForm, UUIDForm, TimeOfDayForm, UnsignedForm, BitsForm}
 
 // HasPart reports whether the column, or a part of it, passes a test.
@@ -156,25 +138,4 @@ func (in *Input) describeReading(d *description, prefix string) {
 	d.meaning(prefix+"key_fields", "%q %d %t", r.FromKey, in.KeyFormat, r.IntegerKey)
 	d.meaning(prefix+"time.of", "%s", canon(r.Time))
 	d.meaning(prefix+"explode.of", "%s", canon(r.Items))
-}
-
-func (in *Input) pinReading(p *pins) {
-	p.useIf(in.Reading.isSet() || in.Reading.As.isSet(), FieldsPin)
-	p.useIf(in.Reading.As.isSet(), ReadAsPin)
-	p.useIf(in.Reading.As.Required, RequiredPin)
-	p.functions(in.Reading.Time, in.Reading.Items)
-	p.columns(in.Columns)
-}
-
-func (p *pins) columns(columns []Column) {
-	for _, c := range columns {
-		p.useIf(c.Precision > NarrowDigits, WideColumnsPin)
-		p.useIf(c.Precision > MaxPrecision || (c.Type == Integer && c.Precision > 0), DatabaseTypesPin)
-		if c.Nested != nil {
-			p.use(FieldsPin)
-			p.useIf(slices.Contains(DatabaseForms, c.Nested.Form), DatabaseTypesPin)
-			p.useIf(c.Nested.Clock.Zone != "", "zones")
-			p.columns(c.Nested.Parts)
-		}
-	}
 }

@@ -67,7 +67,7 @@ func (p *Plan) flowFrom(from *Stage, intoGlobal bool) (f Flow) {
 		f.Ahead = true
 	case intoGlobal: // it could not tell open windows from closed ones
 	default:
-		f.OnDemand = p.Versions[OpenWindowsPin] > 0 && from.costlyAhead() && p.Last().WaitsForWindow
+		f.OnDemand = from.costlyAhead() && p.Last().WaitsForWindow
 		f.ForQueries = from.Window.Kind != keyspace.Session // any round may close a session
 		f.Ahead = f.ForQueries || f.OnDemand
 		if f.ForQueries {

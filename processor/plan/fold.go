@@ -116,14 +116,6 @@ func (f *Fold) describe(d *description, s *Stage) {
 	d.meaning("fold.forget_after", "%d", f.ForgetAfter)
 }
 
-func (f *Fold) pin(p *pins, _ bool) {
-	p.use("fold")
-	p.use(eventSet.Spec().Pin())
-	for _, e := range f.Events {
-		p.takes(e.Takes)
-	}
-}
-
 // RefusalsOutlet names the outlet that tells side_outputs.invalid what a fold has refused.
 const RefusalsOutlet = "side_outputs.invalid"
 

@@ -20,14 +20,11 @@ import (
 const (
 	// MaxStages bounds the number of entries in a job file's `stages`.
 	MaxStages = 63
-	// MaxChained bounds them in a job without GraphPin.
-	MaxChained = 7
+	// maxChained bounds them in a chain.
+	maxChained = 7
 	// MaxEdges bounds the edges of a job. Shards store an edge's number in a byte.
 	MaxEdges = 255
 )
-
-// GraphPin is the feature that a job pins if any of its stages is not Chained.
-const GraphPin = "graph"
 
 // Edge takes the rows of a stage to one input of a later stage.
 type Edge struct {
@@ -68,14 +65,14 @@ func (s *Stage) LikeTable(input int) bool {
 		slices.ContainsFunc(s.Edges, func(e Edge) bool { return e.Input == input && e.LikeTable })
 }
 
-// Chained reports whether the stage is allowed in a chain, and so needs no GraphPin. The first stage is, unless it is a union or a global
-// select of events. A later stage is if it reads only the stage before it and, if it has a name, is among the first MaxChained.
+// Chained reports whether the stage is allowed in a chain, whose slots need no prefixes. The first stage is, unless it is a union or a global
+// select of events. A later stage is if it reads only the stage before it and, if it has a name, is among the first maxChained.
 func (s *Stage) Chained() bool {
 	if s.Number == 0 {
 		body, selects := s.Body.(*Select)
 		return !selects || body.Join != nil || (len(s.Inputs) == 1 && (s.Inputs[0].Table || s.Window.Kind != keyspace.Global))
 	}
-	return len(s.Inputs) == 1 && s.IsFed() && s.Edges[0].From == s.Number-1 && (s.Name == "" || s.Number < MaxChained)
+	return len(s.Inputs) == 1 && s.IsFed() && s.Edges[0].From == s.Number-1 && (s.Name == "" || s.Number < maxChained)
 }
 
 // Kind says in a few words what a stage of a graph does.

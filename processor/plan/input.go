@@ -12,12 +12,6 @@ import (
 	"github.com/watershed-db/watershed/processor/sourcemap"
 )
 
-// DistinctPin is pinned by a job with an Input that has Distinct.
-const DistinctPin = "distinct"
-
-// EventCopyPin is pinned by a job with an Input that has CopyOf, and is not a Table.
-const EventCopyPin = "event_copy"
-
 // NoMaxFuture is the MaxFuture or MaxPast of an Input without that limit.
 const NoMaxFuture int64 = -1
 
@@ -88,8 +82,8 @@ type Input struct {
 	// CutTimes are the Fields of changes that are read as times of milliseconds. Only a doubt depends on them.
 	CutTimes []int
 
-	// TableRules is the pinned version of how a table is read; 0 for other inputs.
-	TableRules uint16
+	// PartitionTimes says that a table's version holds from the greatest time of its partition so far, and not from its own.
+	PartitionTimes bool
 	// Patches says that the table keeps the values that an update leaves out; see Patching. KeepsDeletes says that its deletes never expire.
 	Patches, KeepsDeletes bool
 	// MarksFailures says that a version for which an expression fails says so, and that its row is withheld. Otherwise the value is null.
@@ -121,7 +115,7 @@ type Input struct {
 	// KeepsDecimals says that what a schema calls a decimal is read as one, and not as the nearest float.
 	KeepsDecimals bool
 	KeepsMicros   bool // a field that is OwnTime has microseconds too
-	DatabaseTypes bool // see DatabaseTypesPin
+	DatabaseTypes bool // the values may be those of a database's columns
 
 	Decimals DecimalTexts
 
@@ -170,11 +164,8 @@ const (
 	AsBase64 DecimalTexts = "base64" // its units in two's complement, at the scale of its column
 )
 
-// A job pins WideColumnsPin if a column of decimals has more than the NarrowDigits that 64 bits hold.
-const (
-	WideColumnsPin = "wide_columns"
-	NarrowDigits   = 18
-)
+// NarrowDigits is how many digits of a decimal 64 bits hold.
+const NarrowDigits = 18
 
 // Column is a name with a declared type.
 type Column struct {
@@ -338,7 +329,7 @@ func (in *Input) describeTopic(d *description, prefix string) {
 		d.meaning(prefix+"processing_time", "%t", in.ProcessingTime)
 	}
 	if in.RepeatedHour != nil {
-		d.meaning(prefix+RepeatedHourPin, "%s", in.RepeatedHour)
+		d.meaning(prefix+MergeRepeatedHour, "%s", in.RepeatedHour)
 	}
 	if s := in.Startup; s != (Startup{}) {
 		d.meaning(prefix+"startup", "%d %d %q", s.Mode, s.Timestamp, s.Group)
@@ -346,47 +337,6 @@ func (in *Input) describeTopic(d *description, prefix string) {
 	d.inPlace(prefix+"idle_after", "%d", in.IdleAfter)
 	if in.NotNull != nil {
 		d.meaning(prefix+"not_null", "%q", slices.Sorted(slices.Values(lists.Map(in.NotNull, func(f int) string { return in.Fields[f].Name }))))
-	}
-}
-
-func (in *Input) pin(p *pins) {
-	p.useIf(in.Keyless, "no_key")
-	p.functions(in.Where, in.Unique)
-	p.functions(in.Key...)
-	if in.Staged {
-		p.use("stages")
-		p.useIf(in.ByStart || in.ByEventTime, "stage_time")
-		p.useIf(in.Sort != nil, SortPin)
-		return
-	}
-	p.useIf(in.Unique != nil, "unique")
-	p.useIf(in.Distinct != nil, DistinctPin)
-	p.useIf(in.UniqueRows, UniqueRowsPin)
-	p.useIf(in.Table, "table")
-	p.useIf(in.Clock, ClockPin)
-	p.useIf(!in.Table && in.CopyOf != "", EventCopyPin)
-	p.useIf(in.IsPlainTable(), PlainTablePin)
-	p.use("format." + in.Format.String())
-	p.use("time")
-	in.pinReading(p)
-	p.useIf(len(in.ownFields()) > 0, "record")
-	p.useIf(in.Explode != "", "explode")
-	p.useIf(in.Envelope != NoEnvelope || in.IsPlainTable(), "envelope")
-	p.useIf(in.OldRows, OldRowsPin)
-	p.useIf(in.RegionalRows, RegionalRowsPin)
-	p.useIf(in.Connect, "connect")
-	p.useIf(in.Typed || in.Decimals != "", "columns")
-	p.useIf(in.NotNull != nil, "not_null")
-	p.useIf(in.OrdersRows, "row_order")
-	p.useIf(in.Time.Zone != "", "zones")
-	p.useIf(in.MaxPast != NoMaxFuture, "max_past")
-	p.useIf(in.SaysProcessingTime, ProcessingTimePin)
-	p.useIf(in.RepeatedHour != nil, RepeatedHourPin)
-	p.useIf(in.RepeatedHour != nil, "zones")
-	p.useIf(in.Startup != Startup{}, StartupPin)
-	if in.Process != nil {
-		p.use("process")
-		p.takes(in.Process.Takes)
 	}
 }
 

@@ -10,8 +10,8 @@ import (
 	"github.com/watershed-db/watershed/processor/expr"
 )
 
-// OrderPin is pinned by a job with a KeptOrder, and is the field of its file.
-const OrderPin = "keep_order"
+// KeepOrder is the member of a file that gives a KeptOrder.
+const KeepOrder = "keep_order"
 
 // KeptOrder says that topics get the last stage's rows in the order of their events, whatever their names are.
 //
@@ -175,6 +175,6 @@ func (s *Stage) gathersGlobalRows() bool { return s.GroupsRows() && s.Window.Kin
 
 func (p *Plan) describeOrder(d *description) {
 	if last := p.Last(); last.Order != nil {
-		d.meaning(OrderPin, "%q", last.OrderedBy())
+		d.meaning(KeepOrder, "%q", last.OrderedBy())
 	}
 }

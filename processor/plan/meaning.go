@@ -20,8 +20,7 @@ type item struct {
 	inPlace bool
 }
 
-// description is a list of items. Changing the form or the order of items would change every job's meaning, so only add new ones,
-// and only where a job uses what they tell.
+// description is a list of items. It is never stored, so its form may change with any release.
 type description []item
 
 func (d *description) meaning(name, format string, args ...any) {
@@ -45,7 +44,7 @@ func (p *Plan) describe() description {
 		d.meaning("nulls", "sql")
 	}
 	if p.Consistent {
-		d.meaning(ConsistentPin, "true")
+		d.meaning("consistent", "true")
 	}
 	p.Start.describe(&d)
 	p.Scope.describe(&d)
@@ -157,7 +156,8 @@ func canon(p *expr.Program) string {
 }
 
 // Meaning returns the hash of what the plan means: equal for two plans exactly if no log gives them different results.
-// Outputs, emission and retention are not part of it.
+// Outputs, emission and retention are not part of it. It may differ between builds, so compare it only with that of another loaded plan.
+// The catalog keeps the one that a generation began with as a part of its identity.
 func (p *Plan) Meaning() [32]byte {
 	h := sha256.New()
 	fmt.Fprintln(h, "watershed job 1")
@@ -174,7 +174,7 @@ func KeepsCells(change string) bool {
 	return strings.HasPrefix(change, "derive.") || slices.Contains([]string{"the order of derive", "having", "show"}, change)
 }
 
-// SameCells reports whether two plans make the same cells of a log, if they pin the same versions: their stages over topics differ at
+// SameCells reports whether two plans make the same cells of a log, if they have the same Stored: their stages over topics differ at
 // most in what they make of those.
 func (p *Plan) SameCells(other *Plan) bool {
 	describe := func(p *Plan) (d description) {

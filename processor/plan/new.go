@@ -19,12 +19,12 @@ func New(p Plan) *Plan {
 		p.Stages[i].Properties = derived
 	}
 	for _, s := range p.Stages {
-		if f := FindPeakFilter(p.Stages, s); f != nil && p.Versions[f.Pin(s)] > 0 && !p.Consistent { // a cut may have a record, and lack the one that surpasses it
+		if f := FindPeakFilter(p.Stages, s); f != nil && !p.Consistent { // a cut may have a record, and lack the one that surpasses it
 			s.peak = f
 		}
 	}
-	p.neverExpires = p.Versions[StatelessPin] > 0 && p.Last().Stateless && p.Last().Window.Kind != keyspace.Global
-	p.capsWatermark = p.Versions[EventWatermarkPin] > 0 && TablesCloseWindows(p.Stages)
+	p.neverExpires = p.Last().Stateless && p.Last().Window.Kind != keyspace.Global
+	p.capsWatermark = TablesCloseWindows(p.Stages)
 	p.clockLife = clockLife(p.Stages)
 	p.Fold, _ = p.First().Body.(*Fold)
 	p.Pipe, _ = p.First().Body.(*Pipe)

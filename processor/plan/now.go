@@ -13,8 +13,6 @@ import (
 const (
 	// ClockTopic is the topic to which each region writes its time. A record is a tick, and its key is the region's name.
 	ClockTopic = "watershed-clock"
-	// ClockPin is pinned by a job that reads it.
-	ClockPin = "clock"
 )
 
 const (

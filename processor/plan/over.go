@@ -139,11 +139,3 @@ func (o *Over) describe(d *description) {
 	d.meaning("over.micros", "%s", canon(o.Micros))
 	d.meaning("over.order", "%s", canon(o.Order))
 }
-
-func (o *Over) pin(p *pins) {
-	p.use("over")
-	p.functions(o.Programs()...)
-	for _, f := range o.Frames {
-		p.use(f.Op.Spec().Pin())
-	}
-}

@@ -10,12 +10,6 @@ import (
 	"github.com/watershed-db/watershed/processor/expr"
 )
 
-// PatchesPin is pinned by a job whose tables keep the values that an update leaves out.
-const PatchesPin = "patches"
-
-// LargeRowsPin is pinned by a job whose rows may have expr.MaxValue bytes.
-const LargeRowsPin = "large_rows"
-
 // MayPatch reports whether the input is a table whose updates may leave values out.
 func MayPatch(in Input) bool {
 	return HasOwnTimes(&in) && (in.Envelope == Debezium || in.Envelope == Upsert) && in.Format != recordformat.CSV

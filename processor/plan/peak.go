@@ -10,12 +10,6 @@ import (
 	"github.com/watershed-db/watershed/processor/expr"
 )
 
-// A job pins PeakRowsPin if it has a PeakFilter on the rows of a stage, and PeakRecordsPin if it has one on a topic.
-const (
-	PeakRowsPin    = "peak_rows"
-	PeakRecordsPin = "peak_records"
-)
-
 // PeakFilter says that an input of a join matches only where a field is the maximum or minimum of its window, because the other input is
 // that aggregate over the same rows. The join does not store a row that an earlier one of its window has surpassed.
 type PeakFilter struct {
@@ -39,14 +33,6 @@ func (s *Stage) PeakFilterOf(input int) *PeakFilter {
 // Confined reports whether a record can meet no other aggregate than that of its own window, which ends at end.
 func (f *PeakFilter) Confined(time, end int64) bool {
 	return time+f.low >= f.Window.Start(end) && time+f.high < f.Window.NextEnd(end)-1
-}
-
-// Pin returns the pin that the filter of a stage needs.
-func (f *PeakFilter) Pin(of *Stage) string {
-	if of.Inputs[f.Input].Staged {
-		return PeakRowsPin
-	}
-	return PeakRecordsPin
 }
 
 // PeakFilterText returns a text that two inputs of topics share if their PeakFilters drop the same records. It is "" without a filter.
@@ -73,7 +59,7 @@ func (p *Plan) SamePeakFilters(other *Plan) bool {
 	return slices.Equal(texts(p), texts(other))
 }
 
-// FindPeakFilter returns the filter that one of a job's stages can have, or nil. What it finds is a part of the two pins' version.
+// FindPeakFilter returns the filter that one of a job's stages can have, or nil. What it finds decides which records a stored job counts.
 func FindPeakFilter(stages []*Stage, s *Stage) *PeakFilter {
 	join := s.Join()
 	if join == nil || join.Over != nil || join.Kind == Lookup || s.TTL > 0 {

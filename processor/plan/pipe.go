@@ -46,14 +46,6 @@ func (b *Pipe) describe(d *description, s *Stage) {
 	}
 }
 
-func (b *Pipe) pin(p *pins, _ bool) {
-	p.useIf(b.Select != nil, "select")
-	p.functions(b.Select...)
-	p.useIf(b.Copies, "copy")
-	p.use("pipe")
-	p.use("record") // a later file of the pipe may name $key and the like
-}
-
 // Kind returns "job" or "pipe".
 func (p *Plan) Kind() string {
 	if p.Pipe != nil {

@@ -1,8 +1,6 @@
 // Package plan says what a job means, as typed data that knows no file format. Only processor/job makes plans. This package gives
-// their meaning and their pins, processor compiles them, and rows makes their results. Other code asks what a body Needs, and never
+// their meaning, processor compiles them, and rows makes their results. Other code asks what a body Needs, and never
 // which kind it is.
-//
-// Several of its types are public through aliases in processor/job, with all their exported fields and methods.
 package plan
 
 import (
@@ -46,9 +44,8 @@ type Plan struct {
 
 	Outward Outward
 
-	// Versions has the version of everything that the job may use, by name.
-	Versions map[string]uint16
-	Review   Review
+	Stored Stored
+	Review Review
 
 	Predecessor *Predecessor // see After
 	// Rules is the format whose rules a job follows that an earlier release has stored, as in crdt.Point.Follow. It is 0 for other jobs.
@@ -181,7 +178,6 @@ type Body interface {
 
 	cells() Cells
 	describe(d *description, s *Stage)
-	pin(p *pins, sends bool) // sends says that the job has sinks
 }
 
 // Needs is what a body asks of a deployment.

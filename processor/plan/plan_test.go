@@ -22,7 +22,7 @@ const (
 
 func parse(t *testing.T, file string) *job.Job {
 	t.Helper()
-	j, err := job.ParsePinned("job.yaml", []byte(file), job.Announced())
+	j, err := job.ParseEither("job.yaml", []byte(file))
 	if err != nil {
 		t.Fatal(err)
 	}

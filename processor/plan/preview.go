@@ -11,13 +11,10 @@ import (
 // preview: a second instance of the stage, which is fed the open windows too. Previews and their edges are numbered after the job's
 // own. One that reads topics shares those slots with its original.
 
-// OpenWindowsPin is pinned by a job whose queries would otherwise lack some open windows, unless a sink gets early rows.
-const OpenWindowsPin = "open_windows"
-
 // maxOverlap bounds how many windows an event may be in, if all of them are passed on only for queries. Each multiplies the work of later stages.
 const maxOverlap = 32
 
-// HidesOpenWindows reports whether OpenWindowsPin concerns a job with some stages. That does not depend on its sinks.
+// HidesOpenWindows reports whether queries of a job with some stages need previews, or windows that are passed on ahead.
 func HidesOpenWindows(stages []*Stage) bool {
 	properties := PropertiesOf(stages)
 	for _, to := range stages {
@@ -39,9 +36,6 @@ func (s *Stage) costlyAhead() bool {
 // planPreviews gives a preview to each stage that lacks open windows for the sake of a global one. reachesGlobal is by stage.
 func (p *Plan) planPreviews(reachesGlobal []bool) {
 	p.previews = nil
-	if p.Versions[OpenWindowsPin] == 0 {
-		return
-	}
 	own := len(p.flows)
 	for _, s := range p.Stages {
 		lacks := func(e Edge) bool {

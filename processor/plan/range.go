@@ -22,9 +22,6 @@ type Range struct {
 	Nearest bool
 }
 
-// NearestPin is pinned by a job that has a Range with Nearest.
-const NearestPin = "nearest_join"
-
 // IsNearest reports whether a range, which may be nil, has Nearest.
 func (r *Range) IsNearest() bool { return r != nil && r.Nearest }
 

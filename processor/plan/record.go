@@ -46,11 +46,8 @@ const (
 // EnvelopeNames has the name of each Envelope in a job file.
 var EnvelopeNames = []string{"", "debezium", "debezium-with-deletes", "upsert", "rows"}
 
-// OldRowsEnvelope is the envelope of a job file that gives an Input with OldRows. Such a job pins OldRowsPin.
-const (
-	OldRowsEnvelope = "debezium-before"
-	OldRowsPin      = "old_rows"
-)
+// OldRowsEnvelope is the envelope of a job file that gives an Input with OldRows.
+const OldRowsEnvelope = "debezium-before"
 
 // HasImages reports whether an envelope is Debezium's, in which a record's fields lie in an Image.
 func HasImages(e Envelope) bool { return e == Debezium || e == DebeziumWithDeletes }

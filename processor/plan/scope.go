@@ -9,12 +9,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 )
 
-// ScopePin is the pin of a regional job, and RegionalRowsPin that of a job which reads the rows of one.
-const (
-	ScopePin        = "scope"
-	RegionalRowsPin = "regional_rows"
-)
-
 // Scope says where a job's state is kept. The zero Scope is global: every region has the state of all.
 type Scope struct {
 	// Regional says that each region computes the job from its own log, and gives nothing of it to another.

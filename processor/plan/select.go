@@ -2,7 +2,6 @@ package plan
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
@@ -134,21 +133,5 @@ func (b *Select) describe(d *description, s *Stage) {
 		d.meaning("join", "%d %d %d %d %d %q %q", j.Kind, j.Type, j.Low, j.High, j.Table, s.Inputs[0].As, s.Inputs[1].As)
 		d.meaning("join.on", "%s", canon(j.On))
 		j.Range.describe(d)
-	}
-}
-
-func (b *Select) pin(p *pins, _ bool) {
-	p.use("select")
-	p.window(b.Window, b.Trigger)
-	p.functions(b.Values()...)
-	p.functions(slices.Concat(b.Kept...)...)
-	if b.Join != nil && b.Join.Over != nil {
-		b.Join.Over.pin(p)
-	} else if b.Join != nil {
-		p.use("join")
-		p.useIf(b.Join.Type.Filters(), "semi_join")
-		p.useIf(b.Join.Range.IsNearest(), NearestPin)
-		p.functions(b.Join.On)
-		p.functions(b.Join.Range.Programs()...)
 	}
 }

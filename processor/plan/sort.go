@@ -2,9 +2,6 @@ package plan
 
 import "github.com/watershed-db/watershed/crdt"
 
-// SortPin is pinned by a job with an Input that has a Sort.
-const SortPin = "sorted_inputs"
-
 // Sort returns the position at which a global join or over stores a row among those of its key, in place of a time; see record.Position.
 // pair is as for the stage's expressions, and has only what is kept of that row. With an error the position is still valid.
 type Sort func(pair []crdt.Value) (int64, error)

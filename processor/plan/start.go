@@ -8,9 +8,6 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 )
 
-// StartPin is pinned by a job whose file has another start than earliest.
-const StartPin = "start"
-
 // Start says from when a job has rows. The zero Start is earliest.
 type Start struct {
 	Kind StartKind

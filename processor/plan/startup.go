@@ -1,7 +1,6 @@
 package plan
 
-// StartupPin is pinned by a job with a source that has a Startup.
-const StartupPin = "startup"
+import "slices"
 
 // Startup says at which offset each partition of an input begins. Every record from there on counts, whatever its time. The zero Startup
 // is the earliest offset.
@@ -24,3 +23,8 @@ const (
 
 // Transient reports whether the offsets depend on when they are asked for. A replay then takes those of the running job.
 func (s Startup) Transient() bool { return s.Mode == FromLatest || s.Group != "" }
+
+// HasStartups reports whether any of the job's sources has a Startup.
+func (p *Plan) HasStartups() bool {
+	return slices.ContainsFunc(p.Sources(), func(in Input) bool { return in.Startup != Startup{} })
+}

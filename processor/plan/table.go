@@ -16,9 +16,6 @@ const (
 	VersionedEnvelope = "versioned" // see Input.VersionsByTime
 )
 
-// PlainTablePin is pinned by a job that has such a table.
-const PlainTablePin = "plain_table"
-
 // IsPlainTable reports whether each record of the input is a new version of the row with its key. Such a table has no deletes, so a
 // record that Where rejects is left out.
 func (in *Input) IsPlainTable() bool { return in.Table && in.Envelope == NoEnvelope }
@@ -80,9 +77,8 @@ func FramedEncoding(f recordformat.Format) *Encoding {
 	return nil
 }
 
-// HasOwnTimes reports whether an input is a table whose versions hold from their own times. Under the first rules a version holds from
-// the greatest time of its partition so far.
-func HasOwnTimes(in *Input) bool { return in.TableRules > 1 && in.Envelope != JobRows }
+// HasOwnTimes reports whether an input is a table whose versions hold from their own times.
+func HasOwnTimes(in *Input) bool { return in.Table && !in.PartitionTimes && in.Envelope != JobRows }
 
 // TimedByLog reports whether the event time of an input is its log's timestamp.
 func TimedByLog(in *Input) bool { return !in.Staged && in.Fields[in.Time.Field].Own == OwnTimestamp }

@@ -7,14 +7,8 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 )
 
-// Pins of the rules of time by which no default drops or replaces a record.
-const (
-	StatelessPin      = "stateless"           // see Plan.NeverExpires
-	EventWatermarkPin = "event_watermark"     // see Plan.CapsWatermark
-	RepeatedHourPin   = "merge_repeated_hour" // see Input.RepeatedHour
-	ProcessingTimePin = "processing_time"     // see Input.ProcessingTime
-	SourceOrderPin    = "source_order"        // see Stage.BySource
-)
+// MergeRepeatedHour is the member of a source that gives Input.RepeatedHour.
+const MergeRepeatedHour = "merge_repeated_hour"
 
 // EventTime is the `time` of a source that is ByEventTime.
 const EventTime = "event"

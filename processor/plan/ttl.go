@@ -6,13 +6,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-// Pins of the jobs whose state expires.
-const (
-	TTLPin     = "ttl"
-	FreezePin  = "freeze"
-	DeletesPin = "table_deletes"
-)
-
 // ttlSlices is the number of slices in a ttl. More would free state sooner, and cost a busy key more cells and a shard more walks.
 const ttlSlices = 12
 

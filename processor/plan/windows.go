@@ -45,7 +45,7 @@ func (a Aggregate) describe() string {
 		s += " by " + canon(a.By)
 	}
 	if a.Param != 0 {
-		s += fmt.Sprint(" with ", a.Param&^aggregate.Roomy) // a pin decides that
+		s += fmt.Sprint(" with ", a.Param&^aggregate.Roomy) // Stored decides that
 	}
 	if a.Where != nil {
 		s += " where " + canon(a.Where)
@@ -111,38 +111,4 @@ func (w *Windows) describe(d *description, s *Stage) {
 		d.meaning(fmt.Sprintf("sources[%d].aggregates.%s", a.Input, a.Name), "%s", a.describe())
 	}
 	d.slots(lists.Map(w.Aggregates, func(a Aggregate) string { return a.Name }), w)
-}
-
-func (w *Windows) pin(p *pins, sends bool) {
-	p.window(w.Window, w.Trigger)
-	for _, a := range w.Aggregates {
-		p.use(a.Op.Spec().Pin())
-		p.useIf(a.Where != nil, "aggregate_where")
-		p.functions(a.Arg, a.By, a.Where)
-	}
-	for _, d := range w.Derived {
-		p.functions(d.Program)
-	}
-	p.functions(w.Having)
-	p.useIf(w.Show != nil, "show")
-	if w.Window.Kind == keyspace.Session && sends {
-		p.used[sessionPin] = 1
-	}
-}
-
-func (p *pins) window(w keyspace.Window, t Trigger) {
-	p.useIf(PinsWindow(w), "window")
-	p.useIf(w.Zone != nil, "zones")
-	p.useIf(w.Months, "months")
-	if t.Set() {
-		p.used[triggerPin] = 1
-	}
-}
-
-// firstMaxSlices bounds the slices of a hopping window for jobs that don't pin a version of windows.
-const firstMaxSlices = 1000
-
-// PinsWindow reports whether a window is one that builds before format 5 don't know.
-func PinsWindow(w keyspace.Window) bool {
-	return !w.Plain() || w.Sliced() && w.Size/w.Every > firstMaxSlices
 }

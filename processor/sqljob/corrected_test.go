@@ -11,20 +11,10 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/job"
 )
-
-// asPinned returns the job that replicas run for a file which was applied at a format.
-func asPinned(file []byte, inForce uint32) (*job.Job, error) {
-	j, err := job.ParsePinned("x.sql", file, job.BuiltinsAt(inForce))
-	if err != nil {
-		return nil, err
-	}
-	return job.ParsePinned("x.sql", file, j.Builtins())
-}
 
 // A case is a file, and after each line `== TOPIC` that topic's records. It shows the right rows.
 func TestFormsThatWereOnceWrongGiveTheRightRows(t *testing.T) {
@@ -48,7 +38,7 @@ func results(t *testing.T, text string, inputs []bounded.Input) string {
 	if err != nil {
 		return err.Error() + "\n"
 	}
-	j, err := asPinned(f.Text, format.Newest)
+	j, err := job.ParseEither("x.sql", f.Text)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -79,22 +69,6 @@ func results(t *testing.T, text string, inputs []bounded.Input) string {
 		lines = append(lines, fmt.Sprintf("  %d %s: %s\n", l.Events, l.Outcome, l.Reason))
 	}
 	return strings.Join(lines, "")
-}
-
-func TestARunningTotalOfNoEventsHasNoRowUntilItIsReplayed(t *testing.T) {
-	f, err := Open("x.sql", []byte(fileOf("SELECT count(*) FROM a")), beside)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for inForce, want := range map[uint32]bool{format.Lossless - 1: false, format.Lossless: true} {
-		j, err := asPinned(f.Text, inForce)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if told := strings.Contains(fmt.Sprint(j.Warnings()), "the total of no events"); j.Stage().Total != want || told == want {
-			t.Errorf("at format %d the row exists: %t; the warnings are %q", inForce, j.Stage().Total, j.Warnings())
-		}
-	}
 }
 
 func TestAMessageLeavesTheUsersTextAlone(t *testing.T) {

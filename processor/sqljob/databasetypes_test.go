@@ -10,7 +10,6 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/bounded"
@@ -72,20 +71,6 @@ func TestADocumentOfTenThousandLevelsIsCopied(t *testing.T) {
 	}
 	if got := copyOf(t, j, "-", nested(10_001)); !strings.Contains(got, "nests more than 10,000 levels") {
 		t.Errorf("a deeper one becomes %.200s", got)
-	}
-}
-
-func TestARunningJobKeepsHowItReadsJSON(t *testing.T) {
-	f, _ := mustParse(t, "x.sql", fmt.Sprintf(copyOfV, "JSONB"))
-	released, err := job.ParsePinned(f.Name, f.Text, job.BuiltinsAt(format.TableCopies-1))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := copyOf(t, released, "-", `"[1]"`); got != `"\"[1]\""` {
-		t.Errorf("the value is %s", got)
-	}
-	if warnings := released.CorrectionWarnings(); !strings.Contains(fmt.Sprint(warnings), "a JSON column of Debezium") {
-		t.Errorf("the warnings are %q", warnings)
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/sinks"
 )
 
@@ -18,13 +17,10 @@ const (
 
 func TestADatabaseIsToldWhichColumnsAreDocuments(t *testing.T) {
 	for _, kind := range []string{"postgres", "mysql"} {
-		f, j := mustParse(t, "x.sql", profiles+strings.ReplaceAll("CREATE SINK FROM v WITH (?.target = 'db', ?.table = 'v', ?.form = 'upsert')", "?", kind))
+		_, j := mustParse(t, "x.sql", profiles+strings.ReplaceAll("CREATE SINK FROM v WITH (?.target = 'db', ?.table = 'v', ?.form = 'upsert')", "?", kind))
 		c := sinks.TraitsOf(j.Emit.Sinks[0]).Flat.Columns
 		if c[0].JSON || !c[1].JSON || c[1].Type != "text" || !c[2].Parts[0].JSON || c[3].JSON || !c[4].JSON {
 			t.Errorf("%s gets the columns %+v", kind, c)
-		}
-		if p, _ := f.Plan(); p.Review.SinkFormat != format.Documents {
-			t.Errorf("the sink to %s needs only format %d", kind, p.Review.SinkFormat)
 		}
 	}
 }

@@ -334,7 +334,7 @@ func (s *script) writeOrder(root *node, last *stage) {
 		}
 	}
 	if chosen.keeps {
-		root.add(list(s.view, plan.OrderPin, lists.Map(chosen.columns, func(name string) *node { return text(s.view, "", name) })...))
+		root.add(list(s.view, plan.KeepOrder, lists.Map(chosen.columns, func(name string) *node { return text(s.view, "", name) })...))
 	}
 	if why := s.whyUnordered(last, chosen.equal(wanted)); why != "" {
 		s.orderNotes = []dialect.Note{{Pos: s.order.sink.Pos, Text: fmt.Sprintf("ignored: the order of a key's rows in the topic %s. %s",

@@ -1,7 +1,6 @@
 package sqljob
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
@@ -13,23 +12,21 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/postgres"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 )
 
 // leanJoin is a query of testdata/lean.
-type leanJoin struct{ pin, query string }
+type leanJoin struct{ way, query string }
 
 func leanJoins(t *testing.T) (all []leanJoin) {
 	text := replace(read(t, "testdata/lean"), `(?m)^#.*\n+`, "")
 	text = replace(text, `SAME\(p, q\)`, "p.window_start = q.window_start AND p.window_end = q.window_end")
 	for entry := range strings.SplitSeq(replace(text, "WINDOW", "window_start, window_end"), "\n\n") {
-		pin, query, _ := strings.Cut(entry, "\n")
-		all = append(all, leanJoin{pin, query})
+		way, query, _ := strings.Cut(entry, "\n")
+		all = append(all, leanJoin{way, query})
 	}
 	return all
 }
@@ -44,13 +41,21 @@ func (l leanJoin) file() string {
 	return replace(fileOf(query), "AS ts", "AS ts - INTERVAL '2' SECOND")
 }
 
-func isLeanPin(p job.Pinned) bool {
-	return p.Name == plan.PeakRowsPin || p.Name == plan.PeakRecordsPin || p.Name == plan.DistinctPin
-}
-
-func leanPinOf(j *job.Job) string {
-	pin, _ := lists.Find(j.Builtins(), isLeanPin)
-	return cmp.Or(pin.Name, "none")
+// leanWayOf says how a job's joins store less.
+func leanWayOf(j *job.Job) string {
+	for _, s := range j.Plan().Stages {
+		for i, in := range s.Inputs {
+			switch {
+			case in.Distinct != nil:
+				return "distinct"
+			case s.PeakFilterOf(i) != nil && in.Staged:
+				return "peak_rows"
+			case s.PeakFilterOf(i) != nil:
+				return "peak_records"
+			}
+		}
+	}
+	return "none"
 }
 
 // writeDisordered writes the files of a and b, with times that go back by up to some seconds. It returns the statements that give
@@ -100,7 +105,7 @@ func TestLeanJoinsGiveTheRowsThatPostgreSQLGives(t *testing.T) {
 }
 
 func unfused(t *testing.T, file string) *job.Job {
-	j, err := job.ParsePinned("x.sql", translated(t, result{unfused: true}, file), job.BuiltinsAt(format.LeanJoins-1))
+	j, err := job.Parse("x.sql", translated(t, result{unfused: true}, file))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -125,10 +130,10 @@ func TestLeanJoinsKeepTheRowsAndTheLayoutOfPlainOnes(t *testing.T) {
 	}
 	for _, l := range leanJoins(t) {
 		f, j := mustParse(t, "x.sql", l.file())
-		if got := leanPinOf(j); got != l.pin {
-			t.Errorf("%s\npins %s, want %s:\n%s", l.query, got, l.pin, f.Translation())
+		if got := leanWayOf(j); got != l.way {
+			t.Errorf("%s\nhas %s, want %s:\n%s", l.query, got, l.way, f.Translation())
 		}
-		if l.pin == "none" {
+		if l.way == "none" {
 			continue
 		}
 		plain := unfused(t, l.file())
@@ -145,7 +150,7 @@ func TestLeanJoinsKeepTheRowsAndTheLayoutOfPlainOnes(t *testing.T) {
 }
 
 func TestOnlyANewJobHasItsJoinsFused(t *testing.T) {
-	l, _ := lists.Find(leanJoins(t), func(l leanJoin) bool { return l.pin == plan.DistinctPin })
+	l, _ := lists.Find(leanJoins(t), func(l leanJoin) bool { return l.way == "distinct" })
 	fused, plain := result{}, result{unfused: true}
 	for name, c := range map[string]struct {
 		running []byte
@@ -168,7 +173,7 @@ func TestOnlyANewJobHasItsJoinsFused(t *testing.T) {
 }
 
 func TestAReplayKeepsTheStagesWhoseStateItCanCopy(t *testing.T) {
-	l, _ := lists.Find(leanJoins(t), func(l leanJoin) bool { return l.pin == plan.DistinctPin })
+	l, _ := lists.Find(leanJoins(t), func(l leanJoin) bool { return l.way == "distinct" })
 	edited := replace(l.file(), `p\.t FROM`, "upper(p.t) AS t FROM")
 	for _, v := range []result{{unfused: true}, {}} {
 		d := runs(translated(t, v, l.file()))
@@ -201,9 +206,9 @@ func TestDistinctJoinsWithoutAKeyOrWithARepeatedColumnKeepTheirRows(t *testing.T
 }
 
 func TestNEXMarkHasLeanJoins(t *testing.T) {
-	for name, want := range map[string]string{"q5": plan.PeakRowsPin, "q7": plan.PeakRecordsPin, "q8": plan.DistinctPin} {
-		if _, j := mustParse(t, "x.sql", read(t, "../../jepsen/nexmark/queries/"+name+".sql")); leanPinOf(j) != want {
-			t.Errorf("%s pins %s, want %s", name, leanPinOf(j), want)
+	for name, want := range map[string]string{"q5": "peak_rows", "q7": "peak_records", "q8": "distinct"} {
+		if _, j := mustParse(t, "x.sql", read(t, "../../jepsen/nexmark/queries/"+name+".sql")); leanWayOf(j) != want {
+			t.Errorf("%s has %s, want %s", name, leanWayOf(j), want)
 		}
 	}
 }

@@ -103,7 +103,7 @@ func rowsOfParcels(t *testing.T, text, file string) string {
 // asOnANode returns a job as a node reads it, and checks that a region takes it.
 func asOnANode(t *testing.T, f *File, j *job.Job) *job.Job {
 	t.Helper()
-	pinned, err := job.ParsePinned(f.Name, f.Text, j.Builtins())
+	pinned, err := job.ParsePinned(f.Name, f.Text, job.PinsOf(j.Plan()))
 	if err = cmp.Or(err, j.RequireTopics(f.Name)); err != nil {
 		t.Fatalf("%s\n%v", f.Translation(), err)
 	}

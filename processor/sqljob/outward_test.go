@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/migrate/migratetest"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 )
@@ -59,7 +60,7 @@ func TestSinksAndReadersKnowOnlyTheSelectedColumns(t *testing.T) {
 // begunIn returns the plan of a view's job if that has begun in a format.
 func begunIn(t *testing.T, inForce uint32, text string) *plan.Plan {
 	t.Helper()
-	p, err := job.Load("v", mustOpen(t, text).Text, job.BuiltinsAt(inForce))
+	p, err := job.Load("v", mustOpen(t, text).Text, migratetest.PinsAt(inForce))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,7 +68,7 @@ func begunIn(t *testing.T, inForce uint32, text string) *plan.Plan {
 }
 
 func TestAJobFromBeforeFormat20KeepsItsKeys(t *testing.T) {
-	stored := begunIn(t, format.Defaults-1, addressedOrders+"country FROM customers")
+	stored := begunIn(t, format.Previous, addressedOrders+"country FROM customers")
 	warns := slices.ContainsFunc(stored.Review.Warnings, func(w string) bool { return strings.Contains(w, "readers get email") })
 	if key := stored.Last().Public().Key; !slices.Equal(key, []string{"email", "row"}) || stored.Last().Opaque || !warns {
 		t.Errorf("it has the key %v, and the warnings %q", key, stored.Review.Warnings)
@@ -78,13 +79,13 @@ func TestJSONIsQuotedOnlyInTheSinksOfAJobFromBeforeFormat20(t *testing.T) {
 	const view = addressedOrders + "doc, ARRAY[doc] AS docs, email FROM orders; CREATE SINK FROM v WITH (kafka.topic = 'flat', kafka.form = 'append');" +
 		"CREATE SINK FROM v WITH (kafka.topic = 'ranked', kafka.form = 'rows')"
 	for inForce, want := range map[uint32]string{
-		format.Defaults:     `"doc":{"a":1},"docs":[{"a":1}],"email":"1"}`,
-		format.Defaults - 1: `"doc":"{\"a\": 1}","docs":["{\"a\": 1}"],"email":"1"}`,
+		format.Newest:   `"doc":{"a":1},"docs":[{"a":1}],"email":"1"}`,
+		format.Previous: `"doc":"{\"a\": 1}","docs":["{\"a\": 1}"],"email":"1"}`,
 	} {
 		p, doc := begunIn(t, inForce, view), crdt.Text(`{"a": 1}`)
 		row := job.Row{KeyValues: []crdt.Value{crdt.Text("r")}, Values: []crdt.Value{doc, crdt.ListOf(doc), crdt.Text("1")}}
 		got, flat := rows.NewJSON(p.Last()).AppendRow(nil, &row, false), sinks.TraitsOf(p.Emit.Sinks[0]).Flat
-		if !strings.HasSuffix(string(got), want) || flat.Documents != (inForce == format.Defaults) {
+		if !strings.HasSuffix(string(got), want) || flat.Documents != (inForce == format.Newest) {
 			t.Errorf("in format %d a row is %s, and flat rows have documents: %t", inForce, got, flat.Documents)
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 )
 
@@ -107,15 +106,13 @@ func TestARewrittenJobHasTheColumnsOfItsSource(t *testing.T) {
 	}
 }
 
-func TestALongExpressionNeedsItsFormat(t *testing.T) {
-	for branches, needs := range map[int]bool{50: false, 300: true} {
-		var whens strings.Builder
-		for i := range branches {
-			fmt.Fprintf(&whens, " WHEN t = 'shop-number-%d' THEN 'region-number-%[1]d'", i)
-		}
-		_, j := mustParse(t, "x.sql", fileOf("SELECT CASE"+whens.String()+" END AS area, count(*) AS n FROM TUMBLE(a, ts, INTERVAL '1' HOUR) GROUP BY 1, window_end"))
-		if got := j.Plan().Review.SyntaxFormat; (got == format.LongExprs) != needs {
-			t.Errorf("a CASE of %d branches needs format %d", branches, got)
-		}
+func TestACaseMayHaveHundredsOfBranches(t *testing.T) {
+	var whens strings.Builder
+	for i := range 300 {
+		fmt.Fprintf(&whens, " WHEN t = 'shop-number-%d' THEN 'region-number-%[1]d'", i)
+	}
+	_, j := mustParse(t, "x.sql", fileOf("SELECT CASE"+whens.String()+" END AS area, count(*) AS n FROM TUMBLE(a, ts, INTERVAL '1' HOUR) GROUP BY 1, window_end"))
+	if !strings.Contains(string(j.File), "region-number-299") {
+		t.Error("the last branch is missing")
 	}
 }

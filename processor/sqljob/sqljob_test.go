@@ -68,7 +68,7 @@ func read(t testing.TB, name string) string {
 func TestFilesKeepTheirTranslations(t *testing.T) {
 	datadriven.RunTest(t, "testdata/translations", func(t *testing.T, d *datadriven.TestData) string {
 		f, j := mustParse(t, "x.sql", d.Input)
-		if _, err := job.ParsePinned("x.sql", f.Text, j.Builtins()); err != nil {
+		if _, err := job.ParsePinned("x.sql", f.Text, job.PinsOf(j.Plan())); err != nil {
 			t.Errorf("a node can't read it with its pins: %v", err)
 		}
 		return strings.ReplaceAll(string(f.Translation()), "\n\n", "\n")

@@ -162,7 +162,7 @@ func (s *script) jobFile() (*node, error) {
 	s.fuseDistinct(root)
 	for _, s := range stages {
 		s.placeByStart()
-		s.node.order("name", "nulls", "stages", "sources", "join", "over", "window", "select", plan.OrderPin, "*", "derive", "having", "show", "hide", "documents", "emit", "side_outputs")
+		s.node.order("name", "nulls", "stages", "sources", "join", "over", "window", "select", plan.KeepOrder, "*", "derive", "having", "show", "hide", "documents", "emit", "side_outputs")
 	}
 	return root, nil
 }

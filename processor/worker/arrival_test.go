@@ -61,7 +61,7 @@ const roundTrip = 150 * time.Millisecond
 // quietTask returns a task whose first source has had a record 50 ms before windowEnd, and whose second has had none.
 func quietTask(t *testing.T, file string, replicated bool) *task {
 	b, f := newBench(t, 1), bareFeeder(t)
-	j, err := job.Load("job", []byte(file), job.Announced())
+	j, err := job.LoadEither("job", []byte(file))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,6 @@ import (
 	dto "github.com/prometheus/client_model/go"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/job"
 )
 
 const tableJob = `
@@ -48,7 +47,7 @@ func (b *bench) stoppedSources() float64 {
 }
 
 func (b *bench) skip(s Source, offset int64) {
-	b.region.take <- []Assigned{{Generation: generation, Origin: "here", File: []byte(b.file), Pinned: job.Announced(), Sources: b.sources,
+	b.region.take <- []Assigned{{Generation: generation, Origin: "here", File: []byte(b.file), Pinned: ofNewJob, Sources: b.sources,
 		Skips: map[crdt.Source]int64{s.ID: offset + 1}}}
 }
 

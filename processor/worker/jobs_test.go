@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/job"
 )
 
 // manyJobs is a region with several jobs, numbered by the first byte of their generations. Each has the shards of a fakeRegion.
@@ -36,7 +35,7 @@ func (b *bench) startJobs(files ...string) *manyJobs {
 	var all []Assigned
 	for i, file := range files {
 		r.jobs = append(r.jobs, newFakeRegion(len(b.region.shards), b.sources))
-		all = append(all, Assigned{Generation: crdt.GenerationID{byte(i), 1}, Origin: "here", Pinned: job.Announced(), Sources: b.sources,
+		all = append(all, Assigned{Generation: crdt.GenerationID{byte(i), 1}, Origin: "here", Pinned: ofNewJob, Sources: b.sources,
 			File: []byte(strings.Replace(file, "idle_after: 1s", "idle_after: 1h", 1))})
 	}
 	b.configure = func(c *Config) { c.Region.Link, c.Followed = r, func() bool { return false } }

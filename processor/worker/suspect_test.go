@@ -48,7 +48,7 @@ func TestARecordWaitsForItsVerdict(t *testing.T) {
 			return r.Source == well.ID || r.Suspect != nil && *r.Suspect == 20 && r.Unanswered && !r.Idle && strings.Contains(r.Waits, "events/1@20: it dies")
 		})
 	})
-	b.region.take <- []Assigned{{Generation: generation, Origin: "here", File: []byte(b.file), Pinned: job.Announced(), Sources: b.sources,
+	b.region.take <- []Assigned{{Generation: generation, Origin: "here", File: []byte(b.file), Pinned: ofNewJob, Sources: b.sources,
 		Passed: map[crdt.Source][]int64{ill.ID: {20}}}}
 	var end crdt.Point
 	b.await("both are taken", func() bool {

@@ -85,7 +85,7 @@ type Assigned struct {
 	Generation crdt.GenerationID
 	Origin     crdt.RegionID // this region, or a lost one whose sources are continued here
 	File       []byte
-	Pinned     []job.Pinned // versions of built-ins that the file is read with
+	Pinned     []job.Pinned // that the file is read with
 	Format     uint32       // that is in force, as in job.LoadIn
 	Sources    []Source
 	Read       map[crdt.Source]EmptyRange // how far logs were read before, if that is known

@@ -24,6 +24,7 @@ import (
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 const jobFile = `
@@ -211,7 +212,7 @@ type bench struct {
 	copies     log.Readable // of other regions' logs
 	fed        *feeder      // see feed
 	file       string
-	pinned     bool // the job has the newest built-ins
+	pinned     bool // the job has the pins of a new one
 	// Of the worker's configuration.
 	catalogs            processor.Catalogs
 	flush, empty, again time.Duration
@@ -279,6 +280,8 @@ func newFakeRegion(shards int, sources []Source) *fakeRegion {
 	return r
 }
 
+var ofNewJob = []job.Pinned{{Name: plan.FilePin, Version: 1}}
+
 func (b *bench) start(changes ...func(*Assigned)) {
 	b.t.Helper()
 	config := Config{Region: RegionConfig{"here", b.region}, Cluster: b.client, Shards: len(b.region.shards),
@@ -306,7 +309,7 @@ func (b *bench) start(changes ...func(*Assigned)) {
 	}
 	var pins []job.Pinned
 	if b.pinned || b.functions != nil || b.catalogs != nil {
-		pins = job.Announced()
+		pins = ofNewJob
 	}
 	a := Assigned{Generation: generation, Origin: b.sources[0].ID.Region, File: []byte(b.file), Pinned: pins, Sources: b.sources, Sides: b.sides}
 	for _, change := range changes {

@@ -30,7 +30,7 @@ func writersIn(st *shard.State, founders, witnesses []crdt.RegionID, j *plan.Pla
 	return writers{jobs: jobs, regions: len(st.Regions().List(founders, witnesses)) + removed}
 }
 
-// WantsUniqueRows reports whether a new generation is to pin plan.UniqueRowsPin, as if some other jobs were applied before it.
+// WantsUniqueRows reports whether a new generation is to have plan.Stored.UniqueRows, as if some other jobs were applied before it.
 func (c *Coordinator) WantsUniqueRows(j *plan.Plan, before ...*plan.Plan) bool {
 	w := c.writersFor(j, before...)
 	return w.regions > 1 && j.WantsUniqueRows(w.jobs)
@@ -130,7 +130,7 @@ func (w writers) pipedInto(topic string) []string {
 // remedy says how a job comes to take each row from any region. flags are those that its switch needs.
 func (w writers) remedy(j *plan.Plan, flags string) string {
 	commands := fmt.Sprintf("watershed job replay %s --job FILE, and then watershed job switch %[1]s --to REPLAY%s", j.Name, flags)
-	if j.WantsUniqueRows(w.jobs) && j.Versions[plan.UniqueRowsPin] == 0 {
+	if j.WantsUniqueRows(w.jobs) && !j.Stored.UniqueRows {
 		return "A replay corrects that: " + commands
 	}
 	return "To correct that, give it the writer's stages or a source with unique (docs/reference/chains.md), and run " + commands

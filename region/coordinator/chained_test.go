@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"strings"
 	"testing"
 
@@ -12,15 +13,15 @@ import (
 )
 
 func TestAReaderIsToldHowToCountAnotherJobsRowsOnce(t *testing.T) {
-	parse := func(file string, pins ...job.Pinned) *plan.Plan {
-		p, err := job.Load("job.yaml", []byte(file), append(job.Announced(), pins...))
+	parse := func(file string, stored ...plan.Stored) *plan.Plan {
+		p, err := job.Begin("job.yaml", []byte(file), cmp.Or(stored...))
 		if err != nil {
 			t.Fatal(err)
 		}
 		return p
 	}
-	load := func(topic, rest string, pins ...job.Pinned) *plan.Plan {
-		return parse("{name: of-"+topic+", sources: [{topic: "+topic+", format: json, time: ts, key: [k], aggregates: {n: count()}}], window: {tumbling: 1m}"+rest+"}", pins...)
+	load := func(topic, rest string, stored ...plan.Stored) *plan.Plan {
+		return parse("{name: of-"+topic+", sources: [{topic: "+topic+", format: json, time: ts, key: [k], aggregates: {n: count()}}], window: {tumbling: 1m}"+rest+"}", stored...)
 	}
 	filter := parse(`{name: filter, sources: [{topic: in, format: json, time: ts}], select: {k: k},
   emit: {from: every-region, sinks: [{kafka: {topic: filtered, form: append}}]}}`)
@@ -39,8 +40,8 @@ func TestAReaderIsToldHowToCountAnotherJobsRowsOnce(t *testing.T) {
 		pipe("other", "events", ", scope: region, regions: [a, b]"),
 	}
 	writer := load("in", ", emit: {from: every-region, sinks: [{kafka: {topic: log, form: append}}, {kafka: {topic: last, form: upsert}}, {kafka: {topic: ranked, form: rows}}]}")
-	table := func(topic, rest string, pins ...job.Pinned) *plan.Plan {
-		return parse("{name: table, sources: [{topic: "+topic+", format: json, table: true, envelope: upsert, key: [k]}], select: {n: n}"+rest+"}", pins...)
+	table := func(topic, rest string, stored ...plan.Stored) *plan.Plan {
+		return parse("{name: table, sources: [{topic: "+topic+", format: json, table: true, envelope: upsert, key: [k]}], select: {n: n}"+rest+"}", stored...)
 	}
 	expiring := parse(`{name: recent, sources: [{topic: in, format: json, time: ts, key: [k], aggregates: {n: count()}}], window: {global: true, every: 1s},
   ttl: 1d, emit: {sinks: [{kafka: {topic: recent, form: upsert}}]}}`)
@@ -50,7 +51,7 @@ func TestAReaderIsToldHowToCountAnotherJobsRowsOnce(t *testing.T) {
 		want    string
 	}{
 		{load("log", ""), 1, ""},
-		{load("log", "", job.UniqueRows()), 2, ""},
+		{load("log", "", plan.Stored{UniqueRows: true}), 2, ""},
 		{load("log", ""), 2, "watershed job switch of-log --to REPLAY"},
 		{load("log", ", emit: {sinks: [{kafka: {topic: out, form: append}}]}"), 2, "a source with unique"},
 		{load("filtered", ", emit: {sinks: [{kafka: {topic: out, form: append}}]}"), 2, "each row of job filter only from topic filtered"},
@@ -64,7 +65,7 @@ func TestAReaderIsToldHowToCountAnotherJobsRowsOnce(t *testing.T) {
 		{load("last", ""), 2, "envelope: upsert"},
 		{load("ranked", ""), 2, "envelope: rows"},
 		{table("last", ""), 2, ""},
-		{table("last", "", job.Pinned{Name: plan.UpsertRevisionsPin}), 2, "watershed job replay table"},
+		{table("last", "", plan.Stored{UnrankedUpserts: true}), 2, "watershed job replay table"},
 		{table("recent", ""), 2, "With scope: region"},
 		{table("recent", ""), 1, ""},
 		{table("recent", ", scope: region"), 2, ""},

@@ -13,7 +13,6 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/overload"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -386,12 +385,12 @@ func addGeneration(e registry.Entry) shard.Command {
 // outdated reports whether a shard's generation needs updateGeneration.
 func outdated(g *shard.Generation, e registry.Entry) bool {
 	return !slices.Equal(g.Plan.File, e.File) || registry.HasFixedEpoch(g.Pinned) != registry.HasFixedEpoch(e.Pinned) ||
-		job.HasEdition(g.Pinned) != job.HasEdition(e.Pinned)
+		registry.HasEdition(g.Pinned) != registry.HasEdition(e.Pinned)
 }
 
 func updateGeneration(e registry.Entry) shard.Command {
 	c := &shard.UpdateGeneration{ID: e.Generation, File: e.File, Meaning: e.Meaning, FixedEpoch: registry.HasFixedEpoch(e.Pinned)}
-	c.Edition = job.HasEdition(e.Pinned)
+	c.Edition = registry.HasEdition(e.Pinned)
 	return c
 }
 

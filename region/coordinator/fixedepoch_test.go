@@ -30,11 +30,11 @@ func (f *fixture) send(id keyspace.ShardID, commands ...shard.Command) {
 
 func (f *fixture) emittedFrom(from, extra string) *registry.JobApply {
 	f.t.Helper()
-	j, err := job.Load("toy", jobFile(extra+"emit: {from: "+from+", sinks: [{kafka: {topic: out}}]}\n"), job.Announced())
+	j, err := job.LoadEither("toy", jobFile(extra+"emit: {from: "+from+", sinks: [{kafka: {topic: out}}]}\n"))
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	return &registry.JobApply{Epoch: ownersEpoch, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}
+	return &registry.JobApply{Epoch: ownersEpoch, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.PinsOf(j)}
 }
 
 func (f *fixture) beginReplay(name string, number uint32, from string) {

@@ -56,7 +56,7 @@ func TestALostRegionsPipesAreNotTakenOver(t *testing.T) {
 	f, p := newFixture(t, "b"), pipeOf(t, 1, "events", "out", 0)
 	id, source := f.apply(""), crdt.Source{Region: "b", Topic: "events"}
 	f.propose(&shard.AddGeneration{ID: id, Name: "toy", File: jobFile("")})
-	f.propose(&shard.AddGeneration{ID: p.id, Name: p.job.Name, File: p.job.File, Pinned: job.BuiltinsOf(p.job)})
+	f.propose(&shard.AddGeneration{ID: p.id, Name: p.job.Name, File: p.job.File, Pinned: job.PinsOf(p.job)})
 	for _, g := range []crdt.GenerationID{id, p.id} {
 		f.propose(&shard.AddSources{Generation: g, Origin: "b", Sources: []crdt.SourcePoint{{Source: source, Point: crdt.FirstPoint(source, 0)}}})
 	}

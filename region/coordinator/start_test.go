@@ -65,7 +65,7 @@ func (f *fixture) begin(g registry.Generation, replacements ...string) crdt.Gene
 		g.Name, g.Number = "toy-v2", 2
 	}
 	l.Job, l.Generations = "toy", append(l.Generations, g)
-	apply := registry.JobApply{Epoch: epoch, Name: g.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}
+	apply := registry.JobApply{Epoch: epoch, Name: g.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.PinsOf(j)}
 	return f.must(&registry.JobBegin{JobApplyTagged: registry.JobApplyTagged{JobApply: apply, Tag: registry.Tag{1}}, Lineage: l}).Generation
 }
 

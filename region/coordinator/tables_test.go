@@ -37,7 +37,7 @@ func tableJob(t *testing.T, members string) *plan.Plan {
 // enter applies a job or a pipe in the newest format.
 func (f *fixture) enter(j *plan.Plan) crdt.GenerationID {
 	f.t.Helper()
-	res := f.propose(&registry.JobApply{Epoch: 1<<16 | 1, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)})
+	res := f.propose(&registry.JobApply{Epoch: 1<<16 | 1, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.PinsOf(j)})
 	if res.Code != shard.Applied {
 		f.t.Fatalf("%+v", res)
 	}

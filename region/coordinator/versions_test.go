@@ -10,7 +10,7 @@ import (
 
 func TestAJobThatAddsUpVersionsOrCopiesOfRowsIsRejectedInAnyOrder(t *testing.T) {
 	load := func(file string) *plan.Plan {
-		p, err := job.Load("job.yaml", []byte(file), job.Announced())
+		p, err := job.LoadEither("job.yaml", []byte(file))
 		if err != nil {
 			t.Fatal(err)
 		}

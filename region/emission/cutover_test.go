@@ -39,14 +39,14 @@ type cutoverSide struct {
 }
 
 // newCutoverBench makes the second generation select an expression. The first one lacks some pins.
-func newCutoverBench(t *testing.T, sink, changed string, lacks ...string) *cutoverBench {
+func newCutoverBench(t *testing.T, sink, changed string) *cutoverBench {
 	file := func(value string) string {
 		return fmt.Sprintf(`{name: counts, retention: forever, select: {n: %s}, emit: {from: every-region, sinks: [{kafka: {topic: out, %s}}]},
 			sources: [{topic: events, format: json, time: {field: ts, unit: ms}, columns: {v: int}}]}`, value, sink)
 	}
-	b := &cutoverBench{replayed: &replayed{machine: newMachinePinned(t, file("v"), pinsWithout(lacks...))}, now: time.Now()}
+	b := &cutoverBench{replayed: &replayed{machine: newMachineOf(t, file("v"))}, now: time.Now()}
 	b.topic = &onceTopic{deliveryBench: &deliveryBench{}}
-	b.v1, b.v2 = newSimVersion(t, 1, file("v"), lacks...), newSimVersion(t, 2, file(changed))
+	b.v1, b.v2 = newSimVersion(t, 1, file("v")), newSimVersion(t, 2, file(changed))
 	b.tell(lineageOf(b.v1, b.v2))
 	b.add(b.v2)
 	b.e = New(Config{Replica: b.machine, Sinks: b})

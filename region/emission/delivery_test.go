@@ -69,7 +69,7 @@ func newBenchOfSink(t *testing.T, body, sink string, lacks ...string) *deliveryB
 		body = "retention: forever, " + body
 	}
 	file := fmt.Sprintf("{name: counts, %s, emit: {from: every-region, sinks: [{%s}]}}", body, sink)
-	b := &deliveryBench{stagedBench: &stagedBench{machine: newMachinePinned(t, file, pinsWithout(lacks...)), shown: crdt.MinTime}}
+	b := &deliveryBench{stagedBench: &stagedBench{machine: newMachinePinned(t, file, pinsWithout(t, file, lacks...)), shown: crdt.MinTime}}
 	b.workers = map[crdt.RegionID]func(int64, int, int, int) *shard.Advance{"a": newWorker(t, b.id, b.j, "a"), "b": newWorker(t, b.id, b.j, "b")}
 	b.outlet = b.j.Emit.Outlets()[0]
 	b.sinks, b.failsNext = b, func() bool { return false }
@@ -278,15 +278,11 @@ func TestEachFinalRowIsAppendedOnceThroughSimulatedFaults(t *testing.T) {
 	for name, body := range appendOnlyJobs {
 		t.Run(name, func(t *testing.T) {
 			for seed := range long.Rounds(2 * *simSeeds) {
-				var lacks []string
-				if seed%4 >= 2 {
-					lacks = []string{"computed_select"}
-				}
 				sink := onceSink
 				if seed%3 == 1 { // the batches of joins are then sorted
 					sink += ", key: [n]"
 				}
-				b, d := newDeliveryBench(t, body, sink, lacks...), day{seed: seed, idles: seed%2 == 1, restarts: seed%8 >= 4}
+				b, d := newDeliveryBench(t, body, sink), day{seed: seed, idles: seed%2 == 1, restarts: seed%8 >= 4}
 				b.play(d, func() { b.checkAppended(d) })
 			}
 		})

@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -93,7 +94,7 @@ func TestTheFixedEpochRisesWhenAllRegionsAreRestored(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		m.must(&shard.AddGeneration{ID: v.id, Name: v.name(), File: v.job.File, Meaning: v.job.Meaning(), Pinned: v.job.Builtins()})
+		m.must(&shard.AddGeneration{ID: v.id, Name: v.name(), File: v.job.File, Meaning: v.job.Meaning(), Pinned: job.PinsOf(v.job.Plan())})
 		before := m.State().Epoch()
 		m.must(&ownedlog.Rejoin{Revision: m.State().Ownership().Revision, As: 4, Incarnation: 4, Alone: true})
 		g := m.State().Generation(v.id).For("kafka")

@@ -8,8 +8,9 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/long"
-	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/migrate/migratetest"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -106,7 +107,7 @@ func TestACostlyBatchOfAGlobalWindowWaitsOnlyDuringABacklog(t *testing.T) {
 
 // A running job can gain, change and lose its trigger. Only one of an earlier format has sinks and no trigger.
 func TestATriggerChangesInPlace(t *testing.T) {
-	m, s := newMachinePinned(t, withWindow("{global: true}", "true"), pinsWithout(plan.FilePin)), &sink{}
+	m, s := newMachinePinned(t, withWindow("{global: true}", "true"), migratetest.PinsAt(format.Previous)), &sink{}
 	defer start(m, s)()
 	update := func(window string) {
 		m.must(&shard.UpdateGeneration{ID: m.id, File: []byte(withWindow(window, "true")), Meaning: m.j.Meaning()})

@@ -79,14 +79,20 @@ func newMachine(t *testing.T) *machine {
 	return newMachineOf(t, file)
 }
 
-func pinsWithout(names ...string) []job.Pinned {
-	return slices.DeleteFunc(job.Announced(), func(p job.Pinned) bool { return slices.Contains(names, p.Name) })
+// pinsWithout returns the pins of a new job, without some.
+func pinsWithout(t *testing.T, file string, names ...string) []job.Pinned {
+	t.Helper()
+	p, err := job.LoadJob("job", []byte(file))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return slices.DeleteFunc(job.PinsOf(p), func(p job.Pinned) bool { return slices.Contains(names, p.Name) })
 }
 
 // newMachineOf returns a machine in the oldest format that runs a job.
 func newMachineOf(t *testing.T, file string) *machine {
 	t.Helper()
-	return newMachinePinned(t, file, job.Announced())
+	return newMachinePinned(t, file, pinsWithout(t, file))
 }
 
 func newMachinePinned(t *testing.T, file string, pins []job.Pinned) *machine {
@@ -111,7 +117,7 @@ func newMachinePinned(t *testing.T, file string, pins []job.Pinned) *machine {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m.must(&shard.AddGeneration{ID: m.id, Name: "counts", File: []byte(file), Meaning: m.j.Meaning(), Pinned: m.j.Builtins()})
+	m.must(&shard.AddGeneration{ID: m.id, Name: "counts", File: []byte(file), Meaning: m.j.Meaning(), Pinned: job.PinsOf(m.j.Plan())})
 	m.j = m.j.First()
 	for _, r := range []crdt.RegionID{"a", "b"} {
 		m.must(&shard.AddSources{Generation: m.id, Origin: r, Sources: sourcesOf(m.j, r)})

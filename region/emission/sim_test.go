@@ -42,7 +42,7 @@ type simJob struct {
 	sink         string // more options of the topic
 	consistent   bool   // it then takes no records of the regions' logs; see steppedScript
 	staged       bool   // these are of a second stage; see stagedFile
-	computed     string // or else the job; see computedFile. Some of its generations store their last select
+	computed     string // or else the job; see computedFile
 }
 
 var simJobs = map[string]simJob{
@@ -182,12 +182,8 @@ func newSimWorld(t *testing.T, j simJob, day simDay, sink simSink, seed uint64) 
 			file = strings.Replace(file, kafkaSink, "{files: {target: lake, path: out, format: parquet}}", 1)
 			w.outlet = newSimVersion(t, 1, file).job.Emit.Outlets()[0]
 		}
-		var lacks []string
-		if j.computed != "" && w.rng.IntN(4) == 0 {
-			lacks = []string{"computed_select"}
-		}
 		file = strings.Replace(file, "topic: out", "topic: out"+inRows(j.sink), 1)
-		w.versions = append(w.versions, newSimVersion(t, i+1, file, lacks...))
+		w.versions = append(w.versions, newSimVersion(t, i+1, file))
 	}
 	w.entries = uint64(len(w.versions))
 	for i, name := range []crdt.RegionID{"a", "b"} {
@@ -219,8 +215,8 @@ func inRows(options string) string {
 	return ", form: rows" + options
 }
 
-func newSimVersion(t *testing.T, number int, file string, lacks ...string) *simVersion {
-	j, err := job.ParsePinned("job", []byte(file), pinsWithout(lacks...))
+func newSimVersion(t *testing.T, number int, file string) *simVersion {
+	j, err := job.Parse("job", []byte(file))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -246,7 +242,7 @@ func (v *simVersion) name() string {
 // add gives the shard a generation, with both regions' sources.
 func (m *machine) add(v *simVersion) {
 	// As in the registry, a job has a fixed epoch in all its generations or in none.
-	pins, others := v.job.Builtins(), m.State().Generations()
+	pins, others := job.PinsOf(v.job.Plan()), m.State().Generations()
 	if !registry.HasFixedEpoch(pins) || slices.ContainsFunc(others, func(g *shard.Generation) bool { return !registry.HasFixedEpoch(g.Pinned) }) {
 		pins = registry.SetFixedEpoch(pins, false)
 		for _, g := range others {

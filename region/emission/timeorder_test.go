@@ -60,21 +60,19 @@ func TestABatchHasRowsInTimeOrderWhateverStageHasMadeThem(t *testing.T) {
 
 func TestPairsThatShareARecordComeInTheOrderOfTheirOtherOnes(t *testing.T) {
 	for _, join := range []string{"join: {between: [-1h, 1h]}", "join: {type: inner}, window: {global: true}"} {
-		for _, lacks := range []string{"", "computed_select"} {
-			for side := range 2 {
-				b := newDeliveryBench(t, paired+right+"], keep_order: [], "+join, onceSink, lacks)
-				if computed := b.generation().Spec.Computed != nil; computed != (lacks == "") {
-					t.Errorf("%s without %q: that the pairs are not stored is %t", join, lacks, computed)
+		for side := range 2 {
+			b := newDeliveryBench(t, paired+right+"], keep_order: [], "+join, onceSink)
+			if b.generation().Spec.Computed == nil {
+				t.Errorf("%s: the pairs are stored", join)
+			}
+			b.put("a", 1, side, 7, 0)
+			for round := range 2 { // the first batch scans, and the second has marks
+				var want []string
+				for i := 20*round + 1; i <= 20*round+20; i++ {
+					b.put("a", int64(10+i/8), 1-side, 7, i)
+					want = append(want, fmt.Sprint(i*[]int{1, 1000}[side]))
 				}
-				b.put("a", 1, side, 7, 0)
-				for round := range 2 { // the first batch scans, and the second has marks
-					var want []string
-					for i := 20*round + 1; i <= 20*round+20; i++ {
-						b.put("a", int64(10+i/8), 1-side, 7, i)
-						want = append(want, fmt.Sprint(i*[]int{1, 1000}[side]))
-					}
-					b.want(fmt.Sprintf("%s without %q, after side %d, in round %d", join, lacks, side, round), want...)
-				}
+				b.want(fmt.Sprintf("%s, after side %d, in round %d", join, side, round), want...)
 			}
 		}
 	}

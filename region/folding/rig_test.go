@@ -129,7 +129,7 @@ func newRigOf(t *testing.T, file string) *rig {
 	t.Cleanup(func() { r.check(r.Close()) })
 	r.job, err = job.LoadJob("job", []byte(file))
 	r.check(err)
-	r.must(&shard.AddGeneration{ID: r.id, Name: r.job.Name, File: r.job.File, Meaning: r.job.Meaning(), Pinned: job.BuiltinsOf(r.job)})
+	r.must(&shard.AddGeneration{ID: r.id, Name: r.job.Name, File: r.job.File, Meaning: r.job.Meaning(), Pinned: job.PinsOf(r.job)})
 	for _, region := range []crdt.RegionID{"a", "b"} {
 		s := crdt.Source{Region: region, Topic: "events"}
 		r.must(&shard.AddSources{Generation: r.id, Origin: region, Sources: []crdt.SourcePoint{{Source: s, Point: crdt.FirstPoint(s, 0)}}})

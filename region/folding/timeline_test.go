@@ -51,7 +51,7 @@ func newPair(t *testing.T) *pair {
 	p.lineage.Generations = append(p.lineage.Generations, registry.Generation{ID: next.id, Number: 2, Name: "chains-v2", Rate: registry.Unlimited, Start: crdt.MinTime})
 	p.lineage.Sinks = []registry.Sink{{Outlet: sinks.KafkaKind, Began: old.id, Writers: []uint32{1, 2}}}
 	p.tell()
-	p.must(&shard.AddGeneration{ID: next.id, Name: "chains-v2", File: p.job.File, Meaning: p.job.Meaning(), Pinned: job.BuiltinsOf(p.job)})
+	p.must(&shard.AddGeneration{ID: next.id, Name: "chains-v2", File: p.job.File, Meaning: p.job.Meaning(), Pinned: job.PinsOf(p.job)})
 	for region, o := range old.operators {
 		first := crdt.FirstPoint(o.Source(), 0)
 		p.must(&shard.AddSources{Generation: next.id, Origin: region, Sources: []crdt.SourcePoint{{Source: o.Source(), Point: first}}})

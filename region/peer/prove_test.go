@@ -62,7 +62,7 @@ func TestAStateIsTakenWithoutAProofOfTicks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	j.Add.Pinned = job.BuiltinsOf(p)
+	j.Add.Pinned = job.PinsOf(p)
 	a, b, ticks := w.Region("a"), w.Region("b"), crdt.Source{Region: "a", Topic: plan.ClockTopic}
 	step := func(from, to int64) *shard.Advance {
 		read := crdt.Range{Source: ticks, From: peertest.Point(ticks, "x", from).Mark(), To: peertest.Point(ticks, "x", to)}

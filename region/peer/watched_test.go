@@ -10,10 +10,10 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/peer/peertest"
-	"github.com/watershed-db/watershed/region/shard"
 )
 
 // watchedInA starts regions, and returns how often the workers of region a have been told of a generation.
@@ -61,7 +61,7 @@ func TestAllJobsCountAsWatchedWhileARegionDoesNotSayWhatItReads(t *testing.T) {
 
 func addBothScopes(t *testing.T, r *peertest.Region) (global, regional *peertest.Job) {
 	global, regional = peertest.NewJob(t, 1, peertest.File()), peertest.NewJob(t, 2, peertest.File("scope: region"))
-	regional.Add.Pinned = job.BuiltinsAt(shard.Format)
+	regional.Add.Pinned = []job.Pinned{{Name: plan.FilePin, Version: 1}, {Name: "scope", Version: 1}}
 	r.Must(global.Add, regional.Add)
 	return global, regional
 }

@@ -37,7 +37,7 @@ func newSinkBench(t *testing.T) *sinkBench {
 	}
 	b := &sinkBench{Replica: alone(t, t.TempDir()), t: t, id: crdt.GenerationID{15: 1}, job: j, source: crdt.Source{Region: "a", Topic: "events"}}
 	b.point = crdt.FirstPoint(b.source, 0)
-	b.must(&shard.AddGeneration{ID: b.id, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)})
+	b.must(&shard.AddGeneration{ID: b.id, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.PinsOf(j)})
 	b.must(&shard.AddSources{Generation: b.id, Origin: "a", Sources: []crdt.SourcePoint{{Source: b.source, Point: b.point}}})
 	b.must(b.record())
 	b.must(&outbox.Batch{Generation: b.id, N: b.outlet().Outbox.Last + 1, To: outbox.GlobalEnd})

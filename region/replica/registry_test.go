@@ -39,11 +39,11 @@ func samples(t *testing.T) [2][]any {
 		t.Fatal(err)
 	}
 	id, source := registry.GenerationOf(ownerEpoch, 1), crdt.Source{Region: "a", Topic: "events"}
-	both := []any{"count", true, uint32(7), int64(7), uint64(ownerEpoch), id, source, j.Meaning(), job.BuiltinsOf(j), def, crdt.RegionID("c"),
+	both := []any{"count", true, uint32(7), int64(7), uint64(ownerEpoch), id, source, j.Meaning(), job.PinsOf(j), def, crdt.RegionID("c"),
 		registry.Leaving, registry.Tag{1}, registry.Seal{Log: source}, registry.Verdict{Generation: id, Source: source, Finding: registry.Open}}
 	first := registry.Lineage{Job: "count", Generations: []registry.Generation{{Number: 1, Name: "count"}}}
 	begin := registry.JobBegin{Lineage: first}
-	begin.JobApply = registry.JobApply{Name: "count", File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}
+	begin.JobApply = registry.JobApply{Name: "count", File: j.File, Meaning: j.Meaning(), Pinned: job.PinsOf(j)}
 	both = append(both, []registry.JobBegin{begin}, registry.Agreement{}, registry.Digest{}, rowid.Secret{1}, []registry.Expected{{Name: "count"}})
 	return [2][]any{slices.Concat(both, []any{j.File, first}), slices.Concat(both, []any{tableFile, registry.PlainLineage("count", id)})}
 }

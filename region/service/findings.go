@@ -29,7 +29,7 @@ type findings struct {
 	beginning          beginning // of a new job
 }
 
-// needsReplay is the error of a file that is wrong only with the versions that its job runs with.
+// needsReplay is the error of a file that is wrong only with the pins of its running job.
 type needsReplay struct{ error }
 
 // tooNew is the error of a file that this build can't read.

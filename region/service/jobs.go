@@ -13,11 +13,11 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/migrate/retired"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sqljob"
@@ -105,35 +105,20 @@ func (s jobService) checkParsed(ctx context.Context, name string, j *plan.Plan) 
 	return j, findings{warnings: warnings, uncallable: found.uncallable, crossing: crossing, beforeRaise: !raised}
 }
 
-// pin parses a checked job file again with the versions of built-ins that the job will run with. A running job keeps the
-// versions that it has pinned; a new one gets the newest.
+// pin loads a checked job file again, with all that the catalog stores beside it.
 func (s jobService) pin(ctx context.Context, name string, j *plan.Plan, regions []*watershedv1.Region) (*plan.Plan, error) {
 	if err := s.checkScope(j, regions); err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	pins := job.BuiltinsAt(format.Newest)
-	live, runs := s.o.Router.State(0).Registry().Serving(j.Name)
-	if runs && !s.replay {
-		pins = withNewSinks(live.Pinned, pins)
-	} else if runs {
-		pins = withSharedSinks(pins, live, j)
+	pinned, err := s.asStored(name, j)
+	if err != nil {
+		return nil, err
 	}
-	if !runs || s.replay {
-		pins = s.withUniqueRows(pins, j)
+	if pinned, err = s.keepTopics(name, pinned); err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	pinned, err := job.Load(name, j.File, pins)
-	if err == nil {
-		if pinned, err = s.keepTopics(name, pinned); err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
-		}
-		pinned.Review.Warnings = append(job.KeptTopics(pinned, j), pinned.Review.Warnings...)
-		return pinned, s.checkFile(ctx, pinned)
-	}
-	if runs && !s.replay {
-		return nil, needsReplay{fmt.Errorf("%s: the job runs with older versions of what it uses (%s begins with the newest), and with those versions the job file is invalid:\n%w",
-			name, s.anew(), err)}
-	}
-	return nil, err
+	pinned.Review.Warnings = append(job.KeptTopics(pinned, j), pinned.Review.Warnings...)
+	return pinned, s.checkFile(ctx, pinned)
 }
 
 // Validate implements the service.
@@ -215,7 +200,7 @@ func (s jobService) admit(ctx context.Context, name string, file []byte) (*plan.
 	if err := s.missingFunctionsElsewhere(ctx, name, j).refusal(codes.FailedPrecondition); err != nil {
 		return nil, found, err
 	}
-	if e, runs := s.o.Router.State(0).Registry().Serving(j.Name); runs && e.Meaning == j.Meaning() && !slices.Equal(e.File, j.File) {
+	if e, runs := s.o.Router.State(0).Registry().Serving(j.Name); runs && !slices.Equal(e.File, j.File) && e.Means(j) {
 		found.warnings = append(found.warnings, s.widenForChange(ctx, j)...)
 		s.yieldRescale(ctx, j.Name)
 	}
@@ -393,6 +378,8 @@ func (s jobService) show(ctx context.Context, in *watershedv1.ShowJobRequest) (o
 				addDependencies(out.Job, s.o.Router.State(0), ref.lineage)
 				if g := s.o.Router.State(0).Generation(e.Generation); g != nil {
 					warnOfFile(out.Job, sqljob.Outdated(ctx, g.Plan)...)
+					warn(out.Job, retired.Warnings(g.Plan)...)
+					out.Job.Stored = retired.Kept(g.Plan)
 				}
 			}
 		}
@@ -436,12 +423,7 @@ func (s *Server) describe(ref jobRef, states []*shard.State, stands map[keyspace
 		warnQuoting(out, summary+" ", "("+reason+")")
 	}
 	if g := states[0].Generation(e.Generation); g != nil {
-		ofFile := g.Plan.Review.Warnings
-		if e.Generation != ref.lineage.Serving().ID { // only the generation that serves is worth a replay
-			advice := g.Plan.Review.Corrections
-			ofFile = lists.Filter(ofFile, func(w string) bool { return !slices.Contains(advice, w) })
-		}
-		warnOfFile(out, ofFile...)
+		warnOfFile(out, g.Plan.Review.Warnings...)
 		warnOfFile(out, lists.Map(misfitsOf(g.Plan), func(e strict.Error) string { return e.What })...)
 		warnOfFile(out, sharedTargetWarnings(g, states)...)
 		warn(out, historyWarnings(states[0], g)...)

@@ -203,13 +203,13 @@ func (c replayCall) needless(l registry.Lineage) bool {
 	if !c.in.GetIfChanged() {
 		return false
 	}
-	// With the newest versions even the same file may mean something else, which is no change of the user's.
+	// For a new generation even the same file may mean something else, which is no change of the user's.
 	old, errOld := job.Load(e.Name, e.File, e.Pinned)
 	j, err := job.Load(c.fileName(), c.file(e), e.Pinned)
 	if errOld == nil && err == nil {
 		j, err = job.KeepTopics(c.fileName(), j, old)
 	}
-	if errOld != nil || err != nil || j.Name != l.Job || j.Meaning() != e.Meaning {
+	if errOld != nil || err != nil || j.Name != l.Job || j.Meaning() != old.Meaning() {
 		return false
 	}
 	_, c.out.Updates = old.Changes(j)
@@ -344,7 +344,7 @@ func (c replayCall) plan(ctx context.Context, l registry.Lineage) (_ *plan.Plan,
 	}
 	c.out.Generation, c.out.Begun = plan.replay.Name, plan.begins()
 	c.out.Warnings = append(c.out.Warnings, a.rateWarnings(l, plan)...)
-	if old := a.serving.Plan; bytes.Equal(file.Text, old.File) && !sourcemap.Has(old.File) && old.SQLNulls && old.Versions["nulls"] < a.job.Versions["nulls"] {
+	if old := a.serving.Plan; bytes.Equal(file.Text, old.File) && !sourcemap.Has(old.File) && old.SQLNulls && old.Stored.UntypedNumbers {
 		c.out.Warnings = append(c.out.Warnings, "if the job is written in SQL, this replay keeps its earlier translation: --job FILE.sql --abandon gives it the corrected one")
 	}
 	c.out.Changes, c.out.Updates = a.serving.Plan.Changes(a.job)
@@ -376,6 +376,6 @@ func (c replayCall) begin(ctx context.Context, l *registry.Lineage, j *plan.Plan
 		err = cmp.Or(c.checkReaders(ctx, j, c.in.GetThenSwitch()), c.forecast(*l, j, crdt.MinTime))
 	}
 	begin := &registry.JobBegin{Lineage: *l}
-	begin.JobApply = registry.JobApply{Name: plan.replay.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}
+	begin.JobApply = registry.JobApply{Name: plan.replay.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.PinsOf(j)}
 	return begin, err
 }

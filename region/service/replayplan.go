@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/migrate/retired"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -20,7 +21,7 @@ import (
 // replayAsk is all that decides a replay. Its methods are pure.
 type replayAsk struct {
 	in       *watershedv1.ReplayRequest
-	job      *plan.Plan        // the new file, with the newest versions
+	job      *plan.Plan        // the new file
 	serving  *shard.Generation // as shard 0 has it
 	anew     *plan.Plan        // the newest translation of the serving generation's SQL, or nil
 	reg      *registry.Registry
@@ -68,7 +69,7 @@ func (a replayAsk) plan(l registry.Lineage) (p replayPlan, err error) {
 		return p, fmt.Errorf("job %s has a fold (stateful UDF): a replay calls its function again for every event, side effects included; give --yes to allow that", l.Job)
 	}
 	p.replay = a.withRate(registry.Generation{Rate: registry.Unlimited, Start: a.start(l)})
-	if _, has := a.job.Review.Uses[plan.StartupPin]; has {
+	if a.job.HasStartups() {
 		p.replay.Applied = cmp.Or(l.Serving().Applied, a.now)
 	}
 	a.skipOldTicks(&p.replay)
@@ -82,7 +83,7 @@ func (a replayAsk) plan(l registry.Lineage) (p replayPlan, err error) {
 
 // skipOldTicks lets a replay read the clock from now on, unless its startups need the time at which the job was first applied.
 func (a replayAsk) skipOldTicks(replay *registry.Generation) {
-	if _, has := a.job.Review.Uses[plan.StartupPin]; a.job.ReadsClock() && !has {
+	if a.job.ReadsClock() && !a.job.HasStartups() {
 		replay.Applied = a.now
 	}
 }
@@ -117,7 +118,8 @@ func (a replayAsk) copies(start int64) bool {
 	if a.in.FromMs != nil || len(changes) == 0 || !same || a.reg.HasCases(old.ID) {
 		return false
 	}
-	if a.corrects() || !old.Plan.SamePeakFilters(a.job) || a.reg.Inheritance(old.ID).Inputs != nil {
+	sameSlots := old.Plan.Stored.SourceOrder == a.job.Stored.SourceOrder && old.Plan.Stored.UniqueRows == a.job.Stored.UniqueRows
+	if !sameSlots || a.corrects() || !old.Plan.SamePeakFilters(a.job) || a.reg.Inheritance(old.ID).Inputs != nil {
 		return false
 	}
 	return a.inherits || !slices.ContainsFunc(slices.Collect(maps.Keys(old.Points())), func(s crdt.Source) bool {
@@ -126,14 +128,11 @@ func (a replayAsk) copies(start int64) bool {
 	})
 }
 
-// corrects reports whether the serving generation's file could give other cells with the replay's versions.
+// corrects reports whether the serving generation's file could give a new generation other cells.
 func (a replayAsk) corrects() bool {
-	anew, err := job.Load(a.serving.Name, a.serving.Plan.File, job.VersionsOf(a.job))
-	return err != nil || !slices.Equal(pinsOfCells(anew), pinsOfCells(a.serving.Plan)) || anew.KeepsPositions() != a.serving.Plan.KeepsPositions()
-}
-
-func pinsOfCells(p *plan.Plan) []job.Pinned {
-	return slices.DeleteFunc(job.BuiltinsOf(p), job.Pinned.KeepsCells)
+	old := a.serving.Plan
+	anew, err := job.LoadEither(old.Name, old.File)
+	return err != nil || anew.KeepsPositions() != old.KeepsPositions() || retired.AffectCells(old)
 }
 
 // differs names what sets a running replay apart from the one that is asked for, or returns "".

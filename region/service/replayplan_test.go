@@ -6,9 +6,8 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/migrate/migratetest"
 	"github.com/watershed-db/watershed/processor/plan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -207,16 +206,16 @@ func TestOnlyAChangeThatKeepsTheCellsCopiesThem(t *testing.T) {
 		}
 	}
 	var err error
-	w.serving.Plan, err = job.Load("fares", w.serving.Plan.File, job.BuiltinsAt(1))
+	w.serving.Plan, err = job.Load("fares", w.serving.Plan.File, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if p, err := w.plan(derived, &watershedv1.ReplayRequest{}); err != nil || p.replay.CopyOf == w.serving.ID {
-		t.Errorf("a job that reads its records by older versions: %+v, %v", p, err)
+		t.Errorf("a job that reads its records by retired rules: %+v, %v", p, err)
 	}
 }
 
-func TestVersionsThatChangeNoCellsOfTopicsAllowACopy(t *testing.T) {
+func TestRetiredRulesThatChangeNoCellsOfTopicsAllowACopy(t *testing.T) {
 	const events = "format: json, time: ts, key: [k]"
 	const joined = "sources: [{as: a, topic: a, " + events + "}, {as: b, topic: b, " + events + "}], join: {type: inner}, " +
 		"window: {global: true}, select: {n: a.n}"
@@ -225,7 +224,7 @@ func TestVersionsThatChangeNoCellsOfTopicsAllowACopy(t *testing.T) {
 	}
 	counted := staged("sources: [{topic: a, " + events + ", aggregates: {n: count()}}], window: {global: true}")
 	load := func(file string, format uint32) *plan.Plan {
-		j, err := job.Load("job.yaml", []byte("{name: fares, retention: forever, "+file+"}"), job.BuiltinsAt(format))
+		j, err := job.Load("job.yaml", []byte("{name: fares, retention: forever, "+file+"}"), migratetest.PinsAt(format))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -237,40 +236,9 @@ func TestVersionsThatChangeNoCellsOfTopicsAllowACopy(t *testing.T) {
 		joined:         staged(joined),
 	} {
 		w := newReplayWorld(t, load(before, 12))
-		ask := replayAsk{in: &watershedv1.ReplayRequest{}, job: load(after, 13), serving: w.serving, reg: w.reg, inherits: before == joined}
+		ask := replayAsk{in: &watershedv1.ReplayRequest{}, job: load(after, 19), serving: w.serving, reg: w.reg, inherits: before == joined}
 		if !ask.copies(crdt.MinTime) {
-			t.Errorf("%s reads the log again for %v", before, job.BuiltinsOf(load(before, 13)))
-		}
-	}
-}
-
-// The stored records are still right, so the topic need not be read again. But shards copy at different offsets.
-func TestAJobThatGainsAPeakFilterIsCopiedWithACutover(t *testing.T) {
-	const file = `name: fares
-retention: 1d
-stages:
-  most: {sources: [{topic: a, format: json, time: ts, aggregates: {v: max(v)}}], window: {tumbling: 10s}}
-  best:
-    sources: [{as: a, topic: a, format: json, time: ts, key: [v]}, {as: m, stage: most, key: [v]}]
-    join: {type: inner}
-    window: {tumbling: 10s}
-    select: {k: a.k}
-sources: [{stage: best, key: [k], aggregates: {n: count()}}]
-`
-	load := func(file string, pins []job.Pinned) *plan.Plan {
-		j, err := job.Load("job.yaml", []byte(file), pins)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return j
-	}
-	for _, gains := range []bool{false, true} {
-		pins := lists.Filter(job.BuiltinsAt(format.LeanJoins), func(p job.Pinned) bool { return !gains || p.Name != plan.PeakRecordsPin })
-		w := newReplayWorld(t, load(file, pins))
-		edited := load(file+"having: n > 1", job.BuiltinsAt(format.LeanJoins))
-		ask := replayAsk{in: &watershedv1.ReplayRequest{}, job: edited, serving: w.serving, reg: w.reg}
-		if corrects, whole := ask.corrects(), ask.copies(crdt.MinTime); corrects || whole == gains {
-			t.Errorf("gains the filter: %t; counts as a correction: %t; is copied without a cutover: %t", gains, corrects, whole)
+			t.Errorf("%s reads the log again", before)
 		}
 	}
 }

@@ -79,7 +79,7 @@ func (s *Server) fit(ctx context.Context, files sharing.Files, id crdt.Generatio
 func (s *Server) checkApplied(j *plan.Plan) error {
 	st := s.o.Router.State(0)
 	l, ok := st.Registry().Lineage(j.Name)
-	if e, _ := st.Registry().Serving(j.Name); !ok || len(l.Generations) == 1 || e.Meaning != j.Meaning() {
+	if e, _ := st.Registry().Serving(j.Name); !ok || len(l.Generations) == 1 || !e.Means(j) {
 		return nil
 	}
 	files, id := sharing.In(st, l), l.Serving().ID

@@ -100,7 +100,7 @@ func (s jobService) applySQL(ctx context.Context, name string, text []byte) (*wa
 
 // sureRefusal returns why a valid file can't be applied, as far as this node's registry tells.
 func (s *Server) sureRefusal(j *plan.Plan) error {
-	if live, runs := s.o.Router.State(0).Registry().Serving(j.Name); runs && live.Meaning != j.Meaning() {
+	if live, runs := s.o.Router.State(0).Registry().Serving(j.Name); runs && !live.Means(j) {
 		return s.refused(j, shard.Result{Generation: live.Generation, Reason: reasonOtherMeaning})
 	}
 	return s.checkApplied(j)
@@ -128,7 +128,7 @@ func (s lifecycleService) replaySQL(ctx context.Context, name string, in *waters
 
 // ownDates returns the dates of one generation. One that began before SQL had dates keeps its types, also when it is applied again.
 func ownDates(p *plan.Plan) []string {
-	if p.Versions["nulls"] < 2 {
+	if p.Stored.UntypedNumbers {
 		return nil
 	}
 	return p.SourceMap().DateColumns()

@@ -28,7 +28,7 @@ func shardAt5500(t *testing.T, j *plan.Plan) (*shard.Machine, crdt.GenerationID)
 	}
 	t.Cleanup(func() { m.Close() })
 	id := registry.GenerationOf(1, 1)
-	commands := []shard.Command{&shard.AddGeneration{ID: id, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}}
+	commands := []shard.Command{&shard.AddGeneration{ID: id, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.PinsOf(j)}}
 	for _, region := range []crdt.RegionID{"a", "b"} {
 		s := crdt.Source{Region: region, Topic: "t"}
 		first := crdt.FirstPoint(s, 0)

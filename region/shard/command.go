@@ -95,8 +95,8 @@ type AddGeneration struct {
 	ID      crdt.GenerationID
 	Name    string // the job's
 	File    []byte
-	Meaning [32]byte     // hash of all that can change a result
-	Pinned  []job.Pinned // versions of the built-ins that the job uses
+	Meaning [32]byte // as in registry.JobApply
+	Pinned  []job.Pinned
 	Secret  rowid.Secret
 }
 
@@ -107,7 +107,7 @@ type UpdateGeneration struct {
 	Meaning [32]byte
 	// FixedEpoch says whether the generation has plan.FixedEpochPin from now on.
 	FixedEpoch bool
-	// Edition says the same of plan.EditionPin.
+	// Edition says the same of the pin of registry.HasEdition.
 	Edition bool
 }
 

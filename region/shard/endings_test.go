@@ -28,7 +28,7 @@ func newOneJob(tb testing.TB, file []byte) *oneJob {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	s.must(&AddGeneration{ID: s.id, Name: j.Name, File: file, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)})
+	s.must(&AddGeneration{ID: s.id, Name: j.Name, File: file, Meaning: j.Meaning(), Pinned: job.PinsOf(j)})
 	for _, region := range []string{"a", "b"} {
 		source := sourceOf(region, 0)
 		s.must(&AddSources{Generation: s.id, Origin: source.Region, Sources: []crdt.SourcePoint{{Source: source, Point: crdt.FirstPoint(source, 0)}}})

@@ -109,7 +109,7 @@ func newFedShard(tb testing.TB, file []byte) *fedShard {
 	x.m = openMachine(tb, Config{Self: "a", Regions: []crdt.RegionID{"a"}, Shards: 2, Owner: true}, x.fs)
 	x.m.o.Observe = func(c Change) { x.changed = len(c.Added) }
 	tb.Cleanup(func() { closeMachine(tb, x.m) })
-	x.do(Applied, &AddGeneration{ID: x.id, Name: "chain", File: file, Meaning: x.job.Meaning(), Pinned: job.BuiltinsOf(x.job)})
+	x.do(Applied, &AddGeneration{ID: x.id, Name: "chain", File: file, Meaning: x.job.Meaning(), Pinned: job.PinsOf(x.job)})
 	return x
 }
 
@@ -350,7 +350,7 @@ func TestAnUpdateKeepsTheStagesAndADropRemovesThem(t *testing.T) {
 	if left := image(t, x.m); strings.Contains(left, `"mF`) {
 		t.Errorf("the store still holds\n%s", left)
 	}
-	x.do(Applied, &AddGeneration{ID: x.id, Name: "chain", File: twoStages, Meaning: x.job.Meaning(), Pinned: job.BuiltinsOf(x.job)})
+	x.do(Applied, &AddGeneration{ID: x.id, Name: "chain", File: twoStages, Meaning: x.job.Meaning(), Pinned: job.PinsOf(x.job)})
 	x.want("")
 }
 

@@ -67,11 +67,11 @@ func (a *applier) updateGeneration(c *UpdateGeneration) {
 	case g.Meaning != c.Meaning:
 		a.end(Refused, "another meaning is another generation")
 		return
-	case bytes.Equal(g.Plan.File, c.File) && registry.HasFixedEpoch(g.Pinned) == c.FixedEpoch && job.HasEdition(g.Pinned) == c.Edition:
+	case bytes.Equal(g.Plan.File, c.File) && registry.HasFixedEpoch(g.Pinned) == c.FixedEpoch && registry.HasEdition(g.Pinned) == c.Edition:
 		a.end(Duplicate, "")
 		return
 	}
-	pins := job.WithEdition(registry.SetFixedEpoch(g.Pinned, c.FixedEpoch), c.Edition)
+	pins := registry.SetEdition(registry.SetFixedEpoch(g.Pinned, c.FixedEpoch), c.Edition)
 	j, err := job.LoadIn(a.st.Format, g.Name, bytes.Clone(c.File), pins)
 	if err != nil {
 		a.end(Malformed, "%v", err)

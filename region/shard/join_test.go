@@ -67,7 +67,7 @@ func joinRigOf(tb testing.TB, m *Machine, file []byte) *joinRig {
 	j, err := job.LoadJob("j", file)
 	r := &joinRig{TB: tb, m: m, job: j, id: registry.GenerationOf(1, 1), fed: map[joinWindow][]string{}}
 	r.must(err)
-	r.apply(&AddGeneration{ID: r.id, Name: "j", File: file, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)})
+	r.apply(&AddGeneration{ID: r.id, Name: "j", File: file, Meaning: j.Meaning(), Pinned: job.PinsOf(j)})
 	var sources []crdt.SourcePoint
 	for i := range r.feeds {
 		s := joinSource(i)

@@ -32,7 +32,7 @@ func keylessMachine(t *testing.T, fs vfs.FS) *Machine {
 	if err != nil {
 		t.Fatal(err)
 	}
-	pins, source := job.WithShards(job.BuiltinsOf(p), keyspace.ShardRange{First: 1, Count: 2}), crdt.Source{Region: "a", Topic: "in"}
+	pins, source := job.WithShards(job.PinsOf(p), keyspace.ShardRange{First: 1, Count: 2}), crdt.Source{Region: "a", Topic: "in"}
 	first := crdt.FirstPoint(source, 0)
 	read := crdt.Range{Source: source, From: first.Mark(), To: first.After(0, crdt.Hash{1}, 630*60_000, crdt.Counted)}
 	for _, c := range []Command{

@@ -28,7 +28,7 @@ func newRegionWorld(t *testing.T, cfg Config, fs vfs.FS, options ...string) *reg
 		t.Fatal(err)
 	}
 	w := &regionWorld{t, openMachine(t, cfg, fs), registry.GenerationOf(1<<16, 1)}
-	w.do(Applied, &AddGeneration{ID: w.id, Name: "count", File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)})
+	w.do(Applied, &AddGeneration{ID: w.id, Name: "count", File: j.File, Meaning: j.Meaning(), Pinned: job.PinsOf(j)})
 	for _, region := range []string{"a", "b"} {
 		s := sourceOf(region, 0)
 		w.do(Applied, &AddSources{w.id, s.Region, []crdt.SourcePoint{{Source: s, Point: crdt.FirstPoint(s, 0)}}})

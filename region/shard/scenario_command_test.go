@@ -79,7 +79,7 @@ func (sc *scenario) generation(verb string, a *args) Command {
 	}
 	if verb == "job" {
 		sc.jobs[n] = j
-		return &AddGeneration{ID: registry.GenerationOf(1, uint64(n)), Name: "count", File: file, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}
+		return &AddGeneration{ID: registry.GenerationOf(1, uint64(n)), Name: "count", File: file, Meaning: j.Meaning(), Pinned: job.PinsOf(j)}
 	}
 	return &UpdateGeneration{registry.GenerationOf(1, uint64(n)), file, j.Meaning(), false, false}
 }
@@ -168,7 +168,7 @@ func (sc *scenario) registry(verb string, a *args) Command {
 		if err != nil {
 			a.t.Fatalf("job: %v", err)
 		}
-		return &registry.JobApply{Epoch: 1, Name: name, File: file, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}
+		return &registry.JobApply{Epoch: 1, Name: name, File: file, Meaning: j.Meaning(), Pinned: job.PinsOf(j)}
 	case "delete":
 		return &registry.JobDelete{Epoch: 1, Name: a.next()}
 	case "copy": // copy position[@epoch]:op:name...

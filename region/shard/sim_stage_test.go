@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/migrate/migratetest"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -109,7 +110,7 @@ const globalWindow = "{global: true}"
 
 func chainJob(tb testing.TB, file []byte) *plan.Plan {
 	tb.Helper()
-	j, err := job.Load("chain", file, job.BuiltinsAt(format.Newest))
+	j, err := job.Load("chain", file, migratetest.PinsAt(format.Newest))
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -142,7 +143,7 @@ func newChainWorld(t *testing.T, seed uint64, stats map[string]int) *chainWorld 
 				fs: crashfs.New(), told: crdt.MinTime, sink: chainRows{}}
 			x.m = openMachine(t, x.cfg, x.fs)
 			w.shards[r] = append(w.shards[r], x)
-			w.must(x, &AddGeneration{ID: w.id, Name: "chain", File: file, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)})
+			w.must(x, &AddGeneration{ID: w.id, Name: "chain", File: file, Meaning: j.Meaning(), Pinned: job.PinsOf(j)})
 			for _, origin := range chainRegions {
 				source := sourceOf(string(origin), 0)
 				w.must(x, &AddSources{w.id, origin, []crdt.SourcePoint{{Source: source, Point: crdt.FirstPoint(source, 0)}}})

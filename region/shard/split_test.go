@@ -219,7 +219,7 @@ func TestASplitRefusesWhatItHasNoRuleFor(t *testing.T) {
 				t.Fatal(err)
 			}
 			for i, c := range []Command{
-				&AddGeneration{ID: registry.GenerationOf(1, 1), Name: j.Name, Meaning: j.Meaning(), File: j.File, Pinned: job.BuiltinsOf(j)}} {
+				&AddGeneration{ID: registry.GenerationOf(1, 1), Name: j.Name, Meaning: j.Meaning(), File: j.File, Pinned: job.PinsOf(j)}} {
 				if res := m.Apply(uint64(i+1), Encode(c)).(Result); res.Code != Applied {
 					t.Fatalf("%T: %+v", c, res)
 				}

@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/migrate/migratetest"
 	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/region/internal/state/cut"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -40,14 +41,14 @@ func newSteppedShard(t *testing.T) *steppedShard {
 }
 
 func newSteppedShardOf(t *testing.T, file []byte) *steppedShard {
-	p, err := job.Load("count", file, job.BuiltinsAt(format.Newest))
+	p, err := job.Load("count", file, migratetest.PinsAt(format.Newest))
 	if err != nil {
 		t.Fatal(err)
 	}
 	x := &steppedShard{fedShard{TB: t, fs: vfs.NewMem(), id: registry.GenerationOf(1, 1), job: p}, map[string]crdt.Point{}}
 	x.m = openMachine(t, twoRegions(), x.fs)
 	t.Cleanup(func() { closeMachine(t, x.m) })
-	x.do(Applied, &AddGeneration{ID: x.id, Name: "count", File: file, Meaning: p.Meaning(), Pinned: job.BuiltinsOf(p)})
+	x.do(Applied, &AddGeneration{ID: x.id, Name: "count", File: file, Meaning: p.Meaning(), Pinned: job.PinsOf(p)})
 	return x
 }
 

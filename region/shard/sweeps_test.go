@@ -31,7 +31,7 @@ func TestASweepVoidsAnotherOriginsRowsInEveryPartOfASplit(t *testing.T) {
 	for n := range 30 {
 		records["b"] = append(records["b"], fmt.Sprintf(`{"window_end":null,"key":{"k":%d},"n":1,"shard":"0/1","revision":%[1]d}`, n))
 	}
-	commands := []Command{&AddGeneration{ID: id, Name: j.Name, Meaning: j.Meaning(), File: j.File, Pinned: job.BuiltinsOf(j)}}
+	commands := []Command{&AddGeneration{ID: id, Name: j.Name, Meaning: j.Meaning(), File: j.File, Pinned: job.PinsOf(j)}}
 	for origin, values := range records {
 		source, feed := crdt.Source{Region: origin, Topic: "rows"}, batcher.New(j, id, origin, 1)
 		first, err := feed.Add(source, decode.Layout{}, []crdt.Point{crdt.FirstPoint(source, 0)})

@@ -101,7 +101,7 @@ func (r *triggerReplica) erase() {
 	if r.pool != nil && r.pool.Stats().Entries > 0 {
 		r.tb.Error("values of a dropped generation stay in memory")
 	}
-	r.must(&AddGeneration{ID: r.id, Name: j.Name, File: r.file, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)})
+	r.must(&AddGeneration{ID: r.id, Name: j.Name, File: r.file, Meaning: j.Meaning(), Pinned: job.PinsOf(j)})
 	for _, region := range []string{"a", "b"} {
 		source := sourceOf(region, 0)
 		r.must(&AddSources{Generation: r.id, Origin: source.Region, Sources: []crdt.SourcePoint{{Source: source, Point: crdt.FirstPoint(source, 0)}}})

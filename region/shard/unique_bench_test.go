@@ -79,7 +79,7 @@ func replicate(b *testing.B, file string, records []log.Record) {
 	}
 	id, source := crdt.GenerationID{1}, topicSource("a", 0)
 	first, feed := crdt.FirstPoint(source, 0), batcher.New(j, id, "a", 1)
-	apply(&AddGeneration{ID: id, Name: j.Name, File: []byte(file), Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)})
+	apply(&AddGeneration{ID: id, Name: j.Name, File: []byte(file), Meaning: j.Meaning(), Pinned: job.PinsOf(j)})
 	apply(&AddSources{Generation: id, Origin: "a", Sources: []crdt.SourcePoint{{Source: source, Point: first}}})
 	_, err = feed.Add(source, decode.Layout{}, []crdt.Point{first})
 	must(err)

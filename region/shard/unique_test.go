@@ -38,7 +38,7 @@ func newWorkedShard(t *testing.T, file string) *workedShard {
 	t.Cleanup(func() { closeMachine(t, w.m) })
 	j, err := job.LoadJob("test", []byte(file))
 	w.must(err)
-	w.apply(&AddGeneration{ID: w.id, Name: j.Name, File: []byte(file), Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)})
+	w.apply(&AddGeneration{ID: w.id, Name: j.Name, File: []byte(file), Meaning: j.Meaning(), Pinned: job.PinsOf(j)})
 	for _, region := range cfg.Regions {
 		w.feeds[region] = batcher.New(j, w.id, region, cfg.Shards)
 		add := &AddSources{Generation: w.id, Origin: region}

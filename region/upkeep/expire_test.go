@@ -35,7 +35,7 @@ func expiringIn(t *testing.T, w *peertest.World, file string) *expiring {
 	x := &expiring{w, t, peertest.NewJob(t, 1, []byte(file)), map[string]*batcher.Batcher{}}
 	p, err := job.LoadJob("count", []byte(file))
 	x.must(err)
-	x.job.Add.Pinned = job.BuiltinsOf(p)
+	x.job.Add.Pinned = job.PinsOf(p)
 	for _, r := range x.Regions {
 		name := string(r.Name)
 		r.Must(x.job.Add, x.job.Sources(name, 1))

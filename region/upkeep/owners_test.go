@@ -22,7 +22,7 @@ func TestALastStageThatAnotherRegionSendsKeepsWhatItsPresentOwnerHasNotSent(t *t
 	if err != nil {
 		t.Fatal(err)
 	}
-	j.Add.Pinned = job.BuiltinsOf(parsed)
+	j.Add.Pinned = job.PinsOf(parsed)
 	epoch := election.EpochOf(3, 2)
 	b.apply(j.Add, &ownedlog.Change{Command: election.Command{Kind: election.Promise, Epoch: epoch}},
 		&shard.Feed{Generation: j.ID, Edge: 1, Cursor: shard.FeedCursor{Index: 1, To: 9000}, Watermark: 9000, Settled: crdt.MinTime, Horizon: crdt.MinTime})

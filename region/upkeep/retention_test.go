@@ -5,7 +5,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/migrate/migratetest"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/peer/peertest"
 	"github.com/watershed-db/watershed/region/shard"
@@ -47,7 +47,7 @@ func TestATableFromTheFutureMovesNeitherWatermarkNorRetention(t *testing.T) {
 		{as: t, topic: table, format: json, table: true, envelope: upsert, key: [k]}]}`
 	b := newBench(t)
 	b.job = peertest.NewJob(t, 2, []byte(file))
-	b.job.Add.Pinned = job.BuiltinsAt(format.Newest)
+	b.job.Add.Pinned = migratetest.PinsAt(format.Newest)
 	b.apply(b.job.Add, b.job.Sources("b", 0), b.job.Sources("c", 0))
 	for i := range b.peers {
 		b.peers[i].Told[b.job.ID] = &peer.Summary{Floor: crdt.MinTime}

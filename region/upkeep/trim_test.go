@@ -30,7 +30,7 @@ func TestVersionsAreTrimmedOnceNoLookupCanReadThem(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	j.Add.Pinned = job.BuiltinsOf(parsed)
+	j.Add.Pinned = job.PinsOf(parsed)
 	a.Must(j.Add,
 		&shard.AddSources{Generation: j.ID, Origin: "a", Sources: []crdt.SourcePoint{{Source: source, Point: crdt.FirstPoint(source, 0)}}})
 

@@ -20,11 +20,11 @@ import (
 func (w *Runner) Apply(ctx context.Context, j *plan.Plan) (shard.Result, error) {
 	count := w.parallelism(ctx, j)
 	for {
-		result, err := w.Submit(ctx, new(applying(j, count)))
+		result, err := w.Submit(ctx, new(w.applying(j, count)))
 		if err != nil || result.Reason != registry.ErrNeedsStart.Error() {
 			return result, err
 		}
-		result, err = w.Submit(ctx, beginning(j, count, registry.Unlimited))
+		result, err = w.Submit(ctx, w.beginning(j, count, registry.Unlimited))
 		if err != nil || result.Reason != registry.ErrEdited.Error() { // else somebody has just applied it too
 			return result, err
 		}
@@ -37,9 +37,9 @@ func (w *Runner) NewBatch(ctx context.Context, jobs []*plan.Plan) *registry.JobB
 	automatic := w.automaticParallelism(ctx, jobs...)
 	return &registry.JobBatch{Jobs: lists.Map(jobs, func(j *plan.Plan) registry.JobBegin {
 		if j.Autoscales {
-			return *beginning(j, automatic, registry.Unlimited)
+			return *w.beginning(j, automatic, registry.Unlimited)
 		}
-		return *beginning(j, fixedParallelism(j), registry.Unlimited)
+		return *w.beginning(j, fixedParallelism(j), registry.Unlimited)
 	})}
 }
 
@@ -84,14 +84,14 @@ func (w *Runner) automaticParallelism(ctx context.Context, jobs ...*plan.Plan) i
 	return autoscale.Few(w.Shards)
 }
 
-func applying(j *plan.Plan, count int) registry.JobApply {
-	pins := job.WithShards(job.BuiltinsOf(j), keyspace.ShardRange{Count: count})
-	return registry.JobApply{Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: pins}
+func (w *Runner) applying(j *plan.Plan, count int) registry.JobApply {
+	pins := job.WithShards(job.PinsOf(j), keyspace.ShardRange{Count: count})
+	return registry.JobApply{Name: j.Name, File: j.File, Meaning: w.registry().MeaningOf(j), Pinned: pins}
 }
 
 // beginning returns the command that enters a new job with a rate.
-func beginning(j *plan.Plan, count int, rate int64) *registry.JobBegin {
-	apply := applying(j, count)
+func (w *Runner) beginning(j *plan.Plan, count int, rate int64) *registry.JobBegin {
+	apply := w.applying(j, count)
 	first := registry.Generation{Number: 1, Name: j.Name, Rate: rate, Start: crdt.MinTime}
 	if apply.HasStart() {
 		first.Applied = time.Now().UnixMilli()

@@ -21,7 +21,7 @@ var errOvertaken = status.Error(codes.Aborted, "another client changed the job w
 
 // Prepare is Apply, except that a new job reads nothing until Start.
 func (w *Runner) Prepare(ctx context.Context, j *plan.Plan) (shard.Result, error) {
-	result, err := w.Submit(ctx, beginning(j, w.parallelism(ctx, j), 0))
+	result, err := w.Submit(ctx, w.beginning(j, w.parallelism(ctx, j), 0))
 	if err != nil || result.Reason != registry.ErrEdited.Error() { // else the job is not new
 		return result, err
 	}

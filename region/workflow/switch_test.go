@@ -47,7 +47,7 @@ func TestASwitchThatCannotBeMadeHoldsNothingAndSaysWhatToDo(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return registry.JobApply{Name: name, File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}
+		return registry.JobApply{Name: name, File: j.File, Meaning: j.Meaning(), Pinned: job.PinsOf(j)}
 	}
 	const file = "name: j\nsources: [{topic: in, format: json, time: {field: ts, unit: ms}, key: [k], aggregates: {n: count()}}]\nwindow: {tumbling: 1s}\n"
 	enter(new(application("j", job.LoadJob, file)))

@@ -19,11 +19,6 @@ func descriptor(c *contract) {
 	if sinks.Exposes(outlet) == c.kind.Transactional {
 		c.Errorf("outlet %q exposes rows: %t, and its kind is transactional: %t", outlet, sinks.Exposes(outlet), c.kind.Transactional)
 	}
-	for _, p := range traits.Options {
-		if !slices.Contains(c.kind.Options, p) {
-			c.Errorf("the sink pins %v, which is none of its kind's options", p)
-		}
-	}
 	if traits.TakesFold && c.kind.ForFolds == "" {
 		c.Error("the sink takes a fold's rows, and messages don't offer its kind")
 	}

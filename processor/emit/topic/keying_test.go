@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
@@ -19,6 +18,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit/emittest"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // takeover is a compacted topic of several partitions, which other writers have used.
@@ -37,11 +37,13 @@ func newTakeover(t *testing.T) takeover {
 	return takeover{t, k}
 }
 
-// spec returns that of a job which began under a format, and whose column k has a type.
-func (t takeover) spec(inForce uint32, typ, fields string) emit.Spec {
-	p, err := job.Load("taken.yaml", []byte(`{name: test, sources: [{topic: in, format: json, time: ts, key: [k], aggregates: {n: count()}}],
+var inheriting, hashing = plan.Stored{}, plan.Stored{HashedKeys: true}
+
+// spec returns that of a job which may have plan.Stored.HashedKeys, and whose column k has a type.
+func (t takeover) spec(stored plan.Stored, typ, fields string) emit.Spec {
+	p, err := job.Begin("taken.yaml", []byte(`{name: test, sources: [{topic: in, format: json, time: ts, key: [k], aggregates: {n: count()}}],
   window: {tumbling: 1m}, emit: {from: every-region, sinks: [{kafka: {topic: taken, `+fields+`,
-    columns: {until: {from: window_end, type: timestamp(3)}, k: `+typ+`, n: int}}}]}}`), job.BuiltinsAt(inForce))
+    columns: {until: {from: window_end, type: timestamp(3)}, k: `+typ+`, n: int}}}]}}`), stored)
 	succeeds(t.T, err)
 	return emit.Spec{Deployment: "test", Stage: p.Last(), Epoch: 3, Sinks: p.Emit.Sinks}
 }
@@ -131,7 +133,7 @@ func TestKeysKeepTheBytesOfTheEarlierWriter(t *testing.T) {
 			topic := newTakeover(t)
 			topic.registerOtherSchema()
 			topic.writeOld(asJava, c.written)
-			s := topic.spec(format.AdoptedSink, c.typ, "form: upsert, key_format: "+c.format)
+			s := topic.spec(inheriting, c.typ, "form: upsert, key_format: "+c.format)
 			for range 2 { // the second outlet goes by the record of the first
 				topic.send(s, rowOf(c.value))
 				topic.leaves(left{own: 1})
@@ -147,7 +149,7 @@ func TestARepairDeletesAKeyWithOtherBytes(t *testing.T) {
 			topic := newTakeover(t)
 			topic.registerOtherSchema()
 			topic.writeOld(asJava, c.written, "no key of the job")
-			s := topic.spec(format.AdoptedSink-1, c.typ, "form: upsert, key_format: "+c.format)
+			s := topic.spec(hashing, c.typ, "form: upsert, key_format: "+c.format)
 			topic.send(s, rowOf(c.value))
 			emittest.Compare(t, topic.k, s, emittest.Verdicts{Different: 1}, rowOf(c.value))
 			topic.send(s, rowOf(c.value))
@@ -174,7 +176,7 @@ func TestKeysKeepThePartitionsOfTheEarlierWriter(t *testing.T) {
 		for _, partition := range []func(string) int32{asJava, asLibrdkafka} {
 			topic := newTakeover(t)
 			topic.writeOld(partition, keys...)
-			s := topic.spec(format.AdoptedSink, "text", "key: [until, k], form: "+form)
+			s := topic.spec(inheriting, "text", "key: [until, k], form: "+form)
 			topic.send(s, rows[0])
 			topic.send(s, rows[1:]...)
 			topic.leaves(left{own: 6})
@@ -186,9 +188,9 @@ func TestARepairDeletesAKeyInAnotherPartition(t *testing.T) {
 	rows, keys := movingKeys(3)
 	topic := newTakeover(t)
 	topic.writeOld(asLibrdkafka, keys...)
-	topic.send(topic.spec(format.AdoptedSink-1, "text", "form: upsert"), rows[0], retracted(rows[1]))
+	topic.send(topic.spec(hashing, "text", "form: upsert"), rows[0], retracted(rows[1]))
 
-	s := topic.spec(format.AdoptedSink, "text", "form: upsert")
+	s := topic.spec(inheriting, "text", "form: upsert")
 	emittest.Compare(t, topic.k, s, emittest.Verdicts{Different: 1, Stale: 1}, rows[0])
 	topic.send(s, rows[0], retracted(rows[1]))
 	topic.leaves(left{old: 1, own: 1, tombstones: 3}) // the job has never had the third key
@@ -199,7 +201,7 @@ func TestTheTombstoneOfAStrayIsMarkedAndDatedBeforeItsRow(t *testing.T) {
 	rows, keys := movingKeys(1)
 	topic := newTakeover(t)
 	topic.writeOld(asLibrdkafka, keys...)
-	s := topic.spec(format.AdoptedSink-1, "text", "form: upsert")
+	s := topic.spec(hashing, "text", "form: upsert")
 	emittest.Compare(t, topic.k, s, emittest.Verdicts{Missing: 1}, rows...)
 	topic.send(s, rows...)
 	byMark := map[bool]int64{}
@@ -218,8 +220,8 @@ func TestTheKeysOfAnEarlierBuildGoBeforeASinksFields(t *testing.T) {
 	for keyFormat, fields := range map[string]string{"json": "key_json_style: sorted", "avro": "key_avro_schema: '" + otherKeySchema + "'"} {
 		topic := newTakeover(t)
 		upserts := "form: upsert, key_format: " + keyFormat
-		topic.send(topic.spec(format.AdoptedSink-1, "text", upserts), rows...)
-		topic.send(topic.spec(format.AdoptedSink, "text", upserts+", partitioner: crc32, "+fields), rows...)
+		topic.send(topic.spec(hashing, "text", upserts), rows...)
+		topic.send(topic.spec(inheriting, "text", upserts+", partitioner: crc32, "+fields), rows...)
 		topic.leaves(left{own: 3})
 	}
 }
@@ -231,7 +233,7 @@ func TestAnEmptyTopicGetsWhatTheSinksFieldsSay(t *testing.T) {
 		"form: upsert, partitioner: crc32, omit_key: true, key_format: avro, key_avro_schema: '" + otherKeySchema + "'": fmt.Sprint(asLibrdkafka(otherKey), " ", otherKey, ` {"n":null}`),
 	} {
 		topic := newTakeover(t)
-		topic.send(topic.spec(format.AdoptedSink, "text", fields), emittest.Typed(0, 1, crdt.Text("x"), crdt.Null()))
+		topic.send(topic.spec(inheriting, "text", fields), emittest.Typed(0, 1, crdt.Text("x"), crdt.Null()))
 		var got []string
 		succeeds(t, (&stored.Topic{Cluster: topic.k.cluster, Name: "taken"}).FirstRecords(t.Context(), 2, func(partition int32, r *log.Record) error {
 			got = append(got, fmt.Sprintf("%d %s %s", partition, r.Key, r.Value))
@@ -256,7 +258,7 @@ func TestARepairAppendsNoRowThatCompactionHasReplaced(t *testing.T) {
 		"key: [n]":                   {Equal: 1, Excused: 2, Missing: 1},
 	} {
 		topic := newTakeover(t)
-		s := topic.spec(format.AdoptedSink, "text", "form: append, "+fields)
+		s := topic.spec(inheriting, "text", "form: append, "+fields)
 		topic.send(s, inWindow(1, "x"))
 		emittest.Compare(t, topic.k, s, want, inWindow(0, "x"), inWindow(1, "x"), inWindow(1, "y"), inWindow(2, "x"))
 	}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/budget/budgettest"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
@@ -18,7 +17,7 @@ func TestStraysCountAsMemoryUntilTheyAreDeleted(t *testing.T) {
 	rows, keys := movingKeys(60)
 	topic, memory := newTakeover(t), new(budgettest.Memory)
 	topic.writeOld(asLibrdkafka, keys...)
-	s := topic.spec(format.AdoptedSink-1, "text", "form: upsert")
+	s := topic.spec(hashing, "text", "form: upsert")
 	s.Memory = memory
 	for range 2 { // the second scan's replace those of the first
 		emittest.Compare(t, topic.k, s, emittest.Verdicts{Missing: len(rows)}, rows...)
@@ -36,10 +35,10 @@ func TestStraysCountAsMemoryUntilTheyAreDeleted(t *testing.T) {
 func TestTheKeysOfAScanCountAsMemoryUntilItsTargetIsClosed(t *testing.T) {
 	for _, form := range []string{"upsert", "append", "ranked"} {
 		topic, memory := newTakeover(t), new(budgettest.Memory)
-		s := topic.spec(format.AdoptedSink, "text", "key: [until, k], form: upsert")
+		s := topic.spec(inheriting, "text", "key: [until, k], form: upsert")
 		switch form {
 		case "append":
-			s = topic.spec(format.AdoptedSink, "text", "key: [k], form: append")
+			s = topic.spec(inheriting, "text", "key: [k], form: append")
 		case "ranked":
 			s = emittest.Spec(t, "key: [k], aggregates: {n: count()}", "{kafka: {topic: taken}}")
 		}
@@ -57,7 +56,7 @@ func TestTheKeysOfAScanCountAsMemoryUntilItsTargetIsClosed(t *testing.T) {
 
 func TestAFetchCountsAsMemoryUntilItsReadEnds(t *testing.T) {
 	topic, memory := newTakeover(t), new(budgettest.Memory)
-	topic.send(topic.spec(format.AdoptedSink, "text", "form: append"), rowOf(crdt.Text(strings.Repeat("x", 20_000))))
+	topic.send(topic.spec(inheriting, "text", "form: append"), rowOf(crdt.Text(strings.Repeat("x", 20_000))))
 	enough := errors.New("enough")
 	err := (&stored.Topic{Cluster: topic.k.cluster, Name: "taken", Memory: memory}).Records(t.Context(), func(*log.Record) error { return enough })
 	if !errors.Is(err, enough) {

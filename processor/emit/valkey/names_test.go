@@ -8,11 +8,11 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/jepsen/valkey"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
 )
 
@@ -23,13 +23,15 @@ const (
 	places = ranking + "select: {city: city, n: best}"
 )
 
-// pinnedSpec returns the spec of a job that was applied under a format.
-func pinnedSpec(t *testing.T, under uint32, body string) emit.Spec {
+var addressed, rowInNames = plan.Stored{}, plan.Stored{RowInNames: true}
+
+// storedSpec returns the spec of a job with one of those.
+func storedSpec(t *testing.T, stored plan.Stored, body string) emit.Spec {
 	t.Helper()
 	file := "{name: p, " + strings.ReplaceAll(body, "\t", " ") + ", emit: {sinks: [{valkey: {target: cache}}]}}"
-	j, err := job.Load("test.yaml", []byte(file), job.BuiltinsAt(under))
+	j, err := job.Begin("test.yaml", []byte(file), stored)
 	must(t, err)
-	j, err = job.Load("test.yaml", []byte(file), job.BuiltinsOf(j))
+	j, err = job.Load("test.yaml", []byte(file), job.PinsOf(j))
 	must(t, err)
 	spec := specOf(t, minutes, "")
 	spec.Stage, spec.Sinks, spec.Shards = j.Last(), j.Emit.Sinks, 2
@@ -44,16 +46,16 @@ func TestASelectsRowsAreNamedByWhatAReaderKnows(t *testing.T) {
 		ranking + "select: {place: $rank}":                                         "p:<row>",
 		"sources: [{topic: a, format: json, time: ts, key: [id]}], select: {n: n}": "p:<id>:<row>",
 	} {
-		spec := pinnedSpec(t, format.Repair, body)
+		spec := storedSpec(t, addressed, body)
 		warned := slices.ContainsFunc(spec.Stage.Plan.Review.Warnings, func(w string) bool { return strings.Contains(w, "valkey") })
 		if got := newLayout(spec).pattern(); got != pattern || warned != strings.HasSuffix(pattern, "<row>") {
 			t.Errorf("%s: the names are %s, want %s; warned: %t", body, got, pattern, warned)
 		}
-		if got := newLayout(pinnedSpec(t, format.Refill, body)).pattern(); !strings.HasSuffix(got, ":<row>") {
+		if got := newLayout(storedSpec(t, rowInNames, body)).pattern(); !strings.HasSuffix(got, ":<row>") {
 			t.Errorf("%s: a running job's names have become %s", body, got)
 		}
 	}
-	next := emittest.Successor(pinnedSpec(t, format.Repair, places), pinnedSpec(t, format.Repair, ranking+"select: {n: best}").Stage)
+	next := emittest.Successor(storedSpec(t, addressed, places), storedSpec(t, addressed, ranking+"select: {n: best}").Stage)
 	if err := New(nil).Fit(t.Context(), next); !errors.Is(err, emit.ErrShape) {
 		t.Errorf("a generation with other names may share the prefix: %v", err)
 	}
@@ -61,8 +63,8 @@ func TestASelectsRowsAreNamedByWhatAReaderKnows(t *testing.T) {
 
 func TestOnlyQuotesAndBackslashesAreEscapedInNewSinks(t *testing.T) {
 	const text = "\t:\u00a0\U0001fae9" // the last character is newer than Unicode 15.0
-	for under, name := range map[uint32]string{format.Refill: `"\t:\u00a0\U0001fae9\"\\"`, format.Repair: `"` + text + `\"\\"`} {
-		if got := newLayout(pinnedSpec(t, under, accounts)).appendMember(nil, crdt.Text(text+`"\`), true); string(got) != name {
+	for under, name := range map[plan.Stored]string{rowInNames: `"\t:\u00a0\U0001fae9\"\\"`, addressed: `"` + text + `\"\\"`} {
+		if got := newLayout(storedSpec(t, under, accounts)).appendMember(nil, crdt.Text(text+`"\`), true); string(got) != name {
 			t.Errorf("under format %d the member is %s, want %s", under, got, name)
 		}
 	}
@@ -77,7 +79,7 @@ func place(window, rank int, revision uint64) job.Row {
 func TestARankingsPlacesAreReplacedAndRetractedAcrossShards(t *testing.T) {
 	s := valkey.Serve(t)
 	opener := openerOf(t, limitedURL(t, s, "p"))
-	one := pinnedSpec(t, format.Repair, places)
+	one := storedSpec(t, addressed, places)
 	two := one
 	two.Shard++
 	must(t, emittest.Send(t, opener, one, "1", place(0, 1, 50), place(0, 2, 50)))
@@ -100,7 +102,7 @@ func TestARankingsPlacesAreReplacedAndRetractedAcrossShards(t *testing.T) {
 func TestASwitchMovesAPlaceToAShardWithALowerEpoch(t *testing.T) {
 	s := valkey.Serve(t)
 	opener := openerOf(t, limitedURL(t, s, "p"))
-	heir := pinnedSpec(t, format.Repair, regexp.MustCompile(`tumbling: \w+`).ReplaceAllString(places, "global: true"))
+	heir := storedSpec(t, addressed, regexp.MustCompile(`tumbling: \w+`).ReplaceAllString(places, "global: true"))
 	former := heir
 	former.Shard++
 	former.Epoch++

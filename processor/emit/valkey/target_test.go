@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/internal/budget/budgettest"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/jepsen/valkey"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
@@ -28,7 +27,7 @@ func TestAScanAllowsForKeepAndTTL(t *testing.T) {
 		{specOf(t, minutes, ""), rows, emittest.Verdicts{Equal: 1, Excused: 19}, emittest.Verdicts{Missing: 20}},
 		{specOf(t, minutes, "ttl: 1h"), rows, emittest.Verdicts{Excused: 20}, emittest.Verdicts{Excused: 20}},
 		{specOf(t, minutes+", having: n > 0", ""), rows, emittest.Verdicts{Equal: 16, Excused: 4}, emittest.Verdicts{Different: 16, Excused: 4}},
-		{pinnedSpec(t, format.Repair, places), ranked, emittest.Verdicts{Equal: 16, Excused: 4}, emittest.Verdicts{Different: 16, Excused: 4}},
+		{storedSpec(t, addressed, places), ranked, emittest.Verdicts{Equal: 16, Excused: 4}, emittest.Verdicts{Different: 16, Excused: 4}},
 	} {
 		s.Do(t, "FLUSHALL")
 		s.Do(t, "MSET", "p:foreign", "1", "private", "1")

@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/internal/enginetest"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 const oneKey = enginetest.AnyTime + "key: [$partition], "
@@ -25,7 +26,7 @@ func TestAFieldMustHaveTheTypeOfItsColumn(t *testing.T) {
 		"decimal(2)": {`1234567890123456.78`: "1234567890123456.78", `12345678901234567`: "!too large"},
 	} {
 		for value, want := range cases {
-			r := enginetest.NewTrial(t, 8, oneKey+"format: json, columns: {a.b: "+typ+", unread: int}, aggregates: {x: last(a.b), y: count(other)}")
+			r := enginetest.NewTrial(t, oneKey+"format: json, columns: {a.b: "+typ+", unread: int}, aggregates: {x: last(a.b), y: count(other)}")
 			if want[0] != '!' {
 				want += " null"
 			}
@@ -41,7 +42,7 @@ func TestColumnsHoldForRecordsWithSchemas(t *testing.T) {
 		"avro":     enginetest.AvroOf(`{"name":"d","type":"double"},{"name":"n","type":"long"},{"name":"s","type":["null","string"]}`),
 		"protobuf": `syntax = "proto3"; message R { double d = 1; int64 n = 2; optional string s = 3; }`,
 	} {
-		r := enginetest.NewTrial(t, 8, source+format, schema)
+		r := enginetest.NewTrial(t, source+format, schema)
 		r.Gives(1, `{"d":0.25,"n":3,"s":null}`, "0.3 3 null")
 		if kind := r.Last.Args[1].Kind(); kind != crdt.KindFloat {
 			t.Errorf("%s: a float column gives the kind %d", format, kind)
@@ -51,7 +52,7 @@ func TestColumnsHoldForRecordsWithSchemas(t *testing.T) {
 }
 
 func TestADecimalColumnOfCSVIsReadInItsNotation(t *testing.T) {
-	r := enginetest.NewTrial(t, 8, oneKey+`format: csv, csv: {separator: ";", decimal: ",", thousands: "."}, columns: {a: decimal(18,2)}, aggregates: {a: last(a)}`)
+	r := enginetest.NewTrial(t, oneKey+`format: csv, csv: {separator: ";", decimal: ",", thousands: "."}, columns: {a: decimal(18,2)}, aggregates: {a: last(a)}`)
 	for record, want := range map[string]string{"1.234.567.890.123.456,785": "1234567890123456.79", " 7 ": "7.00", "": "null", "0.5": "!no number"} {
 		r.Gives(0, record, want)
 	}
@@ -65,14 +66,14 @@ func TestAFieldUnderDecimalIsReadFromItsDigits(t *testing.T) {
 		"explode: x, ":         `{"x":[%s]}`,
 		"envelope: debezium, ": `{"op":"c","after":{"x":%s}}`,
 	} {
-		r := enginetest.NewTrial(t, 8, oneKey+"format: json, "+source+aggregates)
+		r := enginetest.NewTrial(t, oneKey+"format: json, "+source+aggregates)
 		r.Gives(0, fmt.Sprintf(record, long), want)
 		r.Gives(0, fmt.Sprintf(record, "1.50"), "1.50 -3.00 1.5")
 		r.Gives(0, fmt.Sprintf(record, `"`+long+`"`), long+` -2469135780246913.56 "`+long+`"`)
 	}
-	r := enginetest.NewTrial(t, 8, "time: {field: t, unit: s}, key: [k], format: json, aggregates: {a: 'sum(decimal(x * y, 2))'}")
+	r := enginetest.NewTrial(t, "time: {field: t, unit: s}, key: [k], format: json, aggregates: {a: 'sum(decimal(x * y, 2))'}")
 	r.Gives(0, `{"t":1,"k":1,"x":1.15,"y":0.5}`, "0.58") // as floats, the product is below 0.575
-	r = enginetest.NewTrial(t, 8, oneKey+"format: json, aggregates: {a: 'sum(decimal(x * 1.15, 0))'}")
+	r = enginetest.NewTrial(t, oneKey+"format: json, aggregates: {a: 'sum(decimal(x * 1.15, 0))'}")
 	r.Gives(0, `{"x":50}`, "58")
 }
 
@@ -85,18 +86,18 @@ func TestDecimalsOfASchemaStayExactInNewJobs(t *testing.T) {
 		{"protobuf", imports + `message R { confluent.type.Decimal n = 1; }`},
 		{"protobuf", imports + `message R { google.type.Decimal n = 1; }`},
 	} {
-		r := enginetest.NewTrial(t, 8, source+c[0], c[1])
+		r := enginetest.NewTrial(t, source+c[0], c[1])
 		for _, n := range []string{"0.11", "-12345678901234567890123456789.01"} {
 			if v := r.Take(1, `{"n":`+n+`}`); v.Reason != "" {
 				t.Errorf("%s: %+v", c[1], v)
 			}
 			r.Gives(1, `{"n":"`+n+`"}`, n)
 		}
-		old := enginetest.NewTrial(t, 7, source+c[0], c[1])
+		old := enginetest.NewStoredTrial(t, plan.Stored{FloatDecimals: true}, source+c[0], c[1])
 		first, second := old.Take(1, `{"n":0.10}`), old.Take(1, `{"n":0.20}`)
 		old.Want("0.30000000000000004")
 		if !strings.HasPrefix(first.Reason, "n is a decimal, and this job reads it as the nearest float") || second.Reason != "" {
-			t.Errorf("%s: a job of format 7 hears %q, then %q", c[1], first.Reason, second.Reason)
+			t.Errorf("%s: a job with floats for decimals hears %q, then %q", c[1], first.Reason, second.Reason)
 		}
 	}
 }
@@ -125,7 +126,7 @@ func TestDebeziumsDecimalsAreExactInEveryMode(t *testing.T) {
 			row := `"type":"struct","fields":[{"field":"n",` + c.schema + `}]`
 			record = `{"schema":{"type":"struct","fields":[{"field":"before",` + row + `},{"field":"after",` + row + `}]},"payload":` + record + `}`
 		}
-		r := enginetest.NewTrial(t, 8, enginetest.Changes+c.source+"format: json, key: [n], aggregates: {now: sum(n), was: sum($envelope.before.n)}")
+		r := enginetest.NewTrial(t, enginetest.Changes+c.source+"format: json, key: [n], aggregates: {now: sum(n), was: sum($envelope.before.n)}")
 		if c.want[0] != '!' {
 			c.want += " " + c.want
 		}
@@ -137,7 +138,7 @@ func TestDebeziumsDecimalsAreExactInEveryMode(t *testing.T) {
 }
 
 func TestADecimalMayBeAnEventTime(t *testing.T) {
-	r := enginetest.NewTrial(t, 8, "time: {field: t, unit: s}, key: [$partition], format: json, columns: {t: decimal(3)}, aggregates: {n: count()}")
+	r := enginetest.NewTrial(t, "time: {field: t, unit: s}, key: [$partition], format: json, columns: {t: decimal(3)}, aggregates: {n: count()}")
 	if v := r.Take(0, `{"t":1700000000.123}`); v.Time != 1700000000123 {
 		t.Errorf("%+v", v)
 	}
@@ -160,7 +161,7 @@ func TestMoneyThatIsAddedAsFloatsIsDoubtedOnce(t *testing.T) {
 		{"aggregates: {s: 'sum(decimal(amount, 2))'}", "amount", "0.10", 0},
 		{"columns: {amount: float}, aggregates: {s: sum(amount)}", "amount", "0.10", 0},
 	} {
-		r := enginetest.NewTrial(t, 8, oneKey+"format: json, "+c.source)
+		r := enginetest.NewTrial(t, oneKey+"format: json, "+c.source)
 		for i, value := range strings.Fields(c.values) {
 			v := r.Take(0, fmt.Sprintf(`{%q:%s}`, c.field, value))
 			if strings.Contains(v.Reason, "write decimal("+c.field+", 2)") != (i+1 == c.doubted) {

@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/operator"
 	"github.com/watershed-db/watershed/processor/outcome"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // Viewed is the source that a Trial and a Viewer read.
@@ -22,7 +23,7 @@ var Viewed = crdt.Source{Region: "east", Topic: "t", Partition: 3}
 // AnyTime declares a time for records that have none.
 const AnyTime = "time: {field: $offset, unit: ms}, "
 
-// Trial runs records through a job with one source and one key, as a shard format has it.
+// Trial runs records through a job with one source and one key.
 type Trial struct {
 	t       *testing.T
 	Job     *job.Job
@@ -33,12 +34,19 @@ type Trial struct {
 }
 
 // NewTrial returns the Trial of a source with these members. The schemas get the ids from 1.
-func NewTrial(t *testing.T, format uint32, source string, schemas ...string) *Trial {
+func NewTrial(t *testing.T, source string, schemas ...string) *Trial {
+	t.Helper()
+	return NewStoredTrial(t, plan.Stored{}, source, schemas...)
+}
+
+// NewStoredTrial is NewTrial for a job that keeps the layout of an earlier release.
+func NewStoredTrial(t *testing.T, stored plan.Stored, source string, schemas ...string) *Trial {
 	t.Helper()
 	file := fmt.Appendf(nil, "name: j\nwindow: {global: true}\nsources: [{topic: t, max_future: none, %s}]", source)
-	j, err := job.ParsePinned("job", file, job.BuiltinsAt(format))
-	if err == nil { // nodes have only what the job has pinned
-		j, err = job.ParsePinned("job", file, j.Builtins())
+	p, err := job.Begin("job", file, stored)
+	var j *job.Job
+	if err == nil {
+		j, err = job.ParsePinned("job", file, job.PinsOf(p))
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -8,13 +8,14 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/internal/enginetest"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rowheader"
 )
 
 // summing returns the slots of a job that sums n by the log's timestamps. It has some more members and pins.
 func summing(t *testing.T, members string, pins ...job.Pinned) *enginetest.Versions {
 	file := "{name: s, sources: [{topic: t, format: json, time: $timestamp, key: {k: '1'}, aggregates: {n: sum(n)}}], " + members + "}"
-	j, err := job.ParsePinned("job", []byte(file), append(job.Announced(), pins...))
+	j, err := job.ParsePinned("job", []byte(file), append(pins, job.Pinned{Name: plan.FilePin, Version: 1}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,7 +50,7 @@ func TestADuplicateCountsWhereNoHomeHasItsRow(t *testing.T) {
 
 func TestUniqueRowsCountOnceFromAnyRegionInTheirHighestVersion(t *testing.T) {
 	plain := log.Record{Timestamp: 100, Value: []byte(`{"n":5000}`)}
-	summing(t, "window: {global: true}", job.UniqueRows()).
+	summing(t, "window: {global: true}", job.Pinned{Name: "unique_rows", Version: 1}).
 		Read("east", appended("x", 1, 3, 100), appended("y", 1, 10, 100), appended("x", 1, 3, 900), plain).
 		Read("west", appended("x", 1, 3, 120, "shop/west/t"), appended("y", 2, 40, 130, "shop/west/t"), appended("z", 1, 600, 140, "shop/west/t"), plain).
 		Want("=10643")

@@ -2,7 +2,6 @@ package evaluator_test
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -12,7 +11,7 @@ import (
 	"github.com/watershed-db/watershed/processor/internal/enginetest"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/migrate"
-	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/migrate/migratetest"
 )
 
 const capturedTable = `{name: t, %s sources: [{stage: t}], select: {n: n},
@@ -22,7 +21,7 @@ const wholeTransactions = "consistent: true, transactions: ends,"
 
 // capturedAt returns the table of a job with some options, as a format has it.
 func capturedAt(t *testing.T, inForce uint32, options string) *enginetest.Versions {
-	j, err := job.ParsePinned("job.yaml", fmt.Appendf(nil, capturedTable, options), job.BuiltinsAt(inForce))
+	j, err := job.ParsePinned("job.yaml", fmt.Appendf(nil, capturedTable, options), migratetest.PinsAt(inForce))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -129,7 +128,7 @@ func TestATruncateDeletesRowsThatWereStoredBeforeAnUpgrade(t *testing.T) {
 
 func storedAndLoadedIn(t *testing.T, inForce uint32) *enginetest.Versions {
 	v := capturedAt(t, format.Newest, "")
-	pins := slices.DeleteFunc(v.Job.Builtins(), func(p job.Pinned) bool { return p.Name == plan.FilePin })
+	pins := migratetest.PinsAt(format.Previous)
 	if inForce == format.Previous {
 		pins = append(pins, job.Pinned{Name: migrate.BeforeRaise, Version: 1})
 	}
@@ -179,5 +178,5 @@ func TestWithTransactionsAChangeOfAnotherConnectorIsInvalid(t *testing.T) {
 	capturedAt(t, format.Newest, wholeTransactions).Read("a",
 		captured{op: "r", id: 1, source: `"connector":"sqlserver"`}.record(), captured{op: "c", id: 2, source: `"table":"t"`, transaction: order}.record(),
 	).Want("", `invalid the change is from Debezium's connector "sqlserver"`, "invalid the change has neither")
-	capturedAt(t, format.Defaults-1, wholeTransactions).Read("a", inMySQL("c", 1, 1, 10, 0, 1)).Want("", "invalid the change is from MySQL")
+	capturedAt(t, format.Previous, wholeTransactions).Read("a", inMySQL("c", 1, 1, 10, 0, 1)).Want("", "invalid the change is from MySQL")
 }

@@ -194,7 +194,7 @@ func (k *Evaluator) rejects() bool {
 // would otherwise keep its old values. A field that can't be read as its column's type still makes its record invalid.
 func (k *Evaluator) nulls(p *expr.Program, failure error, l *Result) bool {
 	unreadable := func(f *expr.Node) bool { return k.row.Values[f.Slot].IsUnusable() }
-	if k.input.TableRules < 2 || expr.Tree(p).IsColumn() || expr.IsNoTime(failure) || slices.ContainsFunc(expr.Tree(p).Fields(), unreadable) {
+	if expr.Tree(p).IsColumn() || expr.IsNoTime(failure) || slices.ContainsFunc(expr.Tree(p).Fields(), unreadable) {
 		return false
 	}
 	if k.input.MarksFailures {

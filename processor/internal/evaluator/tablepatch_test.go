@@ -317,24 +317,20 @@ func TestAConditionOverSeveralColumnsIsComputedAgainOrUnknown(t *testing.T) {
 
 func TestALargeVersionThatIsOutOfOrderIsKeptOnce(t *testing.T) {
 	large := enginetest.LoggedAt(9000, 1, `{"at":1000,"n":"`+strings.Repeat("x", 7<<20+1)+`"}`)
-	got := lookedUp(t, format.LargeRows, timedUpserts, rowAt(2, 6000, 0), large)
+	got := lookedUp(t, format.Newest, timedUpserts, rowAt(2, 6000, 0), large)
 	if got = strings.ReplaceAll(got, "x", ""); got != `-----""` {
 		t.Errorf("the lookups give %s", got)
 	}
 }
 
-func TestOnlyAJobThatHasPinnedThemTakesLargeRows(t *testing.T) {
+func TestARowMayHaveTenMebibytes(t *testing.T) {
 	const file = `{name: t, sources: [{topic: t, format: json, time: {field: ts, unit: s}, columns: {list: {array: text}}}], select: {n: '%s'}}`
 	for _, value := range []string{"s", "row(s, ts)", `s + "!"`, "concat(s, ts)", `replace(s, "y", "zz")`, "list", "to_json(list)"} {
 		for _, c := range []struct {
-			format uint32
-			size   int
-			want   crdt.Outcome
-		}{{format.LargeRows - 1, 1 << 20, crdt.Invalid}, {format.LargeRows, 10<<20 - 100, crdt.Counted}, {format.LargeRows, 10 << 20, crdt.Invalid}} {
-			j, err := job.ParsePinned("t", fmt.Appendf(nil, file, value), job.BuiltinsAt(c.format))
-			if err == nil {
-				j, err = job.ParsePinned("t", fmt.Appendf(nil, file, value), j.Builtins())
-			}
+			size int
+			want crdt.Outcome
+		}{{10<<20 - 100, crdt.Counted}, {10 << 20, crdt.Invalid}} {
+			j, err := job.Parse("t", fmt.Appendf(nil, file, value))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -345,7 +341,7 @@ func TestOnlyAJobThatHasPinnedThemTakesLargeRows(t *testing.T) {
 			v := &enginetest.Versions{T: t, Job: j}
 			told, deltas := v.Fold("a", []log.Record{enginetest.Upsert("", fmt.Sprintf(text, strings.Repeat("x", c.size)))}, 1)
 			if counted := len(deltas) == 1 && len(deltas[0].Cell) > c.size; counted != (c.want == crdt.Counted) {
-				t.Errorf("%s of %d bytes at format %d: %d slots, %q", value, c.size, c.format, len(deltas), told)
+				t.Errorf("%s of %d bytes: %d slots, %q", value, c.size, len(deltas), told)
 			}
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/internal/enginetest"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/migrate/migratetest"
 	"github.com/watershed-db/watershed/processor/rowheader"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/rows/join"
@@ -25,7 +26,7 @@ func rowAt(id, at, n int) log.Record {
 // lookedUp returns n of row 1 as of each second from 1 to 6, under the rules of a format.
 func lookedUp(t *testing.T, inForce uint32, table string, records ...log.Record) string {
 	j, err := job.ParsePinned("t", []byte(`{name: t, retention: 1h, join: {type: left, lookup: r}, select: {n: r.n}, sources: [
-		{as: e, topic: e, format: json, time: {field: ts, unit: s}, key: [id]}, {as: r, topic: t, table: true, `+table+`}]}`), job.BuiltinsAt(inForce))
+		{as: e, topic: e, format: json, time: {field: ts, unit: s}, key: [id]}, {as: r, topic: t, table: true, `+table+`}]}`), migratetest.PinsAt(inForce))
 	v := &enginetest.Versions{T: t, Job: j}
 	v.Check(err)
 	var events []log.Record
@@ -62,7 +63,7 @@ func TestAVersionHoldsFromItsOwnTimeAndADeleteIsNeverBackdated(t *testing.T) {
 		{"the whole row before", strings.Replace(timedUpserts, "upsert", "debezium", 1),
 			[]log.Record{change("c", 1000, "null", row), change("d", 5000, row, "null")}, "4444--", "------"},
 	} {
-		for inForce, want := range map[uint32]string{format.Repair: c.want, format.Repair - 1: c.pinned} {
+		for inForce, want := range map[uint32]string{13: c.want, 12: c.pinned} {
 			if got := lookedUp(t, inForce, c.table, c.records...); got != want {
 				t.Errorf("%s, in format %d: %s, want %s", c.name, inForce, got, want)
 			}
@@ -90,7 +91,7 @@ func TestOnlyTheFirstSnapshotHoldsFromTheBeginning(t *testing.T) {
 		{"a delete and its tombstone", table, []log.Record{of("r", 2000, 1, 1), of("d", 4000, 1, 1), enginetest.LoggedAt(9000, 1, ""), of("c", 6000, 1, 2)}, "111--2"},
 		{"a time of the row", table + ", time: {field: at, unit: ms}", []log.Record{of("r", 3000, 1, 1)}, "--1111"},
 	} {
-		if got := lookedUp(t, format.Defaults, c.table, c.records...); got != c.want {
+		if got := lookedUp(t, format.Newest, c.table, c.records...); got != c.want {
 			t.Errorf("%s: %s, want %s", c.name, got, c.want)
 		}
 	}
@@ -129,7 +130,7 @@ func TestATombstoneDeletesFromATableInAvroWhateverItsKeyIsWrittenIn(t *testing.T
 
 func TestWhatDebeziumWritesInPlaceOfValuesIsNamed(t *testing.T) {
 	const placeholder = `"X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ=="`
-	j, err := job.ParsePinned("t", []byte("{name: t, sources: [{topic: t, table: true, "+debeziumTable+"format: json}], select: {n: n}}"), job.BuiltinsAt(format.Evolution-1))
+	j, err := job.ParsePinned("t", []byte("{name: t, sources: [{topic: t, table: true, "+debeziumTable+"format: json}], select: {n: n}}"), migratetest.PinsAt(17))
 	v := &enginetest.Versions{T: t, Job: j}
 	v.Check(err)
 	v.Read("a", change("u", 1, "null", `{"id":1,"n":`+placeholder+`}`), change("c", 1, "null", `"{\"id\":2}"`))

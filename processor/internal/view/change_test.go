@@ -21,25 +21,20 @@ func TestElementsCountAlthoughNothingReadsThem(t *testing.T) {
 		"protobuf": {`syntax = "proto3"; message R { repeated double items = 1; }`},
 	} {
 		source := enginetest.AnyTime + "key: [$partition], explode: items, aggregates: {n: count()}, format: " + format
-		r := enginetest.NewTrial(t, 7, source, schemas...)
+		r := enginetest.NewTrial(t, source, schemas...)
 		for _, object := range []string{`{"items":[1,"NaN"]}`, `{"items":[]}`, `{"items":[3]}`} {
 			r.Take(int32(len(schemas)), object)
 		}
 		r.Want("3")
-		if old := enginetest.NewTrial(t, 6, source, schemas...).Job.Warnings(); !strings.Contains(strings.Join(old, "\n"), "every record is invalid") {
-			t.Errorf("a job of format 6 is warned of %q", old)
-		}
 	}
 }
 
 func TestFirstAndLastGoByTheOrderOfElements(t *testing.T) {
 	const source = enginetest.AnyTime + "format: json, key: [$partition], explode: a, aggregates: {f: first(a), l: last(a), n: count(a)}"
-	for format, want := range map[uint32]string{7: "5 3 4", 6: "1 9 4"} {
-		r := enginetest.NewTrial(t, format, source)
-		r.Take(0, `{"a":[null,5,9,1,3,null]}`)
-		r.Want(want)
-	}
-	r := enginetest.NewTrial(t, 7, enginetest.AnyTime+"format: json, key: [a.k], explode: a, aggregates: {l: last(a.n)}")
+	r := enginetest.NewTrial(t, source)
+	r.Take(0, `{"a":[null,5,9,1,3,null]}`)
+	r.Want("5 3 4")
+	r = enginetest.NewTrial(t, enginetest.AnyTime+"format: json, key: [a.k], explode: a, aggregates: {l: last(a.n)}")
 	r.Take(0, `{"a":[{"k":1,"n":7},{"k":2,"n":8},{"k":1,"n":6}]}`)
 	if rows := r.Last.Made.Rows; !rows[0].Args[0].IsNull() || rows[1].Args[0] != crdt.Int(8) || rows[2].Args[0] != crdt.Int(6) {
 		t.Errorf("each key has a last element of its own: %v", rows)
@@ -49,13 +44,11 @@ func TestFirstAndLastGoByTheOrderOfElements(t *testing.T) {
 func TestDebeziumsTextsCompareAsNumbers(t *testing.T) {
 	const source = enginetest.Changes + `format: json, key: [$partition], aggregates: {hi: max(n), lo: min(n), last: last(n), joined: 'last(n + n)', code: max(code),
 		rises: 'sum(n > ($envelope.before.n ?? "0") ? 1 : 0)'}`
-	for format, want := range map[uint32]string{7: `100.5 9.9 "100.50" "100.50100.50" "007" 2`, 6: `"9.90" "100.50" "100.50" "100.50100.50" "007" 1`} {
-		r := enginetest.NewTrial(t, format, source)
-		r.Take(0, `{"op":"c","after":{"n":"9.90","code":"007"}}`)
-		r.Take(0, `{"op":"u","before":{"n":"9.90"},"after":{"n":"100.50","code":"007"}}`)
-		r.Want(want)
-	}
-	r := enginetest.NewTrial(t, 7, enginetest.Changes+"format: json, where: 'n > 10', key: [n], aggregates: {total: sum(n)}")
+	r := enginetest.NewTrial(t, source)
+	r.Take(0, `{"op":"c","after":{"n":"9.90","code":"007"}}`)
+	r.Take(0, `{"op":"u","before":{"n":"9.90"},"after":{"n":"100.50","code":"007"}}`)
+	r.Want(`100.5 9.9 "100.50" "100.50100.50" "007" 2`)
+	r = enginetest.NewTrial(t, enginetest.Changes+"format: json, where: 'n > 10', key: [n], aggregates: {total: sum(n)}")
 	r.Take(0, `{"op":"c","after":{"n":"9.90"}}`)
 	r.Take(0, `{"op":"c","after":{"n":"10.25"}}`)
 	r.Take(0, `{"schema":{"type":"struct","fields":[{"field":"after","type":"struct","fields":[
@@ -70,7 +63,7 @@ func TestTextsThatAreComparedWronglyAreDoubted(t *testing.T) {
 		{enginetest.Changes, `{"op":"c","after":{"n":"A94="}}`, "n is compared as a text, and looks like a decimal in base64"},
 		{enginetest.Changes, `{"op":"u","after":{"n":"Bern"}}`, ""},
 	} {
-		v := enginetest.NewTrial(t, 7, c[0]+"format: json, key: [$partition], aggregates: {hi: max(n)}").Take(0, c[1])
+		v := enginetest.NewTrial(t, c[0]+"format: json, key: [$partition], aggregates: {hi: max(n)}").Take(0, c[1])
 		if v.Outcome != crdt.Counted || !strings.HasPrefix(v.Reason, c[2]) || c[2] == "" && v.Reason != "" {
 			t.Errorf("%s: %+v, want %q", c[1], v, c[2])
 		}
@@ -79,12 +72,12 @@ func TestTextsThatAreComparedWronglyAreDoubted(t *testing.T) {
 
 func TestAnEventNeverHasDebeziumsPlaceholder(t *testing.T) {
 	const source, unchanged = enginetest.Changes + "format: json, key: [$partition], ", `{"n":"__debezium_unavailable_value"}`
-	r := enginetest.NewTrial(t, 18, source+"aggregates: {last: last(n)}")
+	r := enginetest.NewTrial(t, source+"aggregates: {last: last(n)}")
 	r.Gives(0, `{"op":"u","after":`+unchanged+`}`, "!n has Debezium's placeholder")
 	r.Gives(0, `{"op":"d","before":`+unchanged+`}`, "null")
-	r = enginetest.NewTrial(t, 18, source+"columns: {n: {array: text}}, aggregates: {last: last(n)}")
+	r = enginetest.NewTrial(t, source+"columns: {n: {array: text}}, aggregates: {last: last(n)}")
 	r.Gives(0, `{"op":"u","after":{"n":["__debezium_unavailable_value"]}}`, "!n has Debezium's placeholder")
-	r = enginetest.NewTrial(t, 18, source+`aggregates: {last: 'last(n == "__debezium_unavailable_value" ? "same" : n)'}`)
+	r = enginetest.NewTrial(t, source+`aggregates: {last: 'last(n == "__debezium_unavailable_value" ? "same" : n)'}`)
 	r.Gives(0, `{"op":"u","after":`+unchanged+`}`, `"same"`)
 }
 
@@ -101,7 +94,7 @@ func TestAnEventWithANullThatMayBeAnUnchangedArrayIsInvalid(t *testing.T) {
 		{"text", `{"op":"u","before":null,"after":{"n":null}}`, false},
 	} {
 		source := enginetest.Changes + "format: json, columns: {n: {array: " + c.item + "}}, key: [$partition], aggregates: {last: last(n)}"
-		v := enginetest.NewTrial(t, 18, source).Take(0, c.change)
+		v := enginetest.NewTrial(t, source).Take(0, c.change)
 		if (v.Outcome == crdt.Invalid) != c.invalid || strings.Contains(v.Reason, "REPLICA IDENTITY FULL") != c.invalid {
 			t.Errorf("%+v: %+v", c, v)
 		}
@@ -112,34 +105,32 @@ func TestChangesThatASumDoesNotFollowAreDoubted(t *testing.T) {
 	const source = enginetest.Changes + `key: [k], where: 'k != "shut"', aggregates: {n: 'sum(($envelope.after.n ?? 0) - ($envelope.before.n ?? 0))'}, format: `
 	const row = `{"type":"record","name":"V","fields":[{"name":"k","type":["null","string"]},{"name":"n","type":["null","int"]}]}`
 	envelope := enginetest.AvroOf(`{"name":"op","type":"string"},{"name":"before","type":["null",` + row + `]},{"name":"after","type":["null","V"]}`)
-	for _, format := range []uint32{6, 7} {
-		for id, r := range []*enginetest.Trial{enginetest.NewTrial(t, format, source+"json"), enginetest.NewTrial(t, format, source+"avro", envelope)} {
-			for _, c := range [][4]string{
-				{"c", `null`, `{"k":"a","n":1}`, ""},
-				{"u", `{"k":"a","n":1}`, `{"k":"a","n":2}`, ""},
-				{"u", `null`, `{"k":"a","n":3}`, view.NoBefore},
-				{"u", `{"k":"a","n":null}`, `{"k":"a","n":2}`, ""},
-				{"u", `{"k":"a","n":2}`, `{"k":"b","n":2}`, view.KeyMoves},
-				{"u", `{"k":"b","n":2}`, `{"k":"shut","n":2}`, view.WhereMoves},
-				{"d", `{"k":null,"n":null}`, `null`, view.PartialBefore},
-				{"d", `{"k":"a","n":2}`, `null`, ""},
-				{"t", `null`, `null`, view.ErrTruncate.Error()},
-				{"c", `null`, `{"k":"a","n":1}`, ""},
-			} {
-				if v := r.Take(int32(id), fmt.Sprintf(`{"op":%q,"before":%s,"after":%s}`, c[0], c[1], c[2])); v.Reason != c[3] {
-					t.Errorf("%s, format %d, %s: %+v", r.Job.Inputs[0].Format, format, c, v)
-				}
-				if stops := r.Last.Objection != ""; stops != (c[3] == view.NoBefore || c[0] == "t") {
-					t.Errorf("%s, format %d, %s: the partition stops: %t", r.Job.Inputs[0].Format, format, c, stops)
-				}
+	for id, r := range []*enginetest.Trial{enginetest.NewTrial(t, source+"json"), enginetest.NewTrial(t, source+"avro", envelope)} {
+		for _, c := range [][4]string{
+			{"c", `null`, `{"k":"a","n":1}`, ""},
+			{"u", `{"k":"a","n":1}`, `{"k":"a","n":2}`, ""},
+			{"u", `null`, `{"k":"a","n":3}`, view.NoBefore},
+			{"u", `{"k":"a","n":null}`, `{"k":"a","n":2}`, ""},
+			{"u", `{"k":"a","n":2}`, `{"k":"b","n":2}`, view.KeyMoves},
+			{"u", `{"k":"b","n":2}`, `{"k":"shut","n":2}`, view.WhereMoves},
+			{"d", `{"k":null,"n":null}`, `null`, view.PartialBefore},
+			{"d", `{"k":"a","n":2}`, `null`, ""},
+			{"t", `null`, `null`, view.ErrTruncate.Error()},
+			{"c", `null`, `{"k":"a","n":1}`, ""},
+		} {
+			if v := r.Take(int32(id), fmt.Sprintf(`{"op":%q,"before":%s,"after":%s}`, c[0], c[1], c[2])); v.Reason != c[3] {
+				t.Errorf("%s, %s: %+v", r.Job.Inputs[0].Format, c, v)
+			}
+			if stops := r.Last.Objection != ""; stops != (c[3] == view.NoBefore || c[0] == "t") {
+				t.Errorf("%s, %s: the partition stops: %t", r.Job.Inputs[0].Format, c, stops)
 			}
 		}
 	}
-	sparse := enginetest.NewTrial(t, 7, source+"json")
+	sparse := enginetest.NewTrial(t, source+"json")
 	if sparse.Take(0, `{"op":"u","before":{"id":1},"after":{"id":1,"k":"a","n":2}}`); sparse.Last.Objection != "" {
 		t.Errorf("an old row without its nulls stops the partition: %s", sparse.Last.Objection)
 	}
-	counts := enginetest.NewTrial(t, 7, enginetest.Changes+"format: json, key: [k], aggregates: {n: count()}")
+	counts := enginetest.NewTrial(t, enginetest.Changes+"format: json, key: [k], aggregates: {n: count()}")
 	for _, before := range []string{`null`, `{"k":"a"}`} {
 		if v := counts.Take(0, `{"op":"u","before":`+before+`,"after":{"k":"b"}}`); v.Reason != "" {
 			t.Errorf("a job that counts changes hears %q", v.Reason)
@@ -153,7 +144,7 @@ func timesOf(name string) string {
 
 func TestAChangedUnitWithoutASchemaIsDoubted(t *testing.T) {
 	for aggregate, want := range map[string]string{"count()": "", "max(t)": "t was local-timestamp-millis and is local-timestamp-micros now"} {
-		r := enginetest.NewTrial(t, 7, "format: avro, time: {field: t, unit: us}, key: [f], aggregates: {v: "+aggregate+"}", timesOf("Timestamp"), timesOf("MicroTimestamp"))
+		r := enginetest.NewTrial(t, "format: avro, time: {field: t, unit: us}, key: [f], aggregates: {v: "+aggregate+"}", timesOf("Timestamp"), timesOf("MicroTimestamp"))
 		one, two := r.Take(1, `{"t":5000,"f":0}`), r.Take(2, `{"t":5000000,"f":0}`)
 		if one.Time != 5000 || two.Time != 5000 || one.Reason != "" || !strings.HasPrefix(two.Reason, want) || want == "" && two.Reason != "" {
 			t.Errorf("%s: %+v, then %+v", aggregate, one, two)
@@ -162,26 +153,9 @@ func TestAChangedUnitWithoutASchemaIsDoubted(t *testing.T) {
 }
 
 func TestALocalTimestampIsOfTheJobsZone(t *testing.T) {
-	r := enginetest.NewTrial(t, 7, "format: avro, time: {field: t, zone: Europe/Zurich}, key: [f], aggregates: {v: count()}", timesOf("MicroTimestamp"))
+	r := enginetest.NewTrial(t, "format: avro, time: {field: t, zone: Europe/Zurich}, key: [f], aggregates: {v: count()}", timesOf("MicroTimestamp"))
 	if v := r.Take(1, `{"t":7200000000,"f":0}`); v.Time != 3_600_000 {
 		t.Errorf("%+v", v)
-	}
-}
-
-// TestARunningJobReadsAsItDid has the values and the hash that builds of format 6 make.
-func TestARunningJobReadsAsItDid(t *testing.T) {
-	r := enginetest.NewTrial(t, 6, "format: avro, time: {field: t, unit: ms}, key: [$partition], aggregates: {f: max(f)}", timesOf("MicroTimestamp"))
-	v := r.Take(1, `{"t":5000,"f":0.1}`)
-	r.Want("0.10000000149011612")
-	if hash := fmt.Sprintf("%x", r.Last.Written); v.Time != 5000 || hash != "6635dc02beecf830a809fb48d923230c" {
-		t.Errorf("%+v with the schema %s", v, hash)
-	}
-	flawed := fmt.Sprintf("name: j\nwindow: {global: true}\nschemas: {r.avsc: %q}\nsources: [{topic: t, format: avro, schema: r.avsc, %skey: [a], aggregates: {n: count()}}]",
-		enginetest.AvroOf(`{"name":"a","type":"int","default":"0"}`), enginetest.AnyTime)
-	for format, refused := range map[uint32]bool{6: true, 7: false} {
-		if _, err := job.ParsePinned("job", []byte(flawed), job.BuiltinsAt(format)); (err != nil) != refused {
-			t.Errorf("a flawed schema in format %d: %v", format, err)
-		}
 	}
 }
 

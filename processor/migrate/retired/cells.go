@@ -65,5 +65,5 @@ func computesWithSums(s *plan.Stage) bool {
 		isSum := func(a plan.Aggregate) bool { return a.Op == crdt.OpSum && a.Name == n.Name }
 		return n.Op == expr.Field && slices.ContainsFunc(s.Plan.Stages, func(o *plan.Stage) bool { return slices.ContainsFunc(o.Aggregation().Aggregates, isSum) })
 	}
-	return !s.Plan.SQLNulls && (hasPart(derivedBy(s), namesSum) || (s.Number > 0 && hasPart(programsOf(s), namesSum)))
+	return !s.Plan.SQLNulls && (s.Aggregation().DerivesBy(namesSum) || (s.Number > 0 && s.HasPart(namesSum)))
 }

@@ -112,39 +112,5 @@ func castsLargeDecimals(s *plan.Stage) bool {
 
 // anyPart returns the test for a stage in whose expressions any part matches.
 func anyPart(matches func(*expr.Node) bool) func(*plan.Stage) bool {
-	return func(s *plan.Stage) bool { return hasPart(programsOf(s), matches) }
-}
-
-func hasPart(programs []*expr.Program, matches func(*expr.Node) bool) bool {
-	return slices.ContainsFunc(programs, func(p *expr.Program) bool { return p != nil && expr.Tree(p).Has(matches) })
-}
-
-// programsOf returns the expressions of a stage. Some may be nil.
-func programsOf(s *plan.Stage) []*expr.Program {
-	all := derivedBy(s)
-	for _, in := range s.Inputs {
-		all = append(append(all, in.Where, in.Unique), in.Key...)
-	}
-	for _, a := range s.Aggregation().Aggregates {
-		all = append(all, a.Arg, a.By, a.Where)
-	}
-	if selection := s.Selection(); selection != nil {
-		all = append(all, selection.Values()...)
-	}
-	if join := s.Join(); join != nil {
-		all = slices.Concat(append(all, join.On), join.Over.Programs(), join.Range.Programs())
-	}
-	if pipe := s.Plan.Pipe; pipe != nil {
-		all = append(all, pipe.Select...)
-	}
-	return all
-}
-
-// derivedBy returns the expressions over a stage's aggregates. Some may be nil.
-func derivedBy(s *plan.Stage) []*expr.Program {
-	all := []*expr.Program{s.Aggregation().Having}
-	for _, d := range s.Aggregation().Derived {
-		all = append(all, d.Program)
-	}
-	return all
+	return func(s *plan.Stage) bool { return s.HasPart(matches) }
 }

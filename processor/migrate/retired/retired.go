@@ -5,8 +5,11 @@
 package retired
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 )
@@ -22,25 +25,57 @@ type Rule struct {
 }
 
 // Rules returns those that can have changed the results of a stored job. It returns none for a file that job.Load refuses.
-func Rules(file []byte, pins []job.Pinned) (found []Rule) {
-	if has(pins, plan.FilePin, 1) {
+func Rules(file []byte, pins []job.Pinned) []Rule {
+	if job.HasPin(pins, plan.FilePin) {
 		return nil
 	}
-	lacking := slices.DeleteFunc(slices.Concat(ofRecords, ofCells), func(r row) bool { return has(pins, r.Pin, r.version) })
-	today := slices.Clone(pins)
-	for _, r := range lacking {
-		today = append(today, job.Pinned{Name: r.Pin, Version: r.version})
-	}
-	p, err := job.Load("job", file, today)
+	p, err := job.Load("job", file, pins)
 	if err != nil {
 		return nil
 	}
-	for _, r := range lacking {
-		if slices.ContainsFunc(p.Stages, r.concerns) {
+	return among(p, ofRecords, ofCells)
+}
+
+// among returns the rules of some tables that concern a loaded job.
+func among(p *plan.Plan, tables ...[]row) (found []Rule) {
+	pins := p.Review.Pins
+	for _, r := range slices.Concat(tables...) {
+		if pins[plan.FilePin] == 0 && pins[r.Pin] < r.version && slices.ContainsFunc(p.Stages, r.concerns) {
 			found = append(found, r.Rule)
 		}
 	}
 	return found
+}
+
+// AffectCells reports whether a job's cells may differ from those that a new generation with its file makes of the same records. That
+// leaves out the records which were too large, and those which a peak filter would have dropped.
+func AffectCells(p *plan.Plan) bool {
+	affects := func(r Rule) bool { return r.Pin != "large_rows" && r.Pin != "peak_records" }
+	return slices.ContainsFunc(among(p, ofRecords), affects) || keptState(p) != nil
+}
+
+// Warnings returns one that says what a job of an earlier release may have wrong, and how to correct that. Most jobs have none.
+func Warnings(p *plan.Plan) []string {
+	var parts []string
+	if past := wrongsOf(among(p, ofRecords)); past != "" {
+		parts = append(parts, "its rows from before the upgrade may be wrong: "+past)
+	}
+	if lasting := wrongsOf(keptState(p)); lasting != "" {
+		parts = append(parts, "it keeps the state of that release, in which "+lasting)
+	}
+	if parts == nil {
+		return nil
+	}
+	how := "To correct that from the records that its topics still have, run `watershed job replay " + p.Name + " --switch --at earliest`"
+	if !p.Needs().Shards {
+		how = "To write its records again, apply it under a new name"
+	}
+	return []string{fmt.Sprintf("an earlier release began the %s, and %s. %s", p.Kind(), strings.Join(parts, "; and "), how)}
+}
+
+func wrongsOf(rules []Rule) string {
+	wrongs := lists.Map(rules, func(r Rule) string { return r.Wrong })
+	return strings.Join(lists.Filter(wrongs, func(wrong string) bool { return wrong != "" }), "; ")
 }
 
 // row is a Rule with the jobs that have run by it: those without a version of its pin, of which it concerns a stage.
@@ -49,8 +84,4 @@ type row struct {
 	version uint16
 	// concerns is asked of today's plan. It holds only where a release that had the version has pinned it.
 	concerns func(*plan.Stage) bool
-}
-
-func has(pins []job.Pinned, name string, version uint16) bool {
-	return slices.ContainsFunc(pins, func(p job.Pinned) bool { return p.Name == name && p.Version >= version })
 }

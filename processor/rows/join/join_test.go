@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -22,12 +21,6 @@ import (
 // they are named as bundled.
 func joinOf(t testing.TB, rest string, bundled ...int) *plan.Stage {
 	t.Helper()
-	return joinAt(t, format.Newest, rest, bundled...)
-}
-
-// joinAt is joinOf with the versions of a format.
-func joinAt(t testing.TB, inForce uint32, rest string, bundled ...int) *plan.Stage {
-	t.Helper()
 	more := []any{rest, "unique: id", "unique: id", "r.v"}
 	if strings.Contains(rest, "semi") || strings.Contains(rest, "anti") {
 		more[3] = `"nullif(l.v, l.v)"`
@@ -38,9 +31,9 @@ func joinAt(t testing.TB, inForce uint32, rest string, bundled ...int) *plan.Sta
 	if strings.Contains(rest, "lookup") {
 		more[2] = "table: true, envelope: debezium"
 	}
-	j, err := job.ParsePinned("join.yaml", fmt.Appendf(nil, `{name: j, retention: forever, %s, sources: [
+	j, err := job.Parse("join.yaml", fmt.Appendf(nil, `{name: j, retention: forever, %s, sources: [
 		{as: l, topic: l, format: json, time: {field: ts, unit: ms}, key: [k], %s},
-		{as: r, topic: r, format: json, time: {field: ts, unit: ms}, key: [k], %s}], select: {l: l.v, r: %s}}`, more...), job.BuiltinsAt(inForce))
+		{as: r, topic: r, format: json, time: {field: ts, unit: ms}, key: [k], %s}], select: {l: l.v, r: %s}}`, more...))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -76,7 +76,7 @@ func rowsOf(t *testing.T, dir string, f *sqljob.File, j *job.Job) []string {
 
 // run is rowsOf for records that may be invalid.
 func run(t *testing.T, dir string, f *sqljob.File, j *job.Job) (rows []string, leftOut string) {
-	if pinned, err := job.Load(j.Name, j.Plan().File, job.BuiltinsOf(j.Plan())); err != nil || pinned.Meaning() != j.Plan().Meaning() {
+	if pinned, err := job.Load(j.Name, j.Plan().File, job.PinsOf(j.Plan())); err != nil || pinned.Meaning() != j.Plan().Meaning() {
 		t.Errorf("under its own pins, as in a region, %s has another meaning: %v", j.Name, err)
 	}
 	config := bounded.Config{Job: j, RecordTime: time.Date(2026, 3, 1, 12, 0, 30, 0, time.UTC).UnixMilli()}

@@ -5,8 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
 )
 
@@ -107,16 +105,6 @@ func TestMinusZeroInCSVIsInvalidWhereItWouldShow(t *testing.T) {
 	rows, leftOut := runOn(t, "id,f\n1,-0.0\n2,0\n3,\n", "CREATE TABLE t (id INT, f DOUBLE) WITH ('connector' = 'kafka', 'topic' = 't', 'format' = 'csv'); SELECT id, CAST(f AS STRING) AS s FROM t")
 	if rows != "(id=2 s=0.0) (id=3 s=null)" || !strings.Contains(leftOut, "-0") {
 		t.Error(rows, leftOut)
-	}
-}
-
-func TestAScriptWaitsForTheFormatThatItsMeaningNeeds(t *testing.T) {
-	files, _, err := open(fmt.Sprintf(risingWaveJSON, "INT", "v"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := job.Load("x.sql", files[0].Text, job.BuiltinsAt(format.Engines-1)); !strings.Contains(fmt.Sprint(err), "watershed upgrade") {
-		t.Error(err)
 	}
 }
 

@@ -189,7 +189,7 @@ func each[E, T any](list []E, f func(E) (T, error)) (out []T, err error) {
 }
 
 func newChecker() expr.Checker {
-	return expr.Checker{SQLNulls: true, HasFunction: func(string) bool { return true }, IsAggregate: func(string) bool { return false }}
+	return expr.Checker{SQLNulls: true, IsAggregate: func(string) bool { return false }}
 }
 
 func (l *level) compile(x scalar.Expr, at sql.Node) (*term, error) {

@@ -62,7 +62,7 @@ func compile(text string) (*expr.Program, error) {
 		c := columns[i]
 		return expr.Binding{Slot: i, Type: types[c.Kind] | expr.Null, Numbers: numbers[c.Kind], Scale: c.Scale, Time: c.Kind == Time}, ""
 	}}
-	k := expr.Checker{HasFunction: func(string) bool { return true }, IsAggregate: func(string) bool { return false },
+	k := expr.Checker{IsAggregate: func(string) bool { return false },
 		SQLNulls: true, SQLNumbers: true}
 	parsed, problem := k.Parse(text, "it")
 	if problem != nil {

@@ -661,6 +661,7 @@ type Job struct {
 	Autoscale     *Autoscale             `protobuf:"bytes,90,opt,name=autoscale,proto3" json:"autoscale,omitempty"`                           // unset unless its parallelism is auto and it can widen; only Show fills it
 	Reads         []*Dependency          `protobuf:"bytes,91,rep,name=reads,proto3" json:"reads,omitempty"`                                   // the materialized views that its SQL reads; List fills it only with with_reads
 	ReadBy        []*Dependency          `protobuf:"bytes,92,rep,name=read_by,json=readBy,proto3" json:"read_by,omitempty"`                   // the jobs that read it, as far as the caller may see them; only Show fills it
+	Stored        []string               `protobuf:"bytes,94,rep,name=stored,proto3" json:"stored,omitempty"`                                 // how an earlier release has laid out its state and its sinks; only Show fills it
 	Cut           *Cut                   `protobuf:"bytes,93,opt,name=cut,proto3" json:"cut,omitempty"`                                       // unset unless the job is consistent; only Show fills it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -902,6 +903,13 @@ func (x *Job) GetReads() []*Dependency {
 func (x *Job) GetReadBy() []*Dependency {
 	if x != nil {
 		return x.ReadBy
+	}
+	return nil
+}
+
+func (x *Job) GetStored() []string {
+	if x != nil {
+		return x.Stored
 	}
 	return nil
 }
@@ -3016,7 +3024,7 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\x05sinks\x18\x1e \x01(\v2\x19.watershed.v1.SinkChangesR\x05sinks\"=\n" +
 	"\vSinkChanges\x12\x14\n" +
 	"\x05added\x18\x01 \x03(\tR\x05added\x12\x18\n" +
-	"\aremoved\x18\x02 \x03(\tR\aremoved\"\xa3\t\n" +
+	"\aremoved\x18\x02 \x03(\tR\aremoved\"\xbb\t\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
 	"\n" +
@@ -3051,7 +3059,8 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\x06shards\x18R \x01(\v2\x18.watershed.v1.ShardRangeR\x06shards\x125\n" +
 	"\tautoscale\x18Z \x01(\v2\x17.watershed.v1.AutoscaleR\tautoscale\x12.\n" +
 	"\x05reads\x18[ \x03(\v2\x18.watershed.v1.DependencyR\x05reads\x121\n" +
-	"\aread_by\x18\\ \x03(\v2\x18.watershed.v1.DependencyR\x06readBy\x12#\n" +
+	"\aread_by\x18\\ \x03(\v2\x18.watershed.v1.DependencyR\x06readBy\x12\x16\n" +
+	"\x06stored\x18^ \x03(\tR\x06stored\x12#\n" +
 	"\x03cut\x18] \x01(\v2\x11.watershed.v1.CutR\x03cut\"4\n" +
 	"\n" +
 	"Dependency\x12\x10\n" +

@@ -256,7 +256,7 @@ func TestAFoldGoesOnOnlyByItsOwnFile(t *testing.T) {
 		r.job = peertest.NewJob(t, 2, fmt.Appendf(nil, fold, choice))
 		j, err := job.LoadJob("f", r.job.Add.File)
 		r.must(err)
-		r.job.Add.Pinned = job.BuiltinsOf(j)
+		r.job.Add.Pinned = job.PinsOf(j)
 		r.apply(r.job.Add)
 		r.defaults = registry.Defaults{Partial: true}
 		r.away = []crdt.RegionID{"b"}

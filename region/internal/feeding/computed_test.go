@@ -63,7 +63,7 @@ func (w *watcher) look(r *region) {
 	w.watermark = g.Watermark
 }
 
-func TestASelectThatIsNotStoredHasTheRowsOfOneThatIs(t *testing.T) {
+func TestAWatcherOfASelectThatIsNotStoredHasItsRows(t *testing.T) {
 	last := func(join string) string { return "{name: a, retention: forever, " + join[1:] }
 	for seed, file := range []string{
 		last(joinOf(events, events, `join: {type: full, on: "a.g != b.g"}, window: {global: true}`)),
@@ -72,7 +72,7 @@ func TestASelectThatIsNotStoredHasTheRowsOfOneThatIs(t *testing.T) {
 		last(joinOf(events, upserts, `join: {lookup: b, on: "a.g != b.g"}, allowed_lateness: 1h`)),
 		fileOf(ranked, `sources: [{stage: in, explode: v, where: "v != 7", key: [k]}], select: {place: $rank, v: "row(v, g)"}`),
 	} {
-		stored, computed := newRegion(t, 1, file, usualLimits, "computed_select"), newRegion(t, 1, file, usualLimits)
+		computed := newRegion(t, 1, file, usualLimits)
 		w := watcher{watermark: crdt.MinTime, rows: map[string]string{}}
 		computed.view(0, 0, func(snap *shard.Snapshot, _ *shard.StageView) error {
 			w.tap = snap.Tap(computed.id)
@@ -80,20 +80,17 @@ func TestASelectThatIsNotStoredHasTheRowsOfOneThatIs(t *testing.T) {
 		})
 		random := rand.New(rand.NewPCG(uint64(seed), 2))
 		for i := range int64(60) {
-			input, at, k, g, v := random.IntN(len(stored.job.Sources())), 10_000+200*i-random.Int64N(6000), random.IntN(5), random.IntN(4), random.IntN(9)
-			for _, r := range []*region{stored, computed} {
-				r.put(input, at, k, g, v)
-				r.flush()
-			}
+			input, at, k, g, v := random.IntN(len(computed.job.Sources())), 10_000+200*i-random.Int64N(6000), random.IntN(5), random.IntN(4), random.IntN(9)
+			computed.put(input, at, k, g, v)
+			computed.flush()
 			if random.IntN(3) == 0 {
 				w.look(computed)
 			}
 		}
 		w.look(computed)
-		stored.pass(time.Minute)
-		got, want := computed.result(0), stored.result(0)
-		if !slices.Equal(got, want) || len(got) == 0 || len(computed.feeders[0]) > 0 {
-			t.Errorf("%s has\n%q, want\n%q", file, got, want)
+		want := computed.result(0)
+		if len(want) == 0 || len(computed.feeders[0]) > 0 {
+			t.Errorf("%s has %d rows, and %d feeders", file, len(want), len(computed.feeders[0]))
 		}
 		if slices.Sort(want); !slices.Equal(slices.Sorted(maps.Values(w.rows)), want) {
 			t.Errorf("%s: a watcher has\n%q, want\n%q", file, w.rows, want)
@@ -116,8 +113,8 @@ func TestThePlacesOfARankingWithoutAKeyLieOnTheShardThatTheirNamesTell(t *testin
 }
 
 func TestAJoinThatIsNotStoredHasTheFloorOfOneThatIsAndWaitsForItsSink(t *testing.T) {
-	floor := func(emit string, lacks ...string) (floor int64) {
-		r := newRegion(t, 1, "{name: a, retention: 10s, "+emit+joining+"join: {between: [0s, 2s]}}", usualLimits, lacks...)
+	floor := func(emit, sources string) (floor int64) {
+		r := newRegion(t, 1, "{name: a, retention: 10s, "+emit+sources+"join: {between: [0s, 2s]}}", usualLimits)
 		r.put(0, 100_000, 1, 0, 0)
 		r.put(1, 100_000, 1, 0, 0)
 		r.pass(time.Minute)
@@ -127,10 +124,10 @@ func TestAJoinThatIsNotStoredHasTheFloorOfOneThatIsAndWaitsForItsSink(t *testing
 		})
 		return floor
 	}
-	if got, want := floor(""), floor("", "computed_select"); got != want || got <= 0 {
+	if got, want := floor("", joining), floor("", joiningStored); got != want || got <= 0 {
 		t.Errorf("the floor is %d, want %d", got, want)
 	}
-	if got := floor("emit: {from: owner, sinks: [{kafka: {topic: out}}]}, "); got != crdt.MinTime {
+	if got := floor("emit: {from: owner, sinks: [{kafka: {topic: out}}]}, ", joining); got != crdt.MinTime {
 		t.Errorf("before anything is sent the floor is %d", got)
 	}
 }

@@ -22,6 +22,9 @@ const (
 	table   = `{sources: [{topic: a, format: json, table: true, envelope: upsert, key: [k]}], select: {g: g, v: v}}`
 	ranked  = `{sources: [{topic: a, ` + events + `, aggregates: {v: "topn(v, ts, 3)", g: last(g)}}], having: "g != 3", window: {global: true}}`
 	joining = `sources: [{as: a, topic: a, ` + events + `}, {as: b, topic: b, ` + events + `}], select: {g: a.g, v: b.v}, `
+
+	// joiningStored is joining with a last stage that is stored, since unique may take a pair back.
+	joiningStored = `sources: [{as: a, topic: a, unique: v, ` + events + `}, {as: b, topic: b, ` + events + `}], select: {g: a.g, v: b.v}, `
 )
 
 // Later stages.
@@ -84,7 +87,7 @@ func TestEveryStageEndsWithTheBytesThatItsInputGives(t *testing.T) {
 	} {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			for seed, l := range []limits{tiny, usualLimits} {
-				playAtRandom(newRegion(t, 3, file, l, "sorted_slots"), uint64(100*i+seed))
+				playAtRandom(newRegion(t, 3, file, l), uint64(100*i+seed))
 			}
 		})
 	}
@@ -142,11 +145,22 @@ func playAtRandom(r *region, seed uint64) {
 }
 
 // filled returns a region whose first input has had one record for each of 60 keys, and has fed them.
-func filled(t *testing.T, file string, l limits, lacks ...string) *region {
-	r := newRegionOfRounds(t, 3, file, l, lacks...)
+func filled(t *testing.T, file string, l limits) *region {
+	r := newRegionOfRounds(t, 3, file, l)
 	for k := range 60 {
 		r.put(0, 1000, k, k%3, k)
 	}
+	r.pass(time.Minute)
+	return r
+}
+
+// firstWindow is a first stage that keeps a later one from having sorted slots.
+const firstWindow = `{sources: [{topic: a, ` + events + `, out_of_orderness: 0s, aggregates: {g: last(g), v: last(v)}}], having: "g != 3", window: {tumbling: 10s}}`
+
+// filledWindow is filled for a later stage after firstWindow. That window has closed, and takes late records.
+func filledWindow(t *testing.T, rest string, l limits) *region {
+	r := filled(t, fileOf(firstWindow, rest), l)
+	r.put(0, 10_000, 0, 3, 0)
 	r.pass(time.Minute)
 	return r
 }
@@ -172,7 +186,7 @@ func TestAMaximumOfAJoinThatOnlyGrowsIsNeverReplaced(t *testing.T) {
 }
 
 func TestWhatCannotBeSubtractedIsReplacedKeyByKey(t *testing.T) {
-	r := filled(t, fileOf(table, top), usualLimits, "sorted_slots")
+	r := filledWindow(t, top, usualLimits)
 	r.put(0, 2000, 59, 59%3, -1)
 	if got, want := r.pass(time.Second), (traffic{feeds: 1, added: 1, replaced: 1}); got != want {
 		t.Errorf("it sends %+v, want %+v", got, want)
@@ -182,7 +196,7 @@ func TestWhatCannotBeSubtractedIsReplacedKeyByKey(t *testing.T) {
 
 func TestNoReaderSeesAPartOfASlotThatIsReplaced(t *testing.T) {
 	for _, rest := range []string{byKey, `sources: [{stage: in, key: {half: "div(k, 2)"}, aggregates: {most: max(v), n: count()}}]`} {
-		r := filled(t, fileOf(table, rest), tiny, "sorted_slots")
+		r := filledWindow(t, rest, tiny)
 		for k := range 60 {
 			r.put(0, 2000, k, 0, -k-1)
 		}
@@ -211,7 +225,7 @@ func TestNoReaderSeesAPartOfASlotThatIsReplaced(t *testing.T) {
 func TestASlotThatIsTooLargeForACommandGoesInPieces(t *testing.T) {
 	l, largest := usualLimits, 0
 	l.chunk = 50
-	r := newRegion(t, 1, fileOf(table, `sources: [{stage: in, aggregates: {d: distinct(k)}}]`), l, "sorted_slots")
+	r := newRegion(t, 1, fileOf(firstWindow, `sources: [{stage: in, aggregates: {d: distinct(k)}}]`), l)
 	r.carry = func(_ keyspace.ShardID, f *shard.Feed, apply func()) error {
 		apply()
 		largest = max(largest, sizeOf(f.Deltas))
@@ -220,7 +234,8 @@ func TestASlotThatIsTooLargeForACommandGoesInPieces(t *testing.T) {
 	for k := range 600 {
 		r.put(0, 1000, k, 0, 0)
 	}
-	if r.pass(time.Second); largest > 2*oneRowShare*l.chunk {
+	r.put(0, 10_000, 0, 3, 0)
+	if r.pass(time.Second); largest == 0 || largest > 2*oneRowShare*l.chunk {
 		t.Errorf("a Feed has %d bytes", largest)
 	}
 	r.check()
@@ -271,7 +286,7 @@ func TestAWindowIsFedAsSoonAsItClosesAndAGlobalOneAtItsInterval(t *testing.T) {
 }
 
 func TestReplacingTakesAFifthOfTheTime(t *testing.T) {
-	r := filled(t, fileOf(table, top), usualLimits, "sorted_slots")
+	r := filledWindow(t, top, usualLimits)
 	r.put(0, 2000, 59, 59%3, -1)
 	r.flush()
 	r.tick = 10 * time.Second // that long the replacing takes

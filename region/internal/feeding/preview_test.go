@@ -49,8 +49,8 @@ func fileAfterWindows(rest string) string {
 	return inGraphs.Replace("name: a\nretention: forever\nstages:\n  x: {sources: [{topic: a, EVENTS, SUMS}], window: " + rest)
 }
 
-func newAfterWindows(t *testing.T, rest string, lacks ...string) *graphWorld {
-	return &graphWorld{region: newRegion(t, 3, fileAfterWindows(rest), usualLimits, lacks...), rng: rand.New(rand.NewPCG(1, 3))}
+func newAfterWindows(t *testing.T, rest string) *graphWorld {
+	return &graphWorld{region: newRegion(t, 3, fileAfterWindows(rest), usualLimits), rng: rand.New(rand.NewPCG(1, 3))}
 }
 
 // fill writes the records of 13 seconds from a time on, and lets the feeders work.
@@ -123,16 +123,20 @@ func TestQueriesHaveOpenWindowsWithAnySinks(t *testing.T) {
 func TestOpenWindowsCostNothingBeforeAQueryAndReachNoSink(t *testing.T) {
 	for name, rest := range afterWindows {
 		t.Run(name, func(t *testing.T) {
-			w, old := newAfterWindows(t, rest+finalSink), newAfterWindows(t, rest+finalSink, plan.OpenWindowsPin)
-			if sent, before := w.fill(100_000), old.fill(100_000); sent != before {
-				t.Errorf("feeders send %+v, and without the version %+v", sent, before)
+			w, unread := newAfterWindows(t, rest+finalSink), newAfterWindows(t, rest+finalSink)
+			w.fill(100_000)
+			unread.fill(100_000)
+			for _, preview := range w.job.Plan().Previews() {
+				if held := w.held(preview.Number); len(held) > 0 {
+					t.Errorf("before any query a preview has %d slots", len(held))
+				}
 			}
 			w.apply(1, shard.FirstQuery(w.id))
 			w.settle()
 			w.fill(113_000)
-			old.fill(113_000)
+			unread.fill(113_000)
 			last := w.job.Stage()
-			if got, want := w.sorted(last, true), old.sorted(last, true); len(want) == 0 || !slices.Equal(got, want) {
+			if got, want := w.sorted(last, true), unread.sorted(last, true); len(want) == 0 || !slices.Equal(got, want) {
 				t.Errorf("sinks get\n%s\nin place of\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 			}
 		})
@@ -163,7 +167,7 @@ func TestAChangedJobIsReadyForQueriesIfTheRunningOneGetsThem(t *testing.T) {
 	next := w.id
 	next[15]++
 	for id, want := range []bool{true, false} {
-		w.apply(keyspace.ShardID(id), &shard.AddGeneration{ID: next, Name: "a", File: w.job.File, Meaning: w.job.Meaning(), Pinned: w.job.Builtins()})
+		w.apply(keyspace.ShardID(id), &shard.AddGeneration{ID: next, Name: "a", File: w.job.File, Meaning: w.job.Meaning(), Pinned: job.PinsOf(w.job.Plan())})
 		if got := w.machines[id].State().Generation(next).Queried(); got != want {
 			t.Errorf("shard %d works for queries: %v", id, got)
 		}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -13,11 +12,13 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/batcher"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/migrate/migratetest"
 	"github.com/watershed-db/watershed/processor/outcome"
 	"github.com/watershed-db/watershed/processor/relay"
 	"github.com/watershed-db/watershed/region/internal/backpressure"
@@ -88,28 +89,28 @@ type region struct {
 type traffic struct{ asks, feeds, added, subtracted, replaced int }
 
 // newRegion returns a region whose job has the newest pins, except those named in lacks.
-func newRegion(t testing.TB, shards int, file string, l limits, lacks ...string) *region {
+func newRegion(t testing.TB, shards int, file string, l limits) *region {
 	t.Helper()
-	return newRegionWith(t, shard.Config{}, shards, file, l, lacks...)
+	return newRegionWith(t, shard.Config{}, shards, file, l)
 }
 
 // newRegionOfRounds is newRegion in which every change takes a round.
-func newRegionOfRounds(t testing.TB, shards int, file string, l limits, lacks ...string) *region {
+func newRegionOfRounds(t testing.TB, shards int, file string, l limits) *region {
 	t.Helper()
-	return newRegionWith(t, shard.Config{Rounds: true}, shards, file, l, lacks...)
+	return newRegionWith(t, shard.Config{Rounds: true}, shards, file, l)
 }
 
 // viewLife is that of the machines' views, in bytes of commands.
 const viewLife = 16 << 20
 
 // newRegionWith is newRegion with the Format and Rounds of a configuration.
-func newRegionWith(t testing.TB, config shard.Config, shards int, file string, l limits, lacks ...string) *region {
+func newRegionWith(t testing.TB, config shard.Config, shards int, file string, l limits) *region {
 	t.Helper()
 	r := &region{t: t, id: registry.GenerationOf(1, 1), limits: l, config: config}
 	for _, id := range keyspace.Shards(shards) {
 		r.machines = append(r.machines, r.newMachine(id, shards))
 	}
-	return r.start("a", file, lacks...)
+	return r.start("a", file)
 }
 
 // beside returns the same machines with a second job.
@@ -117,7 +118,7 @@ func (r *region) beside(file string) *region {
 	return (&region{t: r.t, id: registry.GenerationOf(1, 2), limits: r.limits, machines: r.machines}).start("b", file)
 }
 
-func (r *region) start(name, file string, lacks ...string) *region {
+func (r *region) start(name, file string) *region {
 	r.t.Helper()
 	shards, inForce := len(r.machines), r.machines[0].State().Format
 	r.metrics = NewMetrics(nil)
@@ -125,9 +126,9 @@ func (r *region) start(name, file string, lacks ...string) *region {
 	r.offsets = map[crdt.Source]int64{}
 	r.logs = map[string][]log.Record{}
 	var err error
-	r.job, err = job.ParsePinned("job.yaml", []byte(file), slices.DeleteFunc(job.BuiltinsAt(inForce), func(p job.Pinned) bool {
-		return slices.Contains(lacks, p.Name)
-	}))
+	if r.job, err = job.Parse("job.yaml", []byte(file)); inForce < format.Newest {
+		r.job, err = job.ParsePinned("job.yaml", []byte(file), migratetest.PinsAt(inForce))
+	}
 	r.must(err)
 	r.worker, r.feeders = batcher.New(r.job.Plan(), r.id, "a", shards), make([][]*feeder, shards)
 	var sources []crdt.SourcePoint
@@ -142,7 +143,7 @@ func (r *region) start(name, file string, lacks ...string) *region {
 		r.must(err)
 	}
 	for _, id := range keyspace.Shards(shards) {
-		r.apply(id, &shard.AddGeneration{ID: r.id, Name: name, File: []byte(file), Meaning: r.job.Meaning(), Pinned: r.job.Builtins()})
+		r.apply(id, &shard.AddGeneration{ID: r.id, Name: name, File: []byte(file), Meaning: r.job.Meaning(), Pinned: job.PinsOf(r.job.Plan())})
 		r.apply(id, &shard.AddSources{Generation: r.id, Origin: "a", Sources: sources})
 		r.elect(id)
 	}

@@ -123,8 +123,8 @@ func TestValuesOfAllKindsAndLengthsAreSorted(t *testing.T) {
 func TestASortedSketchHasTheEstimateOfAPlainOneAsItsValuesGo(t *testing.T) {
 	file := fileOf(table, `sources: [{stage: in, aggregates: {vs: approx_distinct(v), ks: approx_distinct(k), hi: max(v)}}]`)
 	r := newRegion(t, 2, file, usualLimits)
-	if old := newRegion(t, 1, file, usualLimits, "sorted_sketches"); old.job.Stages()[1].Stage().Sorts || !r.job.Stages()[1].Stage().Sorts {
-		t.Fatal("the pin does not decide whether the stage sorts")
+	if !r.job.Stages()[1].Stage().Sorts {
+		t.Fatal("the stage does not sort")
 	}
 	random := rand.New(rand.NewPCG(1, 2))
 	for round, values := range []int{5000, 5000, 500} {
@@ -139,14 +139,6 @@ func TestASortedSketchHasTheEstimateOfAPlainOneAsItsValuesGo(t *testing.T) {
 	}
 	r.pass(time.Minute)
 	r.check()
-}
-
-func TestATopKHasTheSameRowsWithoutItsFrequencies(t *testing.T) {
-	r := newRegion(t, 2, fileOf(table, leaders), usualLimits, "sorted_frequencies")
-	if stage := r.job.Stages()[1].Stage(); !stage.Sorts || stage.Frequencies {
-		t.Fatal("the pin does not decide whether the stage counts")
-	}
-	playAtRandom(r, 1)
 }
 
 func TestASortedTopKOverflowsAndRecoversAsAPlainOneDoes(t *testing.T) {
@@ -232,15 +224,6 @@ func TestARowThatIsTooLargeForACommandIsNotReadUntilItIsWhole(t *testing.T) {
 	r.pass(time.Minute)
 	if r.check(); feeds < 2 {
 		t.Errorf("the row has come in %d Feeds", feeds)
-	}
-}
-
-func TestAJobWithoutThePinKeepsItsCellsAndHasTheSameRows(t *testing.T) {
-	old, sorted := newRegion(t, 3, fileOf(table, leaders), usualLimits, "sorted_slots"), newRegion(t, 3, fileOf(table, leaders), usualLimits)
-	playAtRandom(old, 1)
-	playAtRandom(sorted, 1)
-	if len(old.held(1)) != 3 || !slices.Equal(old.rowsIn(1), sorted.rowsIn(1)) {
-		t.Errorf("its %d slots give\n%s\nin place of\n%s", len(old.held(1)), old.rowsIn(1), sorted.rowsIn(1))
 	}
 }
 

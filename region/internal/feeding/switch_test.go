@@ -63,7 +63,7 @@ func TestARescaleGetsAWatermarkThatClosesNothing(t *testing.T) {
 }
 
 func TestTheNextStageFollowsASeamAndLateRecordsBeforeIt(t *testing.T) {
-	r := newRegion(t, 2, "{name: a, retention: 1h, allowed_lateness: 1h, "+joining+"join: {type: left, between: [0s, 2s]}}", usualLimits, "computed_select")
+	r := newRegion(t, 2, "{name: a, retention: 1h, allowed_lateness: 1h, "+joiningStored+"join: {type: left, between: [0s, 2s]}}", usualLimits)
 	advance := func(to int64) {
 		r.put(0, to, 99, 0, 0)
 		r.put(1, to, 99, 0, 0)

@@ -92,7 +92,7 @@ func (l *leader) addJob() {
 		l.must(err)
 	}
 	slices.SortFunc(sources, func(a, b crdt.SourcePoint) int { return crdt.CompareSources(a.Source, b.Source) })
-	l.apply(&shard.AddGeneration{ID: l.id, Name: l.job.Plan().Name, File: l.job.Plan().File, Meaning: l.job.Meaning(), Pinned: l.job.Builtins()})
+	l.apply(&shard.AddGeneration{ID: l.id, Name: l.job.Plan().Name, File: l.job.Plan().File, Meaning: l.job.Meaning(), Pinned: job.PinsOf(l.job.Plan())})
 	l.apply(&shard.AddSources{Generation: l.id, Origin: "a", Sources: sources})
 }
 

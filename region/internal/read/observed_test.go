@@ -68,7 +68,7 @@ func TestABroadcastSendsAllRowsOfTheStateThatItNames(t *testing.T) {
 	}
 	r, id, source := newLateObserved(t), registry.GenerationOf(1<<16|1, 1), crdt.Source{Region: "a", Topic: "t"}
 	first := crdt.FirstPoint(source, 0)
-	mustApply(t, r.Machine, &shard.AddGeneration{ID: id, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: j.Builtins()})
+	mustApply(t, r.Machine, &shard.AddGeneration{ID: id, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.PinsOf(j.Plan())})
 	mustApply(t, r.Machine, &shard.AddSources{Generation: id, Origin: "a", Sources: []crdt.SourcePoint{{Source: source, Point: first}}})
 
 	g := r.State().Generation(id).Result()

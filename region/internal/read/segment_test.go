@@ -53,7 +53,7 @@ func TestAKeyThatSpellsANumberReadsNoOtherKeys(t *testing.T) {
 		}
 	}
 	for i, c := range []shard.Command{
-		&shard.AddGeneration{ID: id, Name: j.Name, File: []byte(file), Meaning: j.Meaning(), Pinned: j.Builtins()},
+		&shard.AddGeneration{ID: id, Name: j.Name, File: []byte(file), Meaning: j.Meaning(), Pinned: job.PinsOf(j.Plan())},
 		&shard.AddSources{Generation: id, Origin: "a", Sources: []crdt.SourcePoint{{Source: source, Point: first}}},
 		&shard.Advance{Advance: advance},
 	} {
@@ -152,7 +152,7 @@ func TestAnAddedRegionWaitsForTheWindowsOfARetiredGenerationOnlyIfRegionsShareTh
 		j := parseRides(t, "window: {tumbling: 1m}, scope: "+scope, "key: [k], aggregates: {n: count()}")
 		id := registry.GenerationOf(1<<16|1, 1)
 		m := newMachine(t, 1)
-		mustApply(t, m, &shard.AddGeneration{ID: id, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: j.Builtins()})
+		mustApply(t, m, &shard.AddGeneration{ID: id, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.PinsOf(j.Plan())})
 		retired := registry.Lineage{Job: j.Name, Generations: []registry.Generation{{ID: id, Number: 1, Name: j.Name, Retired: true}}}
 		x := segment{generation: id, after: crdt.MinTime, upTo: 60_000}
 		if err := x.checkRetired(m.State(), view{lineage: retired}); status.Code(err) != want {

@@ -53,7 +53,7 @@ func TestAStageIsRefusedUntilEveryShardHasFedIt(t *testing.T) {
 		mustApply(t, m, c)
 		return checkFed(m.State().Generation(id).Result())
 	}
-	_ = apply(&shard.AddGeneration{ID: id, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: j.Builtins()})
+	_ = apply(&shard.AddGeneration{ID: id, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.PinsOf(j.Plan())})
 	feed := shard.Feed{Generation: id, Edge: 1, Cursor: shard.FeedCursor{Index: 1}}
 	if err := apply(&feed); status.Code(err) != codes.Unavailable || !strings.Contains(err.Error(), "its stage (last) is still waiting for the first batch from shard 1") {
 		t.Errorf("after one Feed: %v", err)

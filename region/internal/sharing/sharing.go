@@ -179,7 +179,7 @@ func misfit(j, other *plan.Plan, outlet string, correction bool) string {
 			keyOf(other), keyOf(j))
 	}
 	if correction && j.Last().Keys().Placed != other.Last().Keys().Placed {
-		return "has rows that another " + plan.OrderPin + " would move to other shards, which can't retract them: switch at next, or name another target"
+		return "has rows that another " + plan.KeepOrder + " would move to other shards, which can't retract them: switch at next, or name another target"
 	}
 	return ""
 }

@@ -40,7 +40,7 @@ type Change struct {
 	KeepState bool
 	Reread    bool   // the user wants the topics read again
 	NoCopy    string // why no state can be taken, or ""
-	OldRules  bool   // the serving generation has pinned versions that the new one corrects
+	OldRules  bool   // the serving generation has cells that an earlier release's rules have made
 	// AcceptsMissingHistory lets a table that the job gains start from a topic that has lost records.
 	AcceptsMissingHistory bool
 

@@ -65,7 +65,7 @@ func Check(ctx context.Context, d Deployment, files ...config.Config) (impact Im
 			continue
 		}
 		p, err := job.LoadEither(j.GetName(), j.GetFile())
-		if err != nil { // the API does not tell the versions that the job has pinned, and the newest may refuse its file
+		if err != nil { // a new job could be refused the file of a migrated one
 			changes := slices.ContainsFunc(files, func(c config.Config) bool { return MayForbidMore(c, inForce(c)) })
 			impact.addUnreadable(j, err, changes)
 			continue

@@ -370,6 +370,7 @@ class Job(_message.Message):
     AUTOSCALE_FIELD_NUMBER: _builtins.int
     READS_FIELD_NUMBER: _builtins.int
     READ_BY_FIELD_NUMBER: _builtins.int
+    STORED_FIELD_NUMBER: _builtins.int
     CUT_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     generation: _builtins.bytes
@@ -467,6 +468,10 @@ class Job(_message.Message):
         """the jobs that read it, as far as the caller may see them; only Show fills it"""
 
     @_builtins.property
+    def stored(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """how an earlier release has laid out its state and its sinks; only Show fills it"""
+
+    @_builtins.property
     def cut(self) -> Global___Cut:
         """unset unless the job is consistent; only Show fills it"""
 
@@ -503,11 +508,12 @@ class Job(_message.Message):
         autoscale: Global___Autoscale | None = ...,
         reads: _abc.Iterable[Global___Dependency] | None = ...,
         read_by: _abc.Iterable[Global___Dependency] | None = ...,
+        stored: _abc.Iterable[_builtins.str] | None = ...,
         cut: Global___Cut | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["autoscale", b"autoscale", "columns", b"columns", "cut", b"cut", "lineage", b"lineage", "outage", b"outage", "progress", b"progress", "regional", b"regional", "shards", b"shards"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["additions", b"additions", "autoscale", b"autoscale", "columns", b"columns", "cut", b"cut", "dates", b"dates", "documents", b"documents", "doubts", b"doubts", "edition", b"edition", "file", b"file", "from_sql", b"from_sql", "generation", b"generation", "left_out", b"left_out", "lineage", b"lineage", "name", b"name", "outage", b"outage", "pipe", b"pipe", "progress", b"progress", "read_by", b"read_by", "reads", b"reads", "regional", b"regional", "repairs", b"repairs", "shards", b"shards", "source_map", b"source_map", "sources", b"sources", "sql", b"sql", "stalls", b"stalls", "state", b"state", "teams", b"teams", "translation", b"translation", "warning_parts", b"warning_parts", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["additions", b"additions", "autoscale", b"autoscale", "columns", b"columns", "cut", b"cut", "dates", b"dates", "documents", b"documents", "doubts", b"doubts", "edition", b"edition", "file", b"file", "from_sql", b"from_sql", "generation", b"generation", "left_out", b"left_out", "lineage", b"lineage", "name", b"name", "outage", b"outage", "pipe", b"pipe", "progress", b"progress", "read_by", b"read_by", "reads", b"reads", "regional", b"regional", "repairs", b"repairs", "shards", b"shards", "source_map", b"source_map", "sources", b"sources", "sql", b"sql", "stalls", b"stalls", "state", b"state", "stored", b"stored", "teams", b"teams", "translation", b"translation", "warning_parts", b"warning_parts", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/processor/plan"
 )
 
 func TestABatchEntersAllOfItsJobsOrNone(t *testing.T) {
@@ -25,7 +24,7 @@ func TestABatchEntersAllOfItsJobsOrNone(t *testing.T) {
 		return head.Followers(), err
 	}
 	plain := member("a", "first", 1)
-	started := member("b", "first", 1, job.Pinned{Name: plan.StartPin, Version: 1})
+	started := member("b", "first", 1, job.Pinned{Name: "start", Version: 1})
 	n, err := apply(plain, started)
 	if l, _ := r.Lineage("b"); err != nil || n != 2 || l.Serving().Start != 7 {
 		t.Fatalf("two new jobs give %d entries and %+v, %v", n, l, err)

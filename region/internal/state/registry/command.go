@@ -28,7 +28,7 @@ type Command interface {
 	Entry(r *Registry, d Deployment) (Entry, error)
 }
 
-// Pinning is a Command whose job pins versions of built-ins. A shard refuses it while their format is not in force.
+// Pinning is a Command whose job has pins. A shard refuses it while their format is not in force.
 type Pinning interface {
 	Pins() (name string, pins []job.Pinned)
 }

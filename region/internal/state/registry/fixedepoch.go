@@ -1,26 +1,17 @@
 package registry
 
 import (
-	"slices"
-
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-var fixedEpoch = job.Pinned{Name: plan.FixedEpochPin, Version: 1}
-
 // HasFixedEpoch reports whether some pins have plan.FixedEpochPin.
-func HasFixedEpoch(pins []job.Pinned) bool { return slices.Contains(pins, fixedEpoch) }
+func HasFixedEpoch(pins []job.Pinned) bool { return job.HasPin(pins, plan.FixedEpochPin) }
 
 // SetFixedEpoch returns a copy of some pins, with or without plan.FixedEpochPin.
 func SetFixedEpoch(pins []job.Pinned, fixed bool) []job.Pinned {
-	pins = slices.DeleteFunc(slices.Clone(pins), func(p job.Pinned) bool { return p == fixedEpoch })
-	if fixed {
-		pins = append(pins, fixedEpoch)
-		slices.SortFunc(pins, comparePins)
-	}
-	return pins
+	return job.WithPin(pins, plan.FixedEpochPin, fixed)
 }
 
 // unfixEpochs takes the fixed epoch from all generations of a job if one of them lacks it. They may share a topic, in which a row under

@@ -7,8 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
-	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
@@ -50,27 +48,24 @@ func (r *Registry) Tag(id crdt.GenerationID) (t Tag, known bool) {
 	return r.entries[at-1].Tag, true
 }
 
-// Updated returns the pins of a running job that is given another file: its own, and those that the file's sinks and syntax need.
-func Updated(live, file []job.Pinned) []job.Pinned {
-	pins := slices.Clone(live)
-	for _, p := range file {
-		if p.KeepsResults() && !slices.ContainsFunc(live, func(l job.Pinned) bool { return l.Name == p.Name }) {
-			pins = append(pins, p)
-		}
-	}
-	slices.SortFunc(pins, comparePins)
-	return pins
+// Means reports whether a plan gives the same results as the entry's file.
+func (e Entry) Means(j *plan.Plan) bool {
+	own, err := job.Load(e.Name, e.File, e.Pinned)
+	return err == nil && own.Meaning() == j.Meaning()
 }
 
-func comparePins(a, b job.Pinned) int { return strings.Compare(a.Name, b.Name) }
-
-// FormatOf returns the first format whose builds all have the versions.
-func FormatOf(pins []job.Pinned) uint32 {
-	format := uint32(1)
-	for _, p := range pins {
-		format = max(format, p.Format())
+// MeaningOf returns the Meaning of the command that applies a plan. It is that of the serving generation exactly if that Means the plan.
+// Another build may have computed the stored one, so it is only ever compared with itself.
+func (r *Registry) MeaningOf(j *plan.Plan) [32]byte {
+	live, runs := r.Serving(j.Name)
+	meaning := j.Meaning()
+	switch {
+	case runs && live.Means(j):
+		return live.Meaning
+	case runs && meaning == live.Meaning: // the job has been cut over to other defaults, and the file names its former ones
+		meaning[0] ^= 1
 	}
-	return format
+	return meaning
 }
 
 // ErrNeedsStart refuses a JobApply that would begin a job with a start.
@@ -81,7 +76,7 @@ type JobApply struct {
 	Epoch   uint64 // of the owner
 	Name    string
 	File    []byte
-	Meaning [32]byte
+	Meaning [32]byte // see Registry.MeaningOf
 	Pinned  []job.Pinned
 	Secret  rowid.Secret // drawn by Prepare
 }
@@ -101,17 +96,13 @@ func (c *JobApply) ReadBody(r *Reader) {
 // Pins implements Pinning.
 func (c *JobApply) Pins() (string, []job.Pinned) { return c.Name, c.Pinned }
 
-// HasStart reports whether the job's file names a start or a startup. Both need the time at which it is applied.
-func (c *JobApply) HasStart() bool {
-	return slices.ContainsFunc(c.Pinned, func(p job.Pinned) bool {
-		return p.Name == plan.StartPin || p.Name == plan.StartupPin || p.Name == plan.ClockPin
-	})
-}
+// HasStart reports whether the job needs the time at which it is applied.
+func (c *JobApply) HasStart() bool { return job.PinsAStart(c.Pinned) }
 
 // Prepare checks the job's file, and draws its tag and its secret.
 func (c *JobApply) Prepare(o Owner) (Command, error) {
 	j, err := job.Load(c.Name, c.File, c.Pinned)
-	if err != nil || j.Name != c.Name || j.Meaning() != c.Meaning {
+	if err != nil || j.Name != c.Name {
 		return nil, errors.New("the job file is invalid on this node, or is read differently than on the node that submitted it: check that all nodes run the same version of watershed, and apply the file again")
 	}
 	c.Epoch = o.Epoch
@@ -145,11 +136,7 @@ func (c *JobApply) entry(r *Registry, d Deployment, tag Tag) (Entry, error) {
 	case r.Rescale(live.Generation).Pending(): // the new generation would keep the earlier file
 		return live, r.LineageOf(live).ErrRescaling()
 	}
-	e.Op, e.Name, e.Generation, e.Pinned = JobUpdated, live.Name, live.Generation, Updated(live.Pinned, c.Pinned)
-	if !HasFixedEpoch(c.Pinned) {
-		e.Pinned = SetFixedEpoch(e.Pinned, false)
-	}
-	e.Pinned = job.WithEdition(e.Pinned, job.HasEdition(c.Pinned))
+	e.Op, e.Name, e.Generation, e.Pinned = JobUpdated, live.Name, live.Generation, updated(live.Pinned, c.Pinned)
 	e.Tag = live.Tag
 	e.Secret = live.Secret
 	return e, nil

@@ -92,7 +92,7 @@ func (c *JobBegin) ReadBody(r *Reader) {
 // Prepare checks the job's file, and draws its tag and its secret.
 func (c *JobBegin) Prepare(o Owner) (Command, error) {
 	j, err := job.Load(c.Name, c.File, c.Pinned)
-	if err != nil || j.Name != c.Lineage.Job || j.Meaning() != c.Meaning {
+	if err != nil || j.Name != c.Lineage.Job {
 		return nil, errors.New("the job file is invalid on this node, or is read differently than on the node that submitted it: check that all nodes run the same version of watershed, and submit the file again")
 	}
 	c.Epoch = o.Epoch

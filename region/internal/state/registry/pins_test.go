@@ -1,48 +1,69 @@
 package registry
 
 import (
+	"errors"
 	"slices"
 	"testing"
 
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/migrate/migratetest"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// A build that has not got the built-ins that a job pins does not read the job's entry.
-func TestAnOlderBuildCannotReadAJobEntryWithNewerPins(t *testing.T) {
-	entry := func(pins []job.Pinned) Entry {
-		return Entry{Epoch: 1 << 17, Position: 1, Op: JobAdded, Name: "count", Pinned: pins}
+// Nodes of the previous release refuse an entry that names another format than the one of its pins.
+func TestAnEntryNamesTheFormatOfItsPins(t *testing.T) {
+	for _, want := range []uint32{1, 2, 3, 4, 5, 7, 8, 9, 10, 12, 13, 14, 16, 17, 18, 19, 20} {
+		e := Entry{Epoch: 1 << 17, Position: 1, Op: JobAdded, Name: "count", Pinned: migratetest.PinsAt(want)}
+		if want == 9 {
+			e.Pinned = job.WithPin(e.Pinned, "start", true)
+		}
+		if back, err := DecodeEntry(e.AppendTo(nil)); err != nil || e.format() != want || !slices.Equal(back.Pinned, e.Pinned) || back.Op != JobAdded {
+			t.Errorf("the pins of format %d are of format %d, and come back as %+v, %v", want, e.format(), back, err)
+		}
 	}
-	// The released build reads an entry's kind behind its epoch and position, and knows those up to LogSealed.
-	kind := func(e Entry) EntryOp {
-		r := Reader{}
-		r.B = e.AppendTo(nil)
-		r.Uvarint()
-		r.Uvarint()
-		return EntryOp(r.Byte())
+	if got := FormatOf([]job.Pinned{{Name: "shards.first", Version: 0}}); got != 18 {
+		t.Errorf("a range of shards is of format %d", got)
 	}
-	second, third := entry(job.BuiltinsAt(2)), entry(job.BuiltinsAt(3))
-	if old := entry(job.BuiltinsAt(1)); kind(old) != JobAdded || kind(second) <= LogSealed {
-		t.Errorf("kinds %d and %d", kind(old), kind(second))
+}
+
+func TestAChangeInPlaceKeepsTheJobsPins(t *testing.T) {
+	live := []job.Pinned{{Name: "expression", Version: 1}, {Name: plan.FixedEpochPin, Version: 1}, {Name: "time", Version: 1}}
+	sink := job.Pinned{Name: "sink.postgres", Version: 1}
+	if got := updated(live, live); !slices.Equal(got, live) {
+		t.Errorf("the same pins give %v", got)
 	}
-	// A build of format 2 takes pinsNewer and tagged off the kind, and knows what is left up to LogSealed.
-	if k := kind(third) &^ (pinsNewer | tagged); k <= LogSealed {
-		t.Errorf("a build of format 2 takes an entry with pins of format 3 for one of kind %d", k)
+	ofPreviousRelease := []job.Pinned{{Name: "expression", Version: 2}, sink, {Name: "table", Version: 2}}
+	if got, want := updated(live, ofPreviousRelease), []job.Pinned{live[0], sink, live[2]}; !slices.Equal(got, want) {
+		t.Errorf("the pins are %v, want %v", got, want)
 	}
-	fourth := entry(job.BuiltinsAt(4))
-	if k := kind(fourth) &^ (pinsNewer | pinsThird | tagged); k <= LogSealed {
-		t.Errorf("a build of format 3 takes an entry with pins of format 4 for one of kind %d", k)
+}
+
+func TestAStoredMeaningIsOnlyComparedWithItself(t *testing.T) {
+	file := func(source, rest string) []byte {
+		return []byte("{name: a, window: {tumbling: 1m}, sources: [{topic: t, format: json, time: ts, aggregates: {n: count()}" + source + "}]" + rest + "}")
 	}
-	for _, e := range []Entry{second, third, fourth} {
-		if back, err := DecodeEntry(e.AppendTo(nil)); err != nil || !slices.Equal(back.Pinned, e.Pinned) || back.Op != JobAdded {
-			t.Errorf("%+v, %v", back, err)
+	pins := migratetest.PinsAt(19)
+	load := func(file []byte) *plan.Plan {
+		p, err := job.Load("a", file, pins)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return p
+	}
+	other := load(file(", max_future: 1h", ""))
+	r := New()
+	r.Enter(Entry{Epoch: 1, Position: 1, Op: JobAdded, Generation: GenerationOf(1, 1), Name: "a", File: file("", ""), Meaning: other.Meaning(), Pinned: pins})
+	for p, same := range map[*plan.Plan]bool{load(file("", "")): true, load(file("", ", emit: {sinks: [{kafka: {topic: out}}]}")): true, other: false} {
+		_, err := (&JobApply{Epoch: 1, Name: "a", File: p.File, Meaning: r.MeaningOf(p), Pinned: job.PinsOf(p)}).Entry(r, Deployment{})
+		if accepted := err == nil || errors.As(err, new(NoChange)); accepted != same {
+			t.Errorf("%s: %v", p.File, err)
 		}
 	}
 }
 
 // From format 6 on an entry has its format in a field. No older build takes the byte before it for an op.
 func TestAnEntryOfALaterFormatSaysWhich(t *testing.T) {
-	e := Entry{Epoch: 1, Position: 1, Op: JobUpdated, Name: "count", Tag: Tag{1}, Pinned: []job.Pinned{{Name: "unheard-of", Version: 1}}}
+	e := Entry{Epoch: 1, Position: 1, Op: JobUpdated, Name: "count", Tag: Tag{1}, Pinned: []job.Pinned{{Name: "delivery", Version: 1}}}
 	b := e.AppendTo(nil)
 	if op := b[2] &^ (pinsNewer | pinsThird | pinsFourth | tagged); op != 0 {
 		t.Errorf("an older build reads the op %d", op)
@@ -50,9 +71,9 @@ func TestAnEntryOfALaterFormatSaysWhich(t *testing.T) {
 	if back, err := DecodeEntry(b); err != nil || back.Op != e.Op || back.Tag != e.Tag || !slices.Equal(back.Pinned, e.Pinned) {
 		t.Errorf("it comes back as %+v, %v", back, err)
 	}
-	b[3]-- // a format in which a later build has that pin
+	b[3]-- // another format than that of the pin
 	if _, err := DecodeEntry(b); err == nil {
-		t.Error("an entry with a pin that this build lacks is read")
+		t.Error("an entry of another format than its pins is read")
 	}
 }
 

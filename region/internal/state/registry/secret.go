@@ -11,9 +11,7 @@ import (
 
 // The secret of a job's row ids follows its pins wherever those are stored. A generation that an earlier release began has none.
 
-func hasSecret(pins []job.Pinned) bool {
-	return slices.ContainsFunc(pins, func(p job.Pinned) bool { return p.Name == plan.FilePin })
-}
+func hasSecret(pins []job.Pinned) bool { return job.HasPin(pins, plan.FilePin) }
 
 // AppendSecret appends that of a generation with some pins.
 func AppendSecret(b []byte, pins []job.Pinned, s rowid.Secret) []byte {

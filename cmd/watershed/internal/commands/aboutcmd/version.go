@@ -14,7 +14,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log/archive"
 	"github.com/watershed-db/watershed/log/mirror"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/output"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region"
@@ -30,8 +29,6 @@ type versionJSON struct {
 	Folder   int    `json:"data_folder"`
 	// Formats are the versions of everything written to disks, stores and connections; internal/format/DESIGN.md names them.
 	Formats map[string]int `json:"formats"`
-	// Builtins are the versions of everything that affects a job's results.
-	Builtins map[string]uint16 `json:"builtins"`
 }
 
 // NewVersion returns `watershed version`.
@@ -72,14 +69,11 @@ func Version(release string) string { return describeBuild(release).Version }
 func describeBuild(release string) versionJSON {
 	v := versionJSON{
 		Version: "unknown", API: string(watershedv1.File_watershed_v1_state_proto.Package()), Folder: region.FolderVersion,
-		Formats: region.Formats(), Builtins: map[string]uint16{},
+		Formats: region.Formats(),
 	}
 	maps.Copy(v.Formats, dev.Formats())
 	v.Formats["copied log"], v.Formats["archive"] = mirror.FormatVersion, archive.FormatVersion
 	maps.Copy(v.Formats, parts.Formats())
-	for _, p := range job.Announced() {
-		v.Builtins[p.Name] = p.Version
-	}
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		return v

@@ -42,8 +42,7 @@ func (o *replaceOptions) flags(cmd *cobra.Command) {
 	var replaying replayFlags
 	others := &cobra.Command{} // holds the flags that mean nothing without these two
 	replaying.flags(others)
-	switching := switchFlags(others)
-	others.Flags().DurationVar(&o.giveUpAfter, "give-up-after", 10*time.Minute, "stop waiting for a replay that has made no progress for this long")
+	switching := o.takeOverFlags(others)
 	cmd.Flags().AddFlagSet(others.Flags())
 	cmd.Flags().BoolVar(&o.replace, "replace", false, "if a change affects a running job's results: copy or replay its state for the new file, print the diff, and switch")
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "show what would change and what that requires, without changing anything")
@@ -60,16 +59,29 @@ func (o *replaceOptions) flags(cmd *cobra.Command) {
 			return err
 		case replaying.as != "" && len(files) > 1:
 			return cli.Usagef("--as names one generation, so give only one file")
-		case o.giveUpAfter <= 0:
-			return cli.Usagef("--give-up-after %s: want more than 0", o.giveUpAfter)
 		}
 		o.replay, err = replaying.request(cmd)
 		if err == nil {
 			o.replay.AcceptMissingHistory = o.acceptsMissingHistory
-			o.switchTo, err = switching.request("", "")
+			err = o.prepareSwitch(switching)
 		}
 		return err
 	}
+}
+
+// takeOverFlags adds the flags that takeOver goes by.
+func (o *replaceOptions) takeOverFlags(cmd *cobra.Command) *switchOptions {
+	cmd.Flags().DurationVar(&o.giveUpAfter, "give-up-after", 10*time.Minute, "stop waiting for a replay that has made no progress for this long")
+	return switchFlags(cmd)
+}
+
+// prepareSwitch checks those flags.
+func (o *replaceOptions) prepareSwitch(switching *switchOptions) (err error) {
+	if o.giveUpAfter <= 0 {
+		return cli.Usagef("--give-up-after %s: want more than 0", o.giveUpAfter)
+	}
+	o.switchTo, err = switching.request("", "")
+	return err
 }
 
 // applyAll is what `job apply` does.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/cli"
 	"github.com/watershed-db/watershed/cmd/watershed/internal/jobfile"
@@ -134,6 +135,7 @@ func checkBeforeConnecting(p project.Project) error {
 
 func newJobReplay() *cobra.Command {
 	var o replayFlags
+	var then switchAfter
 	var name string
 	var p project.Project
 	var written jobfile.Flags
@@ -145,13 +147,17 @@ func newJobReplay() *cobra.Command {
 		Long: "Start a job's next generation (a version with its own state), with a changed file or the same one. It builds that state\n" +
 			"alongside the running generation, which continues to serve queries and to write to the sinks that both files name. The\n" +
 			"command returns immediately: job show prints the progress, job diff compares the rows, and job switch puts the new\n" +
-			"generation into service. A job has one replay at a time. Requesting the same replay again changes only its rate limit.",
+			"generation into service. With --switch the command waits, and does all that. A job has one replay at a time. Requesting\n" +
+			"the same replay again changes only its rate limit.",
 		Example:           "  watershed job replay surge --job surge.yaml --rate 50000 --endpoint 127.0.0.1:7401",
 		Args:              cli.ExactArgs(1),
 		ValidArgsFunction: cli.CompleteJobs,
 	}
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) (err error) {
-		if in, err = o.request(cmd); err != nil || name == "" {
+		if in, err = o.request(cmd); err != nil {
+			return err
+		}
+		if in.ThenSwitch, err = then.request(); err != nil || name == "" {
 			return err
 		}
 		if p, err = written.ReadProject("job", name); err != nil {
@@ -160,6 +166,7 @@ func newJobReplay() *cobra.Command {
 		return checkBeforeConnecting(p)
 	}
 	o.flags(cmd)
+	then.flags(cmd)
 	written.AddFlags(cmd)
 	cmd.Flags().StringVar(&name, "job", "", "the job's new `FILE`, in YAML or SQL, or its project's directory (default the running one)")
 	return cli.Calls(cmd, time.Minute, func(ctx context.Context, c *client.Client, f output.Format, args []string) (err error) {
@@ -182,13 +189,62 @@ func newJobReplay() *cobra.Command {
 		r := newReplayJSON(answer, file)
 		r.Warnings = append(r.Warnings, file.Warnings...)
 		cli.WarnUnreplicated(cmd, r.Replay, r.Missing)
-		if f != output.Table {
-			return output.Object(cmd.OutOrStdout(), f, r)
+		if in.ThenSwitch != nil {
+			return then.run(ctx, cmd, c, f, &replacement{Replay: r, generation: replays.Of(answer)})
 		}
-		r.tellWays(cmd)
-		cli.Warn(cmd, r.Replay, r.Warnings)
-		t := output.NewTable(cmd.OutOrStdout(), "JOB", "REPLAY", "RESULT", "FROM", "NOT YET IN")
-		t.Add(r.Job, r.Replay, map[bool]string{true: "begun", false: "runs already"}[r.Begun], r.from(), cli.Listed(r.Missing))
-		return t.Flush()
+		return r.print(cmd, f)
 	})
+}
+
+func (r replayJSON) print(cmd *cobra.Command, f output.Format) error {
+	if f != output.Table {
+		return output.Object(cmd.OutOrStdout(), f, r)
+	}
+	r.tellWays(cmd)
+	cli.Warn(cmd, r.Replay, r.Warnings)
+	t := output.NewTable(cmd.OutOrStdout(), "JOB", "REPLAY", "RESULT", "FROM", "NOT YET IN")
+	t.Add(r.Job, r.Replay, map[bool]string{true: "begun", false: "runs already"}[r.Begun], r.from(), cli.Listed(r.Missing))
+	return t.Flush()
+}
+
+// switchAfter holds the flags by which `job replay` goes on as `job apply --replace` does.
+type switchAfter struct {
+	replaceOptions
+	given     bool
+	switching *switchOptions
+	others    cobra.Command // holds the flags that mean nothing without --switch
+}
+
+func (o *switchAfter) flags(cmd *cobra.Command) {
+	o.switching = o.takeOverFlags(&o.others)
+	cmd.Flags().AddFlagSet(o.others.Flags())
+	cmd.Flags().BoolVar(&o.given, "switch", false, "wait until the replay has caught up, print the diff, and switch to it")
+}
+
+// request returns the request for the switch, or nil without --switch.
+func (o *switchAfter) request() (_ *watershedv1.SwitchRequest, err error) {
+	o.others.Flags().VisitAll(func(f *pflag.Flag) {
+		if f.Changed && !o.given {
+			err = cli.Usagef("--%s needs --switch", f.Name)
+		}
+	})
+	if err != nil || !o.given {
+		return nil, err
+	}
+	err = o.prepareSwitch(o.switching)
+	return o.switchTo, err
+}
+
+func (o *switchAfter) run(ctx context.Context, cmd *cobra.Command, c *client.Client, f output.Format, r *replacement) error {
+	if f == output.Table {
+		r.Replay.tellWays(cmd)
+		cli.Warn(cmd, r.Replay.Replay, r.Replay.Warnings)
+	}
+	if err := o.takeOver(ctx, cmd, c, f, []*replacement{r}); err != nil {
+		return stoppedAmong(ctx, cmd, batch{nil}, []*replacement{r}, err)
+	}
+	if f != output.Table {
+		return output.Object(cmd.OutOrStdout(), f, r)
+	}
+	return output.Text(cmd.OutOrStdout(), fmt.Sprintf("job %s is switched to %s", r.Replay.Job, r.Replay.Replay))
 }

@@ -164,6 +164,9 @@ func addShown(p *output.Page, j jobview.Shown, open jobview.OpenWindows, states 
 	if j.Autoscale != nil {
 		p.Text(j.Autoscale.Line())
 	}
+	if j.Stored != nil {
+		p.Text("stored by an earlier release with " + output.Printable(strings.Join(j.Stored, ", ")))
+	}
 	p.Text(jobview.StallLines(j.Stalls)...)
 	p.Text(jobview.RepairLines(j.Repairs)...)
 	p.Text(lists.Map(j.Additions, jobview.Addition.Line)...)
