@@ -27,7 +27,7 @@ func (j Job) String() string { return fmt.Sprintf("%s (%s)", j.Name, strings.Joi
 type history struct {
 	format uint32
 	jobs   map[crdt.GenerationID]Job
-	// foreign says that the shard has had a job which this build would run otherwise than the one that wrote the log.
+	// foreign says that the shard has had a job or a command which this build would run otherwise than the one that wrote the log.
 	foreign bool
 }
 
@@ -61,10 +61,13 @@ func (h *history) add(j shard.StoredJob) {
 
 // follow takes the next command of the log.
 func (h *history) follow(_ uint64, raw []byte) error {
-	if !slices.Contains([]shard.Kind{shard.KindRaise, shard.KindAddGeneration, shard.KindDropGeneration}, kindOf(raw)) {
+	h.foreign = h.foreign || kindOf(raw) == kindPinRingMarks // no replica can decode it
+	mayBeFounding := h.format < format.Previous && !h.foreign
+	if !mayBeFounding && !slices.Contains([]shard.Kind{shard.KindRaise, shard.KindAddGeneration, shard.KindDropGeneration}, kindOf(raw)) {
 		return nil
 	}
 	command, err := shard.Decode(raw)
+	h.foreign = h.foreign || mayBeFounding && shard.NeedsFounding(command)
 	switch c := command.(type) {
 	case *shard.Raise:
 		h.format = max(h.format, c.Format)

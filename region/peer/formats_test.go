@@ -40,6 +40,11 @@ func TestARaisedRegionExchangesNothingWithAnOlderRelease(t *testing.T) {
 	if _, text := in("a", format.Previous).check(older); text != "" || in("a", format.Previous).Hello(0).Version != older.Version {
 		t.Errorf("before the raise, one refuses the other: %s", text)
 	}
+	beside := in("a", format.Previous)
+	beside.Older = func(crdt.RegionID) bool { return true }
+	if reason, _ := beside.check(older); reason != "format" {
+		t.Errorf("a release that lacks the previous format gets %q", reason)
+	}
 	itsRefusal := status.Errorf(codes.PermissionDenied, "protocol version %d, this is 1", in("a", format.Newest).Hello(0).Version)
 	if !refusesRaised(itsRefusal) {
 		t.Errorf("the older release would not refuse a raised region: %v", itsRefusal)

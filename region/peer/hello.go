@@ -38,10 +38,12 @@ func (id *Identity) Version() uint32 {
 
 func (id *Identity) raised() bool { return id.Format != nil && id.Format() >= format.Newest }
 
+func (id *Identity) isOlder(region crdt.RegionID) bool { return id.Older != nil && id.Older(region) }
+
 // tooOld says why nothing is exchanged with a region that runs an older release.
 func (id *Identity) tooOld(region string) string {
-	return fmt.Sprintf("region %s runs a release that does not know storage format %d, which is in force in region %s. "+
-		"The two exchange nothing until the nodes of %[1]s run the newer release: see docs/upgrade.md", region, format.Newest, id.Self)
+	return fmt.Sprintf("region %s runs a release that does not know the storage format of region %s. "+
+		"The two exchange nothing until the nodes of %[1]s run the newer release: see docs/upgrade.md", region, id.Self)
 }
 
 // refusesRaised reports whether a refusal is that of an older release, for raisedVersion.
@@ -104,7 +106,7 @@ func (id *Identity) check(h *peerv1.Hello) (reason, text string) {
 		return removed, fmt.Sprintf("region %s was removed from the deployment for good", m.Region)
 	case m.Region == id.Self:
 		return "region", fmt.Sprintf("region %q is this one", id.Self)
-	case h.Format < format.Newest && id.raised():
+	case h.Format < format.Newest && (id.raised() || id.isOlder(m.Region)):
 		return "format", id.tooOld(h.Region)
 	case h.Member != uint32(m.Number):
 		return "member", fmt.Sprintf("region %s as member %d, it is %d", m.Region, h.Member, m.Number)

@@ -29,7 +29,9 @@ type Identity struct {
 	// Registry returns this node's copy of the registry, which says which regions were removed; nil if none ever is.
 	Registry func() *registry.Registry
 	// Format returns the one that is in force in the region, as this node knows it. Nil stands for format.Previous.
-	Format  func() uint32
+	Format func() uint32
+	// Older reports whether a region is known to run a release that lacks format.Previous. It may be nil.
+	Older   func(crdt.RegionID) bool
 	Cluster *Cluster // may be nil
 }
 

@@ -142,19 +142,8 @@ func (p *puller) run(ctx context.Context) {
 	var via route
 	backoff, failed := clock.Backoff{First: p.timing.FirstPause, Last: p.timing.LastPause}, 0
 	for ctx.Err() == nil {
-		if !p.shard.isMember(p.peer.Region) { // not yet, or not any more
-			pause := p.timing.LastPause
-			if p.shard.o.Removed(p.peer.Region) {
-				if !p.askIfRemoved(ctx) {
-					p.importRemoved(ctx)
-				}
-				pause = p.timing.Apart
-			}
+		if pause := p.pauseBeforePull(ctx); pause > 0 {
 			clock.Sleep(ctx, pause)
-			continue
-		}
-		if !p.replica.State().Founded() {
-			clock.Sleep(ctx, p.timing.FirstPause)
 			continue
 		}
 		addresses := p.addresses()
@@ -200,6 +189,25 @@ func (p *puller) run(ctx context.Context) {
 			p.shard.o.Links.pause(ctx, p.peer.Region, address, backoff.Next())
 		}
 	}
+}
+
+// pauseBeforePull returns 0 if the shard may pull from the peer, or else when to look again. Meanwhile it takes what a removed one has left.
+func (p *puller) pauseBeforePull(ctx context.Context) time.Duration {
+	switch member := p.shard.isMember(p.peer.Region); {
+	case !p.replica.State().Founded():
+		return p.timing.FirstPause
+	case !member && p.shard.o.Removed(p.peer.Region):
+		if !p.askIfRemoved(ctx) {
+			p.importRemoved(ctx)
+		}
+		return p.timing.Apart
+	case !member: // not yet, or not any more
+		return p.timing.LastPause
+	case p.shard.o.isOlder(p.peer.Region) && !p.shard.o.raised(): // after the raise it refuses the pull itself
+		p.warnTooOld()
+		return p.timing.LastPause
+	}
+	return 0
 }
 
 // standDown makes the shard stand down if the peer refuses this region as removed, and names a later registry entry than any that the shard was
@@ -256,15 +264,19 @@ const longestRest = 2 * time.Second
 func (p *puller) logStreamEnd(address string, err error) {
 	switch code := status.Code(err); {
 	case refusesRaised(err):
-		if p.warned.Due("") {
-			p.logger.Error("the peer is too old", "address", address, "error", p.shard.o.tooOld(string(p.peer.Region)))
-		}
+		p.warnTooOld()
 	case code == codes.PermissionDenied || errors.Is(err, ErrProtocol):
 		if p.warned.Due("") {
 			p.logger.Error("the peer's configuration does not match this region's", "address", address, "error", err)
 		}
 	default:
 		p.logger.Debug("stream ended", "address", address, "error", err)
+	}
+}
+
+func (p *puller) warnTooOld() {
+	if p.warned.Due("") {
+		p.logger.Error("nothing is replicated from a region", "error", p.shard.o.tooOld(string(p.peer.Region)))
 	}
 }
 

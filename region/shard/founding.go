@@ -26,20 +26,26 @@ var ErrOlder = errors.New("the shard's log has entries that are too old for this
 // Founded reports whether the shard has a format in which it can hold jobs and tables.
 func (s *State) Founded() bool { return s.Format >= format.Previous }
 
+// NeedsFounding reports whether a command acts by the format in force, even in a shard without jobs.
+func NeedsFounding(c Command) bool {
+	switch c.(type) {
+	case *AddGeneration, *SourcesDecided, *RegistryCopy, registry.Command, *tables.Begin:
+		return true
+	}
+	return false
+}
+
 // takes reports whether this build knows what a command does in the format in force.
 func (s *State) takes(c Command) bool {
 	if s.Founded() {
 		return true
 	}
-	switch c := c.(type) {
-	case *AddGeneration, *SourcesDecided, *RegistryCopy, registry.Command, *tables.Begin:
-		return false
-	case *ownedlog.Change:
-		if record := s.own.Record; c.Command.Kind == election.Install && record.Apply(c.Command).Aside {
+	if change, ok := c.(*ownedlog.Change); ok && change.Command.Kind == election.Install {
+		if record := s.own.Record; record.Apply(change.Command).Aside { // which writes go to the ledger depends on the format
 			return false
 		}
 	}
-	return len(s.generations)+len(s.shelf) == 0
+	return !NeedsFounding(c) && len(s.generations)+len(s.shelf) == 0
 }
 
 // errOlder is the reason why a replica stops at a command that it does not take.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -61,6 +62,7 @@ type Peers struct {
 	shards []atomic.Pointer[peer.Shard] // of the replicas that are here
 	prove  peer.Prover
 	began  time.Time
+	older  sync.Map // see FindOlder
 
 	copying     chan struct{}  // see peer.Options
 	suspensions []atomic.Int32 // by shard; see Suspend
@@ -86,6 +88,7 @@ func New(o Options) *Peers {
 	p := &Peers{copying: make(chan struct{}, copiesAtOnce), o: o, logger: o.Logger.Named("peer"),
 		prove: peer.InTurns(o.Prove), began: time.Now()}
 	id.Cluster = peer.NewCluster(p.loadCluster())
+	id.Older = p.isOlder
 	p.id = id
 	if c.Peers.Compression != config.NoCompression {
 		p.Compressor = new(compression.Compressor)

@@ -106,7 +106,7 @@ func newQuery(v view, scan *watershedv1.ScanRequest) (*query, error) {
 func (q *query) forwarded() *watershedv1.ScanRequest {
 	scan := proto.CloneOf(q.scan)
 	scan.Selection.Timeline = q.id()
-	if !q.sel.local { // an older build does not know that a complete read is linearizable
+	if !q.sel.local { // a complete read is linearizable too
 		scan.Selection.Consistency = watershedv1.Consistency_CONSISTENCY_LINEARIZABLE
 	}
 	return scan

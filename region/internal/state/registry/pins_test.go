@@ -61,7 +61,7 @@ func TestAStoredMeaningIsOnlyComparedWithItself(t *testing.T) {
 	}
 }
 
-// From format 6 on an entry has its format in a field. No older build takes the byte before it for an op.
+// An entry of a format above 5 has its format in a field. No older build takes the byte before it for an op.
 func TestAnEntryOfALaterFormatSaysWhich(t *testing.T) {
 	e := Entry{Epoch: 1, Position: 1, Op: JobUpdated, Name: "count", Tag: Tag{1}, Pinned: []job.Pinned{{Name: "delivery", Version: 1}}}
 	b := e.AppendTo(nil)
