@@ -63,6 +63,9 @@ func Warnings(p *plan.Plan) []string {
 	if lasting := wrongsOf(keptState(p)); lasting != "" {
 		parts = append(parts, "it keeps the state of that release, in which "+lasting)
 	}
+	if p.Tally() != nil && !p.KeepsPositions() {
+		parts = append(parts, "it counts transactions as that release did, so it stops at a TRUNCATE, and can lose rows when a connector restarts or a topic is renamed")
+	}
 	if parts == nil {
 		return nil
 	}
@@ -70,8 +73,13 @@ func Warnings(p *plan.Plan) []string {
 	if !p.Needs().Shards {
 		how = "To write its records again, apply it under a new name"
 	}
-	return []string{fmt.Sprintf("an earlier release began the %s, and %s. %s", p.Kind(), strings.Join(parts, "; and "), how)}
+	return []string{fmt.Sprintf("%s%s, and %s. %s", began, p.Kind(), strings.Join(parts, "; and "), how)}
 }
+
+const began = "an earlier release began the "
+
+// IsWarning reports whether one of a job's warnings is from Warnings.
+func IsWarning(text string) bool { return strings.HasPrefix(text, began) }
 
 func wrongsOf(rules []Rule) string {
 	wrongs := lists.Map(rules, func(r Rule) string { return r.Wrong })

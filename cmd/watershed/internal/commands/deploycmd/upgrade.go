@@ -12,6 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/cli"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/output"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -30,6 +31,7 @@ func NewUpgrade() *cobra.Command {
 			"other regions follow automatically, and the command waits up to 10 seconds for them. Every node of every region must be up\n" +
 			"and support the format, because the regions exchange what they write. --without excludes a region that is gone; it must\n" +
 			"not come back with an older build. A new deployment begins with the newest format.\n" +
+			"Once that is active, the command names the jobs whose earlier rows may be wrong, each with the command that replays it.\n" +
 			"docs/upgrade.md describes the whole procedure.",
 		Example:           "  watershed upgrade --endpoint 127.0.0.1:7401\n  watershed upgrade --to 20 --endpoint 127.0.0.1:7401",
 		Args:              cli.ExactArgs(0),
@@ -50,6 +52,9 @@ func NewUpgrade() *cobra.Command {
 				u, err := awaitRegions(ctx, c.Topology, to, without)
 				if err != nil {
 					return fmt.Errorf("upgrade: %w", err)
+				}
+				if u.InForce >= format.Newest {
+					defer adviseReplays(ctx, cmd, c)
 				}
 				if f == output.Table {
 					return u.table(cmd.OutOrStdout())
