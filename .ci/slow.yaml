@@ -176,7 +176,7 @@ steps:
   - {name: pulsar, seconds: 120, paths: [log/pulsar, processor/emit/pulsar, jepsen/pulsar]}
   - {name: iceberg, seconds: 200, paths: [cmd/watershed-iceberg, processor/emit/files, log/archive]}
   - {name: schedules, seconds: 240, paths: [jepsen/internal, region/shard, region/peer, region/owner, region/emission]}
-  - {name: simulation, seconds: 600, paths: [jepsen/internal, jepsen/found, jepsen/simulations.sh, failover/election, region/owner, region/internal/absence, region/internal/liveness]}
+  - {name: simulation, seconds: 600, paths: [jepsen/internal, jepsen/found, jepsen/recordings, jepsen/simulations.sh, failover/election, region/owner, region/internal/absence, region/internal/liveness]}
   - {name: database, seconds: 100, paths: [jepsen/internal/workload/database, processor/emit/postgres, processor/emit/internal/deferred, processor/emit/internal/fence, region/emission]}
   - {name: sinks, seconds: 120, paths: [processor/emit, internal/transaction, log/kafka]}
   - {name: sdks, seconds: 120, paths: [processor/sdk, processor/conformance, proto/watershed/processor]}

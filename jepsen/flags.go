@@ -52,7 +52,8 @@ func newFlags() *flags {
 	f.StringVar(&f.file, "schedule", "", "play this `file`, once unless --for or --schedules is given")
 	f.BoolVar(&f.print, "print", false, "print the first schedule as a file, and play nothing")
 	f.StringVar(&o.Binary, "watershed", "", "the `binary` to test, or with --simulate the simulator (default a build of this checkout)")
-	f.StringVar(&o.From, "from", "", "begin with this older `binary`, and upgrade in the middle of each schedule")
+	f.StringVar(&o.From, "from", "", "begin with this older `binary`, and upgrade in the middle of each schedule; with --simulate, a folder of its recordings")
+	f.StringVar(&o.Record, "record", "", "kill all nodes at the end of --schedule, and keep the data in this `archive` for --simulate --from")
 	f.StringVar(&o.Processor, "processor", "", "the `command` that serves the workloads' functions, with absolute paths (default those in Go)")
 	f.BoolVar(&o.Race, "race", false, "build with the race detector, which needs a C compiler; with --watershed, say that the binary has it")
 	f.BoolVar(&o.TLS, "tls", false, "nodes and clients require TLS")
@@ -138,9 +139,14 @@ func (f *flags) readSimulation() error {
 	if !f.o.Simulate {
 		return nil
 	}
-	for _, name := range []string{"from", "processor", "race", "proxies"} {
+	for _, name := range []string{"record", "processor", "race", "proxies"} {
 		if f.Changed(name) {
 			return fmt.Errorf("--%s needs real processes, so it does not go with --simulate", name)
+		}
+	}
+	for _, name := range []string{"topology", "workload", "servers", "rate", "jobs", "partitions", "tls"} {
+		if f.Changed(name) && f.o.From != "" {
+			return fmt.Errorf("--%s does not go with --simulate --from: the recordings decide it", name)
 		}
 	}
 	if !f.Changed("parallel") {
@@ -211,6 +217,12 @@ func checkWorkloads(names []string) error {
 }
 
 func (f *flags) readSchedule() error {
+	if f.o.Record != "" {
+		if f.file == "" || f.o.From != "" || f.o.TLS || f.Changed("for") || f.Changed("schedules") {
+			return errors.New("--record needs --schedule, and does not go with --from, --tls, --for or --schedules")
+		}
+		f.o.Proxies, f.o.Shrink = true, 0 // the simulator's hosts differ in their ports, as those behind proxies do
+	}
 	if f.file == "" {
 		return nil
 	}
@@ -226,8 +238,11 @@ func (f *flags) readSchedule() error {
 	if err := cmp.Or(nemesis.Check(s), checkWorkloads(s.Workloads)); err != nil {
 		return fmt.Errorf("%s: %w", f.file, err)
 	}
-	if f.o.From != "" {
+	switch {
+	case f.o.From != "" && !f.o.Simulate:
 		s = nemesis.WithUpgrade(s)
+	case f.o.From != "" && s.Recording == "":
+		return fmt.Errorf("%s names no `recording`, so it does not go with --simulate --from", f.file)
 	}
 	f.o.Schedule, f.o.Choices.Length = &s, s.Length
 	if !f.Changed("for") {

@@ -26,6 +26,8 @@ func TestAWrongCommandLineIsUndecidedAndSaysWhatToDo(t *testing.T) {
 		"--nemesis flood":                "take one of kill",
 		"--nemesis force --topology 3x1": "does not fit topology 3x1",
 		"--servers redis":                "kafka, postgres, s3",
+		"--record a.tar.zst":             "--record needs --schedule",
+		"--simulate --from . --rate 9":   "the recordings decide it",
 		"--schedule none.yaml":           "none.yaml",
 		"--schedule none.yaml --seed 1":  "--seed does not go with --schedule",
 	} {

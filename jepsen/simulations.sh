@@ -4,6 +4,9 @@
 #   jepsen/simulations.sh seeds [FIRST [COUNT]]   seeds 1001 to 1500 if none are named
 #   jepsen/simulations.sh rescales [FIRST [COUNT]]   seeds 2001 to 2500, whose jobs are rescaled during the faults
 #   jepsen/simulations.sh forms [FIRST [COUNT]]   seeds 3001 to 3100, with range joins, now(), percentiles and expiring joins
+#   jepsen/simulations.sh upgrades [FIRST [COUNT]]   seeds 4001 to 4300, which upgrade from the previous release's data during the faults
+#   jepsen/simulations.sh conversions [FIRST [COUNT]]   seeds 5001 to 5030, which start on the data of the release before
+#   jepsen/simulations.sh record VERSION BINARY [NAME...]   records that data, as jepsen/recordings/README.md describes
 #   jepsen/simulations.sh found [FILE...]         the schedules in jepsen/found, each of which has shown a defect
 #   jepsen/simulations.sh twice [FIRST [COUNT]]   plays 100 seeds twice, and lists those whose histories differ; a few still do
 #   jepsen/simulations.sh long                    26 hours
@@ -27,6 +30,23 @@ series_seeds() { play --seed "${1:-1001}" --schedules "${2:-500}" --keep-going; 
 series_rescales() { play --rescale --seed "${1:-2001}" --schedules "${2:-500}" --keep-going; }
 
 series_forms() { play --workload forms --seed "${1:-3001}" --schedules "${2:-100}" --keep-going; }
+
+previous=0.7.0 converted=0.6.0
+
+series_upgrades() { play --from "jepsen/recordings/$previous" --seed "${1:-4001}" --schedules "${2:-300}" --keep-going; }
+
+series_conversions() { play --from "jepsen/recordings/$converted" --seed "${1:-5001}" --schedules "${2:-30}" --keep-going; }
+
+series_record() {
+  local version=${1:?name the version of the release} binary=${2:?name its binary}
+  shift 2
+  # shellcheck disable=SC2046 # a list of names
+  [ $# -gt 0 ] || set -- $(basename -s .yaml jepsen/recordings/*.yaml)
+  go build -o "$bin/" ./jepsen || exit 2
+  for schedule; do
+    "$bin/jepsen" --watershed "$binary" --schedule "jepsen/recordings/$schedule.yaml" --record "jepsen/recordings/$version/$schedule.tar.zst"
+  done
+}
 
 series_found() {
   [ $# -gt 0 ] || set -- jepsen/found/*.yaml

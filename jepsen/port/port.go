@@ -41,6 +41,15 @@ func Reserve() (int, error) {
 	return 0, fmt.Errorf("no port from %d to %d is free", first, first+count-1)
 }
 
+// Claim keeps Reserve from returning a port that an earlier process had reserved.
+func Claim(port int) error {
+	twin, err := net.Listen("tcp", Address(port+count))
+	if err == nil {
+		twins.Store(port, twin)
+	}
+	return err
+}
+
 // For is Reserve for a test.
 func For(t testing.TB) int {
 	t.Helper()

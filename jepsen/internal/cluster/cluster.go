@@ -3,10 +3,12 @@
 package cluster
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -117,6 +119,19 @@ func (c *Cluster) Client(of Nodes, options ...client.Option) (*client.Client, er
 		options = append(options, client.WithAccess(access))
 	}
 	return client.New(of.Endpoints(), options...)
+}
+
+// Command runs a command of watershed as an operator would, with the first node's build, and returns its standard output.
+func (c *Cluster) Command(ctx context.Context, endpoints []string, args ...string) ([]byte, error) {
+	cmd := exec.CommandContext(ctx, c.Nodes()[0].Binary(), args...)
+	cmd.Env = append(Environment(), "WATERSHED_ENDPOINT="+strings.Join(endpoints, ","), "WATERSHED_ACCESS="+c.Access())
+	var stdout, stderr bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+	if err := cmd.Run(); err != nil {
+		lines := strings.Split(strings.TrimSpace(stderr.String()), "\n")
+		return nil, fmt.Errorf("watershed %s: %w: %s", strings.Join(args[:min(len(args), 2)], " "), err, lines[len(lines)-1])
+	}
+	return stdout.Bytes(), nil
 }
 
 // Nodes are nodes that are handled together.

@@ -23,8 +23,10 @@ type Recorder struct {
 	ops []Operation
 }
 
-// NewRecorder returns a recorder whose times count from began.
-func NewRecorder(began time.Time) *Recorder { return &Recorder{began: began} }
+// NewRecorder returns a recorder whose times count from began, and which has some operations already.
+func NewRecorder(began time.Time, earlier ...Operation) *Recorder {
+	return &Recorder{began: began, ops: earlier}
+}
 
 // Operations returns the finished operations, in the order in which they finished.
 func (r *Recorder) Operations() []Operation {

@@ -86,8 +86,11 @@ type Journal struct {
 }
 
 // New starts a journal.
-func New() *Journal {
-	return &Journal{start: time.Now(), promises: Promises{Terms: map[string]Terms{}}}
+func New() *Journal { return Continue(time.Now(), nil) }
+
+// Continue continues a journal that has started earlier, and has some faults.
+func Continue(start time.Time, faults []Fault) *Journal {
+	return &Journal{start: start, faults: slices.Clone(faults), promises: Promises{Terms: map[string]Terms{}}}
 }
 
 // Start returns when the journal has started.

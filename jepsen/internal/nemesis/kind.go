@@ -58,6 +58,7 @@ const (
 	Copies    Need = "mirror among the servers"
 	Archives  Need = "archive among the servers"
 	OldBuild  Need = "an old build, by --from"
+	Recording Need = "a recording, by --simulate --from"
 	Processor Need = "a workload with functions, on Linux"
 	Files     Need = "a workload that writes files, on Linux"
 	Jobs      Need = "the workload random or slow"
@@ -68,7 +69,7 @@ var Servers = map[Need]string{Bucket: schedule.S3, Copies: schedule.Mirror, Arch
 
 // Kinds lists all faults.
 var Kinds = slices.Concat(processFaults, networkFaults, addressFaults, diskFaults, clockFaults, operatorFaults, jobFaults, regionFaults,
-	[]Kind{brokerErrors, isolation, rescale, splitShards, trim, upgrade})
+	[]Kind{brokerErrors, isolation, rescale, splitShards, trim, upgrade, raise})
 
 // Find returns a kind by its name.
 func Find(name string) (Kind, error) {
@@ -104,6 +105,9 @@ func CopiesDisks(s schedule.Schedule) bool {
 func Check(s schedule.Schedule) error {
 	if most := len(s.Topology.Unused()); Spares(s) > most {
 		return fmt.Errorf("its steps add %d regions: topology %s has room for %d", Spares(s), s.Topology, most)
+	}
+	if Wants(s, Recording) != (s.Recording != "") {
+		return errors.New("`recording` and a step `raise` need each other")
 	}
 	for _, step := range s.Steps {
 		k, err := Find(step.Fault)

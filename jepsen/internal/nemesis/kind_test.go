@@ -22,6 +22,7 @@ func TestAStepThatCannotBePlayedIsRefused(t *testing.T) {
 		"fault: broker-errors, on: [owner/kafka], by: 3s":                                "NOT_ENOUGH_REPLICAS",
 		"fault: swap-addresses, on: [us-east/1, arbiter]":                                "",
 		"fault: reuse-address, on: [us-east]":                                            "names no hosts",
+		"fault: raise":                                                                   "need each other",
 		"fault: kill":                                                                    "names no hosts",
 		"fault: kill, on: [us-east/4]":                                                   `can't hit "us-east/4"`,
 		"fault: kill, on: [arbiter/2]":                                                   `can't hit "arbiter/2"`,

@@ -41,6 +41,10 @@ func (m *machine) mount() error {
 	if err := errors.Join(os.MkdirAll(m.backing(), 0o700), os.MkdirAll(at, 0o700)); err != nil {
 		return err
 	}
+	// A recording has the data in a plain folder.
+	if err := os.Rename(filepath.Join(m.node.Dir(), "data"), filepath.Join(m.backing(), "data")); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
 	m.node.Data = filepath.Join(at, "data")
 	d, err := disk.Mount(m.backing(), at)
 	if err == nil {
@@ -130,6 +134,13 @@ func (n *Nemesis) count(nodes cluster.Nodes, of func(*machine) *int) (undo func(
 // keepDown keeps nodes from being started, until restart. It does not end them.
 func (n *Nemesis) keepDown(nodes cluster.Nodes) (restart func() error) {
 	return n.count(nodes, func(m *machine) *int { return &m.down })
+}
+
+// KillForGood kills all nodes, which are not started again.
+func (n *Nemesis) KillForGood() {
+	nodes := n.stage.Cluster.Nodes()
+	n.keepDown(nodes)
+	nodes.Kill()
 }
 
 // freeze stops nodes by SIGSTOP, until thaw.

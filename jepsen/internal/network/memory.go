@@ -3,6 +3,7 @@ package network
 import (
 	"cmp"
 	"context"
+	"maps"
 	"math/rand/v2"
 	"net"
 	"os"
@@ -15,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/jepsen/child"
 	"github.com/watershed-db/watershed/jepsen/internal/kernel"
+	"github.com/watershed-db/watershed/jepsen/port"
 )
 
 // The times of Linux's TCP, and of Go's keepalives.
@@ -34,6 +36,7 @@ type memory struct {
 	lastPort  int
 	hosts     map[string]string // by port
 	ports     ports[string]
+	pinned    map[string][]string          // by host: the addresses of its next ports
 	listeners map[string]*memoryListener   // by port
 	datagrams map[string]*memoryPacketConn // by port
 	conns     []*memoryConn
@@ -89,8 +92,24 @@ func (m *memory) newPort() string {
 	}
 }
 
+// Pin has the first ports of hosts get the addresses that they had with Proxies.
+func (m *memory) Pin(addresses map[string][]string) error {
+	m.pinned = maps.Clone(addresses)
+	for _, address := range slices.Concat(slices.Collect(maps.Values(addresses))...) {
+		if err := port.Claim(addressOf(portOf(address)).Port); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func (m *memory) port(host string) (public, listen string, err error) {
-	public, err = m.addServer(host, "127.0.0.1:"+m.newPort())
+	if pinned := m.pinned[host]; len(pinned) > 0 {
+		listen, m.pinned[host] = pinned[0], pinned[1:]
+	} else {
+		listen = "127.0.0.1:" + m.newPort()
+	}
+	public, err = m.addServer(host, listen)
 	m.ports[host] = append(m.ports[host], portOf(public))
 	return public, public, err
 }

@@ -19,6 +19,7 @@ const failOneIn = 100
 
 // Endpoint is a host that serves the webhooks of any number of jobs, and fails now and then.
 type Endpoint struct {
+	stage  *stage.Stage
 	name   string
 	mu     sync.Mutex
 	random *rand.Rand
@@ -50,7 +51,7 @@ func NewEndpoint(s *stage.Stage, name string) (*Endpoint, error) {
 	if err != nil {
 		return nil, errors.Join(err, listener.Close())
 	}
-	e := &Endpoint{name: name, random: s.Random(name), jobs: map[string]*hook{}}
+	e := &Endpoint{stage: s, name: name, random: s.Random(name), jobs: map[string]*hook{}}
 	server := &http.Server{Handler: e, ReadHeaderTimeout: time.Minute}
 	go func() { _ = server.Serve(listener) }() // it ends with Close
 	s.Cleanup(func() { _ = server.Close() })
@@ -63,6 +64,9 @@ func (e *Endpoint) Webhook(job Job) Outlet {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	h := &hook{endpoint: e, bodies: map[string]string{}, keys: map[string]string{}}
+	for _, r := range stage.Remember(e.stage, "the requests of "+job.Name+" to "+e.name, h.taken) {
+		h.take(r.Key, r.Body)
+	}
 	e.jobs[job.Name] = h
 	return Outlet{Kind: "a webhook", Host: e.name, Entry: "{webhook: {target: " + e.name + "}}", AtLeastOnce: true, WriteOnly: true, Reader: h}
 }
@@ -73,9 +77,9 @@ func (e *Endpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	switch h, luck := e.jobs[r.Header.Get("Watershed-Job")], e.random.IntN(failOneIn); {
-	case err != nil || h == nil:
+	case err != nil, h == nil && e.stage.Past == nil:
 		w.WriteHeader(http.StatusBadRequest)
-	case luck == 0:
+	case luck == 0, h == nil: // the jobs of a recording run before their workload is set up
 		w.WriteHeader(http.StatusServiceUnavailable)
 	default:
 		h.take(r.Header.Get("Idempotency-Key"), string(body))
@@ -89,7 +93,16 @@ func (e *Endpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 type hook struct {
 	endpoint     *Endpoint
 	bodies, keys map[string]string // each by the other
+	requests     []request
 	contents     Contents
+}
+
+type request struct{ Key, Body string }
+
+func (h *hook) taken() []request {
+	h.endpoint.mu.Lock()
+	defer h.endpoint.mu.Unlock()
+	return h.requests
 }
 
 // take skips a request that it has had. docs/guides/webhook.md promises one key for each body.
@@ -105,6 +118,7 @@ func (h *hook) take(key, body string) {
 		h.contents.flaw("one body has the idempotency keys %q and %q: %s", otherKey, key, body)
 	}
 	h.bodies[key], h.keys[body] = body, key
+	h.requests = append(h.requests, request{key, body})
 	h.contents.add("request "+strconv.Itoa(len(h.contents.Versions)+1), []byte(body))
 }
 

@@ -20,6 +20,9 @@ import (
 // nodeMemory is the limit in each node's configuration.
 const nodeMemory = 512 << 20
 
+// editionFormat is the shard format of the release that has the default forms only with an edition.
+const editionFormat = 19
+
 // build starts the servers and the nodes.
 func (p *Play) build(ctx context.Context) (err error) {
 	s := p.stage
@@ -28,6 +31,14 @@ func (p *Play) build(ctx context.Context) (err error) {
 		return err
 	}
 	s.Cleanup(s.Network.Close)
+	if s.Past != nil {
+		if s.Journal.Now() > s.Past.Ended+2*maxDowntime {
+			return errors.New("the recording is older than the simulator's clock: record it again")
+		}
+		if err := network.Sockets.Pin(s.Past.Addresses); err != nil {
+			return err
+		}
+	}
 	s.Cluster = &cluster.Cluster{Name: "jepsen", Dir: s.Dir, Binary: cmp.Or(p.o.Builds.Old, p.o.Builds.New), Shards: s.Schedule.Size.Shards, Network: s.Network}
 	brokers, err := p.startServers(ctx)
 	if err != nil {
@@ -93,6 +104,9 @@ func (p *Play) configure() (err error) {
 	set("memory", fmt.Sprintf("%dMiB", nodeMemory>>20))
 	if s.Schedule.Flush > 0 {
 		set("worker", map[string]any{"flush_interval": s.Schedule.Flush.String()})
+	}
+	if s.Schedule.Forms == schedule.DefaultForms && s.Formats[0] == editionFormat {
+		set("edition", 2027)
 	}
 	if s.Schedule.Size.Speed > 1 {
 		set("raft", map[string]any{"log_bytes": "64KiB"})

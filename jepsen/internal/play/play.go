@@ -2,6 +2,7 @@
 package play
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/jepsen/internal/journal"
 	"github.com/watershed-db/watershed/jepsen/internal/nemesis"
 	"github.com/watershed-db/watershed/jepsen/internal/network"
+	"github.com/watershed-db/watershed/jepsen/internal/recording"
 	"github.com/watershed-db/watershed/jepsen/internal/report"
 	"github.com/watershed-db/watershed/jepsen/internal/schedule"
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
@@ -33,6 +35,9 @@ type Options struct {
 	Race     bool // the nodes have the race detector, which multiplies their memory
 	// Processor is the command that serves the workloads' functions. Default: Self.
 	Processor []string
+	// Record says that the play ends as a recording. Past is the one that it continues, whose files are in Dir.
+	Record bool
+	Past   *recording.Manifest
 }
 
 // setupWithin bounds the start of the servers and nodes, and the workloads' setup, on a busy machine.
@@ -53,9 +58,13 @@ type Play struct {
 
 // New returns a play that has not begun.
 func New(o Options) *Play {
+	j := journal.New()
+	if o.Past != nil {
+		j = journal.Continue(o.Past.Start, o.Past.Faults)
+	}
 	return &Play{o: o, result: report.Play{Schedule: o.Schedule, Network: string(o.Network)}, stage: &stage.Stage{
-		Schedule: o.Schedule, Dir: o.Dir, Formats: o.Formats, Journal: journal.New(), Verdicts: new(verdict.Book), Machine: new(stage.Machine),
-		Targets: map[string][]map[string]any{}, Servers: map[string]stage.Server{}, Grace: grace(),
+		Schedule: o.Schedule, Dir: o.Dir, Formats: o.Formats, Journal: j, Verdicts: new(verdict.Book), Machine: new(stage.Machine),
+		Targets: map[string][]map[string]any{}, Servers: map[string]stage.Server{}, Grace: grace(), Recorded: o.Record, Past: o.Past,
 	}}
 }
 
@@ -99,10 +108,18 @@ func (p *Play) Run(ctx context.Context, say func(phase string)) error {
 	defer p.readLogs()
 	defer clock.Beside(ctx, p.nemesis.Watch)()
 	defer clock.Beside(ctx, p.watchMemory)()
+	if s.Past != nil {
+		if ready, err := p.nemesis.Revive(starting); !ready {
+			return cmp.Or(err, starting.Err())
+		}
+	}
 	if err := p.setUp(starting); err != nil {
 		return err
 	}
 	say("playing")
+	if p.o.Record {
+		return p.record(ctx)
+	}
 	well, err := p.load(ctx)
 	if err != nil {
 		return err
@@ -201,6 +218,12 @@ func (p *Play) load(ctx context.Context) (well bool, err error) {
 		return false, nil
 	}
 	s.Verdicts.Held(verdict.Drain, 1)
+	if s.Past != nil {
+		if !p.nemesis.AwaitRaised(ctx) {
+			return false, nil
+		}
+		healed = s.Journal.Now() // so that all kinds of work are seen in the new format
+	}
 	p.awaitService(ctx, healed)
 	return true, nil
 }

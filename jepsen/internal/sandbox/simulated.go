@@ -101,6 +101,7 @@ func ReadOptions() (o play.Options, err error) {
 
 // PlayHere plays a schedule inside the simulator. It prints each phase on a line.
 func PlayHere(ctx context.Context, o play.Options) *report.Play {
+	play.AwaitItsTime(ctx, o)
 	p := play.New(o)
 	defer clock.Beside(ctx, func(ctx context.Context) {
 		for clock.Sleep(ctx, time.Second) && !saveViolation(o.Dir, p) {

@@ -114,6 +114,9 @@ func (s Schedule) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "seed: %d\ntopology: %s\nlatency: %s\nflush: %s\nservers: [%s]\nworkloads: [%s]\n", s.Seed, s.Topology, s.Latency, s.Flush,
 		strings.Join(s.Servers, ", "), strings.Join(s.Workloads, ", "))
+	if s.Recording != "" {
+		fmt.Fprintf(&b, "recording: %s\n", s.Recording)
+	}
 	if s.Forms != "" {
 		fmt.Fprintf(&b, "forms: %s\n", s.Forms)
 	}

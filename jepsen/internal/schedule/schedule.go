@@ -22,6 +22,8 @@ type Schedule struct {
 	Length    time.Duration `yaml:"length" json:"length"`                       // of the load; it lasts until the last step is mended at least
 	Steps     []Step        `yaml:"steps" json:"steps"`                         // in the order of their times
 
+	// Recording names the one that the play continues, if any.
+	Recording string `yaml:"recording,omitempty" json:"recording,omitempty"`
 	// Forms is DefaultForms if random jobs leave the forms of their sinks to the defaults.
 	Forms string `yaml:"forms,omitempty" json:"forms,omitempty"`
 	// Timeouts is InitTimeouts, or empty for ones so short that faults of seconds reach them.

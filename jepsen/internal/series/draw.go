@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/jepsen/internal/journal"
 	"github.com/watershed-db/watershed/jepsen/internal/nemesis"
 	"github.com/watershed-db/watershed/jepsen/internal/play"
+	"github.com/watershed-db/watershed/jepsen/internal/recording"
 	"github.com/watershed-db/watershed/jepsen/internal/schedule"
 	"github.com/watershed-db/watershed/jepsen/internal/workload"
 )
@@ -28,7 +29,8 @@ type Choices struct {
 	Jobs       int // 0: by the seed
 	Partitions int // the same
 	Upgrade    bool
-	Rescale    bool // random jobs are rescaled during the faults
+	Recordings []recording.Recording // if there are any, each seed continues one
+	Rescale    bool                  // random jobs are rescaled during the faults
 	// Small says that no dimension is large, other than the speed of event time, and that most seeds play the workload of random jobs.
 	Small bool
 }
@@ -63,6 +65,9 @@ func offeredBy(workloads []string) map[nemesis.Need]bool {
 // Draw returns the schedule of a seed. Each part has random numbers of its own, so that narrowing one leaves the others as they are.
 func (c Choices) Draw(seed uint64) schedule.Schedule {
 	random := func(part uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, part)) }
+	if len(c.Recordings) > 0 {
+		return c.drawContinued(seed, random)
+	}
 	s := schedule.Schedule{Seed: seed, Length: c.Length, Workloads: c.Workloads, Topology: c.Topologies[random(2).IntN(len(c.Topologies))]}
 	s.Size = drawSize(random(1), len(s.Topology.Regions()))
 	if c.Small {
@@ -70,10 +75,8 @@ func (c Choices) Draw(seed uint64) schedule.Schedule {
 			Value: schedule.Usual.Value, Speed: s.Size.Speed}
 	}
 	s.Size.Jobs, s.Size.Partitions = cmp.Or(c.Jobs, s.Size.Jobs), cmp.Or(c.Partitions, s.Size.Partitions)
-	s.Size.Rate, s.Flush = c.Rate, []time.Duration{0, 100 * time.Millisecond, 300 * time.Millisecond}[random(7).IntN(3)]
-	if len(s.Topology.Regions()) > 1 {
-		s.Latency = []time.Duration{0, 0, 10 * time.Millisecond, 40 * time.Millisecond}[random(3).IntN(4)]
-	}
+	s.Size.Rate = c.Rate
+	drawDelays(random, &s)
 	switch needsJobs := c.Rescale || c.allFaults(func(k nemesis.Kind) bool { return k.Needs == nemesis.Jobs }); {
 	case len(s.Workloads) > 0:
 	case c.Small && seed%changesEvery == changesEvery-1 && !needsJobs && !c.needElastic():
@@ -94,22 +97,7 @@ func (c Choices) Draw(seed uint64) schedule.Schedule {
 	if consumed {
 		c.drawDefaults(random(10), &s)
 	}
-	has := offeredBy(s.Workloads)
-	for need, server := range nemesis.Servers {
-		has[need] = s.Has(server)
-	}
-	fitting := lists.Filter(c.Faults, func(k nemesis.Kind) bool {
-		is, depends := has[k.Needs]
-		return (is || !depends) && (elastic || !k.Reshapes) && k.Fits(s) && k.Name != nemesis.Rescale
-	})
-	r := random(6)
-	faults := lists.Filter(fitting, func(k nemesis.Kind) bool { return !k.Operation })
-	operations := lists.Filter(fitting, func(k nemesis.Kind) bool { return k.Operation })
-	allowedGap := journal.UsualWithin + journal.GrayAllowance
-	if !c.Small {
-		allowedGap += play.RealGrace
-	}
-	s.Steps = nemesis.Plan(r, s, append(nemesis.Choose(r, faults, 2+r.IntN(3)), nemesis.Choose(r, operations, 1+r.IntN(2))...), allowedGap)
+	s.Steps = c.drawSteps(random(6), s, elastic)
 	if c.Rescale {
 		drawParallelism(random(12), &s)
 		s = nemesis.WithRescales(random(13), s)
@@ -124,6 +112,42 @@ func (c Choices) Draw(seed uint64) schedule.Schedule {
 		return nemesis.WithUpgrade(s)
 	}
 	return s
+}
+
+// drawContinued returns the schedule of a seed that continues a recording. Seeds take the recordings in turn.
+func (c Choices) drawContinued(seed uint64, random func(part uint64) *rand.Rand) schedule.Schedule {
+	r := c.Recordings[seed%uint64(len(c.Recordings))]
+	s := r.Continued(schedule.Schedule{Seed: seed, Length: c.Length, Recording: r.Name})
+	drawDelays(random, &s)
+	s.Steps = c.drawSteps(random(6), s, false)
+	return nemesis.WithRaise(random(14), s)
+}
+
+// drawDelays chooses the flush interval and the latency.
+func drawDelays(random func(part uint64) *rand.Rand, s *schedule.Schedule) {
+	s.Flush = []time.Duration{0, 100 * time.Millisecond, 300 * time.Millisecond}[random(7).IntN(3)]
+	if len(s.Topology.Regions()) > 1 {
+		s.Latency = []time.Duration{0, 0, 10 * time.Millisecond, 40 * time.Millisecond}[random(3).IntN(4)]
+	}
+}
+
+// drawSteps chooses some of the faults and operations that fit a schedule, and plans them.
+func (c Choices) drawSteps(r *rand.Rand, s schedule.Schedule, elastic bool) []schedule.Step {
+	has := offeredBy(s.Workloads)
+	for need, server := range nemesis.Servers {
+		has[need] = s.Has(server)
+	}
+	fitting := lists.Filter(c.Faults, func(k nemesis.Kind) bool {
+		is, depends := has[k.Needs]
+		return (is || !depends) && (elastic || !k.Reshapes) && k.Fits(s) && k.Name != nemesis.Rescale
+	})
+	faults := lists.Filter(fitting, func(k nemesis.Kind) bool { return !k.Operation })
+	operations := lists.Filter(fitting, func(k nemesis.Kind) bool { return k.Operation })
+	allowedGap := journal.UsualWithin + journal.GrayAllowance
+	if !c.Small {
+		allowedGap += play.RealGrace
+	}
+	return nemesis.Plan(r, s, append(nemesis.Choose(r, faults, 2+r.IntN(3)), nemesis.Choose(r, operations, 1+r.IntN(2))...), allowedGap)
 }
 
 // drawDefaults chooses the sinks and timeouts of random jobs. Default forms come with mirrors, as they do from `watershed init`.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/jepsen/internal/nemesis"
+	"github.com/watershed-db/watershed/jepsen/internal/recording"
 	"github.com/watershed-db/watershed/jepsen/internal/schedule"
 	"github.com/watershed-db/watershed/jepsen/internal/workload"
 )
@@ -21,6 +22,11 @@ func TestSeedsGivePlayableSchedulesThatCoverEverything(t *testing.T) {
 		}
 		c.Small = seed%10 == 2 || seed%100 == 9
 		c.Rescale = seed%50 == 3
+		c.Recordings = nil
+		if seed%50 == 4 {
+			recorded := schedule.Schedule{Topology: "2x3w", Workloads: []string{workload.Random}, Size: schedule.Usual}
+			c.Recordings = []recording.Recording{{Name: "any", Manifest: &recording.Manifest{Schedule: recorded}}}
+		}
 		s := c.Draw(seed)
 		read, err := schedule.Parse([]byte(s.String()))
 		if err == nil {

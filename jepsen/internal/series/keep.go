@@ -77,7 +77,7 @@ func (s *series) shrink(ctx context.Context, p *report.Play) {
 		tries = 1
 	}
 	schedule.Shrink(p.Schedule, func(c schedule.Schedule) (fails bool) {
-		if nemesis.Check(c) != nil || nemesis.Wants(c, nemesis.OldBuild) != (s.o.From != "") {
+		if nemesis.Check(c) != nil || nemesis.Wants(c, nemesis.OldBuild) != (s.play.Builds.Old != "") {
 			return false
 		}
 		for try := 0; try < tries && !fails && ctx.Err() == nil; try++ {
@@ -101,7 +101,7 @@ func (s *series) shrink(ctx context.Context, p *report.Play) {
 // blame plays a schedule with an upgrade once on each build alone, and notes the outcome in its violations. A wrong row that is found
 // in the end may be the work of either.
 func (s *series) blame(ctx context.Context, p *report.Play) {
-	if s.o.From == "" || s.o.Shrink == 0 {
+	if s.play.Builds.Old == "" || s.o.Shrink == 0 {
 		return
 	}
 	alone := nemesis.WithoutUpgrade(*cmp.Or(p.Shrunk, &p.Schedule))

@@ -29,7 +29,10 @@ import (
 // prepareBuilds builds watershed unless a binary is given, and asks each build for its format.
 func (s *series) prepareBuilds(ctx context.Context) (err error) {
 	p := &s.play
-	p.Builds = nemesis.Builds{New: s.o.Binary, Old: s.o.From}
+	p.Builds = nemesis.Builds{New: s.o.Binary}
+	if !s.o.Simulate {
+		p.Builds.Old = s.o.From
+	}
 	if p.Builds.New == "" {
 		p.Builds.New = filepath.Join(s.box.Dir, "watershed")
 		if err := s.build(ctx, p.Builds.New); err != nil {
@@ -181,8 +184,11 @@ func (s *series) prepareFaults() error {
 			lacking[need] = "there is none"
 		}
 	}
-	if s.o.From == "" {
+	if s.o.From == "" || s.o.Simulate {
 		lacking[nemesis.OldBuild] = "there is none"
+	}
+	if s.o.From == "" || !s.o.Simulate {
+		lacking[nemesis.Recording] = "there is none"
 	}
 	asked := s.o.Choices.Faults
 	if s.o.Schedule != nil {
@@ -203,7 +209,7 @@ func (s *series) prepareFaults() error {
 			s.o.Choices.Faults = append(s.o.Choices.Faults, k)
 		case s.o.NamedFaults || s.o.Schedule != nil:
 			return fmt.Errorf("fault %s needs %s: %s", k.Name, k.Needs, why)
-		case k.Needs != nemesis.OldBuild && why != unchosen:
+		case k.Needs != nemesis.OldBuild && k.Needs != nemesis.Recording && why != unchosen:
 			s.leftOut = append(s.leftOut, fmt.Sprintf("fault %s: it needs %s: %s", k.Name, k.Needs, why))
 		}
 	}

@@ -91,6 +91,9 @@ func (p *Progress) ended(play *report.Play) {
 	if len(kinds) > 0 {
 		line += " (" + strings.Join(kinds, " ") + ")"
 	}
+	if s.Recording != "" {
+		line += "; from " + s.Recording
+	}
 	if play.History != "" {
 		line += fmt.Sprintf("; %.1f CPU s; history %s", play.CPU.Seconds(), play.History)
 	}

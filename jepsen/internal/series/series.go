@@ -3,6 +3,7 @@ package series
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/jepsen/internal/play"
+	"github.com/watershed-db/watershed/jepsen/internal/recording"
 	"github.com/watershed-db/watershed/jepsen/internal/report"
 	"github.com/watershed-db/watershed/jepsen/internal/sandbox"
 	"github.com/watershed-db/watershed/jepsen/internal/schedule"
@@ -37,7 +39,8 @@ type Options struct {
 	KeepGoing bool          // after a violation
 	Shrink    time.Duration // how long the first violation is shrunk
 
-	Binary, From       string // Binary "": this checkout's build
+	Binary, From       string // Binary "": this checkout's build. From is a folder of recordings in a simulation
+	Record             string // the archive that the one play becomes
 	Processor          string // see play.Options
 	Race, TLS, Proxies bool
 	Simulate           bool // play in virtual time. Binary is then the simulator
@@ -133,7 +136,7 @@ func open(ctx context.Context, o Options) (*series, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &series{o: o, box: box, play: play.Options{TLS: o.TLS, Race: o.Race, Processor: strings.Fields(o.Processor)}, report: &report.Run{
+	s := &series{o: o, box: box, play: play.Options{Record: o.Record != "", TLS: o.TLS, Race: o.Race, Processor: strings.Fields(o.Processor)}, report: &report.Run{
 		Command: o.Command, Machine: fmt.Sprintf("%s/%s, %d cores", runtime.GOOS, runtime.GOARCH, runtime.NumCPU()),
 	}}
 	if o.Race {
@@ -150,7 +153,7 @@ func open(ctx context.Context, o Options) (*series, error) {
 		asked = o.Schedule.Servers
 	}
 	if err = s.prepareServers(ctx, asked); err == nil {
-		err = s.prepareFaults()
+		err = cmp.Or(s.prepareFaults(), s.prepareRecordings())
 	}
 	if err != nil {
 		return nil, errors.Join(err, box.Close())
@@ -201,12 +204,15 @@ func (s *series) next() (schedule.Schedule, bool) {
 // playOnce plays a schedule, and calls use with its result and its folder, which is removed afterwards.
 func (s *series) playOnce(ctx context.Context, o play.Options, c schedule.Schedule, label string, use func(p *report.Play, dir string)) {
 	dir, err := os.MkdirTemp(s.box.Dir, "")
-	if err = errors.Join(err, os.Chmod(dir, 0o755)); err != nil {
+	defer os.RemoveAll(dir)
+	o.Schedule, o.Dir = c, dir
+	if err = errors.Join(err, os.Chmod(dir, 0o755)); err == nil && c.Recording != "" {
+		err = s.unpack(&o)
+	}
+	if err != nil {
 		use(&report.Play{Schedule: c, Trouble: err.Error()}, dir)
 		return
 	}
-	defer os.RemoveAll(dir)
-	o.Schedule, o.Dir = c, dir
 	say, done := s.o.Progress.begin(label)
 	p := s.box.Play(ctx, o, say)
 	if done(); ctx.Err() == nil || p.Status() == verdict.Violated {
@@ -217,6 +223,11 @@ func (s *series) playOnce(ctx context.Context, o play.Options, c schedule.Schedu
 func (s *series) playAndCount(ctx context.Context, c schedule.Schedule) {
 	s.playOnce(ctx, s.play, c, fmt.Sprintf("seed %d", c.Seed), func(p *report.Play, dir string) {
 		p.LeftOut = slices.Concat(s.leftOut, p.LeftOut)
+		if p.Status() == verdict.Held && s.o.Record != "" {
+			if err := recording.Pack(dir, s.o.Record); err != nil {
+				p.Trouble = err.Error()
+			}
+		}
 		if p.Status() != verdict.Held {
 			s.keep(p, dir)
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/watershed-db/watershed/jepsen/internal/cluster"
 	"github.com/watershed-db/watershed/jepsen/internal/journal"
 	"github.com/watershed-db/watershed/jepsen/internal/network"
+	"github.com/watershed-db/watershed/jepsen/internal/recording"
 	"github.com/watershed-db/watershed/jepsen/internal/schedule"
 	"github.com/watershed-db/watershed/jepsen/internal/verdict"
 	"github.com/watershed-db/watershed/jepsen/pulsar"
@@ -54,11 +55,15 @@ type Stage struct {
 	Formats [2]int
 	// Grace is added to each promised time. It is 0 in a simulation.
 	Grace time.Duration
+	// Recorded says that the play ends as a recording. Past is the recording that it continues, or nil.
+	Recorded bool
+	Past     *recording.Manifest
 
 	mu       sync.Mutex
 	cleanups []func()
 	inputs   map[string]Input
 	jobs     []Job
+	memories map[string]func() any
 	diverted sync.Map // by region: whether its producers are away
 }
 
@@ -100,7 +105,7 @@ const autoPartialFormat = 19
 
 // Partial returns a timeout for partial rows: `auto` for two seeds of three if all builds know it, and otherwise the fixed one.
 func (s *Stage) Partial(fixed time.Duration) string {
-	if s.Formats[0] >= autoPartialFormat && s.Random("partial").IntN(3) > 0 {
+	if s.Formats[0] >= autoPartialFormat && s.Design("partial").IntN(3) > 0 {
 		return "auto"
 	}
 	return fixed.String()
@@ -155,10 +160,12 @@ func (s *Stage) Close() {
 }
 
 // Random returns the random numbers that the schedule's seed has for a purpose.
-func (s *Stage) Random(purpose string) *rand.Rand {
+func (s *Stage) Random(purpose string) *rand.Rand { return randomFor(s.Schedule.Seed, purpose) }
+
+func randomFor(seed uint64, purpose string) *rand.Rand {
 	h := fnv.New64a()
 	h.Write([]byte(purpose))
-	return rand.New(rand.NewPCG(s.Schedule.Seed, h.Sum64()))
+	return rand.New(rand.NewPCG(seed, h.Sum64()))
 }
 
 // Client returns a client of some nodes, until the stage closes.
@@ -198,13 +205,18 @@ const KeptFolder = "kept"
 //	stage.Apply(ctx, s, name, file, (*client.Client).ApplyJob, (*client.Client).ShowJobBriefly)
 func Apply[A, S any](ctx context.Context, s *Stage, name, file string, apply func(*client.Client, context.Context, string, []byte) (A, error),
 	show func(*client.Client, context.Context, string) (S, error)) error {
+	file = s.spelledOut(file)
+	creates, err := s.Creates(name, file)
+	if err != nil {
+		return err
+	}
 	for i, r := range s.Cluster.DataRegions() {
 		c, err := s.Cluster.Client(r.Nodes, client.WithPatience(2*time.Minute)) // the machine may be busy
 		if err != nil {
 			return err
 		}
-		if i == 0 {
-			_, err = apply(c, ctx, name+".yaml", []byte(s.spelledOut(file)))
+		if i == 0 && creates {
+			_, err = apply(c, ctx, name+".yaml", []byte(file))
 		}
 		if err == nil {
 			err = Retry(ctx, func() error { _, err := show(c, ctx, name); return err })

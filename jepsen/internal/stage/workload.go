@@ -33,6 +33,8 @@ type Kind struct {
 	OffersJobs bool
 	// RealOnly says that it needs a program which is not simulated.
 	RealOnly bool
+	// Recordable says that it can continue a recording of itself. It draws its jobs by Design, and passes what it needs to Remember.
+	Recordable bool
 	// OnRequest says that it is not among those that seeds combine.
 	OnRequest bool
 	// Functions are what its jobs call. The command itself is the processor that offers them.

@@ -39,8 +39,9 @@ type Stream struct {
 	// Unit is the event time that passes in a second of the clock. Jobs measure their windows in it.
 	Unit time.Duration
 
-	options Options
-	start   time.Time
+	options    Options
+	start      time.Time
+	generators []*generator
 }
 
 // New creates a topic with the schedule's number of partitions in all regions.
@@ -51,7 +52,13 @@ func New(ctx context.Context, s *stage.Stage, topic string, o Options) (*Stream,
 	}
 	o.Keys, o.Users = cmp.Or(o.Keys, 6), cmp.Or(o.Users, 20)
 	unit := time.Duration(max(s.Schedule.Size.Speed, 1)) * time.Second
-	return &Stream{Topic: t, Unit: unit, options: o, start: time.Now()}, nil
+	stream := &Stream{Topic: t, Unit: unit, options: o, start: time.Now()}
+	for _, region := range t.regions {
+		g := &generator{Options: o, region: region, random: s.Random(topic + " in " + region), unit: unit, large: s.Schedule.Size.Value}
+		g.made = stage.Remember(s, "the last id of "+topic+" in "+region, func() int { return g.made })
+		stream.generators = append(stream.generators, g)
+	}
+	return stream, nil
 }
 
 // Now returns the event time in milliseconds.
@@ -87,11 +94,6 @@ func Exprs() map[string]oracle.Expr {
 // Run produces events in all regions until ctx ends. While a broker is away, its records wait in the producer.
 func (s *Stream) Run(ctx context.Context) {
 	size := s.stage.Schedule.Size
-	var generators []*generator
-	for _, region := range s.regions {
-		generators = append(generators, &generator{Options: s.options, region: region, random: s.stage.Random(s.Name + " in " + region),
-			unit: s.Unit, large: size.Value})
-	}
 	stalling, begin := s.regions[s.stage.Random(s.Name+" stalls").IntN(len(s.regions))], time.Now()
 	var held [][]byte
 	for now := range clock.Ticks(ctx, tick) {
@@ -99,7 +101,7 @@ func (s *Stream) Run(ctx context.Context) {
 		for ; !stalled && len(held) > 0; held = held[1:] {
 			s.Produce(stalling, 0, held[0], time.Time{})
 		}
-		for _, g := range generators {
+		for _, g := range s.generators {
 			for range g.due(float64(size.Rate) * tick.Seconds()) {
 				if partition, value := g.random.IntN(s.partitions), g.next(s.Now()); stalled && g.region == stalling && partition == 0 {
 					held = append(held, value)

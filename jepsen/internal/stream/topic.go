@@ -103,6 +103,10 @@ func NewTopicIn(ctx context.Context, s *stage.Stage, regions []*cluster.Region, 
 			t.read[t.source(r.Name, p)] = 0
 		}
 	}
+	t.records = stage.Remember(s, fmt.Sprintf("the records of %s in %v", name, t.regions), t.Records)
+	for _, r := range t.records { // they keep the times of their arrival
+		t.read[t.source(r.Region, r.Partition)] = r.Offset + 1
+	}
 	for region, l := range t.logs {
 		stop := sync.OnceFunc(clock.Beside(context.WithoutCancel(ctx), func(ctx context.Context) {
 			l.tail(ctx, func(r Record, marker bool) { t.take(region, r, marker) })

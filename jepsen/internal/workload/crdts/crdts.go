@@ -21,7 +21,7 @@ import (
 )
 
 // Kind is the workload.
-var Kind = stage.Kind{Name: "crdts", About: "counters, registers and sets, written in all regions",
+var Kind = stage.Kind{Name: "crdts", About: "counters, registers and sets, written in all regions", Recordable: true,
 	New: func(s *stage.Stage) (stage.Workload, error) { return &workload{stage: s}, nil }}
 
 // The types of tables. The workload has one table of each, and one more with parts of each set.
@@ -64,6 +64,10 @@ type workload struct {
 
 func (w *workload) Setup(ctx context.Context) (err error) {
 	w.begun = map[string]int{}
+	for _, o := range stage.Remember(w.stage, "the writes of crdts", func() []recordedOp { return lists.Map(w.ops, op.recorded) }) {
+		w.ops = append(w.ops, op{o.Write, o.Type, o.Parted, o.Removes, o.Digit, o.Text})
+		w.begun[o.Type]++
+	}
 	w.names = slices.Clone(types)
 	if w.parted() {
 		w.names = append(w.names, set+withParts, lwwSet+withParts)

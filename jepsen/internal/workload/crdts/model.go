@@ -25,6 +25,19 @@ type op struct {
 	text    string // a register's value, or a set's element
 }
 
+// recordedOp is an op as a recording keeps it.
+type recordedOp struct {
+	Write           tables.Write
+	Type            string
+	Parted, Removes bool
+	Digit           int
+	Text            string
+}
+
+func (o op) recorded() recordedOp {
+	return recordedOp{o.Write, o.typ, o.parted, o.removes, o.digit, o.text}
+}
+
 func (o op) table() string {
 	if o.parted {
 		return o.typ + withParts

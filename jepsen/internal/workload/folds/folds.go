@@ -24,6 +24,7 @@ var Kind = stage.Kind{
 	Name:       "folds",
 	About:      "folds with timers: one against a model, and one that answers at random",
 	NeedsKafka: true,
+	Recordable: true,
 	Functions:  []processor.Function{processor.Fold("chain", 1, chain), processor.Fold("dice", 1, dice)},
 	New:        newWorkload,
 }

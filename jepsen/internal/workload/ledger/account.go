@@ -22,6 +22,14 @@ type write struct {
 	size  int
 }
 
+// recordedWrite is a write as a recording keeps it.
+type recordedWrite struct {
+	Write tables.Write
+	Size  int
+}
+
+func (w write) recorded() recordedWrite { return recordedWrite{w.Write, w.size} }
+
 func (w write) acknowledged() bool { return w.Ack == drill.Acknowledged }
 
 // account is the writes to a table, and what was found of them in the end.

@@ -19,7 +19,7 @@ import (
 )
 
 // Kind is the workload.
-var Kind = stage.Kind{Name: "ledger", About: "unique values in owned tables, each accounted for",
+var Kind = stage.Kind{Name: "ledger", About: "unique values in owned tables, each accounted for", Recordable: true,
 	New: func(s *stage.Stage) (stage.Workload, error) { return &workload{stage: s}, nil }}
 
 const (
@@ -52,7 +52,12 @@ func (w *workload) Setup(ctx context.Context) (err error) {
 		if err != nil {
 			return err
 		}
-		w.books = append(w.books, &book{Table: t, durability: durability})
+		b := &book{Table: t, durability: durability}
+		for _, made := range stage.Remember(w.stage, "the writes of "+t.Name, func() []recordedWrite { return lists.Map(b.writes, write.recorded) }) {
+			b.writes = append(b.writes, write{made.Write, t.ShardOf(made.Write.Key), made.Size})
+			b.begun++
+		}
+		w.books = append(w.books, b)
 	}
 	w.callers, err = tables.Callers(w.stage, "ledger")
 	return err

@@ -19,7 +19,7 @@ import (
 )
 
 // Kind is the workload.
-var Kind = stage.Kind{Name: "owned", About: "reads and writes of few keys in owned tables, checked for linearizability",
+var Kind = stage.Kind{Name: "owned", About: "reads and writes of few keys in owned tables, checked for linearizability", Recordable: true,
 	New: func(s *stage.Stage) (stage.Workload, error) { return &workload{stage: s}, nil }}
 
 const (
@@ -53,7 +53,8 @@ type workload struct {
 }
 
 func (w *workload) Setup(ctx context.Context) (err error) {
-	w.tables, w.recorder = map[string]tables.Table{}, history.NewRecorder(w.stage.Journal.Start())
+	earlier := stage.Remember(w.stage, "the history of owned", func() []history.Operation { return w.recorder.Operations() })
+	w.tables, w.recorder = map[string]tables.Table{}, history.NewRecorder(w.stage.Journal.Start(), earlier...)
 	for _, d := range durabilities {
 		w.tables[d], err = tables.Create(ctx, w.stage, "owned-"+d, "type: owned\ndurability: "+d+"\n")
 		if err != nil {

@@ -94,7 +94,7 @@ func (s *spec) judgeFolder(contents outlet.Contents, want []row) error {
 }
 
 func (j *job) compareQuery(ctx context.Context, in *cluster.Region, want []row) error {
-	printed, err := j.workload.command(ctx, in.Nodes.Endpoints(), "query", j.name, "--region", in.Name, "--output", "jsonl")
+	printed, err := j.stage.Cluster.Command(ctx, in.Nodes.Endpoints(), "query", j.name, "--region", in.Name, "--output", "jsonl")
 	if err != nil {
 		return err
 	}

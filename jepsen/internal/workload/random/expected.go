@@ -149,5 +149,5 @@ func (j *job) compute(ctx context.Context, of *spec, version int, regions []stri
 	if err := os.WriteFile(file, []byte(of.oracleFile(version, writersVersion)), 0o644); err != nil {
 		return nil, err
 	}
-	return j.workload.command(ctx, nil, args...)
+	return j.stage.Cluster.Command(ctx, nil, args...)
 }

@@ -31,9 +31,10 @@ type group struct {
 	stays []stay
 }
 
-// drawGroups gives each region a group, if the guarantee covers the job's topic.
+// drawGroups gives each region a group, if the guarantee covers the job's topic. A recording has none: they read its rows in the play
+// that continues it.
 func (j *job) drawGroups() {
-	if !j.stage.TranslatesOffsets() || j.form == versioned || j.regional {
+	if !j.stage.TranslatesOffsets() || j.stage.Recorded || j.form == versioned || j.regional {
 		return
 	}
 	r := j.stage.Random(j.name + " groups")

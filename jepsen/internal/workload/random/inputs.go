@@ -46,7 +46,11 @@ func (p pace) topic(input string) string { return p.prefix + "-" + input }
 
 func newInputs(ctx context.Context, s *stage.Stage, p pace, specs []*spec) (*inputs, error) {
 	in := &inputs{stage: s, pace: p, topics: map[string]*stream.Topic{}, random: s.Random(p.prefix + " records")}
-	in.origin = time.Now().Truncate(p.unit)
+	in.lastID = stage.Remember(s, "the last id of "+p.prefix, func() int { return in.lastID })
+	in.origin = stage.Remember(s, "the first beat of "+p.prefix, func() time.Time { return in.origin })
+	if in.origin.IsZero() {
+		in.origin = time.Now().Truncate(p.unit)
+	}
 	for _, name := range []string{events, others, prices, pulse} {
 		partitions := 1
 		if name == events {
@@ -72,6 +76,9 @@ func event(id int, key string, value int, at time.Time) []byte {
 
 // The topic of prices has the changes of two tables, of which one is truncated now and then.
 const truncatedTable, keptTable = "prices", "beats"
+
+// truncateFormat is the shard format from which a job follows a truncate.
+const truncateFormat = 20
 
 // change returns an insert, or without a row a truncate. Its time stands for its LSN.
 func change(table string, row []byte, at time.Time) []byte {
@@ -104,7 +111,7 @@ func (in *inputs) produce(ctx context.Context) {
 			// A script orders a table's changes by Kafka's timestamps, which files lack. So each key stays in one partition.
 			key := in.random.IntN(keys)
 			row := event(0, fmt.Sprint("k", key), 1+in.random.IntN(values), now)
-			if in.random.IntN(12) == 0 {
+			if in.random.IntN(12) == 0 && in.stage.Formats[0] >= truncateFormat {
 				row = nil
 			}
 			in.write(prices, regions[key%len(regions)].Name, 0, change(truncatedTable, row, now))

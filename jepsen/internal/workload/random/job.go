@@ -1,16 +1,13 @@
 package random
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"math"
-	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -87,26 +84,12 @@ func (j *job) save(version int) error {
 	return j.stage.Keep(j.fileName(version), []byte(j.file(version)))
 }
 
-// command runs a command of watershed as an operator would, and returns its standard output.
-func (w *workload) command(ctx context.Context, endpoints []string, args ...string) ([]byte, error) {
-	c := w.stage.Cluster
-	cmd := exec.CommandContext(ctx, c.Nodes()[0].Binary(), args...)
-	cmd.Env = append(cluster.Environment(), "WATERSHED_ENDPOINT="+strings.Join(endpoints, ","), "WATERSHED_ACCESS="+c.Access())
-	var stdout, stderr bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &stdout, &stderr
-	if err := cmd.Run(); err != nil {
-		lines := strings.Split(strings.TrimSpace(stderr.String()), "\n")
-		return nil, fmt.Errorf("watershed %s: %w: %s", strings.Join(args[:min(len(args), 2)], " "), err, lines[len(lines)-1])
-	}
-	return stdout.Bytes(), nil
-}
-
 // Name implements stage.Job.
 func (j *job) Name() string { return j.name }
 
 // Repair implements stage.Job.
 func (j *job) Repair(ctx context.Context, endpoints []string) error {
-	_, err := j.workload.command(ctx, endpoints, "job", "repair", j.name)
+	_, err := j.stage.Cluster.Command(ctx, endpoints, "job", "repair", j.name)
 	return err
 }
 

@@ -260,7 +260,7 @@ func (s sinks) faultsAround(row placed) (found []journal.Fault) {
 }
 
 // keepsOutboxes has the faults after which every region knows what it has appended.
-var keepsOutboxes = []string{"kill", "crash-loop", "restart", "freeze", "flip",
+var keepsOutboxes = []string{"kill", "crash-loop", "restart", "freeze", "flip", "raise",
 	"partition", "mute", "deaf", "bridge", "flap", "refuse", "hang", "delay", "loss", "slow-link"}
 
 // isUnrepaired reports whether no repair can have written a row. After any fault one may follow a rescale, which raises the epoch above

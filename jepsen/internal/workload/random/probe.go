@@ -70,7 +70,7 @@ func (w *workload) startProbes(ctx context.Context) error {
 	}
 	second := probeJob{name: "owner", about: "the owner's new rows", key: "[k]", body: windows + "}", within: ownerWithin, fromOwner: true,
 		keys: probeKeys, reached: windowEnd}
-	switch w.stage.Random(w.prefix + " probes").IntN(3) {
+	switch w.stage.Design(w.prefix + " probes").IntN(3) {
 	case 0:
 		second.webhook = true
 	case 1:

@@ -21,7 +21,7 @@ import (
 
 // Kind is the workload.
 var Kind = stage.Kind{Name: "random", About: "random graphs and scripts with flat and versioned sinks, which operators change during faults",
-	NeedsKafka: true, Elastic: true, OffersJobs: true, New: paced("random", time.Second)}
+	NeedsKafka: true, Elastic: true, OffersJobs: true, Recordable: true, New: paced("random", time.Second)}
 
 // Slow is the same at a pace that lets the simulator play days.
 var Slow = stage.Kind{Name: "slow", About: "the same with minutes for seconds, for schedules of many hours",
@@ -61,9 +61,9 @@ func paced(prefix string, unit time.Duration) func(*stage.Stage) (stage.Workload
 		if len(s.Cluster.With(cluster.Spare)) > 0 {
 			w.growsFor = s.Schedule.Length.Round(time.Second)
 		}
-		w.partialByDefault = len(s.Schedule.Workloads) == 1 && (w.defaultForms || s.Random(prefix+" defaults").IntN(2) == 0)
-		for _, drawn := range drawJobs(s.Random(prefix+" jobs"), w.pace, w.defaults, s.Schedule.Size.Jobs) {
-			drawn.drawOrder(s.Random(drawn.name + " order"))
+		w.partialByDefault = len(s.Schedule.Workloads) == 1 && (w.defaultForms || s.Design(prefix+" defaults").IntN(2) == 0)
+		for _, drawn := range drawJobs(s.Design(prefix+" jobs"), w.pace, w.defaults, s.Schedule.Size.Jobs) {
+			drawn.drawOrder(s.Design(drawn.name + " order"))
 			j, err := w.newJob(drawn)
 			if err != nil {
 				return nil, err
@@ -83,12 +83,12 @@ func (w *workload) Setup(ctx context.Context) (err error) {
 		return err
 	}
 	endpoints := w.stage.Cluster.DataRegions()[0].Nodes.Endpoints()
-	if w.partialByDefault {
+	if w.partialByDefault && w.stage.Past == nil {
 		after := partialAfter
 		if w.ofInit {
 			after = initPartialAfter
 		}
-		if _, err := w.command(ctx, endpoints, "job", "defaults", "--unreachable", "partial="+w.stage.Partial(after)); err != nil {
+		if _, err := w.stage.Cluster.Command(ctx, endpoints, "job", "defaults", "--unreachable", "partial="+w.stage.Partial(after)); err != nil {
 			return err
 		}
 	}
@@ -102,7 +102,11 @@ func (w *workload) Setup(ctx context.Context) (err error) {
 				return err
 			}
 		}
-		if _, err := w.command(ctx, endpoints, "job", "apply", j.path(0)); err != nil {
+		creates, err := w.stage.Creates(j.name, j.file(0))
+		if creates {
+			_, err = w.stage.Cluster.Command(ctx, endpoints, "job", "apply", j.path(0))
+		}
+		if err != nil {
 			return err
 		}
 		w.stage.AddJob(j)

@@ -29,7 +29,7 @@ func (s standing) String() string {
 // give runs a command that changes the catalog, and records it.
 func (j *job) give(ctx context.Context, h *catalog.History[standing], leaves catalog.Effect[standing], endpoints []string, args ...string) error {
 	return h.Give(j.stage, strings.Join(args, " "), leaves, func() (catalog.Response[standing], error) {
-		printed, err := j.workload.command(ctx, endpoints, append(args, "--output", "jsonl")...)
+		printed, err := j.stage.Cluster.Command(ctx, endpoints, append(args, "--output", "jsonl")...)
 		if err != nil {
 			return catalog.Response[standing]{}, err
 		}

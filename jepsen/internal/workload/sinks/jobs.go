@@ -58,7 +58,7 @@ func newJobs(s *stage.Stage) ([]*job, error) {
 	}
 	sessions := &job{Job: named("sessions"), window: session, having: true, partial: true}
 	third := []*job{everywhere, {Job: named("cumulative"), window: cumulative, having: true},
-		{Job: named("global"), window: global, having: true, partial: true}}[s.Schedule.Seed%3]
+		{Job: named("global"), window: global, having: true, partial: true}}[s.DesignSeed()%3]
 	third.everyRegion = third.everyRegion && s.Pulsar == nil // whose one topic does not say who has sent a row
 
 	endpoint, err := outlet.SharedEndpoint(s)

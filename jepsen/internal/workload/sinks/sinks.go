@@ -19,7 +19,7 @@ import (
 )
 
 // Kind is the workload.
-var Kind = stage.Kind{Name: "sinks", About: "rows in every kind of sink, and side outputs", Elastic: true, New: newWorkload}
+var Kind = stage.Kind{Name: "sinks", About: "rows in every kind of sink, and side outputs", Elastic: true, Recordable: true, New: newWorkload}
 
 type workload struct {
 	stage  *stage.Stage

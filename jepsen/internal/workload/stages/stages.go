@@ -25,7 +25,7 @@ import (
 
 // Kind is the workload.
 var Kind = stage.Kind{Name: "stages", About: "unique, joins, a table and top lists, corrected by late records",
-	NeedsKafka: true, Elastic: true, New: func(s *stage.Stage) (stage.Workload, error) { return newWorkload(s, "stages", jobs) }}
+	NeedsKafka: true, Elastic: true, Recordable: true, New: func(s *stage.Stage) (stage.Workload, error) { return newWorkload(s, "stages", jobs) }}
 
 const (
 	// stagesFormat is the shard format that brings joins and stages.
@@ -50,6 +50,7 @@ type workload struct {
 	random           *rand.Rand
 	partitions       int
 	orders, accounts *stream.Topic
+	lastOrder        int
 	sinks            map[string][]outlet.Outlet // by job
 }
 
@@ -71,6 +72,7 @@ func (w *workload) Setup(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	w.lastOrder = stage.Remember(w.stage, "the last order of "+w.name, func() int { return w.lastOrder })
 	w.stage.AddInput(w.orders.Name, w.orders)
 	w.stage.AddInput(w.accounts.Name, w.accounts)
 	for _, j := range w.jobs {
@@ -127,14 +129,14 @@ func (w *workload) watch(ctx context.Context, j job, sink outlet.Outlet) {
 }
 
 func (w *workload) produce(ctx context.Context) {
-	r, regions, id, changed := w.random, w.stage.Cluster.LogRegions(), 0, int64(0)
+	r, regions, changed := w.random, w.stage.Cluster.LogRegions(), int64(0)
 	write := func(to *stream.Topic, record any) {
 		to.Produce(regions[r.IntN(len(regions))].Name, r.IntN(w.partitions), marshal(record), time.Time{})
 	}
 	for now := range clock.Ticks(ctx, tick) {
 		for range w.stage.Schedule.Size.Rate/int(time.Second/tick) + 1 {
-			id++
-			o := order{id, now.UnixMilli(), r.IntN(accounts), r.IntN(100), id % products}
+			w.lastOrder++
+			o := order{w.lastOrder, now.UnixMilli(), r.IntN(accounts), r.IntN(100), w.lastOrder % products}
 			if r.IntN(4) == 0 {
 				o.TS -= r.Int64N(delay)
 			}

@@ -24,7 +24,7 @@ import (
 )
 
 // Kind is the workload.
-var Kind = stage.Kind{Name: "windows", About: "jobs with windows of every kind, and queries against the oracle",
+var Kind = stage.Kind{Name: "windows", About: "jobs with windows of every kind, and queries against the oracle", Recordable: true,
 	New: func(s *stage.Stage) (stage.Workload, error) {
 		return &workload{stage: s, checker: checker{book: s.Verdicts}, samples: make(chan *answer)}, nil
 	}}
@@ -54,7 +54,7 @@ func (w *workload) Setup(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	w.jobs, err = newJobs(s.Random("jobs of windows"), w.events, max(s.Schedule.Size.Jobs, 1), s.Formats[0])
+	w.jobs, err = newJobs(s.Design("jobs of windows"), w.events, max(s.Schedule.Size.Jobs, 1), s.Formats[0])
 	if err != nil {
 		return err
 	}
