@@ -139,6 +139,26 @@ func TestAJoinOfTwoTablesFollowsUpdatesAndDeletes(t *testing.T) {
 	}
 }
 
+func TestAJoinOfAStageWithATableFollowsItsTruncate(t *testing.T) {
+	j := parse(t, `
+name: j
+stages:
+  counts: {sources: [{topic: orders, format: json, time: ts, key: [customer], aggregates: {n: count()}}], window: {global: true}}
+sources:
+  - {as: o, stage: counts, key: {id: customer}}
+  - {as: c, topic: customers, format: json, envelope: debezium, table: true, time: {field: $envelope.source.ts_ms, unit: ms}, key: [id]}
+join: {type: left}
+select: {n: o.n, country: c.country}
+`)
+	got := valuesOf(t, configOver(t, j, "orders", order(1, 1, 1, "1")+order(2, 2, 2, "1"), "customers", `
+{"op":"c","after":{"id":1,"country":"CH"},"source":{"ts_ms":1,"lsn":1}}
+{"op":"t","source":{"ts_ms":2,"lsn":2}}
+{"op":"c","after":{"id":2,"country":"FR"},"source":{"ts_ms":3,"lsn":3}}`))
+	if want := "[1][1,null]\n[2][1,\"FR\"]"; got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
 func TestRowsThatAStageLeavesOutAreCountedAndNamed(t *testing.T) {
 	j, err := job.Parse("j.yaml", []byte(`
 name: j

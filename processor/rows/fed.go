@@ -24,7 +24,9 @@ type fedCursor struct {
 // Slot implements Stream.
 func (c fedCursor) Slot() crdt.Slot {
 	slot := c.Cursor.Slot()
-	slot.Key = c.keys.WithoutPart(slot.Key)
+	if slot.Time != SweepsTime { // a sweep comes from a topic, though its key ends with no name
+		slot.Key = c.keys.WithoutPart(slot.Key)
+	}
 	return slot
 }
 
