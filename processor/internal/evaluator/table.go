@@ -68,7 +68,7 @@ const OldKeyRank = -1
 
 // openTable makes the evaluator read the versions of a table.
 func (k *Evaluator) openTable(stage *plan.Stage, source crdt.Source, layout decode.Layout) (err error) {
-	body := stage.Body.(*plan.Select)
+	body := stage.Selection()
 	t := &table{lookedUp: body.Join != nil && body.Join.Kind == plan.Lookup, ownTimes: plan.HasOwnTimes(k.input)}
 	t.ofChange, t.unplaced = datesChanges(k.input), stage.Plan != nil && stage.Plan.Rules != 0
 	read := *k.input
@@ -194,7 +194,7 @@ func (k *Evaluator) rejects() bool {
 // would otherwise keep its old values. A field that can't be read as its column's type still makes its record invalid.
 func (k *Evaluator) nulls(p *expr.Program, failure error, l *Result) bool {
 	unreadable := func(f *expr.Node) bool { return k.row.Values[f.Slot].IsUnusable() }
-	if expr.Tree(p).IsColumn() || expr.IsNoTime(failure) || slices.ContainsFunc(expr.Tree(p).Fields(), unreadable) {
+	if !k.input.Table || expr.Tree(p).IsColumn() || expr.IsNoTime(failure) || slices.ContainsFunc(expr.Tree(p).Fields(), unreadable) {
 		return false
 	}
 	if k.input.MarksFailures {
