@@ -318,7 +318,7 @@ func TestVersionAndCompletionScriptsArePrinted(t *testing.T) {
 		t.Errorf("--version: status %d, %s%s", code, out, stderr)
 	}
 	out, _, code := watershed(t, "version")
-	for _, part := range []string{`"api":"watershed.v1","data_folder":1,"formats":{"addresses":1`, `"builtins":{"aggregate.`, `"aggregate.avg":1`} {
+	for _, part := range []string{`"api":"watershed.v1","data_folder":1,"formats":{"addresses":1`, `"shard":`} {
 		if code != 0 || !bytes.Contains(out, []byte(part)) {
 			t.Errorf("status %d, no %s in %s", code, part, out)
 		}

@@ -41,7 +41,6 @@ var ownPhrases = []string{
 	`the endpoint does not answer`,
 	`the sink holds rows of a newer epoch`,
 	`the sink is written under epoch \d+`,
-	`the sink has lost its cursor`,
 	`the sink was removed`,
 	`cursor of another version`,
 	`another writer keeps fencing this region`,

@@ -32,7 +32,8 @@ func NewClock(unit, layout string, zone *time.Location) (*Clock, error) {
 	c := new(Clock)
 	if unit != "" {
 		var ok bool
-		if c.unit, ok = units[unit]; !ok {
+		c.unit, ok = units[unit]
+		if !ok {
 			return nil, fmt.Errorf("time unit %q: want s, ms, us or ns", unit)
 		}
 		return c, nil

@@ -188,7 +188,8 @@ func (b batch) admit(ctx context.Context) error {
 		m.before = live.File
 		m.plan = j
 		m.warnings, m.beginning = found.warnings, found.beginning
-		if m.unchanged = found.beforeRaise; m.unchanged {
+		m.unchanged = found.beforeRaise
+		if m.unchanged {
 			return nil
 		}
 		return b.sureRefusal(j)

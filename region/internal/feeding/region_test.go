@@ -126,7 +126,8 @@ func (r *region) start(name, file string) *region {
 	r.offsets = map[crdt.Source]int64{}
 	r.logs = map[string][]log.Record{}
 	var err error
-	if r.job, err = job.Parse("job.yaml", []byte(file)); inForce < format.Newest {
+	r.job, err = job.Parse("job.yaml", []byte(file))
+	if inForce < format.Newest {
 		r.job, err = job.ParsePinned("job.yaml", []byte(file), migratetest.PinsAt(inForce))
 	}
 	r.must(err)

@@ -157,7 +157,8 @@ func newJobReplay() *cobra.Command {
 		if in, err = o.request(cmd); err != nil {
 			return err
 		}
-		if in.ThenSwitch, err = then.request(); err != nil || name == "" {
+		in.ThenSwitch, err = then.request()
+		if err != nil || name == "" {
 			return err
 		}
 		if p, err = written.ReadProject("job", name); err != nil {
