@@ -45,6 +45,7 @@ func (v *VersionReader) AsOf(key []byte, time int64) (since int64) {
 		}
 		return crdt.MinTime
 	}
+	class := s.least.at.Class
 	_, since, err := CutVersionKey(s.least.at.Key[len(v.key):])
 	v.in.Fail(err)
 	// The walk ends with the first time that is a version's own. v.sought follows it.
@@ -57,7 +58,7 @@ func (v *VersionReader) AsOf(key []byte, time int64) (since int64) {
 	}
 	v.Current = v.version.Cell()
 	if v.Current != nil && v.in.sweeps != nil {
-		if from := v.in.sweeps.truncates.voidFrom(v.Current, v.table); from <= time {
+		if from := v.in.sweeps.truncates.voidFrom(v.Current, v.table, class); from <= time {
 			MakeDelete(v.Current)
 			v.Current.Values, since = v.Current.Values[:0], max(since, from)
 		}

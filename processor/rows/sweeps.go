@@ -189,7 +189,7 @@ func (s *swept) Cell() []byte {
 	}
 	s.values = s.values[:0]
 	switch tagged := s.sweeps.readTag(&c); {
-	case tagged && s.sweeps.voids(&c), s.sweeps.truncates.voidFrom(&c, s.input()) == crdt.MinTime:
+	case tagged && s.sweeps.voids(&c), s.sweeps.truncates.voidFrom(&c, s.input(), s.Slot().Class) == crdt.MinTime:
 		MakeDelete(&c)
 		c.Patch = nil
 	case tagged:

@@ -66,7 +66,7 @@ func (p Place) precedes(truncate Place) bool {
 const placedIncarnation = 1
 
 // AppendSource appends the Source of the cell of a version or a truncate, which an input has at an offset. The place stands for the topic,
-// and follows the offset as in Revision.AppendOrderedSource. So all versions of the input need one, deletes too.
+// and follows the offset as in Revision.AppendOrderedSource. So it outranks a version of its time that has none.
 func (p Place) AppendSource(b []byte, input int, offset int64) []byte {
 	var space [orderSize + 8 + 4*binary.MaxVarintLen64]byte
 	topic := binary.BigEndian.AppendUint64(space[:1], ^uint64(offset))
@@ -101,19 +101,12 @@ func placeOf(c *record.Cell) (p Place, input int) {
 	return p, input
 }
 
-// placeOrTime returns the place of a version. One that was stored without a place has only its time.
-func placeOrTime(c *record.Cell) (p Place) {
-	if hasPlace(c) {
-		p, _ = placeOf(c)
-	} else {
-		p.Clocks[len(p.Clocks)-1] = max(^c.Time, 0)
-	}
-	return p
-}
-
-// MovePlace gives a version or a truncate to another input.
+// MovePlace gives a version or a truncate to another input. A version without a place has its input only in its slot's key.
 func MovePlace(c *record.Cell, input int) {
-	c.Source = placeOrTime(c).AppendSource(nil, input, OffsetOf(c))
+	if hasPlace(c) {
+		p, _ := placeOf(c)
+		c.Source = p.AppendSource(nil, input, OffsetOf(c))
+	}
 }
 
 // TruncateKey names the slot of a truncate.
@@ -150,6 +143,13 @@ type truncate struct {
 	Place
 	input int
 	since int64
+	time  int64  // as that of a version
+	class uint16 // as in TruncateKey
+}
+
+// follows reports whether a truncate is later than a version that has no place. In its own source it was read after all of those.
+func (t *truncate) follows(c *record.Cell, class uint16) bool {
+	return ^c.Time < t.time || (^c.Time == t.time && class&^Override == t.class)
 }
 
 // truncates has those of a stage by their tables.
@@ -164,7 +164,7 @@ func (s *Sweeps) addTruncate(key TruncateKey, cell []byte) error {
 		s.truncates = truncates{}
 	}
 	place, _ := placeOf(&c)
-	s.truncates[key.Table] = append(s.truncates[key.Table], truncate{place, key.Input, key.Since})
+	s.truncates[key.Table] = append(s.truncates[key.Table], truncate{place, key.Input, key.Since, ^c.Time, key.Class})
 	return nil
 }
 
@@ -181,18 +181,19 @@ func (ts truncates) of(table uint64) (list []truncate) {
 	return list
 }
 
-// voidFrom returns the time of the first truncate that deletes the row of a version, or crdt.MaxTime. input is that of the version's slot.
-func (ts truncates) voidFrom(c *record.Cell, input int) int64 {
+// voidFrom returns the time of the first truncate that deletes the row of a version, or crdt.MaxTime. input and class are those of its slot.
+func (ts truncates) voidFrom(c *record.Cell, input int, class uint16) int64 {
 	from := int64(crdt.MaxTime)
 	if len(ts) == 0 || !c.IsVersion() {
 		return from
 	}
-	place := placeOrTime(c)
-	if hasPlace(c) {
-		_, input = placeOf(c)
+	var place Place
+	placed := hasPlace(c)
+	if placed {
+		place, input = placeOf(c)
 	}
 	for _, t := range ts.of(place.Table) {
-		if t.input == input && t.since < from && place.precedes(t.Place) {
+		if t.input == input && t.since < from && ((placed && place.precedes(t.Place)) || (!placed && t.follows(c, class))) {
 			from = t.since
 		}
 	}

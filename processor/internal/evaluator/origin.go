@@ -114,7 +114,7 @@ func (k *Evaluator) refuseConnector(o origin) string {
 // judgeTruncate is judgeVersion for a truncate. It is dated as a delete is.
 func (k *Evaluator) judgeTruncate(r *log.Record, l *Result) outcome.Decision {
 	invalid := outcome.Decision{Outcome: crdt.Invalid, Time: crdt.MinTime}
-	if !k.input.Truncates() || (k.table.unplaced && !origin(k.row.Values[k.origin:]).ownsTopic(k.input.Topic)) {
+	if !k.input.Truncates() || (k.table.unplaced && !k.ordersUnplaced()) {
 		invalid.Reason = "the source table was truncated, and the job is from a release that did not store which rows are older. " + replayRemedy
 		return invalid
 	}
@@ -141,6 +141,11 @@ func (o origin) place(r *log.Record) rows.Place {
 		}
 	}
 	return p
+}
+
+// ordersUnplaced reports whether the truncate in the evaluator's row can tell which of the versions without a place it deletes.
+func (k *Evaluator) ordersUnplaced() bool {
+	return k.table.ofChange && origin(k.row.Values[k.origin:]).ownsTopic(k.input.Topic)
 }
 
 // ownsTopic reports whether a topic is named after the change's table, and so has no other table's rows.

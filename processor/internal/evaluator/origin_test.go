@@ -120,6 +120,8 @@ func TestATruncateDeletesRowsThatWereStoredBeforeAnUpgrade(t *testing.T) {
 		return v
 	}
 	upgraded().Read("a", change("c", "t", 4, 20), change("t", "t", 0, 30), change("u", "t", 2, 50)).Want("1=- 2=2 3=3 4=-")
+	upgraded().Read("a", change("t", "t", 0, 40)).Want("1=- 2=- 3=-")
+	upgraded().Read("b", change("t", "t", 0, 40)).Want("1=- 2=- 3=3") // its transaction has loaded the table again
 
 	const stops = "invalid the source table was truncated, and the job is from a release"
 	upgraded().Read("a", change("t", "t_2027", 0, 30)).Want("1=1 2=2 3=3", stops)
