@@ -16,7 +16,7 @@ steps:
     paths: [region/service, region/workflow, region/access, region/internal/read]
   - name: shards
     seconds: 80
-    packages: [region/shard, region/group, region/group/internal/store, region/internal/state/verdict, keyspace, crdt, internal/long]
+    packages: [region/shard, region/group, region/group/internal/store, region/internal/state/verdict, region/migrate, keyspace, crdt, internal/long]
     paths: [region/group, region/internal/state, region/replica]
   - name: exchange
     seconds: 70
@@ -161,7 +161,7 @@ steps:
   - name: e2e-upgrade
     seconds: 600
     e2e: [released, upgrade]
-    paths: [jepsen/e2e/builds_test.go, jepsen/e2e/trials_test.go, internal/format, processor/job/builtins.go, processor/migrate, proto/watershed, region/shard, docs/upgrade.md]
+    paths: [jepsen/e2e/builds_test.go, jepsen/e2e/trials_test.go, internal/format, processor/job/cutover.go, processor/migrate, proto/watershed, region/shard, docs/upgrade.md]
   - name: fixtures
     seconds: 240
     packages: [jepsen/fixtures]

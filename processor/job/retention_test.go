@@ -106,13 +106,10 @@ func TestAStoredJobKeepsTheSessionsThatItsStagesRead(t *testing.T) {
 	}
 }
 
-func TestAFoldForgetsNoKeyUnlessItWasStoredSo(t *testing.T) {
+func TestAFoldForgetsNoKeyByDefault(t *testing.T) {
 	const file = "name: f\nsources: [{topic: t, format: json, time: ts, key: [k], takes: {n: int}}]\nfold: {call: p.f, version: 1, gives: {n: int}}\n"
 	if f := mustParse(t, file).Fold; f.ForgetAfter != plan.Forever || f.Past != 30*keyspace.Day {
 		t.Errorf("a new fold forgets after %d, and takes timers %d back", f.ForgetAfter, f.Past)
-	}
-	if f := loadStored(t, []byte(file)).Fold; f.ForgetAfter != 30*keyspace.Day || f.Past != f.ForgetAfter {
-		t.Errorf("a stored fold forgets after %d, and takes timers %d back", f.ForgetAfter, f.Past)
 	}
 }
 

@@ -32,7 +32,7 @@ var ofRecords = []row{
 	{Rule{"database_types", false, ""}, 1, anySource(convertsDatabaseTypes)},
 	{Rule{"database_types", false, "a JSON column of Debezium was read as one string"}, 1, anySource(readsQuotedJSON)},
 	{Rule{"large_rows", true, ""}, 1, func(s *plan.Stage) bool { return !s.Needs().Verbatim }},
-	{Rule{"quotients", true, "a quotient of decimals was rounded before it was used"}, 1, anyPart((*expr.Node).UsesQuotient)},
+	{Rule{"quotients", true, "a quotient of decimals was rounded before it was used"}, 1, usesQuotient},
 	{Rule{"function.decimal", true, "a decimal beyond 64 bits failed in a cast, a CASE or a ranking"}, 2, castsLargeDecimals},
 	{Rule{"late_by_result", true, "a record could be late although the window that counts it was open"}, 1,
 		func(s *plan.Stage) bool { return s.ClosedBy != nil }},
@@ -108,6 +108,26 @@ func castsLargeDecimals(s *plan.Stage) bool {
 	return anyPart(func(n *expr.Node) bool {
 		return n.Op == expr.Call && n.Name == "decimal" && n.Fields() != nil && (s.Plan.SQLNulls || n.Args[0].Numbers != 0 || n.Args[0].Op == expr.Index)
 	})(s)
+}
+
+// usesQuotient also looks where no release has pinned the rule: at what makes a record's time and rows, and a function's arguments.
+func usesQuotient(s *plan.Stage) bool {
+	var programs []*expr.Program
+	var takes []plan.Taken
+	for i, in := range s.Inputs {
+		programs = append(programs, in.Reading.Time, in.Reading.Items)
+		if in.Process != nil {
+			takes = append(takes, in.Process.Takes...)
+		}
+		if s.Plan.Fold != nil {
+			takes = append(takes, s.Plan.Fold.Events[i].Takes...)
+		}
+	}
+	for _, t := range takes {
+		programs = append(programs, t.Program)
+	}
+	uses := func(p *expr.Program) bool { return p != nil && expr.Tree(p).Has((*expr.Node).UsesQuotient) }
+	return s.HasPart((*expr.Node).UsesQuotient) || slices.ContainsFunc(programs, uses)
 }
 
 // anyPart returns the test for a stage in whose expressions any part matches.
