@@ -33,23 +33,19 @@ func unfounded(nodes ...uint32) *watershedv1.Region {
 
 func TestARegionIsFoundedInTheNewestFormatUnlessItsDeploymentHasThePreviousOne(t *testing.T) {
 	for name, c := range map[string]struct {
-		other *watershedv1.Region
-		want  uint32
+		other         *watershedv1.Region
+		want, ifAdded uint32
 	}{
-		"the other is yet to come":            {&watershedv1.Region{}, newest},
-		"both are being founded":              {unfounded(newest, 0), newest},
-		"the other is founded":                {reporting([]uint32{newest, 1}, newest), newest},
-		"the other runs the previous release": {unfounded(newest, previous), previous},
-		"the other awaits its raise":          {reporting([]uint32{previous, previous}, newest), previous},
+		"the other is yet to come":            {&watershedv1.Region{}, newest, previous},
+		"both are being founded":              {unfounded(newest, 0), newest, previous},
+		"the other is founded":                {reporting([]uint32{newest, 1}, newest), newest, newest},
+		"the other runs the previous release": {unfounded(newest, previous), previous, previous},
+		"the other awaits its raise":          {reporting([]uint32{previous, previous}, newest), previous, previous},
 	} {
-		if got := foundingFormat([]*watershedv1.Region{unfounded(newest), c.other}); got != c.want {
-			t.Errorf("%s: format %d, want %d", name, got, c.want)
+		regions := []*watershedv1.Region{unfounded(newest), c.other}
+		if got, ifAdded := foundingFormat(false, regions), foundingFormat(true, regions); got != c.want || ifAdded != c.ifAdded {
+			t.Errorf("%s: format %d, and %d for an added region; want %d and %d", name, got, ifAdded, c.want, c.ifAdded)
 		}
-	}
-	w := newWorld(t, "b")
-	w.Regions[0].Added = true
-	if got := w.FoundingFormat(t.Context()); got != previous {
-		t.Errorf("an added region has format %d, which the others would follow", got)
 	}
 }
 

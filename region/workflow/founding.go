@@ -2,6 +2,7 @@ package workflow
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -20,20 +21,18 @@ const foundingWait = time.Second
 // FoundingFormat returns the format that this region is to be founded in: the newest, unless the deployment may still have the previous
 // one. The other regions would follow a region with a higher format, and could not go back. One with a lower format just follows them.
 func (w *Runner) FoundingFormat(ctx context.Context) uint32 {
-	if self, _ := w.Member(w.Region); self.Added {
-		return format.Previous
-	}
+	self, _ := w.Member(w.Region)
 	ctx, cancel := context.WithTimeout(ctx, foundingWait)
 	defer cancel()
-	return foundingFormat(w.Calls.AllRegions(ctx))
+	return foundingFormat(self.Added, w.Calls.AllRegions(ctx))
 }
 
-func foundingFormat(regions []*watershedv1.Region) uint32 {
+func foundingFormat(added bool, regions []*watershedv1.Region) uint32 {
 	isOlder := func(reported uint32) bool { return reported > 0 && reported < format.Newest }
-	for _, r := range regions {
-		if isOlder(r.GetBegins()) || isOlder(formatsOf(r).known) {
-			return format.Previous
-		}
+	hasOlder := func(r *watershedv1.Region) bool { return isOlder(r.GetBegins()) || isOlder(formatsOf(r).known) }
+	isFounded := func(r *watershedv1.Region) bool { return r.GetBegins() > 0 }
+	if slices.ContainsFunc(regions, hasOlder) || added && !slices.ContainsFunc(regions, isFounded) {
+		return format.Previous
 	}
 	return format.Newest
 }

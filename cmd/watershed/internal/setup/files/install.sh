@@ -167,7 +167,6 @@ found() {
   [[ ! -e founded/$region ]] || return 0
   if [[ $kind == added ]]; then
     await watershed region add "$region"
-    [[ -z $output ]] || echo "$output" >&2 # warns if the addition is not durable yet
   fi
   said=$(watershed region found --endpoint "${address}7401" --output table{{range .Removed}} --without {{.Name}}{{end}})
   echo "$said"
