@@ -122,7 +122,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $value }} sources of {{ $labels.region }} are stopped, and are not read."
-          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-source-is-stopped
+          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-partition-is-stopped
 
       - alert: WatershedClocksDiffer
         expr: max by (job, region, origin) (abs(watershed_job_clock_offset_seconds)) > 30
@@ -140,7 +140,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.region }} falls behind topic {{ $labels.topic }} with job {{ $labels.job_name }}: {{ $value }} records."
-          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-source-falls-behind
+          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-partition-falls-behind
 
       - alert: WatershedKafkaGone
         expr: max by (job, region) (watershed_kafka_connected) == 0

@@ -167,7 +167,7 @@ tests:
           - exp_labels: {severity: ticket, job: w, region: a, job_name: surge, origin: a, topic: rides}
             exp_annotations:
               summary: "a falls behind topic rides with job surge: 6000 records."
-              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-source-falls-behind
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-partition-falls-behind
 
   - name: Kafka is gone when it answers no node of the region
     interval: 15s
@@ -491,7 +491,7 @@ tests:
           - exp_labels: {severity: page, job: w, region: a}
             exp_annotations:
               summary: "2 sources of a are stopped, and are not read."
-              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-source-is-stopped
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-partition-is-stopped
 
   - name: a wrong clock is told of, and a tick's delay is not
     interval: 1m

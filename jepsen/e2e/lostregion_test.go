@@ -76,7 +76,7 @@ func TestARecreatedTopicResumesWhenSealedAndCountsOnce(t *testing.T) {
 	}
 	produceEvents(t, cl, "a", 5)
 	both(5)
-	page := readProcedure(t, "runbook.md", "A source is stopped", map[string]string{"E": d.Regions[west].GRPC[0], "REGION": east, "TOPIC": "events",
+	page := readProcedure(t, "runbook.md", "A partition is stopped", map[string]string{"E": d.Regions[west].GRPC[0], "REGION": east, "TOPIC": "events",
 		"PARTITION": "0"})
 	page.run("watershed source seal").refused(t, 1, "still being read")
 	open := readProcedure(t, "runbook.md", "Windows stay open", map[string]string{"E": d.Regions[west].GRPC[0], "JOB": "events"})

@@ -280,8 +280,8 @@ func TestTheProductionPageRunsAsPrinted(t *testing.T) {
 	if said := x.run(next.blocks("Any change")...); m.restarts() != 0 || !strings.Contains(said, "- name: lake") {
 		t.Errorf("a new target has taken %d restarts: %s", m.restarts(), said)
 	}
-	x.run(`sed 's/^name: .*/name: kept/; s/{kafka: .*}}/{files: {target: lake}}/' requests.yaml > kept.yaml`)
-	x.eventually("WATERSHED_ACCESS=ana watershed job apply kept.yaml", "kept")
+	x.run(`sed "s/VIEW requests/VIEW kept/; s/FROM requests WITH .*/FROM kept WITH (files.target = 'lake');/" requests.sql > kept.sql`)
+	x.eventually("WATERSHED_ACCESS=ana watershed job apply kept.sql", "kept")
 	await(t, settleWithin, "a node's audit line", func() (bool, string) { // it comes through a pipe
 		return strings.Contains(m.logs(), "audit: who=ana role=operator"), ""
 	})

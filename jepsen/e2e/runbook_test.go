@@ -48,7 +48,7 @@ func TestNodesAreLostAndMended(t *testing.T) {
 	readProcedure(t, "runbook.md", "A shard has no leader", as).until("watershed topology", "the next one to be named", has(down, third.ID))
 	third.run() // one is enough
 	load.goesOn()
-	readProcedure(t, "runbook.md", "A source falls behind", as).until("watershed job show", "who reads how far behind", has(`"behind":\d+,.*"worker":"solo-`))
+	readProcedure(t, "runbook.md", "A partition falls behind", as).until("watershed job show", "who reads how far behind", has(`"behind":\d+,.*"worker":"solo-`))
 
 	if err := os.RemoveAll(second.Data); err != nil { // A node lost its disk
 		t.Fatal(err)

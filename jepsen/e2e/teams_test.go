@@ -221,7 +221,7 @@ func TestOnCallFollowsTheRunbookAndSeesNoData(t *testing.T) {
 			d.restartAll(east)
 		case "Writes were lost":
 			lost = o.awaitLostWrites()
-		case "A source falls behind": // it speaks of a replay
+		case "A partition falls behind": // it speaks of a replay
 			o.run("job replay JOB --from earliest")
 		}
 		for _, m := range runbookCommand.FindAllStringSubmatch(sections(t, "runbook.md")[heading[1]], -1) {

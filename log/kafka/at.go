@@ -187,9 +187,9 @@ func (c *Client) bounds(ctx context.Context, p log.Partition, offset int64) (sta
 	case err != nil:
 		return 0, fmt.Errorf("list ends: %w", asLogError(err))
 	case offset < start:
-		return start, fmt.Errorf("%w: the partition now starts at offset %d, and earlier records were deleted. A job that still needs those records stops reading the partition: see \"A source is stopped\" in the runbook", log.ErrRecordsGone, start)
+		return start, fmt.Errorf("%w: the partition now starts at offset %d, and earlier records were deleted. A job that still needs those records stops reading the partition: see \"A partition is stopped\" in the runbook", log.ErrRecordsGone, start)
 	case offset > end:
-		return start, fmt.Errorf("%w: the partition was truncated, and now ends at offset %d. A job that has read further stops reading the partition: see \"A source is stopped\" in the runbook", log.ErrTruncated, end)
+		return start, fmt.Errorf("%w: the partition was truncated, and now ends at offset %d. A job that has read further stops reading the partition: see \"A partition is stopped\" in the runbook", log.ErrTruncated, end)
 	}
 	return start, nil
 }

@@ -64,7 +64,7 @@ func (c *Client) check(ctx context.Context, pos log.Position) (log.TopicID, erro
 	}
 	id := log.TopicID(topic.ID)
 	if pos.TopicID != (log.TopicID{}) && id != (log.TopicID{}) && id != pos.TopicID {
-		return id, fmt.Errorf("%w: the topic's id is now %s, but was %s when it was first read. A job that has read the old topic does not continue with the new one: see \"A source is stopped\" in the runbook", log.ErrTopicReplaced, id, pos.TopicID)
+		return id, fmt.Errorf("%w: the topic's id is now %s, but was %s when it was first read. A job that has read the old topic does not continue with the new one: see \"A partition is stopped\" in the runbook", log.ErrTopicReplaced, id, pos.TopicID)
 	}
 	if pos.Last == (crdt.Hash{}) { // a first point, which has no record before it
 		_, err = c.checkBounds(ctx, pos)
@@ -89,17 +89,17 @@ func (c *Client) checkLast(ctx context.Context, pos log.Position, id log.TopicID
 	case errors.Is(err, log.ErrRecordsGone):
 		start, err := c.checkBounds(ctx, pos)
 		if err == nil && (id == (log.TopicID{}) || id != pos.TopicID || start < pos.Offset) {
-			return fmt.Errorf("%w: the partition now starts at offset %d, and earlier records were deleted. A job that still needs those records stops reading the partition: see \"A source is stopped\" in the runbook", log.ErrRecordsGone, start)
+			return fmt.Errorf("%w: the partition now starts at offset %d, and earlier records were deleted. A job that still needs those records stops reading the partition: see \"A partition is stopped\" in the runbook", log.ErrRecordsGone, start)
 		}
 		return err
 	case errors.Is(err, log.ErrNoRecord):
-		return fmt.Errorf("%w: the partition no longer has the record that was read at offset %d. A job that has read the original record stops reading the partition: see \"A source is stopped\" in the runbook", log.ErrRewritten, pos.Offset-1)
+		return fmt.Errorf("%w: the partition no longer has the record that was read at offset %d. A job that has read the original record stops reading the partition: see \"A partition is stopped\" in the runbook", log.ErrRewritten, pos.Offset-1)
 	case err != nil:
 		return err
 	}
 	var h crdt.Hasher
 	if r.Hash(&h) != pos.Last {
-		return fmt.Errorf("%w: the record at offset %d differs from the one that was read there before. A job that has read the original record stops reading the partition: see \"A source is stopped\" in the runbook", log.ErrRewritten, pos.Offset-1)
+		return fmt.Errorf("%w: the record at offset %d differs from the one that was read there before. A job that has read the original record stops reading the partition: see \"A partition is stopped\" in the runbook", log.ErrRewritten, pos.Offset-1)
 	}
 	return nil
 }

@@ -172,7 +172,7 @@ func (c Copies) find(ctx context.Context, pos log.Position) (int64, error) {
 	life, id := reach.Life, reach.TopicID
 	for pos.TopicID != (log.TopicID{}) && id != pos.TopicID {
 		if life == 0 {
-			return 0, fmt.Errorf("copy of %s/%s: %w: the topic's id is now %s, but was %s when it was first read. A job that has read the old topic does not continue with the new one: see \"A source is stopped\" in the runbook", c.region, pos.Partition,
+			return 0, fmt.Errorf("copy of %s/%s: %w: the topic's id is now %s, but was %s when it was first read. A job that has read the old topic does not continue with the new one: see \"A partition is stopped\" in the runbook", c.region, pos.Partition,
 				log.ErrTopicReplaced, reach.TopicID, pos.TopicID)
 		}
 		life--

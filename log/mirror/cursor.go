@@ -54,7 +54,7 @@ func (c *cursor) take(e *copyRecord) (next bool, err error) {
 	case e.next <= c.next:
 		return false, nil
 	case e.from > c.next:
-		return false, fmt.Errorf("%w: the mirrored copy of the partition lacks offsets %d to %d. A job that still needs those records stops reading the partition: see \"A source is stopped\" in the runbook", log.ErrRecordsGone, c.next, e.from-1)
+		return false, fmt.Errorf("%w: the mirrored copy of the partition lacks offsets %d to %d. A job that still needs those records stops reading the partition: see \"A partition is stopped\" in the runbook", log.ErrRecordsGone, c.next, e.from-1)
 	}
 	c.next = e.next
 	return !e.mark, nil
@@ -73,7 +73,7 @@ func (c *cursor) bind(text []byte) error {
 		c.want.TopicID = o.TopicID
 	}
 	if o.TopicID != c.want.TopicID {
-		return fmt.Errorf("%w: the source topic was deleted and recreated: its mirrored records now have the topic id %s, but the id was %s before. A job that has read the old topic does not continue with the new one: see \"A source is stopped\" in the runbook", log.ErrTopicReplaced, o.TopicID, c.want.TopicID)
+		return fmt.Errorf("%w: the source topic was deleted and recreated: its mirrored records now have the topic id %s, but the id was %s before. A job that has read the old topic does not continue with the new one: see \"A partition is stopped\" in the runbook", log.ErrTopicReplaced, o.TopicID, c.want.TopicID)
 	}
 	c.origin = append(c.origin[:0], text...)
 	return nil
@@ -86,7 +86,7 @@ func (c *cursor) fits(e *copyRecord) error {
 	var last crdt.Hash
 	switch {
 	case e.from > at:
-		return fmt.Errorf("%w: the mirrored copy of the partition starts at offset %d, and lacks earlier records. A job that still needs those records stops reading the partition: see \"A source is stopped\" in the runbook", log.ErrRecordsGone, e.from)
+		return fmt.Errorf("%w: the mirrored copy of the partition starts at offset %d, and lacks earlier records. A job that still needs those records stops reading the partition: see \"A partition is stopped\" in the runbook", log.ErrRecordsGone, e.from)
 	case c.want.Last == crdt.Hash{}:
 		return nil
 	case !e.mark && e.next == at:
@@ -94,16 +94,16 @@ func (c *cursor) fits(e *copyRecord) error {
 	case e.mark && e.Offset == at:
 		last = e.Last
 	case e.mark || e.from < at:
-		return fmt.Errorf("%w: the mirrored copy lacks the record that was read at offset %d. A job that has read the original record stops reading the partition: see \"A source is stopped\" in the runbook", log.ErrRewritten, at-1)
+		return fmt.Errorf("%w: the mirrored copy lacks the record that was read at offset %d. A job that has read the original record stops reading the partition: see \"A partition is stopped\" in the runbook", log.ErrRewritten, at-1)
 	}
 	if last == (crdt.Hash{}) { // the copy begins here
 		if !c.known {
-			return fmt.Errorf("%w: the mirrored copy of the partition starts at offset %d, and lacks earlier records. A job that still needs those records stops reading the partition: see \"A source is stopped\" in the runbook", log.ErrRecordsGone, e.from)
+			return fmt.Errorf("%w: the mirrored copy of the partition starts at offset %d, and lacks earlier records. A job that still needs those records stops reading the partition: see \"A partition is stopped\" in the runbook", log.ErrRecordsGone, e.from)
 		}
 		return nil
 	}
 	if last != c.want.Last {
-		return fmt.Errorf("%w: the record at offset %d differs from the one that was read there before. A job that has read the original record stops reading the partition: see \"A source is stopped\" in the runbook", log.ErrRewritten, at-1)
+		return fmt.Errorf("%w: the record at offset %d differs from the one that was read there before. A job that has read the original record stops reading the partition: see \"A partition is stopped\" in the runbook", log.ErrRewritten, at-1)
 	}
 	return nil
 }

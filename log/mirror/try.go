@@ -34,7 +34,7 @@ func (c Copies) Try(ctx context.Context, topic string, partitions int32, now tim
 func (c Copies) Span(ctx context.Context, p log.Partition) (log.Span, error) {
 	r, start, err := c.begin(ctx, p)
 	if err == nil && r.Life > 0 {
-		err = fmt.Errorf("%w of %s/%s: the source topic was deleted and recreated, and the mirror now copies the new topic. A job that has read the old topic can't continue from this copy: see \"A source is stopped\" in the runbook", ErrNoCopy, c.region, p)
+		err = fmt.Errorf("%w of %s/%s: the source topic was deleted and recreated, and the mirror now copies the new topic. A job that has read the old topic can't continue from this copy: see \"A partition is stopped\" in the runbook", ErrNoCopy, c.region, p)
 	}
 	return log.Span{Start: start, End: r.Offset}, err
 }

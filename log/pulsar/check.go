@@ -10,16 +10,16 @@ import (
 )
 
 func replaced(id, recorded log.TopicID) error {
-	return fmt.Errorf("%w: the topic's id is now %s, but was %s when it was first read. A job that has read the old topic does not continue with the new one: see \"A source is stopped\" in the runbook", log.ErrTopicReplaced, id, recorded)
+	return fmt.Errorf("%w: the topic's id is now %s, but was %s when it was first read. A job that has read the old topic does not continue with the new one: see \"A partition is stopped\" in the runbook", log.ErrTopicReplaced, id, recorded)
 }
 
 // holds returns nil if reading can begin at an offset.
 func (b bounds) holds(offset int64) error {
 	switch {
 	case offset < b.start:
-		return fmt.Errorf("%w: the partition now starts at offset %d, and earlier records were deleted. A job that still needs those records stops reading the partition: see \"A source is stopped\" in the runbook", log.ErrRecordsGone, b.start)
+		return fmt.Errorf("%w: the partition now starts at offset %d, and earlier records were deleted. A job that still needs those records stops reading the partition: see \"A partition is stopped\" in the runbook", log.ErrRecordsGone, b.start)
 	case offset > b.written:
-		return fmt.Errorf("%w: the partition was truncated, and now ends at offset %d. A job that has read further stops reading the partition: see \"A source is stopped\" in the runbook", log.ErrTruncated, b.written)
+		return fmt.Errorf("%w: the partition was truncated, and now ends at offset %d. A job that has read further stops reading the partition: see \"A partition is stopped\" in the runbook", log.ErrTruncated, b.written)
 	}
 	return nil
 }
@@ -66,17 +66,17 @@ func (c *Client) check(ctx context.Context, pos log.Position) (*stream, error) {
 	case err != nil, pos.Last == crdt.Hash{}:
 		return s, err
 	case pos.Offset <= b.start && id != pos.TopicID: // nothing shows that it is the same log
-		return nil, fmt.Errorf("%w: the partition now starts at offset %d, and earlier records were deleted. A job that still needs those records stops reading the partition: see \"A source is stopped\" in the runbook", log.ErrRecordsGone, b.start)
+		return nil, fmt.Errorf("%w: the partition now starts at offset %d, and earlier records were deleted. A job that still needs those records stops reading the partition: see \"A partition is stopped\" in the runbook", log.ErrRecordsGone, b.start)
 	case pos.Offset <= b.start:
 		return s, nil
 	}
 	switch r, err := c.At(ctx, pos.Partition, pos.Offset-1); {
 	case errors.Is(err, log.ErrNoRecord):
-		return nil, fmt.Errorf("%w: the partition no longer has the record that was read at offset %d. A job that has read the original record stops reading the partition: see \"A source is stopped\" in the runbook", log.ErrRewritten, pos.Offset-1)
+		return nil, fmt.Errorf("%w: the partition no longer has the record that was read at offset %d. A job that has read the original record stops reading the partition: see \"A partition is stopped\" in the runbook", log.ErrRewritten, pos.Offset-1)
 	case err != nil:
 		return nil, err
 	case r.Hash(new(crdt.Hasher)) != pos.Last:
-		return nil, fmt.Errorf("%w: the record at offset %d differs from the one that was read there before. A job that has read the original record stops reading the partition: see \"A source is stopped\" in the runbook", log.ErrRewritten, pos.Offset-1)
+		return nil, fmt.Errorf("%w: the record at offset %d differs from the one that was read there before. A job that has read the original record stops reading the partition: see \"A partition is stopped\" in the runbook", log.ErrRewritten, pos.Offset-1)
 	}
 	return s, nil
 }

@@ -155,7 +155,7 @@ func (f *Batcher) least(source crdt.Source, points []crdt.Point) (crdt.Point, er
 	}
 	for i, p := range points {
 		if !f.parked[i] && p.Offset == least.Offset && !p.Agrees(least) {
-			return least, fmt.Errorf("%w: two shards have processed different records of partition %s up to offset %d; see \"A source is stopped\" in the runbook", ErrMismatch, source, p.Offset)
+			return least, fmt.Errorf("%w: two shards have processed different records of partition %s up to offset %d; see \"A partition is stopped\" in the runbook", ErrMismatch, source, p.Offset)
 		}
 	}
 	return least, nil

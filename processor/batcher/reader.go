@@ -229,7 +229,7 @@ func (s *fed) step(before, after crdt.Point, parked []bool) error {
 		if p.Chain == after.Chain && p.Answers != after.Answers {
 			why = ErrAnswers
 		}
-		return fmt.Errorf("%w: partition %s: shard %d has processed it up to offset %d, but rereading it up to offset %d gave a different checksum or watermark. If the partition was truncated or rewritten, see \"A source is stopped\" in the runbook", why, s.source, i, p.Offset, after.Offset)
+		return fmt.Errorf("%w: partition %s: shard %d has processed it up to offset %d, but rereading it up to offset %d gave a different checksum or watermark. If the partition was truncated or rewritten, see \"A partition is stopped\" in the runbook", why, s.source, i, p.Offset, after.Offset)
 	}
 	s.op.SetPoint(after)
 	return nil

@@ -161,7 +161,7 @@ func (t *task) replied(r reply) error {
 				t.f.suspendForAnswers(s.Input, batcher.ErrAnswers)
 				continue
 			}
-			t.f.stopSource(s, errors.New("the job stops reading this partition, because a shard has already processed different records at the same offsets: check whether the topic was truncated or recreated, and see \"A source is stopped\" in the runbook"))
+			t.f.stopSource(s, errors.New("the job stops reading this partition, because a shard has already processed different records at the same offsets: check whether the topic was truncated or recreated, and see \"A partition is stopped\" in the runbook"))
 		}
 		return errRestart
 	}

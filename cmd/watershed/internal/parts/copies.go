@@ -46,7 +46,7 @@ func (k *cluster) CopyEnd(ctx context.Context, of crdt.Source, topicID string) (
 	case errors.Is(err, mirror.ErrNoCopy):
 		return 0, false, nil
 	case err == nil && (topicID != "" && reach.TopicID.String() != topicID || topicID == "" && reach.Life > of.Incarnation):
-		err = fmt.Errorf("can't tell how much of partition %s has been mirrored to this region: the topic was deleted and recreated, and the mirrored records (topic id %s) are not from the version of the topic that was asked for. For recreated topics, see \"A source is stopped\" in the runbook",
+		err = fmt.Errorf("can't tell how much of partition %s has been mirrored to this region: the topic was deleted and recreated, and the mirrored records (topic id %s) are not from the version of the topic that was asked for. For recreated topics, see \"A partition is stopped\" in the runbook",
 			of, reach.TopicID)
 	}
 	return reach.Offset, err == nil, err
