@@ -265,7 +265,6 @@ func (n *Node) wire() (err error) {
 		Unfit: n.unfitToLead, Log: n.reachesLog, Logger: n.o.Logger.Named("carrier"),
 	})
 	leads := n.newCoordinator(first)
-	first.Lead(n.carrier.Run)
 	o := service.Options{
 		Config: c, Version: n.o.Version, Router: n.env.Router, Conns: n.env.Conns, Coordinator: leads, Carrier: n.carrier,
 		Logger: n.o.Logger.Named("service"), Registerer: n.metrics.Node, Readers: n.readers, Bounds: n.bounds, Admission: n.admission,
@@ -296,6 +295,7 @@ func (n *Node) wire() (err error) {
 	n.courier = feeding.NewCourier(n.env.Router)
 	n.makeTaskMetrics()
 	n.server = service.New(o)
+	first.Lead(n.carrier.Run) // it founds the region through the server
 	if !c.Witness() {
 		first.Lead(leads.Run) // it asks other regions through the server
 	}
