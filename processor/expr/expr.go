@@ -10,9 +10,9 @@ import (
 
 // Bounds of an expression.
 const (
-	// MaxBytes is what every format allows outside lists of numbers and texts. Messages quote no more.
+	// MaxBytes is how much of an expression a message quotes.
 	MaxBytes = 4096
-	// MaxLongBytes is what format.LongExprs allows there. It is 32 bytes for each part of the largest expression.
+	// MaxLongBytes bounds an expression, outside its lists of numbers and texts. It is 32 bytes for each part of the largest expression.
 	MaxLongBytes = 64_000
 	MaxArguments = 16 // of a call
 	MaxFieldName = 1024

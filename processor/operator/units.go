@@ -37,8 +37,7 @@ func (w *unitWatch) doubt(in *plan.Input, r *decode.Remark) string {
 		switch {
 		case unit == schema.Decimal:
 			if was != unit && (in.Fields[f].Number || slices.Contains(in.KeyFields, f)) {
-				why = in.Fields[f].Name + " is a decimal, and this job reads it as the nearest float: exact sums and keys need a new job, " +
-					"and format 8 in every region (watershed upgrade)"
+				why = in.Fields[f].Name + " is a decimal, and this job reads it as the nearest float: exact sums and keys need a replay"
 			}
 		case was != "" && was.Unit() != unit.Unit():
 			why = fmt.Sprintf("%s was %s and is %s now, and its numbers count as they are written",

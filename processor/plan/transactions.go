@@ -12,7 +12,7 @@ import (
 // may have it. No stage reads it: its rows tell whether a cut has whole transactions.
 const TallyStage = "_transactions"
 
-// The members of the tally's key. A tally from before format 20 has none, and one row for the tables that its topics are named after.
+// The members of the tally's key. A tally that an earlier release has stored has none, and has one row for the tables that its topics are named after.
 const (
 	_               = iota // a constant, which brings all rows to one shard
 	tallyCollection        // SCHEMA.TABLE, as the database has it

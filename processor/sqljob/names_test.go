@@ -32,9 +32,9 @@ func TestWrongNamesAreRejectedBeforeAJobIsPlanned(t *testing.T) {
 		"SELECT k, count(*) FROM a GROUP BY ROLLUP (k) ORDER BY y":     `column "y" does not exist`,
 		"SELECT sum(DISTINCT x) FROM a GROUP BY k ORDER BY y":          `column "y" does not exist`,
 	} {
-		translation, err := dialect.Translate(fileOf(query))
+		script, err := dialect.Translate(fileOf(query))
 		if err == nil {
-			err = translation.CheckNames(t.Context(), translation.Statements[len(translation.Statements)-1])
+			err = script.CheckNames(t.Context(), script.Statements[len(script.Statements)-1])
 		}
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s gives %v, want %s", query, err, want)

@@ -23,7 +23,7 @@ func (c *Client) RemoveRegion(ctx context.Context, region string, force bool) (*
 	return change(ctx, c, watershedv1.NewClusterServiceClient, watershedv1.ClusterServiceClient.RemoveRegion, &watershedv1.RemoveRegionRequest{Region: region, Force: force})
 }
 
-// AddRegion admits a region that is listed in the nodes' files, and names the regions that have yet to hear of it.
+// AddRegion admits a region that is listed in the nodes' files. The addition is durable when it returns, so the list is empty.
 func (c *Client) AddRegion(ctx context.Context, region string) ([]string, error) {
 	out, err := change(ctx, c, watershedv1.NewClusterServiceClient, watershedv1.ClusterServiceClient.AddRegion, &watershedv1.AddRegionRequest{Region: region})
 	return out.GetMissing(), err

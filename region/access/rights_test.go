@@ -72,9 +72,9 @@ func TestTheGuidesTeamsAreValidAndMistakesAreNamed(t *testing.T) {
 	must(t, says(AddToken(t.TempDir()+"/tokens.yaml", config.Token{Name: "ana", Teams: []string{"pay"}, SHA256: sumOf("")}), "is not a known team"))
 }
 
-// That release has written the file, with the teams of its manual.
-func TestTheTokensAndGrantsOfTheFourthReleaseStillHold(t *testing.T) {
-	text, err := os.ReadFile("testdata/tokens-23dfad1a.yaml")
+// Release 0.4.0 has written the file, with the teams of its manual.
+func TestTheTokensAndGrantsOfAnEarlierReleaseStillHold(t *testing.T) {
+	text, err := os.ReadFile("testdata/tokens-0.4.0.yaml")
 	must(t, err)
 	file, err := config.ParseTokens("tokens.yaml", text)
 	must(t, err)

@@ -13,10 +13,10 @@ func TestOnlyTheEditionOfTheDefaultsIsAccepted(t *testing.T) {
 		t.Fatal(err)
 	}
 	for line, want := range map[string]string{
-		"edition: 2027":           "<nil>",
-		"edition: '2027'":         "<nil>",
-		"edition: none":           "kafka.form = 'rows'",
-		"compatibility: 139ff7e5": "expected no such setting",
+		"edition: 2027":          "<nil>",
+		"edition: '2027'":        "<nil>",
+		"edition: none":          "kafka.form = 'rows'",
+		"compatibility: 0000000": "expected no such setting",
 	} {
 		if _, err := Parse("node.yaml", []byte(string(example)+line+"\n")); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: %v, want %s", line, err, want)

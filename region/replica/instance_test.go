@@ -5,24 +5,10 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/shard"
 )
-
-// Until then a node must be able to go back to an older build.
-func TestTheLogHasSegmentsOnlyFromTheirFormatOn(t *testing.T) {
-	dir := t.TempDir()
-	r := openIn(t, dir, true, shard.Unfounded)
-	for want, inForce := range []uint32{format.Segments - 1, format.Segments} {
-		propose(t, r, &shard.Raise{Format: inForce})
-		propose(t, r, &shard.Note{Name: "large", Value: make([]byte, shard.MaxNote)})
-		if segments, _ := filepath.Glob(filepath.Join(dir, "raft", "log", "*.segment")); len(segments) != want {
-			t.Errorf("at format %d the segments are %v", inForce, segments)
-		}
-	}
-}
 
 func TestALateQuarantineLeavesTheRebuiltReplicaAlone(t *testing.T) {
 	r := alone(t, t.TempDir())

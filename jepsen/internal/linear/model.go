@@ -14,7 +14,7 @@ type names map[string]string
 
 // model is one key of a table: its state is its value, "" for none. A write of unknown outcome may also come last, after
 // everything that was observed, so it need not have happened.
-func model(versions names) porcupine.Model {
+func model(known names) porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return "" },
 		Step: func(state, input, _ any) (bool, any) {
@@ -27,10 +27,10 @@ func model(versions names) porcupine.Model {
 			case history.Get:
 				return o.Value == now, now
 			}
-			expected := versions.has(o.Expect, now)
+			expected := known.has(o.Expect, now)
 			switch {
 			case o.Ack == history.Differs:
-				return !expected && versions.has(o.Version, now), now
+				return !expected && known.has(o.Version, now), now
 			case expected:
 				return true, o.Value
 			}

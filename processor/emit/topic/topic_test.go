@@ -71,7 +71,7 @@ func row(k int) []job.Row {
 	return []job.Row{{End: 1000, KeyValues: []crdt.Value{crdt.Int(int64(k))}, Values: []crdt.Value{crdt.Int(2)}, Revision: 2, Complete: true}}
 }
 
-// Records and transactional ids are those of the first release.
+// Consumers and brokers outlive an upgrade.
 func TestRecordsAndTransactionalIDsKeepTheirReleasedForm(t *testing.T) {
 	k, addrs := newKafka(t)
 	s := spec(t, "out")

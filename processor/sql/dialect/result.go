@@ -143,8 +143,7 @@ func (r *result) set(at sql.Node, name, value string) {
 	r.options = override(r.options, ownOption(at, name, value))
 }
 
-// setStart has the job begin when it is applied, if all its sources of events would begin at their ends. With translation.StartupOffsets, each
-// source has its own startup instead.
+// setStart has the job begin when it is applied, if all its sources of events would begin at their ends.
 func (r *result) setStart() {
 	events := lists.Filter(r.sources, func(s *source) bool { return s.changes == "" })
 	latest := lists.Filter(events, func(s *source) bool { return s.latest != nil })

@@ -662,8 +662,8 @@ type Region struct {
 	Note      string                 `protobuf:"bytes,6,opt,name=note,proto3" json:"note,omitempty"`        // why nothing is known, e.g. the region cannot be reached
 	Witness   bool                   `protobuf:"varint,8,opt,name=witness,proto3" json:"witness,omitempty"` // it votes on who owns the shards, and holds no data
 	Stage     string                 `protobuf:"bytes,9,opt,name=stage,proto3" json:"stage,omitempty"`      // member, leaving, or added (listed in the answering node's file but not yet admitted)
-	// The format at which the region may start without a raise: the newest one known to every node it has heard of since it
-	// was founded. 0 if unknown, as before it was founded.
+	// The format that is in force in the region's shard 0, by which a region that is being founded chooses its own. It is
+	// 0 until the region is founded.
 	Begins         uint32          `protobuf:"varint,10,opt,name=begins,proto3" json:"begins,omitempty"`
 	Brokers        []string        `protobuf:"bytes,15,rep,name=brokers,proto3" json:"brokers,omitempty"`                                     // of its Kafka, if they take a client without TLS or a login
 	ResidentTopics []string        `protobuf:"bytes,70,rep,name=resident_topics,json=residentTopics,proto3" json:"resident_topics,omitempty"` // residency.topics in the file of the node that answers for it

@@ -196,7 +196,7 @@ type Findings struct {
 	Uncallable []string               `protobuf:"bytes,1,rep,name=uncallable,proto3" json:"uncallable,omitempty"` // those that say which function a node can't call
 	Starting   bool                   `protobuf:"varint,2,opt,name=starting,proto3" json:"starting,omitempty"`    // a processor that may have such a function is still starting
 	Refusal    string                 `protobuf:"bytes,3,opt,name=refusal,proto3" json:"refusal,omitempty"`       // why Apply would refuse the file although it is valid, as when its job runs with another meaning
-	// The node's build, the format in force or the running job's versions can't read the file. It is unset from older builds.
+	// The node's build can't read the file, or only a replay could give it to the running job.
 	TooNew        *bool  `protobuf:"varint,4,opt,name=too_new,json=tooNew,proto3,oneof" json:"too_new,omitempty"`
 	LacksDelivery bool   `protobuf:"varint,5,opt,name=lacks_delivery,json=lacksDelivery,proto3" json:"lacks_delivery,omitempty"` // never set
 	Edition       string `protobuf:"bytes,20,opt,name=edition,proto3" json:"edition,omitempty"`                                  // always 2027, which the command line of the previous release needs for its translation
@@ -351,7 +351,7 @@ type ApplyJobRequest struct {
 	File                 []byte                 `protobuf:"bytes,2,opt,name=file,proto3" json:"file,omitempty"`
 	Together             []*JobFile             `protobuf:"bytes,3,rep,name=together,proto3" json:"together,omitempty"`                                                        // in place of file: at most 100, which are treated like the jobs and pipes of one file in SQL
 	AcceptMissingHistory bool                   `protobuf:"varint,4,opt,name=accept_missing_history,json=acceptMissingHistory,proto3" json:"accept_missing_history,omitempty"` // start a table, or a view of a running one, although neither Kafka nor a copy has all of its history
-	// If set, nothing is applied unless these jobs are as expected, and have no replay. It needs format 19, and older builds ignore it.
+	// If set, nothing is applied unless these jobs are as expected, and have no replay.
 	Expected      []*ExpectedJob `protobuf:"bytes,5,rep,name=expected,proto3" json:"expected,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -1029,7 +1029,7 @@ type StageInput struct {
 	Topic string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"` // "" for a stage
 	From  uint32                 `protobuf:"varint,2,opt,name=from,proto3" json:"from,omitempty"`  // the stage's number; for a topic, the input of its sources' points, which tell the rest
 	Alias string                 `protobuf:"bytes,3,opt,name=alias,proto3" json:"alias,omitempty"` // its name in a join
-	// The rows that the shard has taken, since format 13. A corrected row counts again. Unset if rows are not passed on, but read in place.
+	// The rows that the shard has taken. A corrected row counts again. Unset if rows are not passed on, but read in place.
 	Rows          *uint64 `protobuf:"varint,4,opt,name=rows,proto3,oneof" json:"rows,omitempty"`
 	WatermarkMs   int64   `protobuf:"zigzag64,5,opt,name=watermark_ms,json=watermarkMs,proto3" json:"watermark_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields

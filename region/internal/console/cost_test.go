@@ -38,8 +38,8 @@ func TestCheckpointsAndQueriesAreListed(t *testing.T) {
 func TestANodeShowsItsCommitAndKeepsItsPortWhole(t *testing.T) {
 	for _, c := range []struct{ version, address, build, parts string }{
 		{"v1.2.0", "10.0.0.1:7401", "v1.2.0", "10.0.0.1:7401"},
-		{"v0.0.0-20261231120000-23dfad1a0b1c+dirty", "us1.example.org:7401", "23dfad1a0b1c+dirty", "us1. example. org:7401"},
-		{"v1.2.1-0.20261231120000-23dfad1a0b1c", "[::1]:7401", "23dfad1a0b1c", "[::1]:7401"},
+		{"v0.0.0-20261231120000-5e0d1c7a0b1c+dirty", "us1.example.org:7401", "5e0d1c7a0b1c+dirty", "us1. example. org:7401"},
+		{"v1.2.1-0.20261231120000-5e0d1c7a0b1c", "[::1]:7401", "5e0d1c7a0b1c", "[::1]:7401"},
 	} {
 		n := newNodeRow(&watershedv1.NodeOverview{Version: c.version, Grpc: c.address})
 		if n.Build() != c.build || !slices.Equal(n.Address(), strings.Fields(c.parts)) {

@@ -38,11 +38,11 @@ type world struct {
 }
 
 // eachSize runs a test with one pod and with three, in a settled region.
-func eachSize(t *testing.T, first release, test func(*world)) {
+func eachSize(t *testing.T, initial release, test func(*world)) {
 	for _, n := range []int{1, 3} {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
-			w := &world{t: t, pods: slices.Repeat([]release{first}, n), secrets: first.secrets}
-			w.goesThrough(first)
+			w := &world{t: t, pods: slices.Repeat([]release{initial}, n), secrets: initial.secrets}
+			w.goesThrough(initial)
 			test(w)
 		})
 	}

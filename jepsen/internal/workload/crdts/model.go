@@ -72,7 +72,7 @@ func (o op) String() string {
 }
 
 // forget makes the outcome of writes unknown that their region has forgotten (docs/operations/restore.md). In format 1 a region may
-// also lose those that it takes after a start from old disks (docs/upgrade.md).
+// also lose those that it takes after a start from old disks.
 func forget(ops []op, losses tables.Losses, format int) {
 	for i, o := range ops {
 		if format == 1 {

@@ -57,7 +57,7 @@ func chain(s *chainState, e processor.Event[record], out *processor.Out[link]) e
 // model is what chain must make of its input, by docs/guides/folds.md. It shares no code with the nodes or the SDK.
 type model struct {
 	unit int64
-	// movesTimers says that a timer that is set for the past is moved to the present, as before format 7 (docs/upgrade.md).
+	// movesTimers says that a timer that is set for the past is moved to the present, as the recordings of releases up to 0.2.0 have it.
 	movesTimers bool
 
 	rows    map[versions.ID]link // without a generation

@@ -129,7 +129,7 @@ class Findings(_message.Message):
     refusal: _builtins.str
     """why Apply would refuse the file although it is valid, as when its job runs with another meaning"""
     too_new: _builtins.bool
-    """The node's build, the format in force or the running job's versions can't read the file. It is unset from older builds."""
+    """The node's build can't read the file, or only a replay could give it to the running job."""
     lacks_delivery: _builtins.bool
     """never set"""
     edition: _builtins.str
@@ -211,7 +211,7 @@ class ApplyJobRequest(_message.Message):
 
     @_builtins.property
     def expected(self) -> _containers.RepeatedCompositeFieldContainer[Global___ExpectedJob]:
-        """If set, nothing is applied unless these jobs are as expected, and have no replay. It needs format 19, and older builds ignore it."""
+        """If set, nothing is applied unless these jobs are as expected, and have no replay."""
 
     def __init__(
         self,

@@ -522,7 +522,7 @@ class StageInput(_message.Message):
     alias: _builtins.str
     """its name in a join"""
     rows: _builtins.int
-    """The rows that the shard has taken, since format 13. A corrected row counts again. Unset if rows are not passed on, but read in place."""
+    """The rows that the shard has taken. A corrected row counts again. Unset if rows are not passed on, but read in place."""
     watermark_ms: _builtins.int
     def __init__(
         self,
