@@ -86,3 +86,11 @@ func serveStatus(c config.Config, guard *access.Guard, status func() string) (st
 		<-served
 	}, nil
 }
+
+// noteOlder returns the error of a replica. If that has been sent what needs a conversion, the next start converts the folder.
+func (n *Node) noteOlder(err error) error {
+	if errors.Is(err, shard.ErrOlder) {
+		return errors.Join(err, datadir.MarkUnchecked(n.o.Config.Data))
+	}
+	return err
+}

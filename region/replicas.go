@@ -19,6 +19,7 @@ import (
 	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/stepping"
+	"github.com/watershed-db/watershed/region/migrate"
 	"github.com/watershed-db/watershed/region/owner"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/replica"
@@ -51,8 +52,8 @@ func (n *Node) openReplica(id int, first []group.Seat) error {
 	r, err := replica.Open(replica.Options{
 		Shard: shardConfig(c, id, n.admission.FirstOwnership()),
 		Dir:   datadir.Shard(n.o.Config.Data, id), Found: first, Await: true,
-		Host: n.host, Cache: n.cache, Merges: n.merges, Tables: n.tables, TableBytes: int64(c.Store.Table), Fatal: n.o.Fatal, Logger: n.o.Logger,
-		EraseAfter: c.Store.EraseAfter.D(),
+		Host: n.host, Cache: n.cache, Merges: n.merges, Tables: n.tables, TableBytes: int64(c.Store.Table), Logger: n.o.Logger,
+		EraseAfter: c.Store.EraseAfter.D(), CheckJob: migrate.CheckJob, Fatal: func(err error) { n.o.Fatal(n.noteOlder(err)) },
 		ReadMemory: n.readMemory, TotalsMemory: n.caches, ViewMemory: n.viewMemory, BufferMemory: n.bufferMemory, Gate: n.gate, Meter: n.env.Meter,
 		Room:    func() error { return n.checkDiskSpace(uint32(id)) },
 		Numbers: func() (table.Actor, error) { return n.peers.Actor(keyspace.ShardID(id)) },
@@ -63,7 +64,7 @@ func (n *Node) openReplica(id int, first []group.Seat) error {
 		},
 	})
 	if err != nil {
-		return err
+		return n.noteOlder(err)
 	}
 	n.local.Set(keyspace.ShardID(id), r)
 	n.admission.ReplicaOpened()

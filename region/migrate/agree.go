@@ -71,10 +71,19 @@ func (s standing) outranks(o standing) bool {
 		cmp.Compare(s.Origin.Applied, o.Origin.Applied), cmp.Compare(o.Node, s.Node)) > 0
 }
 
-// mayLearn reports whether the replica may take the final state of another. One that has accepted a conversion may have made that
-// final without knowing, so it takes no state of a replica that has needed none.
-func (s standing) mayLearn(o standing) bool {
-	return o.Chosen && (s.Accepted == round{} || o.State.Format >= format.Newest)
+// teacher returns a replica whose final state this one is to take, if there is one.
+//
+// A state of the previous format is that of a replica which has needed no conversion. It may be unable to make a snapshot that helps,
+// so a majority that can convert does that. And one that has accepted a conversion may have made it final without knowing, unless a
+// majority has gone on without it.
+func (s standing) teacher(others []standing) (standing, bool) {
+	final := lists.Filter(others, func(o standing) bool { return o.Chosen })
+	if o, ok := lists.Find(final, func(o standing) bool { return o.State.Format >= format.Newest }); ok || len(final) == 0 {
+		return o, ok
+	}
+	_, canConvert := s.electorate(others)
+	_, haveGoneOn := s.voters(final)
+	return final[0], haveGoneOn || (!canConvert && s.Accepted == round{})
 }
 
 // voters returns those of some replicas that have a vote in the replica's group, and whether they are a majority of it.
@@ -96,7 +105,8 @@ func (s standing) electorate(others []standing) (list []standing, majority bool)
 // canEnd reports whether enough replicas answer for the replica to get a final state.
 func (s standing) canEnd(others []standing) bool {
 	_, majority := s.electorate(others)
-	return s.Chosen || majority || slices.ContainsFunc(others, s.mayLearn)
+	_, canLearn := s.teacher(others)
+	return s.Chosen || majority || canLearn
 }
 
 // action is what a replica does next.
@@ -129,7 +139,7 @@ func next(self standing, others []standing) step {
 	if isChosen && self.Accepted != (round{}) {
 		return step{action: choose}
 	}
-	if from, ok := lists.Find(others, self.mayLearn); ok {
+	if from, ok := self.teacher(others); ok {
 		return step{action: learn, from: from}
 	}
 	latest := slices.MaxFunc(all, func(a, b standing) int { return a.Promised.compare(b.Promised) }).Promised

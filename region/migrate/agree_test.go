@@ -3,7 +3,6 @@ package migrate
 import (
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -126,15 +125,46 @@ func TestOnlyAMajorityOfWholeLogsBegins(t *testing.T) {
 	}
 }
 
-func TestAReplicaThatHasAcceptedTakesNoUnconvertedState(t *testing.T) {
-	self := newReplicas(rand.New(rand.NewPCG(1, 0)), 3).now(0)
-	running := func(inForce uint32) []standing {
-		return []standing{{Node: "n1", vote: vote{Chosen: true, State: &state{Format: inForce}}}}
+func TestWhenAReplicaTakesTheStateOfOneThatRuns(t *testing.T) {
+	r := newReplicas(rand.New(rand.NewPCG(1, 0)), 3)
+	running := func(node string, inForce uint32) standing {
+		return standing{Node: node, vote: vote{Chosen: true, State: &state{Format: inForce}}}
 	}
-	got := []action{next(self, running(format.Previous)).action}
-	self.Promised, self.Accepted, self.State = round{1, "n0"}, round{1, "n0"}, &state{Head: group.SnapshotHead{Seats: self.Seats}}
-	got = append(got, next(self, running(format.Previous)).action, next(self, running(format.Newest)).action)
-	if want := []action{learn, wait, learn}; !slices.Equal(got, want) {
-		t.Errorf("got the actions %v, want %v", got, want)
+	fresh, accepted := r.now(0), r.now(0)
+	accepted.vote = vote{Promised: round{1, "n0"}, Accepted: round{1, "n0"}, State: &state{Head: group.SnapshotHead{Seats: fresh.Seats}}}
+	for name, c := range map[string]struct {
+		self   standing
+		others []standing
+		learns bool
+	}{
+		"behind a raise":                   {fresh, []standing{running("n1", format.Previous)}, true},
+		"in a majority that can convert":   {fresh, []standing{running("n1", format.Previous), r.now(2)}, false},
+		"late for a conversion":            {fresh, []standing{running("n1", format.Newest), r.now(2)}, true},
+		"with a state that may be final":   {accepted, []standing{running("n1", format.Previous)}, false},
+		"with a state that can't be final": {accepted, []standing{running("n1", format.Previous), running("n2", format.Previous)}, true},
+	} {
+		if got := next(c.self, c.others); (got.action == learn) != c.learns {
+			t.Errorf("%s: got the action %d", name, got.action)
+		}
+	}
+}
+
+// A replica that has needed no conversion runs meanwhile. The others may take its state or convert, but never both.
+func TestReplicasEndAlikeBesideOneThatRuns(t *testing.T) {
+	for seed := range uint64(1_000) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		r := newReplicas(random, 3+2*random.IntN(2))
+		r[0][0].vote = vote{Chosen: true, State: &state{Format: format.Previous}}
+		r.stumble(random)
+		r.settle(random.Perm(len(r)))
+		ends := map[uint32]int{}
+		for i := range r {
+			if s := r.now(i); s.Chosen {
+				ends[s.State.Format]++
+			}
+		}
+		if majority := len(r)/2 + 1; ends[format.Previous] != len(r) && (ends[format.Newest] < majority || ends[format.Previous]+ends[format.Newest] < len(r)) {
+			t.Fatalf("seed %d: of %d replicas, so many have ended in each format: %v", seed, len(r), ends)
+		}
 	}
 }

@@ -37,6 +37,7 @@ type candidate struct {
 	raft   *group.Stored
 	config shard.Config
 	logger hclog.Logger
+	begin  func() error             // comes before any vote
 	now    atomic.Pointer[standing] // changes only after its vote is durable
 }
 
@@ -71,6 +72,9 @@ func (c *candidate) checkpoint(chain crdt.Hash) string {
 
 // cast stores a vote, and then shows it. It removes the state that the vote replaces.
 func (c *candidate) cast(v vote) error {
+	if err := c.begin(); err != nil {
+		return err
+	}
 	b, err := json.Marshal(storedVote{WireVersion, v})
 	if err != nil {
 		return err

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -57,7 +58,8 @@ type Directory struct {
 	candidates []*candidate
 	status     atomic.Pointer[string]
 	sending    atomic.Int64 // states that other nodes are copying
-	begun      bool         // the directory has been changed
+	prepared   bool         // the candidates have their directories
+	begin      func() error
 	logged     clock.LogLimiter
 }
 
@@ -68,6 +70,8 @@ func OpenDirectory(o Options) (*Directory, error) {
 		return nil, err
 	}
 	d := &Directory{o: o, raft: raft}
+	// A vote is worthless if an earlier build can still add to the log.
+	d.begin = sync.OnceValue(func() error { return datadir.BeginConversion(o.Config) })
 	d.status.Store(new("the node is converting its data directory"))
 	for id := range o.Config.Shards {
 		c, err := d.openCandidate(id)
@@ -87,7 +91,7 @@ func OpenDirectory(o Options) (*Directory, error) {
 func (d *Directory) openCandidate(id int) (*candidate, error) {
 	data := d.o.Config.Data
 	c := &candidate{id: id, dir: filepath.Join(data, datadir.ConversionFolder, strconv.Itoa(id)), raft: d.raft, config: d.o.Shard(id),
-		logger: d.o.Logger.With("shard", id)}
+		logger: d.o.Logger.With("shard", id), begin: d.begin}
 	self := &standing{Node: d.o.Config.Node}
 	c.now.Store(self)
 	var err error
@@ -166,7 +170,7 @@ func (d *Directory) agree(ctx context.Context) (err error) {
 			d.sayWaiting(heard)
 			ready = time.Time{}
 			clock.Sleep(ctx, pollCalmly)
-		case d.begun || len(heard.silent) == 0 || hasLasted(&ready):
+		case d.prepared || len(heard.silent) == 0 || hasLasted(&ready):
 			if err := d.advance(ctx, heard, port.Dial); err != nil {
 				return err
 			}
@@ -192,7 +196,7 @@ func (d *Directory) isAwaited(heard poll) bool {
 
 // advance lets all candidates take their steps.
 func (d *Directory) advance(ctx context.Context, heard poll, dial dialer) error {
-	if err := d.begin(); err != nil {
+	if err := d.prepare(); err != nil {
 		return err
 	}
 	done := lists.Count(d.candidates, func(c *candidate) bool { return c.standing().Chosen })
@@ -216,21 +220,19 @@ func (d *Directory) advance(ctx context.Context, heard poll, dial dialer) error 
 	return steps.Wait()
 }
 
-// begin makes the first change of the directory. A promise is worthless if an earlier build can still add to the log.
-func (d *Directory) begin() error {
-	if d.begun {
+// prepare creates the directories of the candidates. An earlier build ignores them.
+func (d *Directory) prepare() error {
+	if d.prepared {
 		return nil
-	}
-	if err := datadir.BeginConversion(d.o.Config); err != nil {
-		return err
 	}
 	for _, c := range d.candidates {
 		if err := os.MkdirAll(c.dir, 0o700); err != nil {
 			return err
 		}
 	}
-	d.begun = true
-	return durable.SyncFolder(filepath.Join(d.o.Config.Data, datadir.ConversionFolder))
+	d.prepared = true
+	data := d.o.Config.Data
+	return errors.Join(durable.SyncFolder(filepath.Join(data, datadir.ConversionFolder)), durable.SyncFolder(data))
 }
 
 // sayWaiting tells which nodes are missing, and what to do.

@@ -30,15 +30,21 @@ var ofLaterStages = []string{"delivery", "large_rows"}
 
 // replay applies the end of an old log to a store, and then converts that.
 type replay struct {
-	shard  *shard.Conversion
-	format uint32 // that the log has put in force
-	ending shard.Ending
-	judged map[crdt.GenerationID]*plan.Plan // by which needsRenewal was last asked
+	shard   *shard.Conversion
+	format  uint32 // that the log has put in force
+	ending  shard.Ending
+	judged  map[crdt.GenerationID]*plan.Plan // by which needsRenewal was last asked
+	refused map[outboxName]*outbox.Batch     // the last batch of an outbox, if that was refused
+}
+
+type outboxName struct {
+	generation crdt.GenerationID
+	outlet     string // an outbox.EncodedName
 }
 
 // newReplay begins with a store of a format. cfg is nil for a checkpoint.
 func newReplay(store *keyspace.Store, cfg *shard.Config, inForce uint32) (*replay, error) {
-	r := &replay{format: inForce, judged: map[crdt.GenerationID]*plan.Plan{}}
+	r := &replay{format: inForce, judged: map[crdt.GenerationID]*plan.Plan{}, refused: map[outboxName]*outbox.Batch{}}
 	r.ending.Renewed = map[crdt.GenerationID]map[string]shard.Batches{}
 	var err error
 	r.shard, err = shard.NewConversion(store, cfg, r.judge)
@@ -116,14 +122,31 @@ func (r *replay) follow(command shard.Command, result shard.Result) error {
 	case *shard.UpdateGeneration:
 		r.judgeAll()
 	}
-	// The old build may have taken the batch, and sent it. Then the outbox has lost track.
-	if _, c := outboxCommand(command); result.Code == shard.Refused {
-		if batch, ok := c.(*outbox.Batch); ok {
-			r.renew(batch.Generation)
-			r.divert(command)
+	r.followOutbox(command, result.Code)
+	return nil
+}
+
+// followOutbox renews a generation whose outbox has lost track. It has if it refuses a batch that the log later closes, so that the old
+// build has taken and sent it. Other refusals were the old build's too, or show in the sink's cursor.
+func (r *replay) followOutbox(command shard.Command, code shard.Code) {
+	outlet, c := outboxCommand(command)
+	if c == nil {
+		return
+	}
+	of := outboxName{c.Of(), outlet}
+	switch c := c.(type) {
+	case *outbox.Batch:
+		if code == shard.Refused {
+			r.refused[of] = c
+		} else {
+			delete(r.refused, of)
+		}
+	case *outbox.Done:
+		if batch := r.refused[of]; code == shard.Refused && batch != nil && batch.N == c.N {
+			r.renew(c.Generation)
+			r.ending.Renewed[c.Generation][outlet] = shard.Batches{Last: batch.N, To: batch.To}
 		}
 	}
-	return nil
 }
 
 // divert reports whether a command feeds a generation that is renewed, or moves the cursors of its outboxes. It only notes how far

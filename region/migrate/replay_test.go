@@ -1,15 +1,27 @@
 package migrate
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/processor/migrate/migratetest"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
+
+const jobFile = `name: totals
+sources:
+  - topic: orders
+    format: json
+    time: {field: ts}
+    key: {city: upper(city)}
+    aggregates: {orders: count(), oldest: first(id), newest: last(sku), dearest: max(price), ids: distinct(id)}
+window: {global: true}
+`
 
 // entries returns entries with some epochs, from a position on.
 func entries(from uint64, epochs ...uint64) (list []registry.Entry) {
@@ -66,7 +78,7 @@ func TestARenewedJobRemembersHowFarItsBatchesCame(t *testing.T) {
 
 func TestWhichLogsNeedAConversion(t *testing.T) {
 	raise := func(to uint32) shard.Command { return &shard.Raise{Format: to} }
-	add := &shard.AddGeneration{Name: "old", File: []byte("name: old\nsources: [{topic: t, format: json}]\nkey: [k]\naggregates: {n: count}\n")}
+	add := &shard.AddGeneration{Name: "old", File: []byte(jobFile)}
 	for name, c := range map[string]struct {
 		log  []shard.Command
 		want bool
@@ -102,5 +114,42 @@ func TestTheAdviceNamesThePath(t *testing.T) {
 	}
 	if got := (Survey{}).Advice() + (Survey{Format: format.Newest}).Advice(); got != "" {
 		t.Errorf("without an upgrade to make: %q", got)
+	}
+}
+
+func TestOnlyARefusedBatchThatWasSentRenewsItsJob(t *testing.T) {
+	type entry struct {
+		command shard.Command
+		code    shard.Code
+	}
+	refusedBatch := entry{&outbox.Batch{N: 4, To: 60}, shard.Refused}
+	for name, c := range map[string]struct {
+		log    []entry
+		renews bool
+	}{
+		"a race":                 {[]entry{refusedBatch, {&outbox.Done{N: 3}, shard.Applied}}, false},
+		"a second try":           {[]entry{refusedBatch, {&outbox.Batch{N: 4}, shard.Applied}, {&outbox.Done{N: 4}, shard.Refused}}, false},
+		"a repeated end":         {[]entry{refusedBatch, {&outbox.Done{N: 2}, shard.Refused}}, false},
+		"a batch that has ended": {[]entry{refusedBatch, {&outbox.Done{N: 4}, shard.Refused}}, true},
+	} {
+		r := &replay{refused: map[outboxName]*outbox.Batch{}, ending: shard.Ending{Renewed: map[crdt.GenerationID]map[string]shard.Batches{}}}
+		for _, e := range c.log {
+			r.followOutbox(e.command, e.code)
+		}
+		if got := r.ending.Renewed[crdt.GenerationID{}][""]; (got == shard.Batches{Last: 4, To: 60}) != c.renews {
+			t.Errorf("%s: got %+v", name, r.ending.Renewed)
+		}
+	}
+}
+
+func TestOnlyTheNewestFormatRunsAJobWithARetiredRule(t *testing.T) {
+	for _, c := range []struct {
+		inForce, began uint32
+		runs           bool
+	}{{format.Previous, format.Previous, true}, {format.Previous, 1, false}, {format.Newest, 1, true}, {format.Previous - 1, format.Previous - 1, false}} {
+		err := CheckJob(c.inForce, shard.StoredJob{Name: "totals", File: []byte(jobFile), Pinned: migratetest.PinsAt(c.began)})
+		if errors.Is(err, shard.ErrOlder) == c.runs {
+			t.Errorf("a job of format %d in format %d: %v", c.began, c.inForce, err)
+		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/replica"
+	"github.com/watershed-db/watershed/region/shard"
 )
 
 // Running is the Holder of a node that runs. A node that comes late to a conversion takes a snapshot of its replicas.
@@ -32,4 +33,16 @@ func (n Running) open(id int) (group.SnapshotHead, string, io.Closer, error) {
 		return all[i].OpenSnapshot()
 	}
 	return group.SnapshotHead{}, "", nil, fmt.Errorf("node %s has no replica of shard %d", n.Node, id)
+}
+
+// CheckJob fails with shard.ErrOlder for a job that no replica may run in a format. A leader of the previous release can send one to a
+// replica that has had nothing to convert.
+func CheckJob(inForce uint32, j shard.StoredJob) error {
+	h := newHistory()
+	h.format = inForce
+	if h.add(j); !h.foreign {
+		return nil
+	}
+	return fmt.Errorf("%w: job %s follows rules of the release that the region runs, so this node can't run beside the others. "+
+		"Start it with that release; or stop all nodes of the region, and start them with this version", shard.ErrOlder, j.Name)
 }

@@ -38,6 +38,7 @@ func (l *instance) stop() error {
 type machine struct {
 	*shard.Machine
 	damaged func(error)
+	jobs    *jobCheck
 }
 
 var _ group.Compacting = machine{}
@@ -77,13 +78,15 @@ func (r *Replica) start() error {
 		l.ended.Store(true)
 		return errors.Join(err, store.Close())
 	}
-	switch {
+	m := machine{l.machine, fail, &jobCheck{check: r.o.CheckJob}}
+	switch err = m.jobs.ofState(m.State()); {
+	case err != nil:
 	case len(r.o.Found) > 0:
-		l.group, err = r.o.Host.Found(uint32(r.id), machine{l.machine, fail}, r.o.Found)
+		l.group, err = r.o.Host.Found(uint32(r.id), m, r.o.Found)
 	case r.o.Await:
-		l.group, err = r.o.Host.Await(uint32(r.id), machine{l.machine, fail})
+		l.group, err = r.o.Host.Await(uint32(r.id), m)
 	default:
-		l.group, err = r.o.Host.Join(uint32(r.id), machine{l.machine, fail})
+		l.group, err = r.o.Host.Join(uint32(r.id), m)
 	}
 	if err != nil {
 		l.ended.Store(true)

@@ -1,14 +1,53 @@
 package replica
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
+	"time"
 
+	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/poll"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/shard"
 )
+
+// An empty member must get a snapshot, since this build may apply the previous release's commands otherwise.
+func TestALogOfThePreviousReleaseLosesItsFirstEntry(t *testing.T) {
+	r := openIn(t, t.TempDir(), true, format.Previous)
+	propose(t, r, &shard.Note{Name: "first"})
+	poll.Until(t, time.Minute, "the log to begin after its first entry", func() bool {
+		first, _ := r.LogBounds()
+		return first == 2
+	})
+}
+
+func TestARefusedJobStopsTheMachine(t *testing.T) {
+	refusal, c := errors.New("refused"), add(t)
+	var failures []error
+	newMachine := func(check func(uint32, shard.StoredJob) error) machine {
+		return machine{alone(t, t.TempDir()).instance.Load().machine, func(err error) { failures = append(failures, err) }, &jobCheck{check: check}}
+	}
+	refuse := func(uint32, shard.StoredJob) error { return refusal }
+
+	m := newMachine(refuse)
+	m.Apply(100, shard.Encode(c))
+	if m.Apply(101, shard.Encode(&shard.Note{Name: "later"})); m.State().Index >= 100 {
+		t.Errorf("the machine has applied index %d", m.State().Index)
+	}
+
+	leader, snapshot := newMachine(nil), filepath.Join(t.TempDir(), "snapshot")
+	leader.Apply(100, shard.Encode(c))
+	if _, err := leader.Checkpoint(snapshot); err != nil {
+		t.Fatal(err)
+	}
+	if err := newMachine(refuse).Restore(snapshot); err != refusal || !slices.Equal(failures, []error{refusal, refusal}) {
+		t.Errorf("the restore has failed with %v, and the machines with %v", err, failures)
+	}
+}
 
 func TestALateQuarantineLeavesTheRebuiltReplicaAlone(t *testing.T) {
 	r := alone(t, t.TempDir())

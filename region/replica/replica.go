@@ -60,6 +60,8 @@ type Options struct {
 	// Timely, if set, is called before a command is proposed. It fails if the command would advance time too early, and the
 	// proposer gets the error.
 	Timely func(c shard.Command) error
+	// CheckJob, if set, is asked about every job that the replica has or gets. Its error is Fatal.
+	CheckJob func(inForce uint32, j shard.StoredJob) error
 	// Observe, if set, gets the result of each command proposed here and how long its proposer waited (0 if it did not
 	// wait).
 	Observe func(c shard.Command, r shard.Result, took time.Duration)

@@ -43,23 +43,20 @@ func Converting(dir string) bool {
 	return id != nil && id.Converting
 }
 
-// BeginConversion makes every earlier build refuse the folder, and creates the ConversionFolder.
-func BeginConversion(c config.Config) error {
-	if err := writeIdentity(c, true); err != nil {
+// MarkUnchecked undoes MarkChecked, for a folder that has since been given what this build can't run.
+func MarkUnchecked(dir string) error {
+	if err := os.RemoveAll(filepath.Join(dir, checkedFile)); err != nil {
 		return err
 	}
-	if err := os.MkdirAll(filepath.Join(c.Data, ConversionFolder), 0o700); err != nil {
-		return err
-	}
-	return durable.SyncFolder(c.Data)
+	return durable.SyncFolder(dir)
 }
 
-// EndConversion undoes BeginConversion, if that was called. An earlier build then refuses the shards that it does not know.
+// BeginConversion makes every earlier build refuse the folder.
+func BeginConversion(c config.Config) error { return writeIdentity(c, true) }
+
+// EndConversion removes the ConversionFolder, and undoes BeginConversion. An earlier build then refuses the shards that it does not know.
 func EndConversion(c config.Config) error {
-	if !Converting(c.Data) {
-		return nil
-	}
-	if err := os.RemoveAll(filepath.Join(c.Data, ConversionFolder)); err != nil {
+	if err := os.RemoveAll(filepath.Join(c.Data, ConversionFolder)); err != nil || !Converting(c.Data) {
 		return err
 	}
 	return writeIdentity(c, false)
