@@ -21,7 +21,11 @@ func Encode(c Command) []byte { return c.AppendBody([]byte{byte(kind(c)), comman
 
 // AdvanceCommand returns the command that holds an Advance, given its crdt encoding.
 func AdvanceCommand(advance []byte) []byte {
-	return append([]byte{byte(KindAdvance), rules[KindAdvance].format}, advance...)
+	needs := rules[KindAdvance].format
+	if head, err := crdt.DecodeAdvanceHead(advance); err == nil { // else Decode fails too
+		needs = commandFormat(&Advance{*head})
+	}
+	return append([]byte{byte(KindAdvance), needs}, advance...)
 }
 
 // KindOf returns the kind of an encoded command, 0 for no bytes.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -89,7 +90,10 @@ func ForPeers(command []byte) []byte {
 	if arrived, expiry := readArrived(r), readExpiry(r); arrived == 0 && expiry == nil {
 		return command
 	}
-	return AdvanceCommand(r.Rest())
+	if command[1] == format.Newest { // it has a cutover, which stays
+		return AdvanceCommand(r.Rest())
+	}
+	return append([]byte{byte(KindAdvance), rules[KindAdvance].format}, r.Rest()...)
 }
 
 // expiredInFlight reports whether the horizon has passed a slot that the Advance's worker took for open. The worker has neither counted those

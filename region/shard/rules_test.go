@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"bytes"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -31,6 +32,11 @@ func TestAStoredJobFollowsTodaysRulesFromTheRaise(t *testing.T) {
 	again, next := step(t, j, 0, "k"), step(t, j, 1, "k")
 	again.Ranges[0].To.Cutover, again.Ranges[0].To.Counts = crdt.Cutover{Format: format.Newest}, crdt.Counts{crdt.Late: 1}
 	next.Ranges[0].To.Cutover = crdt.Cutover{Format: format.Newest, Offset: 1}
+	stamped := *next
+	stamped.Arrived = 1
+	if got, want := ForPeers(Encode(&stamped)), Encode(next); !bytes.Equal(got, want) {
+		t.Errorf("other regions get %x, want %x", got, want)
+	}
 	send(next, Malformed)
 	if caps() {
 		t.Error("the job follows today's rules beside nodes of the previous release")
