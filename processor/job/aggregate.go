@@ -95,16 +95,16 @@ func (p *parser) aggregateCall(n *yaml.Node, what string, s *scope) (plan.Aggreg
 	a.Arg = p.check(n, c.arg, s, use)
 	switch spec.Takes {
 	case aggregate.Ordered:
-		a.Arg = ordered(a.Arg, s)
+		a.Arg = p.ordered(a.Arg, s)
 	case aggregate.Ranked:
-		a.By = ordered(p.check(n, c.by, s, use), s)
+		a.By = p.ordered(p.check(n, c.by, s, use), s)
 		return a, a.Arg != nil && a.By != nil
 	}
 	return a, a.Arg != nil
 }
 
 // ordered returns the argument of an aggregate that compares it by size, or nil for nil.
-func ordered(arg *expr.Program, s *scope) *expr.Program {
+func (p *parser) ordered(arg *expr.Program, s *scope) *expr.Program {
 	if arg == nil || expr.Tree(arg).Op == expr.Row {
 		return arg
 	}
@@ -112,7 +112,9 @@ func ordered(arg *expr.Program, s *scope) *expr.Program {
 	if s.raw() || enveloped {
 		s.computeWith(arg)
 	}
-	if s.raw() || enveloped && s.digits && expr.Tree(arg).Type&expr.Number != 0 {
+	spellsDecimals := enveloped && s.digits && expr.Tree(arg).Type&expr.Number != 0
+	// A stored text would outrank every number in max, and lose to each in min.
+	if stored := p.job.terms.stored; s.raw() && !stored.TextExtremes || spellsDecimals && !stored.TextDecimals {
 		return expr.Spelled(arg)
 	}
 	return arg

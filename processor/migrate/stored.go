@@ -22,6 +22,8 @@ func Stored(pins Pins) plan.Stored {
 		UntypedConnect:   pins["connect"] == 0,
 		FloatDecimals:    before("connect", 2) || before("format.avro", 3) || before("format.protobuf", 3),
 		UntypedNumbers:   before("nulls", 2),
+		TextExtremes:     before("aggregate.min", 2) || before("aggregate.max", 2),
+		TextDecimals:     before("envelope", 2),
 
 		// Shards never got the pins of a sink that was added to a running job, and wrote it in its first form.
 		RowInNames: pins["sink.valkey"] < 2,

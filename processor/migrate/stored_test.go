@@ -10,6 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/expr"
@@ -121,6 +122,33 @@ func TestAFieldNamedNullStaysAField(t *testing.T) {
 		})
 		if !slices.Equal(got, want) {
 			t.Errorf("a job of format %d reads %q, want %q", format, got, want)
+		}
+	}
+}
+
+// Values of different kinds compare by their kinds, so a number would never replace a stored text in max.
+func TestAMaximumThatHoldsTextsGoesOnWithTexts(t *testing.T) {
+	for _, c := range []struct {
+		source, kept string
+		last         uint32 // the format of the last release that stored texts
+		value        crdt.Value
+	}{
+		{"format: csv, time: ts", "text_extremes", 1, crdt.Raw("10")},
+		{"format: json, envelope: debezium, time: ts", "text_decimals", 6, crdt.Text("10")},
+	} {
+		file := "{name: j, window: {global: true}, sources: [{topic: t, " + c.source + ", key: [k], aggregates: {m: max(v)}}]}"
+		for format, want := range map[uint32]crdt.Value{c.last: crdt.Text("10"), 12: crdt.Int(10)} {
+			p, err := job.Load("j", []byte(file), migratetest.PinsAt(format))
+			if err != nil {
+				t.Fatal(err)
+			}
+			got, err := p.Last().Aggregation().Aggregates[0].Arg.Eval(slices.Repeat([]crdt.Value{c.value}, len(p.Sources()[0].Fields)))
+			if err == nil {
+				got, err = crdt.Check(crdt.OpMax, got)
+			}
+			if err != nil || got != want || slices.Contains(retired.Kept(p), c.kept) != (format == c.last) {
+				t.Errorf("%s, begun in format %d: max takes %v, %v, and the job keeps %q", c.source, format, got, err, retired.Kept(p))
+			}
 		}
 	}
 }

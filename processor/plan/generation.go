@@ -32,6 +32,8 @@ type Stored struct {
 	UntypedConnect   bool // no input reads the schemas of Kafka Connect
 	FloatDecimals    bool // no input KeepsDecimals
 	UntypedNumbers   bool // no stage has SQLNumbers
+	TextExtremes     bool // min and max hold the texts of CSV's untyped columns, and not the numbers that these spell
+	TextDecimals     bool // the same for the decimals that Debezium writes as texts
 
 	// These say the same of a sink, and pass to a replay that shares it.
 
@@ -45,7 +47,7 @@ func (s *Stored) byName() map[string]*bool {
 		"partition_times": &s.PartitionTimes, "whole_rows": &s.WholeRows, "untagged_rows": &s.UntaggedRows, "unranked_topics": &s.UnrankedTopics,
 		"unranked_upserts": &s.UnrankedUpserts, "unordered_upserts": &s.UnorderedUpserts, "short_rankings": &s.ShortRankings,
 		"untyped_connect": &s.UntypedConnect, "float_decimals": &s.FloatDecimals, "untyped_numbers": &s.UntypedNumbers,
-		"row_in_names": &s.RowInNames, "hashed_keys": &s.HashedKeys,
+		"text_extremes": &s.TextExtremes, "text_decimals": &s.TextDecimals, "row_in_names": &s.RowInNames, "hashed_keys": &s.HashedKeys,
 	}
 }
 

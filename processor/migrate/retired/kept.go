@@ -3,9 +3,11 @@ package retired
 import (
 	"slices"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 )
@@ -41,6 +43,9 @@ var ofState = []kept{
 	{"untyped_connect", "a decimal of Kafka Connect is its text in base64", anySource(func(in *plan.Input) bool { return in.Connect })},
 	{"float_decimals", "", anySource(func(in *plan.Input) bool { return in.KeepsDecimals })},
 	{"untyped_numbers", "computed numbers may lose their types and digits, and times their microseconds", func(s *plan.Stage) bool { return s.Plan.SQLNulls }},
+	{"text_extremes", "min and max compare numbers in CSV columns without a type as texts", hasSpelledExtreme(hasUntypedCSV)},
+	{"text_decimals", "min and max compare the decimals that Debezium writes as texts as such",
+		hasSpelledExtreme(func(in *plan.Input) bool { return plan.HasImages(in.Envelope) })},
 }
 
 // keptState returns those of ofState that a job has, and that concern it.
@@ -57,6 +62,15 @@ func keptState(p *plan.Plan) (found []Rule) {
 		}
 	}
 	return found
+}
+
+// hasSpelledExtreme returns the test for a stage with a min or max that converts the texts of an input which matches.
+func hasSpelledExtreme(matches func(*plan.Input) bool) func(*plan.Stage) bool {
+	return func(s *plan.Stage) bool {
+		return slices.ContainsFunc(s.Aggregation().Aggregates, func(a plan.Aggregate) bool {
+			return (a.Op == crdt.OpMin || a.Op == crdt.OpMax) && expr.Tree(a.Arg).Op == expr.Convert && matches(&s.Inputs[a.Input])
+		})
+	}
 }
 
 func isRoomy(a plan.Aggregate) bool {

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -44,8 +43,6 @@ var ofRecords = []row{
 		func(s *plan.Stage) bool { return plan.TablesCloseWindows(s.Plan.Stages) }},
 	{Rule{"peak_records", false, ""}, 1, filtersByPeak(false)},
 	{Rule{"fold", false, ""}, 2, func(s *plan.Stage) bool { return s.Needs().Owner }},
-	{Rule{"aggregate.min", false, "min compared numbers in CSV columns without a type as texts"}, 2, ordersUntypedCSV(crdt.OpMin)},
-	{Rule{"aggregate.max", false, "max compared numbers in CSV columns without a type as texts"}, 2, ordersUntypedCSV(crdt.OpMax)},
 }
 
 // anySource returns the test for a stage that reads a topic by an input that matches.
@@ -62,12 +59,6 @@ func isOf(format recordformat.Format) func(*plan.Input) bool {
 func hasUntypedCSV(in *plan.Input) bool {
 	untyped := func(f plan.Field) bool { return f.Type == plan.Untyped && f.Number }
 	return in.Format == recordformat.CSV && slices.ContainsFunc(in.Fields, untyped)
-}
-
-func ordersUntypedCSV(op crdt.Op) func(*plan.Stage) bool {
-	return func(s *plan.Stage) bool {
-		return slices.ContainsFunc(s.Aggregation().Aggregates, func(a plan.Aggregate) bool { return a.Op == op && hasUntypedCSV(&s.Inputs[a.Input]) })
-	}
 }
 
 func hasCSVIntegers(in *plan.Input) bool {
