@@ -10,7 +10,7 @@ import (
 
 // Foreign decodes JSON as another engine does. It writes each record anew with the names and values that the engine finds in it, and null
 // where that finds none, and has an ordinary decoder read the result. What only the engine can hold, such as NaN, stays as it is, and so does
-// not fit its column. Jobs pin what it does as plan.ReadAsPin.
+// not fit its column.
 type Foreign struct {
 	DigitKeeper
 	// Wanted are the paths that the DigitKeeper reads. Those that become null get the state Misfit.

@@ -4,7 +4,7 @@
 // A kind has two halves, since the state machine needs its description and must not import its driver. To add one:
 //
 //  1. Describe it in a file of internal/sinks: its type, its parser, its traits and the settings of its targets. Give it a row in
-//     sinks.Kinds, with the shard format that is not released yet. Job files, pins, a node's targets and dev --target follow.
+//     sinks.Kinds. Job files, a node's targets and dev --target follow.
 //  2. Write an Opener in a subpackage, and give it a row in newOpeners of cmd/watershed/internal/parts. Make it Readable if its
 //     targets can be read, so that they are repaired.
 //  3. Call emittest.Run and Relay.Hangs from the subpackage's tests. Tests fail while these calls or the opener's row are missing.

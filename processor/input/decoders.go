@@ -53,7 +53,7 @@ func NewJSON(in *plan.Input, paths [][]string) (decode.DigitKeeper, error) {
 func newUnframedJSON(in *plan.Input, paths [][]string) (decode.DigitKeeper, error) {
 	if in.Connect && slices.ContainsFunc(paths, func(p []string) bool { return len(p) > 1 && p[0] == Payload && p[1] != plan.OpPath[0] }) {
 		d, err := decode.NewConnect(paths)
-		d.Exact, d.LongScales = in.KeepsDecimals, in.DatabaseTypes
+		d.Exact, d.LongScales = in.KeepsDecimals, in.OfDatabase
 		return d, err
 	}
 	return decode.NewJSON(paths)

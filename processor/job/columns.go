@@ -136,7 +136,7 @@ func columnType(in *plan.Input, f plan.Field) (t expr.Type, problem string) {
 	if f.Type == plan.Decimal {
 		takes |= expr.Text
 	}
-	if f.Type == plan.Boolean && in.DatabaseTypes && plan.HasImages(in.Envelope) {
+	if f.Type == plan.Boolean && in.OfDatabase && plan.HasImages(in.Envelope) {
 		takes |= expr.Number
 	}
 	if t&takes == 0 {

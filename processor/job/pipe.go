@@ -108,7 +108,7 @@ func (p *parser) pipe(root *yaml.Node) {
 	for i := range in.Fields {
 		in.Fields[i].Number = s.numbers[i]
 	}
-	in.DatabaseTypes = mayBeOfDatabase(in) || slices.ContainsFunc(in.Columns, isOfDatabase)
+	in.OfDatabase = mayBeOfDatabase(in) || slices.ContainsFunc(in.Columns, isOfDatabase)
 	j.Inputs = []plan.Input{in}
 	j.settleAlternatives(p.alternatives)
 }

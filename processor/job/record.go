@@ -23,7 +23,7 @@ func (p *parser) settleRecord(in *plan.Input) {
 	in.Connect = !stored.UntypedConnect && (in.Format == recordformat.JSON || in.Encoding != nil && in.Encoding.JSON) &&
 		(in.Envelope != plan.NoEnvelope || slices.ContainsFunc(in.Fields, func(f plan.Field) bool { return strings.HasPrefix(f.Name, "payload.") }))
 	in.KeepsDecimals = !stored.FloatDecimals && (in.Encoding != nil || in.Connect)
-	in.DatabaseTypes = mayBeOfDatabase(*in)
+	in.OfDatabase = mayBeOfDatabase(*in)
 	in.Undoes = plan.HasImages(in.Envelope) && in.Process == nil && slices.ContainsFunc(aggregates, func(a plan.Aggregate) bool {
 		return a.Op.Spec().Additive && (readsChange(a.Arg) || readsChange(a.Where))
 	})

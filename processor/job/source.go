@@ -167,7 +167,7 @@ func (p *parser) recordScope(n *yaml.Node, m map[string]strict.Pair, what string
 		}
 		s.nested = in.Format != recordformat.CSV
 	}
-	in.DatabaseTypes = true
+	in.OfDatabase = true
 	p.reading(m, what, in)
 	p.encoding(m, what, in)
 	p.csv(m, what, in)

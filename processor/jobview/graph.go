@@ -24,10 +24,6 @@ type Edge struct {
 
 // newEdges combines the inputs of a stage over its shards. before has the earlier stages.
 func newEdges(states []*watershedv1.StageState, before []Stage, sources []*watershedv1.JobSource) (edges []Edge) {
-	states = lists.Filter(states, func(s *watershedv1.StageState) bool { return len(s.GetInputs()) > 0 }) // older builds tell none
-	if len(states) == 0 {
-		return nil
-	}
 	for i, in := range states[0].GetInputs() {
 		e := Edge{Topic: in.GetTopic(), As: in.GetAlias(), from: int(in.GetFrom())}
 		switch {

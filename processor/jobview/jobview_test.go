@@ -80,7 +80,8 @@ func TestSourcesThatHoldWindowsOpenAreListedWithTheirReason(t *testing.T) {
 
 func TestExplainNamesTheShardThatAStageWaitsFor(t *testing.T) {
 	shard := func(second, last *watershedv1.StageState) *watershedv1.ShardState {
-		second.Name = "totals"
+		second.Name, second.Inputs = "totals", []*watershedv1.StageInput{{From: 0}}
+		last.Inputs = []*watershedv1.StageInput{{From: 1}}
 		return &watershedv1.ShardState{Stages: []*watershedv1.StageState{{Name: "counts", WatermarkMs: 9000, Fed: true}, second, last}}
 	}
 	got := OpenWindows{Idle: 1, Stages: newStages([]*watershedv1.ShardState{

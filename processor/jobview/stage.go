@@ -45,23 +45,20 @@ func newStages(shards []*watershedv1.ShardState, sources ...*watershedv1.JobSour
 		}
 		s := Stage{Stage: plan.StageLabel(slowest.GetName(), last), Watermark: output.TimeOrNull(slowest.GetWatermarkMs()), Horizon: output.TimeOrNull(horizon),
 			Fed: !unfed, Kind: slowest.GetKind(), Inputs: newEdges(states, list, sources)}
-		if s.slowestInput(list) != "" {
+		if s.slowestInput() != "" {
 			s.WaitsFor = new(slowest.GetWaitsFor())
 		}
 		list = append(list, s)
 	}
 }
 
-// slowestInput names the stage whose rows are furthest behind, or returns "" if it reads none. Older builds tell no inputs, and have only chains.
-func (s Stage) slowestInput(before []Stage) string {
+// slowestInput names the stage whose rows are furthest behind, or returns "" if it reads none.
+func (s Stage) slowestInput() string {
 	fed := lists.Filter(s.Inputs, func(e Edge) bool { return e.Topic == "" })
-	switch {
-	case len(fed) > 0:
-		return slices.MinFunc(fed, func(a, b Edge) int { return cmp.Compare(a.at, b.at) }).Stage
-	case len(s.Inputs) == 0 && len(before) > 0:
-		return before[len(before)-1].Stage
+	if len(fed) == 0 {
+		return ""
 	}
-	return ""
+	return slices.MinFunc(fed, func(a, b Edge) int { return cmp.Compare(a.at, b.at) }).Stage
 }
 
 // topicReaders says which stages read topics.
@@ -94,7 +91,7 @@ func quietStages(stages []Stage) (lines []string) {
 // stageWaits says what each later stage waits for.
 func stageWaits(stages []Stage) (lines []string) {
 	for i := 1; i < len(stages); i++ {
-		s, before := stages[i], stages[i].slowestInput(stages[:i])
+		s, before := stages[i], stages[i].slowestInput()
 		switch {
 		case before == "":
 		case !s.Fed:

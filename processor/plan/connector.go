@@ -36,7 +36,7 @@ func (f *Field) LacksPlaceholder() bool {
 // MayKeepArrays reports whether a table looks at such an array of its row, when an update has null for it, and no old row. If the
 // array was null, it stays so. Otherwise the row's value is unknown, unless its column has no nulls.
 func MayKeepArrays(in *Input) bool {
-	return in.Patches && in.DatabaseTypes && in.Envelope == Debezium
+	return in.Patches && in.OfDatabase && in.Envelope == Debezium
 }
 
 // Assumptions says in sentences what the job needs of the connectors that write its tables, and can't check.

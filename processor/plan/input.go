@@ -115,7 +115,7 @@ type Input struct {
 	// KeepsDecimals says that what a schema calls a decimal is read as one, and not as the nearest float.
 	KeepsDecimals bool
 	KeepsMicros   bool // a field that is OwnTime has microseconds too
-	DatabaseTypes bool // the values may be those of a database's columns
+	OfDatabase    bool // the values may be those of a database's columns
 
 	Decimals DecimalTexts
 

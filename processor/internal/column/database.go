@@ -18,9 +18,9 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// databaseRules are what plan.DatabaseTypesPin brings to an input.
+// databaseRules say how an input reads the values of a database's columns.
 type databaseRules struct {
-	pinned     bool
+	apply      bool // the input is plan.Input.OfDatabase
 	flags      bool // MySQL's BOOLEAN is a TINYINT, so Debezium writes 0 and 1
 	quotesJSON bool // Debezium writes JSON as a text, also where no schema says so
 	specials   bool // NaN and the like are known as such, so that a job can copy them
@@ -28,14 +28,14 @@ type databaseRules struct {
 }
 
 func databaseRulesOf(in *plan.Input) databaseRules {
-	if !in.DatabaseTypes {
+	if !in.OfDatabase {
 		return databaseRules{}
 	}
 	envelope := cmp.Or(in.KeyOf, in.Envelope)
 	debezium := plan.HasImages(envelope)
 	unwrapped := envelope == plan.Upsert && in.Reading.Mistyped == "" // else 1 is false, as in Flink
 	specials := (debezium || unwrapped) && in.Reading.Mistyped == "" && in.Reading.As.Value == ""
-	return databaseRules{pinned: true, flags: debezium || unwrapped, quotesJSON: debezium, specials: specials, foreign: in.Reading.As.Value != ""}
+	return databaseRules{apply: true, flags: debezium || unwrapped, quotesJSON: debezium, specials: specials, foreign: in.Reading.As.Value != ""}
 }
 
 func (r databaseRules) isFlag(v crdt.Value) bool {
@@ -43,7 +43,7 @@ func (r databaseRules) isFlag(v crdt.Value) bool {
 }
 
 func (r databaseRules) isQuoted(d decode.Described) bool {
-	return r.pinned && !r.foreign && (r.quotesJSON || d.IsQuotedJSON())
+	return r.apply && !r.foreign && (r.quotesJSON || d.IsQuotedJSON())
 }
 
 func (r databaseRules) isSpecialNumber(v crdt.Value) bool {

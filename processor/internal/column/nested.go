@@ -110,7 +110,7 @@ func StateOf(v crdt.Value) decode.State {
 
 // whole returns a document as a value of the column. One part that does not fit makes all of it unusable.
 func (c *conversion) whole(d decode.Described) crdt.Value {
-	if c.database.pinned {
+	if c.database.apply {
 		d = d.WholeDecimal()
 	}
 	v, n := d.Value(), c.column.Nested

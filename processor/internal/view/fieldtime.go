@@ -53,7 +53,7 @@ func (t *fieldTimes) fill(row *decode.Row) {
 		switch {
 		case known:
 			row.Values[f.slot] = t.value(row, f.of, ms)
-		case t.in.DatabaseTypes && (state.IsTime() || (plan.HasImages(t.in.Envelope) && special.IsInfinite(row.Values[f.of].Int()))):
+		case t.in.OfDatabase && (state.IsTime() || (plan.HasImages(t.in.Envelope) && special.IsInfinite(row.Values[f.of].Int()))):
 			row.Values[f.slot] = noTime(row.Values[f.of].Int(), state)
 		default:
 			row.Values[f.slot] = crdt.Null()

@@ -98,7 +98,7 @@ func newKeyReader(in *plan.Input, encoding *plan.Encoding, layout decode.Layout)
 // open makes the reader decode the keys of an input's records as the values of another input.
 func (kr *keyReader) open(key, of *plan.Input, layout decode.Layout) (err error) {
 	key.Reading = input.ReadingOfKeys(&of.Reading)
-	key.DatabaseTypes, key.KeyOf = of.DatabaseTypes, of.Envelope
+	key.OfDatabase, key.KeyOf = of.OfDatabase, of.Envelope
 	if key.Encoding == nil {
 		key.Format = recordformat.JSON
 		for _, f := range key.Fields {

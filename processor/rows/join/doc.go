@@ -35,14 +35,13 @@
 //  1. Declare it in processor/plan/select.go, as a JoinKind or as a field like Join.Range. Add its parameters to Select.describe, and its
 //     name to Stage.Kind in graph.go. If it cuts time into slices, SlicesTime there must match that name; it goes by the suffix.
 //  2. Parse it in processor/job/join.go, and give it a window in impliedWindow (stagewindow.go). Translate SQL in processor/sqljob/join.go.
-//  3. Pin it, so that older builds do not run it: in Select.pin, and with a row in processor/job/builtins.go that names a new format.
-//  4. If it needs its records in another order, name their slots in Operator.Kept (processor/operator) and Relay.place (processor/relay).
-//  5. Check windowsOf in region/internal/state/outbox/joins.go. It must return all windows whose rows a changed slot can affect.
-//  6. Write a type here that embeds the pairer and has the methods all and change, and give it a case in kindOf. It reads with the
+//  3. If it needs its records in another order, name their slots in Operator.Kept (processor/operator) and Relay.place (processor/relay).
+//  4. Check windowsOf in region/internal/state/outbox/joins.go. It must return all windows whose rows a changed slot can affect.
+//  5. Write a type here that embeds the pairer and has the methods all and change, and give it a case in kindOf. It reads with the
 //     Scanner, and makes rows with pairWith and alone, or with changePair and tellSingle; rangeJoin is an example. If a record's partners
 //     are a range of times, embed legJoin and add legs, as intervalJoin does. Set pairer.timed if its rows have their records' times, and
 //     call Scanner.ReadSlices if a window reads several slices.
-//  7. Add it to anyJoin and naiveJoin in join_test.go. The tests compare Rows with trying all pairs, and Changes with two calls of Rows.
+//  6. Add it to anyJoin and naiveJoin in join_test.go. The tests compare Rows with trying all pairs, and Changes with two calls of Rows.
 //
 // Guides assume that a key has no row of an inner or semi join unless both inputs have it in the window's lanes. If that is not true of the
 // new kind, exclude it in [Reader.Guide]. Also review each test of Join.Kind and Join.Type in processor/job: many of them choose shortcuts.

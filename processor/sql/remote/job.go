@@ -152,7 +152,7 @@ func (j *job) scanLocated(locate Locate) func(context.Context, query.Scan) error
 	}
 }
 
-// askColumns returns the columns of a stage, or of a job that is listed without them: that has a fold, or the node is of an older build.
+// askColumns returns the columns of a stage, or of a job that is listed without them, as one with a fold is.
 func (j *job) askColumns(ctx context.Context) (*watershedv1.Columns, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -182,7 +182,7 @@ func columnsOf(names []string, types []*watershedv1.ColumnType, key bool) []quer
 	return columns
 }
 
-// typeAt returns nil, which is of KIND_ANY, for a type that an older build has not sent.
+// typeAt returns nil, which is of KIND_ANY, for a type that the node has not sent.
 func typeAt(types []*watershedv1.ColumnType, i int) *watershedv1.ColumnType {
 	if i < len(types) {
 		return types[i]

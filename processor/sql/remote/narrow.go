@@ -79,7 +79,7 @@ func exactly(name string, v crdt.Value) *watershedv1.KeyFilter {
 }
 
 // message returns a key's value for a request. A decimal goes without its nearest float: where keys can't be decimals, as in
-// tables and older builds, that would find another key's rows once more. It is read as null there, which no bound allows.
+// tables, that would find another key's rows once more. It is read as null there, which no bound allows.
 func message(v crdt.Value) *watershedv1.Value {
 	m := apivalue.Of(v.Canonical())
 	if m.GetDecimal() != "" {
