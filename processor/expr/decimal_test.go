@@ -1,6 +1,7 @@
 package expr
 
 import (
+	"cmp"
 	"fmt"
 	"math/big"
 	"strings"
@@ -68,6 +69,8 @@ type term struct {
 	value *big.Rat
 	scale int
 	float bool // it is a literal with a decimal point
+	// guarded is the value of a quotient with its guard places, and nil for any other term.
+	guarded *big.Rat
 }
 
 func rounded(x *big.Rat, scale int) *big.Rat {
@@ -83,16 +86,22 @@ func drawTerm(t *rapid.T, depth int, plain bool) term {
 		value, _ := new(big.Rat).SetString(digits)
 		if plain && rapid.Bool().Draw(t, "literal") {
 			_, places, _ := strings.Cut(digits, ".")
-			return term{"(" + digits + ")", value, len(strings.TrimRight(places, "0")), places != ""}
+			return term{"(" + digits + ")", value, len(strings.TrimRight(places, "0")), places != "", nil}
 		}
-		return term{fmt.Sprintf("decimal(%q, %d)", digits, scale), value, scale, false}
+		return term{fmt.Sprintf("decimal(%q, %d)", digits, scale), value, scale, false, nil}
 	}
 	a, b := drawTerm(t, depth-1, false), drawTerm(t, rapid.IntRange(0, depth-1).Draw(t, "depth"), true)
 	if rapid.Bool().Draw(t, "swap") {
 		a, b = b, a
 	}
 	op := rapid.SampledFrom([]string{"+", "-", "*", "/", "??"}).Draw(t, "op")
-	out := term{"(" + a.src + " " + op + " " + b.src + ")", new(big.Rat), max(a.scale, b.scale), false}
+	if op == "*" && a.guarded != nil && b.guarded != nil {
+		t.Skip("the product may have too many digits for the guard places")
+	}
+	if op != "??" {
+		a.value, b.value = cmp.Or(a.guarded, a.value), cmp.Or(b.guarded, b.value)
+	}
+	out := term{"(" + a.src + " " + op + " " + b.src + ")", new(big.Rat), max(a.scale, b.scale), false, nil}
 	switch {
 	case op == "??":
 		out.value = a.value
@@ -111,7 +120,8 @@ func drawTerm(t *rapid.T, depth int, plain bool) term {
 	case op == "*":
 		out.value.Mul(a.value, b.value)
 	default:
-		out.value = rounded(out.value.Quo(a.value, b.value), a.scale+6)
+		out.guarded = rounded(out.value.Quo(a.value, b.value), a.scale+6+guardPlaces)
+		out.value = rounded(out.guarded, a.scale+6)
 	}
 	if scale, ok := map[string]int{"*": a.scale + b.scale, "/": a.scale + 6}[op]; ok {
 		out.scale = scale
@@ -131,7 +141,7 @@ func TestAnExpressionOfDecimalsIsExactAndHasTheScaleOfItsTree(t *testing.T) {
 		}
 		want := "!/ by zero"
 		if x.value != nil {
-			want = x.value.FloatString(x.scale)
+			want = rounded(x.value, x.scale).FloatString(x.scale)
 		}
 		if got := evaluate(x.src); got != want {
 			t.Fatalf("%s gives %s, not %s", x.src, got, want)

@@ -38,11 +38,11 @@ func TestFunctionsOfTextsCountCharactersFromZero(t *testing.T) {
 }
 
 func TestFunctionsRefuseToMakeLongTexts(t *testing.T) {
-	const wide = `lpad("", 1000000, "x")`
+	const wide = `lpad("", 10000000, "x")`
 	expect(t, map[string]string{
-		`len(` + wide + `)`: `1000000`, `lpad(t, most)`: `!more than 1 MiB`, `rpad(t, 1000000, u)`: `!more than 1 MiB`,
-		`replace(` + wide + `, "x", ` + wide + `)`: `!more than 1 MiB`, `concat(` + wide + `, ` + wide + `)`: `!more than 1 MiB`,
-		`regexp_replace(` + wide + `, "x+", "$0$0")`: `!more than 1 MiB`, `like(t, ` + wide + `)`: `!more than 1024 bytes`,
+		`len(` + wide + `)`: `10000000`, `lpad(t, most)`: `!more than 10 MiB`, `rpad(t, 10000000, u)`: `!more than 10 MiB`,
+		`replace(` + wide + `, "x", ` + wide + `)`: `!more than 10 MiB`, `concat(` + wide + `, ` + wide + `)`: `!more than 10 MiB`,
+		`regexp_replace(` + wide + `, "x+", "$0$0")`: `!more than 10 MiB`, `like(t, ` + wide + `)`: `!more than 1024 bytes`,
 	})
 }
 
