@@ -138,7 +138,11 @@ func TestAMaximumThatHoldsTextsGoesOnWithTexts(t *testing.T) {
 	} {
 		file := "{name: j, window: {global: true}, sources: [{topic: t, " + c.source + ", key: [k], aggregates: {m: max(v)}}]}"
 		for format, want := range map[uint32]crdt.Value{c.last: crdt.Text("10"), 12: crdt.Int(10)} {
-			p, err := job.Load("j", []byte(file), migratetest.PinsAt(format))
+			pins := migratetest.PinsAt(format)
+			if format == 1 {
+				pins = append(pins, job.Pinned{Name: "aggregate.max", Version: 1})
+			}
+			p, err := job.Load("j", []byte(file), pins)
 			if err != nil {
 				t.Fatal(err)
 			}
