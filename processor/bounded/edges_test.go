@@ -188,15 +188,19 @@ func TestAnEmptiedTableHasATotalAndNoFirstPlace(t *testing.T) {
 	}
 }
 
-func TestAnUpdateWhoseExpressionFailsStillSetsItsRow(t *testing.T) {
-	for query, want := range map[string]string{"SELECT k, v, 6 / n AS x FROM p ": `[1]["new",null]`, "SELECT k, v FROM p WHERE 6 / n > 1": ""} {
-		cfg := everywhere(t, inSQL(t, "", query), record(1, "old", 2, 1)+record(1, "new", 0, 2))
-		if got := valuesOf(t, cfg); got != want {
-			t.Errorf("%s\ngives %q, want %q", query, got, want)
+func TestAnUpdateWhoseExpressionFailsStillReplacesItsRow(t *testing.T) {
+	records := record(1, "old", 2, 1) + record(1, "new", 0, 2)
+	for _, query := range []string{"SELECT k, v, 6 / n AS x FROM p ", "SELECT k, v FROM p WHERE 6 / n > 1"} {
+		if got := valuesOf(t, everywhere(t, inSQL(t, "", query), records)); !strings.HasPrefix(got, "1 invalid in the last stage: k=1") {
+			t.Errorf("%s\ngives %q, and should leave the row out", query, got)
 		}
-		if r := finished(t, cfg, func(*job.Row) {}); r.Lacks() == "" || len(r.Warnings()) != 1 {
-			t.Errorf("%s\nlacks %q, and warns of %q", query, r.Lacks(), r.Warnings())
-		}
+	}
+	cfg := everywhere(t, parse(t, `{name: j, sources: [{topic: p, format: json, table: true, envelope: upsert, key: [k]}], select: {v: v, x: 6 / n}}`), records)
+	if got := valuesOf(t, cfg); got != `[1]["new",null]` {
+		t.Errorf("without nulls: sql, the row is %q", got)
+	}
+	if r := finished(t, cfg, func(*job.Row) {}); r.Lacks() == "" || len(r.Warnings()) != 1 {
+		t.Errorf("without nulls: sql, the run lacks %q, and warns of %q", r.Lacks(), r.Warnings())
 	}
 }
 

@@ -104,6 +104,7 @@ func TestARegionGoesWithoutATopicOnlyOnProof(t *testing.T) {
 				c.before(f)
 			}
 			id := f.enter(lookupJob(t, c.members, c.ofTable))
+			f.acceptLoss("lookup")
 			if f.look(1); f.sources(id) != -1 {
 				t.Error("one look was enough")
 			}
