@@ -10,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/processor/decimal"
 )
 
-// A line has an operation, its operands, and the result of rust_decimal 1.43, with which RisingWave computes. Jobs pin these results.
+// A line has an operation, its operands, and the result of rust_decimal 1.43, with which RisingWave computes.
 func TestDecimalsOf96BitsHaveRisingWavesDigits(t *testing.T) {
 	recorded, err := os.ReadFile("testdata/narrow")
 	if err != nil {

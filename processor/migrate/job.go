@@ -1,7 +1,8 @@
 // Package migrate turns the job files that earlier releases have stored into current ones.
 //
 // A stored file leaves out the options for which its release had a default. Where today's default differs, and the job's state or its
-// sinks depend on it, the package writes the option out. So the parser knows one set of defaults. The package is pure.
+// sinks depend on it, the package writes the option out. So the parser knows one set of defaults. Only this package and package
+// retired know the versions that those releases have pinned. It is pure.
 package migrate
 
 import "go.yaml.in/yaml/v3"

@@ -46,7 +46,7 @@ func (doubler) Call(_ context.Context, _ *plan.Process, asked *sheet.Sheet) (*sh
 // unselected matches what a row has besides the columns of its query.
 var unselected = regexp.MustCompile(`"window_start":(null|"2001[^"]*"),"window_end":[^,]*,|"key":\{("row":"[^"]*")?\},|,"row":"[^"]*"`)
 
-// The records are out of order, and all have one timestamp in their log. Each job runs with the versions that it pins, as on a node.
+// The records are out of order, and all have one timestamp in their log. Each job is loaded with its pins, as on a node.
 func TestNestedAndComputedColumnsGiveTheirRows(t *testing.T) {
 	datadriven.RunTest(t, "testdata/nested", func(t *testing.T, d *datadriven.TestData) string {
 		var watermark string

@@ -38,7 +38,7 @@ type cutoverSide struct {
 	opened int // outlets
 }
 
-// newCutoverBench makes the second generation select an expression. The first one lacks some pins.
+// newCutoverBench makes the second generation select an expression.
 func newCutoverBench(t *testing.T, sink, changed string) *cutoverBench {
 	file := func(value string) string {
 		return fmt.Sprintf(`{name: counts, retention: forever, select: {n: %s}, emit: {from: every-region, sinks: [{kafka: {topic: out, %s}}]},
