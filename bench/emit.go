@@ -23,6 +23,8 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/topic"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // measureEmit measures the Kafka sink on a real broker: how many rows its outlet writes beside the client library alone, and how long
@@ -48,7 +50,7 @@ func measureEmit(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	j, err := job.Parse(file, text)
+	j, err := job.LoadJob(file, text)
 	if err != nil {
 		return err
 	}
@@ -117,14 +119,14 @@ func (l *live) flow(ctx context.Context, keys int, warm, take time.Duration) err
 const transactionRows = 100_000
 
 // compareProducers has the outlet write typed rows with a cursor, and the client library the same records, which are made beforehand.
-func compareProducers(ctx context.Context, address string, j *job.Job, n, rounds int) error {
+func compareProducers(ctx context.Context, address string, j *plan.Plan, n, rounds int) error {
 	const name = "bench-outlet"
 	client, err := dialTopic(ctx, address, name)
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	outlet, err := openTopic(ctx, client, emit.Spec{Deployment: region, Stage: j.Stage(), Epoch: 1, Sinks: []sinks.Sink{sinks.KafkaSink{Topic: name}}})
+	outlet, err := openTopic(ctx, client, emit.Spec{Deployment: region, Stage: j.Last(), Epoch: 1, Sinks: []sinks.Sink{sinks.KafkaSink{Topic: name}}})
 	if err != nil {
 		return err
 	}
@@ -186,17 +188,18 @@ func openTopic(ctx context.Context, client *kafka.Client, spec emit.Spec) (o emi
 }
 
 // sinkRows returns rows of jobs/live.yaml, and their records.
-func sinkRows(j *job.Job, n int) ([]job.Row, []kgo.Record) {
+func sinkRows(j *plan.Plan, n int) ([]job.Row, []kgo.Record) {
 	const keys = 10_000
 	headers := []kgo.RecordHeader{{Key: "job", Value: []byte(j.Name)}, {Key: "generation", Value: fmt.Appendf(nil, "%032x", 0)}, {Key: "epoch", Value: []byte("1")}}
-	rows, records := make([]job.Row, n), make([]kgo.Record, n)
-	for i := range rows {
+	printer := rows.NewJSON(j.Last())
+	made, records := make([]job.Row, n), make([]kgo.Record, n)
+	for i := range made {
 		start := firstEvent + int64(i/keys)*liveWindow.Milliseconds()
-		rows[i] = job.Row{Start: start, End: start + liveWindow.Milliseconds(), KeyValues: []crdt.Value{crdt.Text(string(cell(nil, i%keys)))},
+		made[i] = job.Row{Start: start, End: start + liveWindow.Milliseconds(), KeyValues: []crdt.Value{crdt.Text(string(cell(nil, i%keys)))},
 			Values: []crdt.Value{crdt.Int(int64(i%7 + 1)), crdt.Float(float64(i%9000) / 100)}, Revision: uint64(i%7 + 1), Complete: true}
-		records[i] = kgo.Record{Key: j.AppendKey(nil, rows[i].KeyValues), Value: j.AppendSent(nil, &rows[i]), Headers: headers}
+		records[i] = kgo.Record{Key: printer.AppendKey(nil, made[i].KeyValues), Value: printer.AppendSent(nil, &made[i]), Headers: headers}
 	}
-	return rows, records
+	return made, records
 }
 
 func byOutlet(ctx context.Context, o emit.Outlet, rows []job.Row) error {

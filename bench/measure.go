@@ -13,6 +13,7 @@ import (
 
 	"github.com/watershed-db/watershed/failover/workload"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // usage is what a process took.
@@ -90,11 +91,11 @@ func profiled(file string, do func() error) error {
 }
 
 // readJob returns a job and the text of its file.
-func readJob(file string) (*job.Job, []byte, error) {
+func readJob(file string) (*plan.Plan, []byte, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return nil, nil, err
 	}
-	j, err := job.Parse(file, text)
+	j, err := job.LoadJob(file, text)
 	return j, text, err
 }

@@ -147,11 +147,11 @@ func (c *cost) add(do func() error) error {
 
 // run prints a line of the table. The two take turns batch by batch, so that both meet the same machine.
 func (c outletComparison) run(ctx context.Context, rows, batches, rounds int) error {
-	j, err := job.Parse("bench.yaml", fmt.Appendf(nil, outletJob, c.sink))
+	j, err := job.LoadJob("bench.yaml", fmt.Appendf(nil, outletJob, c.sink))
 	if err != nil {
 		return err
 	}
-	o, err := c.opener.Open(ctx, emit.Spec{Deployment: "bench", Region: "a", Stage: j.Stage(), Epoch: plainEpoch, Sinks: j.Emit.Sinks})
+	o, err := c.opener.Open(ctx, emit.Spec{Deployment: "bench", Region: "a", Stage: j.Last(), Epoch: plainEpoch, Sinks: j.Emit.Sinks})
 	if err != nil {
 		return err
 	}

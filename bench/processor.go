@@ -211,11 +211,11 @@ func serve(command []string, use func(*caller) error) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
-	j, err := job.Parse("zones.yaml", file)
+	j, err := job.LoadJob("zones.yaml", file)
 	if err != nil {
 		return 0, err
 	}
-	c := &caller{process: j.Inputs[0].Process, records: make([][3]crdt.Value, sheet.MaxBatch)}
+	c := &caller{process: j.Last().Inputs[0].Process, records: make([][3]crdt.Value, sheet.MaxBatch)}
 	takes, _ := processor.SheetFields(c.process)
 	c.asked = sheet.NewFor(takes, len(c.records))
 	for i := range c.records {

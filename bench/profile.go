@@ -6,6 +6,7 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // profile does what `watershed run` does, in this process, and writes a CPU profile of it.
@@ -32,8 +33,9 @@ func profile(ctx context.Context, args []string) (err error) {
 			return err
 		}
 		var line []byte
+		printer := rows.NewJSON(j.Last())
 		return run.Rows(func(row *job.Row) error {
-			line = j.AppendRow(line[:0], row, false)
+			line = printer.AppendRow(line[:0], row, false)
 			return nil
 		})
 	})

@@ -12,12 +12,12 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // warmBroker sends small transactions through a broker, and reads them. A broker in production has run millions of them. A new one
 // interprets that code, and compiles it on the cores that are measured.
-func warmBroker(ctx context.Context, address string, j *job.Job, take time.Duration) error {
+func warmBroker(ctx context.Context, address string, j *plan.Plan, take time.Duration) error {
 	const name, writers, rowsEach = "bench-warm", 2, 50
 	client, err := dialTopic(ctx, address, name)
 	if err != nil {
@@ -39,7 +39,7 @@ func warmBroker(ctx context.Context, address string, j *job.Job, take time.Durat
 	var group errgroup.Group
 	for shard := range uint32(writers) {
 		group.Go(func() error {
-			o, err := openTopic(ctx, client, emit.Spec{Deployment: name, Stage: j.Stage(), Shard: shard, Epoch: 1, Sinks: []sinks.Sink{sinks.KafkaSink{Topic: name}}})
+			o, err := openTopic(ctx, client, emit.Spec{Deployment: name, Stage: j.Last(), Shard: shard, Epoch: 1, Sinks: []sinks.Sink{sinks.KafkaSink{Topic: name}}})
 			if err != nil {
 				return err
 			}

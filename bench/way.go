@@ -17,8 +17,8 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/batcher"
 	"github.com/watershed-db/watershed/processor/input"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/outcome"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -65,7 +65,7 @@ func measureWay(_ context.Context, args []string) (err error) {
 	})
 }
 
-func measureOneWay(j *job.Job, text []byte, values [][]byte, shards, replicas, every int) (err error) {
+func measureOneWay(j *plan.Plan, text []byte, values [][]byte, shards, replicas, every int) (err error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	dir, err := os.MkdirTemp("", "watershed-way-")
@@ -102,10 +102,10 @@ func spent(who int) time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-func (w *way) open(j *job.Job, text []byte, dir string, shards, replicas int) error {
+func (w *way) open(j *plan.Plan, text []byte, dir string, shards, replicas int) error {
 	fatal := func(err error) { panic(err) }
 	id, first := crdt.GenerationID{1}, crdt.FirstPoint(w.source, 0)
-	w.feed = batcher.New(j.Plan(), id, "a", shards)
+	w.feed = batcher.New(j, id, "a", shards)
 	points := make([]crdt.Point, shards)
 	for s := range shards {
 		points[s] = first

@@ -67,26 +67,3 @@ func selects(x ast.Expr, names ...string) bool {
 	sel, ok := x.(*ast.SelectorExpr)
 	return ok && slices.Contains(names, sel.Sel.Name)
 }
-
-// jobHolders are the places that may hold a job.Job: what parses files, runs them once or serves users' programs, and what runs outside of a node.
-var jobHolders = []string{
-	"processor/job/", "processor/sqljob/", "processor/bounded/", "processor/topicscan/", "processor/fold/public.go", "processor/emit/emittest/",
-	"processor/internal/enginetest/",
-}
-
-func TestANodeHoldsPlansAndNoJobs(t *testing.T) {
-	for _, s := range sources(t) {
-		under := func(folder string) bool { return strings.HasPrefix(s.path, folder) }
-		inNode := under("region/") || under("processor/") || under("cmd/watershed/internal/parts/")
-		if s.test() || !inNode || slices.ContainsFunc(jobHolders, under) {
-			continue
-		}
-		ast.Inspect(s.file, func(n ast.Node) bool {
-			sel, ok := n.(*ast.SelectorExpr)
-			if ok && isIdent(sel.X, "job") && (sel.Sel.Name == "Job" || strings.HasPrefix(sel.Sel.Name, "Parse")) {
-				t.Errorf("%s uses job.%s: take a plan.Plan or a plan.Stage, which job.Load makes", s.fset.Position(n.Pos()), sel.Sel.Name)
-			}
-			return true
-		})
-	}
-}

@@ -88,13 +88,13 @@ func (w *world) fill() {
 }
 
 func readAsAJob(b *testing.B, from log.Readable) (took time.Duration, points [benchPartitions]crdt.Point) {
-	j, err := job.Parse("rides", []byte(benchJob))
+	j, err := job.LoadJob("rides", []byte(benchJob))
 	must(b, err)
-	feed := batcher.New(j.Plan(), crdt.GenerationID{}, "east", 1)
+	feed := batcher.New(j, crdt.GenerationID{}, "east", 1)
 	source := func(i int32) crdt.Source { return crdt.Source{Region: "east", Topic: "rides", Partition: i} }
 	var positions []log.Position
 	for i := range int32(benchPartitions) {
-		_, err := feed.Add(source(i), input.DeclaredLayout(&j.Inputs[0]), []crdt.Point{crdt.FirstPoint(source(i), 0)})
+		_, err := feed.Add(source(i), input.DeclaredLayout(&j.Last().Inputs[0]), []crdt.Point{crdt.FirstPoint(source(i), 0)})
 		must(b, err)
 		positions = append(positions, log.Position{Partition: log.Partition{Topic: "rides", Index: i}})
 	}

@@ -151,7 +151,7 @@ func (w *world) must(err error) {
 
 // restart makes a new feed at the shards' points, as after a crash.
 func (w *world) restart() {
-	p := enginetest.ParseJob(w.t, w.file).Plan()
+	p := enginetest.ParseJob(w.t, w.file)
 	p.Rules = w.rules
 	w.feed = batcher.New(p, crdt.GenerationID{1}, "us", len(w.shards))
 	for _, src := range feedSources {
@@ -190,7 +190,7 @@ func (w *world) read(src crdt.Source, n int) {
 
 func (w *world) send(shard int) {
 	if a := w.feed.Flush(shard); a != nil {
-		w.must(a.Validate(enginetest.ParseJob(w.t, w.file).Plan().First().Schema()))
+		w.must(a.Validate(enginetest.ParseJob(w.t, w.file).First().Schema()))
 		w.net = append(w.net, message{shard, a, w.feed})
 	}
 }
@@ -345,7 +345,7 @@ func TestARewrittenLogStopsItsSourceAndNothingOfItIsFolded(t *testing.T) {
 		return nil
 	}
 	first := crdt.FirstPoint(enginetest.Rides, 0)
-	f := batcher.New(j.Plan(), crdt.GenerationID{1}, "us", 2)
+	f := batcher.New(j, crdt.GenerationID{1}, "us", 2)
 	if _, err := f.Add(enginetest.Rides, decode.Layout{}, []crdt.Point{first, first}); err != nil {
 		t.Fatal(err)
 	}
@@ -360,7 +360,7 @@ func TestARewrittenLogStopsItsSourceAndNothingOfItIsFolded(t *testing.T) {
 
 	rewritten := ridesOf(10)
 	rewritten[3].Value = []byte(`{"ts":23,"city":3,"fare":2}`)
-	again := batcher.New(j.Plan(), crdt.GenerationID{1}, "us", 2)
+	again := batcher.New(j, crdt.GenerationID{1}, "us", 2)
 	if from, err := again.Add(enginetest.Rides, decode.Layout{}, []crdt.Point{first, at6}); err != nil || from != first {
 		t.Fatalf("from %v, %v", from, err)
 	}
@@ -385,7 +385,7 @@ func TestARewrittenLogStopsItsSourceAndNothingOfItIsFolded(t *testing.T) {
 func TestAShardThatFallsBackRewindsItsSourceAndNothingCountsTwice(t *testing.T) {
 	j := enginetest.ParseJob(t, feedJob(windows[0]))
 	first := crdt.FirstPoint(enginetest.Rides, 0)
-	f := batcher.New(j.Plan(), crdt.GenerationID{1}, "us", 2)
+	f := batcher.New(j, crdt.GenerationID{1}, "us", 2)
 	if _, err := f.Add(enginetest.Rides, decode.Layout{}, []crdt.Point{first, first}); err != nil {
 		t.Fatal(err)
 	}
@@ -432,7 +432,7 @@ func TestAShardThatFallsBackRewindsItsSourceAndNothingCountsTwice(t *testing.T) 
 
 func TestAFeedRefusesForeignRepeatedAndIncompleteSources(t *testing.T) {
 	j := enginetest.ParseJob(t, feedJob(windows[0]))
-	f := batcher.New(j.Plan(), crdt.GenerationID{1}, "us", 1)
+	f := batcher.New(j, crdt.GenerationID{1}, "us", 1)
 	first := crdt.FirstPoint(enginetest.Rides, 0)
 	elsewhere := enginetest.Rides
 	elsewhere.Region = "eu"

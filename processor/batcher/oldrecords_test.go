@@ -26,7 +26,7 @@ func TestAllRecordsCountAfterTheFirstWithTheStartupsTimestamp(t *testing.T) {
 
 func TestAStatelessJobCarriesAnOldRecordAboveTheHorizon(t *testing.T) {
 	const horizon = 100_000
-	p := enginetest.ParseJob(t, `{name: j, sources: [{topic: t, format: json, time: $timestamp}], select: {n: n}, retention: 1m}`).Plan()
+	p := enginetest.ParseJob(t, `{name: j, sources: [{topic: t, format: json, time: $timestamp}], select: {n: n}, retention: 1m}`)
 	feed := batcher.New(p, crdt.GenerationID{1}, "a", 1)
 	source := crdt.Source{Region: "a", Topic: "t"}
 	if _, err := feed.Add(source, decode.Layout{}, []crdt.Point{crdt.FirstPoint(source, 0)}); err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/processor/bounded/internal/spill"
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
@@ -106,16 +107,16 @@ func heapBytes(metric string) int64 {
 }
 
 // explain turns an error that comes from a lack of memory into ErrMemory, and says what of a stage is too large. It leaves others as they are.
-func (r *Run) explain(stage *job.Job, err error) error {
+func (r *Run) explain(stage *plan.Stage, err error) error {
 	cell, large := errors.AsType[*spill.CellError](err)
 	where := ""
-	if len(r.cfg.Job.Stages()) > 1 {
+	if len(r.cfg.Job.Stages) > 1 {
 		where = "in " + titleOf(stage) + ", "
 	}
 	switch {
 	case large:
 		return fmt.Errorf("%w: %sthe state of %s has grown to %d KiB, and the state of one key must fit in memory. If the job counts distinct values, use `approx_distinct`, which needs much less memory",
-			ErrMemory, where, rows.Describe(stage.KeyNames, cell.Slot.Key, endOf(stage, cell.Slot)), cell.Size>>10)
+			ErrMemory, where, rows.Describe(stage.Key, cell.Slot.Key, endOf(stage, cell.Slot)), cell.Size>>10)
 	case errors.Is(err, fold.ErrTooMany):
 		return fmt.Errorf("%w: %w", ErrMemory, err)
 	case !errors.Is(err, errFull):
@@ -127,7 +128,7 @@ func (r *Run) explain(stage *job.Job, err error) error {
 }
 
 // endOf returns the end of a slot's window, or crdt.MaxTime if it is in several.
-func endOf(stage *job.Job, slot crdt.Slot) int64 {
+func endOf(stage *plan.Stage, slot crdt.Slot) int64 {
 	if assembles(stage) {
 		return crdt.MaxTime
 	}

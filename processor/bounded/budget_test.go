@@ -19,6 +19,8 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // plenty is a Config.Memory that no test fills.
@@ -54,7 +56,7 @@ var jobsOfAllKinds = map[string]string{
 }
 
 // rowsWhenFull returns the rows of a run whose heap is full at its look with that number after the inputs are read, and how many looks there were.
-func rowsWhenFull(t *testing.T, cfg Config, at int) (rows string, looks int) {
+func rowsWhenFull(t *testing.T, cfg Config, at int) (printed string, looks int) {
 	t.Helper()
 	r, err := New(cfg)
 	if err == nil {
@@ -73,7 +75,7 @@ func rowsWhenFull(t *testing.T, cfg Config, at int) (rows string, looks int) {
 	}
 	var out []byte
 	if err := r.Rows(func(row *job.Row) error {
-		out = fmt.Appendln(cfg.Job.AppendRow(out, row, true), row.Time, row.Key)
+		out = fmt.Appendln(rows.NewJSON(cfg.Job.Last()).AppendRow(out, row, true), row.Time, row.Key)
 		return nil
 	}); err != nil {
 		t.Fatal(err)
@@ -96,7 +98,7 @@ func TestSpillingDoesNotShowInTheRows(t *testing.T) {
 			}
 			cfg.Memory, cfg.SpillBytes, cfg.TempDir = plenty, 8000, t.TempDir()
 			fullAt := []int{0}
-			if assembles(j) {
+			if assembles(j.Last()) {
 				fullAt = []int{0, 1, 7} // never, before the first row, and after some
 			}
 			for _, at := range fullAt {
@@ -134,7 +136,7 @@ func FuzzReadRow(f *testing.F) {
 // echo is a fold that gives a row for each event.
 type echo struct{}
 
-func (echo) Fold(_ context.Context, _ *job.Job, parts []fold.Part) (replies []fold.Reply, _ error) {
+func (echo) CallFold(_ context.Context, _ *plan.Plan, parts []fold.Part) (replies []fold.Reply, _ error) {
 	for _, p := range parts {
 		reply := fold.Reply{Taken: len(p.Events)}
 		for _, e := range p.Events {

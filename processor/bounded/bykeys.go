@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/bounded/internal/spill"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
@@ -22,14 +23,14 @@ import (
 const keyGroups = 1 << 16
 
 // assembles reports whether a stage makes each row of several slots. Then it keeps all keys that have an open window in memory.
-func assembles(stage *job.Job) bool {
-	w := stage.Stage().Cells().Window
+func assembles(stage *plan.Stage) bool {
+	w := stage.Cells().Window
 	return !stage.Needs().Pairs && (w.Sliced() || w.Kind == keyspace.Session)
 }
 
 // assemble makes the rows of a stage that assembles them. If the heap runs full, it begins again by groups of keys, which is slower.
 // Both ways give the same rows in the same order, so the second leaves out as many as the first has given.
-func (r *Run) assemble(ctx context.Context, stage *job.Job, span job.Span, from job.Stream, emit func(*job.Row) error) error {
+func (r *Run) assemble(ctx context.Context, stage *plan.Stage, span job.Span, from job.Stream, emit func(*job.Row) error) error {
 	store, err := r.storeOf(ctx, from)
 	if err != nil {
 		return err
@@ -38,7 +39,7 @@ func (r *Run) assemble(ctx context.Context, stage *job.Job, span job.Span, from 
 	given := 0
 	all := r.watch(ctx, store.Walk(ctx))
 	all.budget.mark = r.budget.heap / 2 // beyond that, the collector takes more time than the other way
-	err = stage.Rows(span, all, all.rows(func(row *job.Row) error {
+	err = rows.NewMaker(stage).Rows(span, all, all.rows(func(row *job.Row) error {
 		given++
 		return emit(row)
 	}))
@@ -48,7 +49,7 @@ func (r *Run) assemble(ctx context.Context, stage *job.Job, span job.Span, from 
 	groups, made := spill.New(r.budget.limits), spill.New(r.budget.limits)
 	defer groups.Close()
 	defer made.Close()
-	if err := group(ctx, len(stage.KeyNames), store.Walk(ctx), groups); err != nil {
+	if err := group(ctx, len(stage.Key), store.Walk(ctx), groups); err != nil {
 		return err
 	}
 	store.Close()
@@ -62,7 +63,7 @@ func (r *Run) assemble(ctx context.Context, stage *job.Job, span job.Span, from 
 		if given--; given >= 0 {
 			continue
 		}
-		if err := readRow(&row, len(stage.KeyNames), sorted.Slot(), sorted.Cell()); err != nil {
+		if err := readRow(&row, len(stage.Key), sorted.Slot(), sorted.Cell()); err != nil {
 			return err
 		}
 		if err := emit(&row); err != nil {
@@ -106,8 +107,9 @@ func group(ctx context.Context, members int, from job.Stream, into *spill.Store)
 }
 
 // rowsOfGroups makes the rows of one group after the other, and sorts them by window end, window start and key.
-func (r *Run) rowsOfGroups(ctx context.Context, stage *job.Job, span job.Span, groups job.Stream, into *spill.Store) error {
+func (r *Run) rowsOfGroups(ctx context.Context, stage *plan.Stage, span job.Span, groups job.Stream, into *spill.Store) error {
 	var key, cell []byte
+	maker := rows.NewMaker(stage)
 	all := r.watch(ctx, groups)
 	keep := all.rows(func(row *job.Row) error {
 		key, cell = appendTimed(key[:0], row.Start, row.Key), appendRow(cell[:0], row)
@@ -115,7 +117,7 @@ func (r *Run) rowsOfGroups(ctx context.Context, stage *job.Job, span job.Span, g
 	})
 	for g := (&oneGroup{Stream: all, more: all.Next()}); g.more; {
 		g.number, g.begun = all.Slot().Time, false
-		if err := stage.Rows(span, g, keep); err != nil {
+		if err := maker.Rows(span, g, keep); err != nil {
 			return err
 		}
 	}

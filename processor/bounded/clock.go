@@ -28,7 +28,7 @@ func (r *Run) readClock() error {
 			continue
 		}
 		source := crdt.Source{Input: uint16(i), Region: DefaultRegion, Topic: plan.ClockTopic}
-		feed := batcher.New(r.cfg.Job.Plan(), crdt.GenerationID{}, source.Region, 1)
+		feed := batcher.New(r.cfg.Job, crdt.GenerationID{}, source.Region, 1)
 		if _, err := feed.Add(source, input.DeclaredLayout(&r.sources[i]), []crdt.Point{crdt.FirstPoint(source, 0)}); err != nil {
 			return err
 		}

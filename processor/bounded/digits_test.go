@@ -9,12 +9,13 @@ import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/migrate/migratetest"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // appliedAt returns the job that replicas run for a file which was applied at a format.
-func appliedAt(t *testing.T, inForce uint32, file []byte) *job.Job {
+func appliedAt(t *testing.T, inForce uint32, file []byte) *plan.Plan {
 	t.Helper()
-	j, err := job.ParsePinned("j", file, migratetest.PinsAt(inForce))
+	j, err := job.Load("j", file, migratetest.PinsAt(inForce))
 	if err != nil {
 		t.Fatal(err)
 	}

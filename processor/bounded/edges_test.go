@@ -10,11 +10,12 @@ import (
 	"github.com/watershed-db/watershed/internal/borrowed"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sqljob"
 )
 
 // inSQL returns the job of a query over the events e and f and the table p, as far as it names them. Their times are seconds.
-func inSQL(t *testing.T, options, query string) *job.Job {
+func inSQL(t *testing.T, options, query string) *plan.Plan {
 	t.Helper()
 	const rest = "v TEXT, n INT, ts TIMESTAMP, WATERMARK FOR ts AS ts) WITH (format = 'json', time.unit = 's'"
 	var text string
@@ -30,7 +31,7 @@ func inSQL(t *testing.T, options, query string) *job.Job {
 	if err != nil {
 		t.Fatal(err)
 	}
-	j, err := job.ParsePinned("j", f.Text, job.PinsOf(parse(t, string(f.Text)).Plan())) // as a replica does
+	j, err := job.Load("j", f.Text, job.PinsOf(parse(t, string(f.Text)))) // as a replica does
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -42,7 +43,7 @@ func record(k int, v string, n, ts int) string {
 }
 
 // everywhere returns a run in which all topics have the same records.
-func everywhere(t *testing.T, j *job.Job, records string) Config {
+func everywhere(t *testing.T, j *plan.Plan, records string) Config {
 	var files []string
 	for _, in := range j.Sources() {
 		files = append(files, in.Topic, records)
@@ -136,8 +137,9 @@ func TestTheValuesOfEveryStagesRowsOutlastTheirBuffers(t *testing.T) {
 		queries = append(queries, "SELECT v, min(v) AS a, last(v) AS b, topk(v, 2) AS c, collect(v, 2) AS d, max_by(v, v) AS g FROM "+window+" GROUP BY window_start, v")
 	}
 	for _, query := range queries {
-		for i, stage := range inSQL(t, "", query).Stages() {
-			cfg := everywhere(t, stage, shuffled)
+		for i, stage := range inSQL(t, "", query).Stages {
+			cfg := everywhere(t, stage.Plan, shuffled)
+			cfg.Stage = stage
 			cfg.Shard = lendingShard{NewMemory()}
 			var kept, copied []crdt.Value
 			finished(t, cfg, func(row *job.Row) {

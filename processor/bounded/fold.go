@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/processor/bounded/internal/spill"
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // stepEvents is about how many events are folded in one step of a run.
@@ -29,7 +30,7 @@ type Folded struct {
 	// Warnings tell of what is likely to be a mistake, of timers that raised an error, and of those that were still set when the inputs ended.
 	Warnings []string
 
-	job    *job.Job
+	job    *plan.Plan
 	rows   *spill.Store // by time, and by key, number and the order of their making
 	made   uint64
 	timers struct {
@@ -40,15 +41,15 @@ type Folded struct {
 
 // Fold folds everything that was read, instead of Rows. Time ends with the latest event, filtered ones included: later
 // timers don't fire, as they would not in a region until more comes.
-func (r *Run) Fold(ctx context.Context, functions fold.Functions) (*Folded, error) {
+func (r *Run) Fold(ctx context.Context, functions fold.Caller) (*Folded, error) {
 	out, err := r.fold(ctx, functions)
-	return out, r.explain(r.cfg.Job, err)
+	return out, r.explain(r.cfg.Stage, err)
 }
 
-func (r *Run) fold(ctx context.Context, functions fold.Functions) (*Folded, error) {
+func (r *Run) fold(ctx context.Context, functions fold.Caller) (*Folded, error) {
 	j := r.cfg.Job
 	out := &Folded{job: j, rows: spill.New(r.budget.limits), Refused: LeftOut{Outcome: crdt.Invalid.String()}}
-	folder, held := &fold.Folder{Job: j.Plan(), Functions: fold.Bind(functions, j), Warn: out.warn, MaxBytes: int(r.budget.heap / 4)}, make(map[string]fold.Held)
+	folder, held := &fold.Folder{Job: j, Functions: functions, Warn: out.warn, MaxBytes: int(r.budget.heap / 4)}, make(map[string]fold.Held)
 	all := r.progress()
 	step := &fold.Step{From: fold.Start(), To: all}
 	cut := func(end int64) error {
@@ -174,7 +175,7 @@ func (f *Folded) Rows(emit func(*job.Row) error) error {
 	for all.Next() {
 		r := wire.Reader{B: bytes.Clone(all.Cell())} // values are immutable
 		made := fold.ReadRow(&r)
-		row, err := made.Open(f.job)
+		row, err := made.Decode(f.job)
 		if err = cmp.Or(r.Done(), err); err == nil {
 			err = emit(&row)
 		}

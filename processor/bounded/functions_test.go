@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
 
@@ -74,12 +75,12 @@ func TestARunCountsAFunctionsRowsAndReportsItsFailures(t *testing.T) {
 	if left := r.LeftOut(); len(left) != 1 || left[0].Line != 14 || !strings.Contains(left[0].Reason, "refused it: unlucky") {
 		t.Errorf("left out: %+v", left)
 	}
-	var rows string
+	var got string
 	if err := r.Rows(func(row *job.Row) error {
-		rows += string(cfg.Job.AppendRow(nil, row, false))
+		got += string(rows.NewJSON(cfg.Job.Last()).AppendRow(nil, row, false))
 		return nil
-	}); err != nil || !strings.Contains(rows, `{"half":0},"count":2500}`) || !strings.Contains(rows, `{"half":1},"count":2500}`) {
-		t.Errorf("rows %s, %v", rows, err)
+	}); err != nil || !strings.Contains(got, `{"half":0},"count":2500}`) || !strings.Contains(got, `{"half":1},"count":2500}`) {
+		t.Errorf("rows %s, %v", got, err)
 	}
 	cfg.Functions = even{deadly: 9000}
 	if r, err = New(cfg); err != nil {

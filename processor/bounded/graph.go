@@ -17,19 +17,18 @@ import (
 type graph struct {
 	*Run
 	plan   *plan.Plan
-	stages []*job.Job
 	stores []*spill.Store // by stage; nil where the run's rows don't need it
 }
 
 // fill returns the slots of the run's own stage.
 func (r *Run) fill(ctx context.Context) (job.Stream, error) {
-	own := r.cfg.Job.Stage()
-	g := &graph{Run: r, plan: own.Plan, stages: r.cfg.Job.Stages()}
+	own := r.cfg.Stage
+	g := &graph{Run: r, plan: own.Plan}
 	g.open(own.Number)
 	slots := r.living(g.plan, r.shard.Slots())
 	if g.plan.First().Prefix != "" {
 		if err := g.deal(ctx, slots); err != nil {
-			return nil, r.explain(g.stages[0], err)
+			return nil, r.explain(g.plan.Stages[0], err)
 		}
 		slots = nil
 	}
@@ -44,7 +43,7 @@ func (r *Run) fill(ctx context.Context) (job.Stream, error) {
 			return slots, nil
 		}
 		if err := g.relay(ctx, k, slots); err != nil {
-			return nil, r.explain(g.stages[k], err)
+			return nil, r.explain(g.plan.Stages[k], err)
 		}
 	}
 }
@@ -53,9 +52,9 @@ func (r *Run) fill(ctx context.Context) (job.Stream, error) {
 func (g *graph) open(last int) {
 	limits := g.budget.limits
 	if !lists.All(g.plan.Stages, (*plan.Stage).Chained) { // any number of them may be filled at once
-		limits.Held = max(limits.Held/len(g.stages), 1)
+		limits.Held = max(limits.Held/len(g.plan.Stages), 1)
 	}
-	g.stores = make([]*spill.Store, len(g.stages))
+	g.stores = make([]*spill.Store, len(g.plan.Stages))
 	g.stores[last] = spill.New(limits)
 	for _, e := range slices.Backward(g.plan.Edges()) {
 		if g.stores[e.To] != nil {
@@ -88,13 +87,13 @@ func (g *graph) deal(ctx context.Context, from job.Stream) error {
 
 // relay gives the rows of a stage to all that read it.
 func (g *graph) relay(ctx context.Context, number int, slots job.Stream) error {
-	from := g.stages[number]
+	from := g.plan.Stages[number]
 	edges := lists.Filter(g.plan.Readers(number), func(e plan.Edge) bool { return g.stores[e.To] != nil })
 	relays := lists.Map(edges, g.newRelay)
 	drain := func() error {
 		for i, e := range edges {
 			if err := g.stores[e.To].Add(ctx, relays[i].Drain(0)); err != nil {
-				return g.explain(g.stages[e.To], err)
+				return g.explain(g.plan.Stages[e.To], err)
 			}
 		}
 		return nil
@@ -127,8 +126,8 @@ func (g *graph) newRelay(e plan.Edge) *relay.Relay {
 	relay.MaxSession = g.plan.MaxSession
 	relay.OnlyAdds()
 	relay.LeftOut = func(row *job.Row, why string) {
-		g.leaveOut(LeftOut{Outcome: crdt.Invalid.String(), Reason: why}, g.stages[e.To], g.stages[e.From], row.Key, row.End)
+		g.leaveOut(LeftOut{Outcome: crdt.Invalid.String(), Reason: why}, g.plan.Stages[e.To], g.plan.Stages[e.From], row.Key, row.End)
 	}
-	relay.Withheld = func(w rows.Withheld) { g.withhold(g.stages[e.From], w) }
+	relay.Withheld = func(w rows.Withheld) { g.withhold(g.plan.Stages[e.From], w) }
 	return relay
 }

@@ -25,7 +25,7 @@ func TestARecordWithNullInNotNullIsInvalid(t *testing.T) {
 		"    not_null: [items.n]\n    explode: items": "items[1]: items.n is null",
 	} {
 		applied := parse(t, salesJob("json", "{field: ts, unit: ms}", options))
-		j, err := job.ParsePinned("job", applied.File, job.PinsOf(applied.Plan()))
+		j, err := job.Load("job", applied.File, job.PinsOf(applied))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -11,7 +11,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/log/file"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -61,18 +60,18 @@ type part struct {
 }
 
 // partsOf numbers the partitions of each region's topics in the order given, and assigns each the sources that read it.
-func partsOf(j *job.Job, inputs []Input) ([]part, error) {
+func partsOf(stage *plan.Stage, inputs []Input) ([]part, error) {
 	type topic struct {
 		region crdt.RegionID
 		name   string
 	}
 	partitions := make(map[topic]int32)
-	sources := j.Sources()
+	sources := stage.Plan.Sources()
 	fed := lists.Map(sources, func(in plan.Input) bool { return in.Clock || in.Tallies }) // the rows need neither
 	stdin := false
 	parts := make([]part, 0, len(inputs))
 	for n, in := range inputs {
-		if in.Region != inputs[0].Region && j.Plan().Scope.Regional {
+		if in.Region != inputs[0].Region && stage.Plan.Scope.Regional {
 			return nil, fmt.Errorf("the inputs are from regions %s and %s, but the job's setting `scope: region` keeps the results of each region separate: run it once for each region", inputs[0].Region, in.Region)
 		}
 		if in.File == Stdin && stdin {
@@ -82,7 +81,7 @@ func partsOf(j *job.Job, inputs []Input) ([]part, error) {
 		t := topic{in.Region, in.Topic}
 		p := part{Input: in, number: n}
 		for i := range sources {
-			talliesTable := sources[i].Tallies && sources[i].Envelope == plan.DebeziumWithDeletes && j.Stage().IsLast()
+			talliesTable := sources[i].Tallies && sources[i].Envelope == plan.DebeziumWithDeletes && stage.IsLast()
 			if sources[i].Clock || talliesTable || (sources[i].Topic != in.Topic && sources[i].CopyOf != in.Topic) {
 				continue
 			}

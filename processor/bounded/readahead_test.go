@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // TestLookingAheadChangesNothing reads files with many chunks, in which some records are broken, late or of another kind, with
@@ -63,7 +64,7 @@ func TestLookingAheadChangesNothing(t *testing.T) {
 				}
 				text := fmt.Appendf(nil, "%+v\n%+v\n%q\n", stats, r.LeftOut(), r.Warnings())
 				if err := r.Rows(func(row *job.Row) error {
-					text = append(cfg.Job.AppendRow(text, row, true), '\n')
+					text = append(rows.NewJSON(cfg.Job.Last()).AppendRow(text, row, true), '\n')
 					return nil
 				}); err != nil {
 					t.Fatal(err)

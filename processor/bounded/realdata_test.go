@@ -92,8 +92,8 @@ func TestAggregatesOfRealEditsAreExactOrWithinTheirError(t *testing.T) {
 			edits := lists.Filter(byChannel[row.KeyValues[0].Text()], func(e edit) bool { return e.Time.UnixMilli() >= row.Start && e.Time.UnixMilli() < row.End })
 			covered += len(edits)
 			for i, want := range exactly(edits) {
-				if got := row.Values[i]; !near(cfg.Job.Aggregates[i].Op, got, want) {
-					t.Errorf("%s: %s of %d edits is %s, want %s", window, cfg.Job.Aggregates[i].Name, len(edits), got.AppendJSON(nil), want.AppendJSON(nil))
+				if got := row.Values[i]; !near(cfg.Job.Last().Aggregation().Aggregates[i].Op, got, want) {
+					t.Errorf("%s: %s of %d edits is %s, want %s", window, cfg.Job.Last().Aggregation().Aggregates[i].Name, len(edits), got.AppendJSON(nil), want.AppendJSON(nil))
 				}
 			}
 			return nil

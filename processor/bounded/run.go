@@ -33,8 +33,9 @@ import (
 
 // Config describes a run.
 type Config struct {
-	Job    *job.Job // or one of its Stages, for the rows of that one
-	Inputs []Input  // partitions; those of one topic in order of their numbers
+	Job    *plan.Plan
+	Stage  *plan.Stage // of Job, whose rows are wanted. Default: the last
+	Inputs []Input     // partitions; those of one topic in order of their numbers
 	// RecordTime is the log timestamp of every record, in ms. With log.NoTimestamp no event is implausible.
 	RecordTime int64
 	// Now is the value of now(). Default: RecordTime.
@@ -131,6 +132,9 @@ func openError(name string, err error) error {
 
 const defaultFlushBytes = 32 << 20
 
+// endlessDelay is larger than any distance between event times.
+const endlessDelay = 1 << 60
+
 // Stats counts events by outcome, over all sources. A record that two sources read counts as two events.
 type Stats struct {
 	Events, Filtered, Late, Implausible, Invalid uint64
@@ -163,12 +167,13 @@ type Run struct {
 func New(cfg Config) (*Run, error) {
 	declared := cfg.Job.Sources()
 	if cfg.AnyOrder {
-		cfg.Job = cfg.Job.InAnyOrder()
+		cfg.Job = cfg.Job.WithInputs(func(in *plan.Input) { in.Bound = endlessDelay })
 	}
+	cfg.Stage = cfg.Job.Stages[cmp.Or(cfg.Stage, cfg.Job.Last()).Number]
 	if cfg.now() == log.NoTimestamp && slices.ContainsFunc(declared, func(in plan.Input) bool { return in.Clock }) {
 		return nil, errNoTime
 	}
-	parts, err := partsOf(cfg.Job, cfg.Inputs)
+	parts, err := partsOf(cfg.Stage, cfg.Inputs)
 	if err == nil {
 		err = checkFunctions(&cfg)
 	}
@@ -234,7 +239,7 @@ func (r *Run) Read(ctx context.Context) (Stats, error) {
 		}
 	}
 	if first != nil {
-		return Stats{}, r.explain(r.cfg.Job.Stages()[0], first)
+		return Stats{}, r.explain(r.cfg.Job.First(), first)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -268,7 +273,7 @@ func (r *Run) Warnings() []string {
 		}
 		seen[a.input.Index] = true
 	}
-	if p := r.cfg.Job.Plan(); p.Start.Kind == plan.Latest && p.Last().Start.Kind == plan.Earliest {
+	if p := r.cfg.Job; p.Start.Kind == plan.Latest && p.Last().Start.Kind == plan.Earliest {
 		out = append(out, "start is latest, which means nothing for files: all events were taken")
 	}
 	if slices.ContainsFunc(r.cfg.Job.Sources(), func(in plan.Input) bool {
@@ -316,7 +321,7 @@ func (r *Run) RowsContext(ctx context.Context, emit func(*job.Row) error) error 
 	if err != nil {
 		return err
 	}
-	return r.explain(r.cfg.Job, r.rowsOf(ctx, r.cfg.Job, slots, emit))
+	return r.explain(r.cfg.Stage, r.rowsOf(ctx, r.cfg.Stage, slots, emit))
 }
 
 // readPart reads one partition to its end.
@@ -334,7 +339,7 @@ func (r *Run) readPart(ctx context.Context, p *part) (err error) {
 			err = e
 		}
 	}()
-	t := &partitionFolder{run: r, part: p, writer: writerOf(f), feed: batcher.New(r.cfg.Job.Plan(), crdt.GenerationID{}, p.Region, 1)}
+	t := &partitionFolder{run: r, part: p, writer: writerOf(f), feed: batcher.New(r.cfg.Job, crdt.GenerationID{}, p.Region, 1)}
 	shape := f.Shape()
 	for _, source := range p.sources {
 		if err := t.add(source, f); err != nil {

@@ -19,6 +19,7 @@ import (
 	"github.com/watershed-db/watershed/processor/input"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -42,9 +43,9 @@ window: {hopping: 1m, every: 10s}
 allowed_lateness: 10s
 `
 
-func parse(t testing.TB, file string) *job.Job {
+func parse(t testing.TB, file string) *plan.Plan {
 	t.Helper()
-	j, err := job.Parse("job.yaml", []byte(file))
+	j, err := job.LoadJob("job.yaml", []byte(file))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -110,7 +111,7 @@ func resultOf(t testing.TB, cfg Config) (string, Stats) {
 	}
 	var out []byte
 	if err := r.Rows(func(row *job.Row) error {
-		out = append(cfg.Job.AppendRow(out, row, true), '\n')
+		out = append(rows.NewJSON(r.cfg.Stage).AppendRow(out, row, true), '\n')
 		return nil
 	}); err != nil {
 		t.Fatal(err)

@@ -14,12 +14,13 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // TestAnAvroFileNeedsNoRegistry: it has its own schema. The elements of its arrays count alike however often the run flushes, and a field that only
 // the first element has draws no warning. Records that name a schema end the run.
 func TestAnAvroFileNeedsNoRegistry(t *testing.T) {
-	j, err := job.Parse("job", []byte(`{name: j, window: {tumbling: 1s}, sources: [{topic: t, format: avro, explode: items, time: at, key: [$partition],
+	j, err := job.LoadJob("job", []byte(`{name: j, window: {tumbling: 1s}, sources: [{topic: t, format: avro, explode: items, time: at, key: [$partition],
 aggregates: {n: count(), a: sum(items.a), first: first(items.b), last: last(items.b)}}]}`))
 	if err != nil {
 		t.Fatal(err)
@@ -33,7 +34,7 @@ aggregates: {n: count(), a: sum(items.a), first: first(items.b), last: last(item
 	if err != nil || w.Close() != nil {
 		t.Fatal(err)
 	}
-	run := func(content string, flush int) (rows string, err error) {
+	run := func(content string, flush int) (got string, err error) {
 		name := filepath.Join(t.TempDir(), "f")
 		if err := os.WriteFile(name, []byte(content), 0o600); err != nil {
 			return "", err
@@ -45,12 +46,12 @@ aggregates: {n: count(), a: sum(items.a), first: first(items.b), last: last(item
 		if err != nil {
 			return "", err
 		}
-		err = r.Rows(func(row *job.Row) error { rows += string(j.AppendRow(nil, row, false)); return nil })
-		return rows + fmt.Sprint(r.Warnings()), err
+		err = r.Rows(func(row *job.Row) error { got += string(rows.NewJSON(j.Last()).AppendRow(nil, row, false)); return nil })
+		return got + fmt.Sprint(r.Warnings()), err
 	}
 	for flush := range 3 {
-		if rows, err := run(file.String(), flush); err != nil || !strings.HasSuffix(rows, `{"$partition":0},"n":6,"a":30,"first":0,"last":5}[]`) {
-			t.Errorf("flushes after %d: %s, %v", flush, rows, err)
+		if got, err := run(file.String(), flush); err != nil || !strings.HasSuffix(got, `{"$partition":0},"n":6,"a":30,"first":0,"last":5}[]`) {
+			t.Errorf("flushes after %d: %s, %v", flush, got, err)
 		}
 	}
 	if _, err := run("\x00\x00\x00\x05\x00\x00\x00\x00\x07", 0); !errors.Is(err, processor.ErrNoCatalog) {
@@ -59,7 +60,7 @@ aggregates: {n: count(), a: sum(items.a), first: first(items.b), last: last(item
 }
 
 func TestARunWarnsOfEachKindOfDoubtOnce(t *testing.T) {
-	j, err := job.Parse("job", []byte(`{name: j, window: {global: true}, sources: [{topic: t, format: json, envelope: debezium, time: {field: $offset, unit: ms},
+	j, err := job.LoadJob("job", []byte(`{name: j, window: {global: true}, sources: [{topic: t, format: json, envelope: debezium, time: {field: $offset, unit: ms},
 key: [k], aggregates: {n: 'sum(n - ($envelope.before.n ?? 0))'}}]}`))
 	name := filepath.Join(t.TempDir(), "f")
 	if err == nil {

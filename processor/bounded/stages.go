@@ -9,6 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/rows/join"
 	"github.com/watershed-db/watershed/processor/rows/over"
@@ -23,13 +24,13 @@ var ErrWithheld = errors.New("a row can't be computed")
 var errFailsInTable = errors.New("an expression fails for a row of a table")
 
 // rowsOf calls emit for each row that a stage makes of its slots.
-func (r *Run) rowsOf(ctx context.Context, stage *job.Job, from job.Stream, emit func(*job.Row) error) error {
+func (r *Run) rowsOf(ctx context.Context, stage *plan.Stage, from job.Stream, emit func(*job.Row) error) error {
 	if own, ok := from.(*slots); ok {
 		defer own.store.Close()
 	}
 	emit = rows.Lend(emit)
 	span := job.Everything()
-	span.Horizon = stage.Stage().FirstHorizon()
+	span.Horizon = stage.FirstHorizon()
 	span.EmptyKey = true
 	span.Caveat = func(c rows.Caveat, _ int64) { r.caveats[c].Store(true) }
 	span.Withheld = func(w rows.Withheld) { r.withhold(stage, w) }
@@ -45,7 +46,7 @@ func (r *Run) rowsOf(ctx context.Context, stage *job.Job, from job.Stream, emit 
 	case r.budget.heap > 0 && assembles(stage):
 		err = r.assemble(ctx, stage, span, from, emit)
 	default:
-		err = stage.Rows(span, r.watch(ctx, from), emit)
+		err = rows.NewMaker(stage).Rows(span, r.watch(ctx, from), emit)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -54,7 +55,7 @@ func (r *Run) rowsOf(ctx context.Context, stage *job.Job, from job.Stream, emit 
 
 // withhold remembers the first row that exceeds a limit. The run fails after that row's stage, so no later one computes without it.
 // A row for which an expression fails is only left out, which the user may accept.
-func (r *Run) withhold(stage *job.Job, w rows.Withheld) {
+func (r *Run) withhold(stage *plan.Stage, w rows.Withheld) {
 	if w.Limit == rows.FailedExpression {
 		why := cmp.Or(w.Why, errFailsInTable)
 		r.leaveOut(LeftOut{Outcome: crdt.Invalid.String(), Reason: why.Error()}, stage, stage, w.Key, w.End)
@@ -63,12 +64,12 @@ func (r *Run) withhold(stage *job.Job, w rows.Withheld) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.mu.withheld == nil {
-		r.mu.withheld = fmt.Errorf("%w in %s: %s", ErrWithheld, titleOf(stage), w.Explain(stage.KeyNames))
+		r.mu.withheld = fmt.Errorf("%w in %s: %s", ErrWithheld, titleOf(stage), w.Explain(stage.Key))
 	}
 }
 
 // pairsOf is rowsOf for a join or OVER, which jump among their slots.
-func (r *Run) pairsOf(ctx context.Context, stage *job.Job, span job.Span, from job.Stream, emit func(*job.Row) error) error {
+func (r *Run) pairsOf(ctx context.Context, stage *plan.Stage, span job.Span, from job.Stream, emit func(*job.Row) error) error {
 	span.LeftOut = func(key []byte, end int64, why error) {
 		r.leaveOut(LeftOut{Outcome: crdt.Invalid.String(), Reason: why.Error()}, stage, stage, key, end)
 	}
@@ -83,14 +84,14 @@ func (r *Run) pairsOf(ctx context.Context, stage *job.Job, span job.Span, from j
 		return err
 	}
 	emit = r.watch(ctx, nil).rows(emit)
-	if stage.Stage().Over() != nil {
-		return over.NewReader(stage.Stage(), cursors, nil).Rows(span, emit)
+	if stage.Over() != nil {
+		return over.NewReader(stage, cursors, nil).Rows(span, emit)
 	}
-	return join.NewReader(stage.Stage(), cursors, nil).Rows(span, emit)
+	return join.NewReader(stage, cursors, nil).Rows(span, emit)
 }
 
 // leaveOut counts a row that one stage leaves out. The key and the window are those of the stage that it comes from.
-func (r *Run) leaveOut(l LeftOut, by, from *job.Job, key []byte, end int64) {
+func (r *Run) leaveOut(l LeftOut, by, from *plan.Stage, key []byte, end int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	l.Stage, l.kind = titleOf(by), kindOf(l.Reason)
@@ -99,15 +100,15 @@ func (r *Run) leaveOut(l LeftOut, by, from *job.Job, key []byte, end int64) {
 		i = last
 	}
 	if i < 0 {
-		l.Row = rows.Describe(from.KeyNames, key, end)
+		l.Row = rows.Describe(from.Key, key, end)
 		i, r.mu.leftOut = len(r.mu.leftOut), append(r.mu.leftOut, l)
 	}
 	r.mu.leftOut[i].Events++
 }
 
 // titleOf names a stage in a sentence.
-func titleOf(stage *job.Job) string {
-	switch name := stage.Stage().Name; {
+func titleOf(stage *plan.Stage) string {
+	switch name := stage.Name; {
 	case name != "":
 		return "stage " + name
 	case stage.Needs().Pairs:

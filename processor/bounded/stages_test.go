@@ -36,7 +36,7 @@ select: {rank: $rank, country: "best[0]", total: "best[1]"}
 `
 
 // configOver returns the configuration of a run whose inputs are given in pairs: [REGION/]TOPIC, and the lines of its file.
-func configOver(t *testing.T, j *job.Job, files ...string) Config {
+func configOver(t *testing.T, j *plan.Plan, files ...string) Config {
 	cfg := Config{Job: j, RecordTime: log.NoTimestamp}
 	for i := 0; i < len(files); i += 2 {
 		in, err := ParseInput(files[i] + "=" + files[i+1])
@@ -61,7 +61,7 @@ func valuesOf(t *testing.T, cfg Config) string {
 	var out []byte
 	if err == nil {
 		err = r.Rows(func(row *job.Row) error {
-			key := crdt.ListOf(row.KeyValues[:len(cfg.Job.Inputs[0].Key)]...)
+			key := crdt.ListOf(row.KeyValues[:len(r.cfg.Stage.Inputs[0].Key)]...)
 			out = append(crdt.ListOf(row.Values...).AppendJSON(key.AppendJSON(out)), '\n')
 			return nil
 		})
@@ -113,7 +113,8 @@ func TestEveryStageOfALookupAndItsRankingHasItsRowsAtAnyBatchSize(t *testing.T) 
 			func(cfg *Config) { cfg.FlushRecords, cfg.AnyOrder = 3, true },
 			func(cfg *Config) { cfg.Shard = plainShard{NewMemory()} },
 		} {
-			cfg := configOver(t, j.Stages()[stage], files...)
+			cfg := configOver(t, j, files...)
+			cfg.Stage = j.Stages[stage]
 			change(&cfg)
 			if got := strings.ReplaceAll(valuesOf(t, cfg), "\n", " "); got != want {
 				t.Errorf("stage %d, configuration %d:\n got %s\nwant %s", stage, i, got, want)
@@ -160,7 +161,7 @@ select: {n: o.n, country: c.country}
 }
 
 func TestRowsThatAStageLeavesOutAreCountedAndNamed(t *testing.T) {
-	j, err := job.Parse("j.yaml", []byte(`
+	j, err := job.LoadJob("j.yaml", []byte(`
 name: j
 stages:
   pairs:

@@ -11,6 +11,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func startJob(window, start string) string {
@@ -32,7 +34,7 @@ func scattered(from, step int64) (lines [][]byte) {
 }
 
 // rowsFrom returns a job's rows of the windows that begin at or after a time.
-func rowsFrom(t *testing.T, j *job.Job, lines [][]byte, from int64) (rows []string, stats Stats) {
+func rowsFrom(t *testing.T, j *plan.Plan, lines [][]byte, from int64) (printed []string, stats Stats) {
 	t.Helper()
 	cfg := config(t, lines)
 	cfg.Job = j
@@ -43,7 +45,7 @@ func rowsFrom(t *testing.T, j *job.Job, lines [][]byte, from int64) (rows []stri
 	if err == nil {
 		err = r.Rows(func(row *job.Row) error {
 			if row.Start >= from {
-				rows = append(rows, string(j.AppendRow(nil, row, true)))
+				printed = append(printed, string(rows.NewJSON(j.Last()).AppendRow(nil, row, true)))
 			}
 			return nil
 		})
@@ -51,7 +53,7 @@ func rowsFrom(t *testing.T, j *job.Job, lines [][]byte, from int64) (rows []stri
 	if err != nil {
 		t.Fatal(err)
 	}
-	return rows, stats
+	return printed, stats
 }
 
 func TestRowsFromAStartAreThoseOfAFullRead(t *testing.T) {

@@ -15,12 +15,12 @@ func TestTheNameOfAFlatRowTellsNoMoreThanItsColumns(t *testing.T) {
 		option, column string
 		tells          bool
 	}{{"", "email", true}, {"", "n", false}, {"hide: [email]", "n", false}, {"row_keys: plain", "n", true}} {
-		j, err := job.Parse("j.yaml", []byte(`{name: j, sources: [{topic: t, format: json, time: ts, key: [email], aggregates: {n: count()}}],
+		j, err := job.LoadJob("j.yaml", []byte(`{name: j, sources: [{topic: t, format: json, time: ts, key: [email], aggregates: {n: count()}}],
   window: {tumbling: 1m}, `+c.option+`}`))
 		if err != nil {
 			t.Fatal(err)
 		}
-		spec, email := Spec{Stage: j.Stage().Public(), Secret: rowid.Secret{1}}, crdt.Text("ann@example.org")
+		spec, email := Spec{Stage: j.Last().Public(), Secret: rowid.Secret{1}}, crdt.Text("ann@example.org")
 		rows := []job.Row{{End: 1, Key: email.AppendKey(nil), KeyValues: []crdt.Value{email}}}
 		spec.Mask().Apply(rows)
 		namer := spec.Namer([]sinks.FlatColumn{{From: c.column}})

@@ -13,7 +13,7 @@ import (
 )
 
 func TestStandardLibrariesReadDecimalsListsAndTimes(t *testing.T) {
-	j, err := job.Parse("job", []byte(`{name: j, window: {global: true}, sources: [{topic: t, format: json, time: t, key: [id],
+	j, err := job.LoadJob("job", []byte(`{name: j, window: {global: true}, sources: [{topic: t, format: json, time: t, key: [id],
   aggregates: {total: "sum(decimal(x, 2))", pair: "last(row(a, b))", seen: "max(timestamp(at))", sum: sum(x), any: last(x)}}]}`))
 	if err != nil {
 		t.Fatal(err)
@@ -30,7 +30,7 @@ func TestStandardLibrariesReadDecimalsListsAndTimes(t *testing.T) {
 			`{"key":{"id":{"text_value":"123456789012345678901234567891"}},"total":{"value":"/38=","precision":3,"scale":2},"pair":"[\"a\",0.30]",
 			"seen":"1969-12-31T23:59:59.999Z","sum":{"float_value":0.3},"any":{"int_value":"7"}}`},
 	} {
-		r, err := NewRows(j.Stage(), format)
+		r, err := NewRows(j.Last(), format)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -48,13 +48,13 @@ func TestStandardLibrariesReadDecimalsListsAndTimes(t *testing.T) {
 }
 
 func TestAJobReadsTheDecimalsOfRowsBackExactly(t *testing.T) {
-	j, err := job.Parse("job", []byte(`{name: j, window: {global: true},
+	j, err := job.LoadJob("job", []byte(`{name: j, window: {global: true},
   sources: [{topic: t, format: json, time: t, key: {id: "decimal(id, 2)"}, aggregates: {total: "sum(decimal(x, 2))"}}]}`))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, format := range []schema.Format{schema.Avro, schema.Protobuf} {
-		r, err := NewRows(j.Stage(), format)
+		r, err := NewRows(j.Last(), format)
 		if err != nil {
 			t.Fatal(err)
 		}

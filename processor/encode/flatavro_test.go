@@ -10,7 +10,7 @@ import (
 )
 
 func TestAStringIsWrittenAsAnAvroEnum(t *testing.T) {
-	j, err := job.Parse("x.yaml", []byte(`name: x
+	j, err := job.LoadJob("x.yaml", []byte(`name: x
 sources: [{topic: orders, format: json, time: ts}]
 select: {state: string(state)}
 emit:
@@ -25,7 +25,7 @@ emit:
 	if err != nil {
 		t.Fatal(err)
 	}
-	pinned, err := job.Load("x.yaml", j.Plan().File, job.PinsOf(j.Plan()))
+	pinned, err := job.Load("x.yaml", j.File, job.PinsOf(j))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -39,7 +39,7 @@ func readBack(r *Rows, record []byte) ([]byte, error) {
 }
 
 func TestStandardLibrariesReadTheEncodedRows(t *testing.T) {
-	j, err := job.Parse("job", []byte(`{name: j, window: {tumbling: 1s}, derive: {busy: "n > 1"},
+	j, err := job.LoadJob("job", []byte(`{name: j, window: {tumbling: 1s}, derive: {busy: "n > 1"},
 sources: [{topic: t, format: json, time: t, key: [user.id, 2nd], aggregates: {n: count(), total: sum(x), mean: avg(x)}}]}`))
 	if err != nil {
 		t.Fatal(err)
@@ -60,7 +60,7 @@ sources: [{topic: t, format: json, time: t, key: [user.id, 2nd], aggregates: {n:
 			`{"key":{"user_id":{"text_value":"é"}},"n":"0","total":{"float_value":18446744073709551616},"busy":true}`,
 			`{"window_start":"1970-01-01T00:00:00Z","window_end":"1970-01-01T00:00:01Z","key":{"user_id":{"text_value":"é"}},"revision":"3","retracted":true}`},
 	} {
-		r, err := NewRows(j.Stage(), format)
+		r, err := NewRows(j.Last(), format)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -77,7 +77,7 @@ sources: [{topic: t, format: json, time: t, key: [user.id, 2nd], aggregates: {n:
 }
 
 func TestTheRowsOfALaterStageHaveShardAndSweep(t *testing.T) {
-	j, err := job.Parse("job", []byte(`{name: j, sources: [{stage: a, key: [], aggregates: {m: count()}}],
+	j, err := job.LoadJob("job", []byte(`{name: j, sources: [{stage: a, key: [], aggregates: {m: count()}}],
 stages: {a: {window: {tumbling: 1s}, sources: [{topic: t, format: json, time: t, key: [k], aggregates: {n: count()}}]}}}`))
 	if err != nil {
 		t.Fatal(err)
@@ -91,7 +91,7 @@ stages: {a: {window: {tumbling: 1s}, sources: [{topic: t, format: json, time: t,
 			`{"window_start":"1970-01-01T00:00:00Z","window_end":"1970-01-01T00:00:01Z","key":{},"m":"2","revision":"5","shard":"3/8"}`,
 			`{"window_start":"1970-01-01T00:00:02Z","window_end":"1970-01-01T00:00:02Z","key":{},"revision":"6","retracted":true,"shard":"3/8","sweep":"1970-01-01T00:00:01Z"}`},
 	} {
-		r, err := NewRows(j.Stage(), format)
+		r, err := NewRows(j.Last(), format)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -63,11 +63,8 @@ func (w *Work) RefusalRows() []Row {
 
 // Decode returns the row as a job prints and sends it.
 func (r *Row) Decode(j *plan.Plan) (job.Row, error) {
-	return r.decode(j.Fold, j.Last().DecodeKey)
-}
-
-func (r *Row) decode(f *plan.Fold, decodeKey func([]byte) ([]crdt.Value, error)) (job.Row, error) {
-	key, err := decodeKey(r.Key)
+	f := j.Fold
+	key, err := j.Last().DecodeKey(r.Key)
 	if err != nil {
 		return job.Row{}, fmt.Errorf("decode the key of a stateful UDF's output row: %w", err)
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // settleChain sets what a stage does for the sake of the others. The later stages are settled.
-func (j *Job) settleChain() {
+func (j *draft) settleChain() {
 	j.settleProcessingTime()
 	j.settleDelivery()
 	j.byEvent = j.showsEventOrder()
@@ -28,7 +28,7 @@ func (j *Job) settleChain() {
 }
 
 // picksRecords reports whether the stage's aggregates only choose among records, and all in one way, as those of a ranking do.
-func (j *Job) picksRecords() bool {
+func (j *draft) picksRecords() bool {
 	return len(j.Aggregates) > 0 && lists.All(j.Aggregates, func(a plan.Aggregate) bool {
 		spec := a.Op.Spec()
 		return a.Op == j.Aggregates[0].Op && (spec.Picks != aggregate.NoRecord || spec.Takes.Ranks())
@@ -36,38 +36,38 @@ func (j *Job) picksRecords() bool {
 }
 
 // givesEvents works out hasEvents.
-func (j *Job) givesEvents() bool {
+func (j *draft) givesEvents() bool {
 	if j.selects == nil && !j.picksRecords() {
 		return false
 	}
 	return j.isFedEvents() || slices.ContainsFunc(j.Inputs, func(in plan.Input) bool { return !in.Staged && in.Envelope != plan.JobRows && in.Distinct == nil })
 }
 
-func (j *Job) isFedEvents() bool {
-	return slices.ContainsFunc(j.feeders(), func(s *Job) bool { return s.hasEvents })
+func (j *draft) isFedEvents() bool {
+	return slices.ContainsFunc(j.feeders(), func(s *draft) bool { return s.hasEvents })
 }
 
-func (j *Job) ordersByEvent() bool { return j.byEvent }
+func (j *draft) ordersByEvent() bool { return j.byEvent }
 
 // showsEventOrder works out byEvent.
-func (j *Job) showsEventOrder() bool {
+func (j *draft) showsEventOrder() bool {
 	if slices.ContainsFunc(j.Inputs, func(in plan.Input) bool { return in.Staged && slices.Contains(in.Fields, plan.Field{Name: plan.Order}) }) {
 		return true
 	}
 	ordered := slices.ContainsFunc(j.Aggregates, func(a plan.Aggregate) bool { return a.Op.Spec().Picks != aggregate.NoRecord || a.Op == crdt.OpCollect })
-	passesOn := j.hasEvents && slices.ContainsFunc(j.readers(), (*Job).ordersByEvent)
+	passesOn := j.hasEvents && slices.ContainsFunc(j.readers(), (*draft).ordersByEvent)
 	return j.isFedEvents() && (ordered || passesOn || j.hasOver() || j.sortsByEvent())
 }
 
 // countingWindow returns the windows in which later stages count the records of one whose own windows are only slices of time. It returns
 // nil for any other stage, and if the ways from it lead into different windows.
-func (j *Job) countingWindow() (counting *keyspace.Window) {
-	passesOn := func(s *Job) bool { return s.selects != nil && s.onlySlices && s.Window.Kind != keyspace.Global }
+func (j *draft) countingWindow() (counting *keyspace.Window) {
+	passesOn := func(s *draft) bool { return s.selects != nil && s.onlySlices && s.Window.Kind != keyspace.Global }
 	if !j.readsEvents() || !passesOn(j) {
 		return nil
 	}
 	timeMatters := plan.HasUnique(j.Inputs)
-	reached := []*Job{j}
+	reached := []*draft{j}
 	for _, s := range j.Stages() {
 		switch {
 		case !slices.Contains(reached, s):
@@ -88,13 +88,13 @@ func (j *Job) countingWindow() (counting *keyspace.Window) {
 }
 
 // totalsTable reports whether the stage makes one row of all current rows of a table, or of what is made of them.
-func (j *Job) totalsTable() bool {
-	current := func(s *Job) bool { return readsTable(s) && s.Window.Kind == keyspace.Global }
+func (j *draft) totalsTable() bool {
+	current := func(s *draft) bool { return readsTable(s) && s.Window.Kind == keyspace.Global }
 	return slices.ContainsFunc(j.upstream(), current) && len(j.KeyNames) == 0 && !j.picksRecords()
 }
 
 // totalsEvents reports whether the stage is any other of SQL's aggregates without GROUP BY.
-func (j *Job) totalsEvents() bool {
+func (j *draft) totalsEvents() bool {
 	isTotal := j.otherBody() == nil && j.Window.Kind == keyspace.Global && len(j.KeyNames) == 0 && !j.picksRecords()
 	return j.sqlNulls && isTotal && !j.totalsTable()
 }

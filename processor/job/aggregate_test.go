@@ -3,11 +3,13 @@ package job
 import (
 	"fmt"
 	"testing"
+
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
-func jobOfAggregate(t *testing.T, aggregate string) *Job {
+func jobOfAggregate(t *testing.T, aggregate string) *plan.Plan {
 	t.Helper()
-	j, err := Parse("job.yaml", fmt.Appendf(nil, `{name: a, window: {global: true}, sources: [{topic: t, format: json, time: at, aggregates: {a: %s}}]}`, aggregate))
+	j, err := LoadJob("job.yaml", fmt.Appendf(nil, `{name: a, window: {global: true}, sources: [{topic: t, format: json, time: at, aggregates: {a: %s}}]}`, aggregate))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -21,7 +23,7 @@ func TestAnAggregatesColumnHasTheTypeOfItsResult(t *testing.T) {
 		`'argmax(v, decimal(x, 2))'`: "decimal 2", `'argmax(v, timestamp(x))'`: "time 0", `last(row(x))`: "list 0", `'last(row(x)[0])'`: "any 0",
 		`{of: count(), where: x}`: "int 0", `{of: 'sum(decimal(x, 3))', where: x}`: "decimal 3",
 	} {
-		if c := jobOfAggregate(t, aggregate).ValueColumns()[0]; fmt.Sprint(c.Type, " ", c.Scale) != want {
+		if c := jobOfAggregate(t, aggregate).Last().ValueColumns()[0]; fmt.Sprint(c.Type, " ", c.Scale) != want {
 			t.Errorf("%s has the column %+v, want %s", aggregate, c, want)
 		}
 	}

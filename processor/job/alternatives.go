@@ -27,7 +27,7 @@ func (p *parser) noteAlternatives(prog *expr.Program) {
 }
 
 // settleAlternatives gives the inputs of a stage their Alternatives. It goes by names, since a later stage may have the expression.
-func (j *Job) settleAlternatives(groups [][]string) {
+func (j *draft) settleAlternatives(groups [][]string) {
 	for i := range j.Inputs {
 		in := &j.Inputs[i]
 		for _, names := range groups {

@@ -11,7 +11,7 @@ import (
 
 // noteChangeValues tells a stage's inputs what its expressions make of the values that Debezium writes, so that each record can be
 // checked when it is read.
-func (j *Job) noteChangeValues() {
+func (j *draft) noteChangeValues() {
 	named := j.stage().HasPart(func(n *expr.Node) bool {
 		return n.Op == expr.Literal && strings.Contains(n.Value.Text(), special.Placeholder)
 	})
@@ -25,7 +25,7 @@ func (j *Job) noteChangeValues() {
 }
 
 // noteUnits finds the units in which the stage reads an input's times, and the times that lose their microseconds.
-func (j *Job) noteUnits(in *plan.Input) {
+func (j *draft) noteUnits(in *plan.Input) {
 	dates := map[*expr.Node]bool{} // the DATE columns of stored jobs
 	j.stage().HasPart(func(n *expr.Node) bool {
 		if isCall(n, "truncate_time") && n.Args[1].Value.Text() == "day" {

@@ -60,18 +60,18 @@ func (p *parser) expire(member strict.Pair) {
 }
 
 // expires reports whether the clock deletes the stage's records.
-func (j *Job) expires() bool { return j.selects != nil && j.selects.Expiry != nil }
+func (j *draft) expires() bool { return j.selects != nil && j.selects.Expiry != nil }
 
 // settleExpiries takes `expire` from the stages of a job whose horizon is an event time: one with a ttl, or with windows.
 func (p *parser) settleExpiries(root *yaml.Node) {
 	stages := p.job.Stages()
-	if len(p.Errs) > 0 || !slices.ContainsFunc(stages, (*Job).expires) {
+	if len(p.Errs) > 0 || !slices.ContainsFunc(stages, (*draft).expires) {
 		return
 	}
 	if !slices.ContainsFunc(p.job.Sources(), func(in plan.Input) bool { return in.Clock }) {
 		p.Fail(root, "a source with clock: true, or a ttl in its place", "a stage has expire, but the job does not read the clock")
 	}
-	byEventTime := p.job.ttl > 0 || slices.ContainsFunc(stages, func(s *Job) bool { return s.Window.Kind != keyspace.Global })
+	byEventTime := p.job.ttl > 0 || slices.ContainsFunc(stages, func(s *draft) bool { return s.Window.Kind != keyspace.Global })
 	for _, s := range stages {
 		if byEventTime && s.expires() {
 			s.selects.Expiry = nil

@@ -17,11 +17,11 @@ func TestColumnsTypeTheKeyUnlessTheyArePlainOnesOfCSV(t *testing.T) {
 		"format: csv, columns: {k: bool, d: decimal(3)}":                       "[{k bool 0} {d decimal 3}]",
 		"format: csv, columns: {k: text, d: float}":                            "[{k any 0} {d any 0}]",
 	} {
-		j, err := Parse("j", withColumns(source))
+		j, err := LoadJob("j", withColumns(source))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := fmt.Sprint(j.KeyColumns()); got != want {
+		if got := fmt.Sprint(j.Last().KeyColumns()); got != want {
 			t.Errorf("%s: %s, want %s", source, got, want)
 		}
 	}
@@ -29,7 +29,7 @@ func TestColumnsTypeTheKeyUnlessTheyArePlainOnesOfCSV(t *testing.T) {
 
 func TestColumnsMeanTheirTypesAndNotTheirSpelling(t *testing.T) {
 	meaning := func(source string) [32]byte {
-		j, err := Parse("j", withColumns("format: json, "+source))
+		j, err := LoadJob("j", withColumns("format: json, "+source))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -61,7 +61,7 @@ func TestWrongColumnsAreRefused(t *testing.T) {
 		if strings.Contains(source, "avro") {
 			file = append(file, "\n"+`schemas: {s: '{"type":"record","name":"R","fields":[{"name":"k","type":"string"},{"name":"d","type":"int"}]}'}`...)
 		}
-		if _, err := Parse("j", file); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := LoadJob("j", file); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", source, err, want)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 const maxKeyInName = 4
 
 // computable returns how the stage's rows can be made without storing them, or nil.
-func (j *Job) computable() *plan.Computed {
+func (j *draft) computable() *plan.Computed {
 	if j.number != 1 || len(j.chain) != 2 || j.selects == nil || len(j.Inputs) != 1 || !j.inherits {
 		return nil
 	}
@@ -30,7 +30,7 @@ func (j *Job) computable() *plan.Computed {
 
 // computablePairs is computable for the hidden stage after a join. The points tell the earlier pairs of topics, and a lookup's rows have
 // the names of its records.
-func (j *Job) computablePairs() *plan.Computed {
+func (j *draft) computablePairs() *plan.Computed {
 	join, stage := j.join(), j.stage()
 	looksUp := join.Kind == plan.Lookup
 	if j.stageName != "" || !stage.OnlyGrows(0) || !(looksUp || stage.OnlyGrows(1)) {
@@ -43,7 +43,7 @@ func (j *Job) computablePairs() *plan.Computed {
 }
 
 // computablePlaces is computable for a select that explodes a global ranking. A key and a place name each of its rows.
-func (j *Job) computablePlaces(first *Job) *plan.Computed {
+func (j *draft) computablePlaces(first *draft) *plan.Computed {
 	in := &j.Inputs[0]
 	ranking, ok := lists.Find(first.Aggregates, func(a plan.Aggregate) bool { return a.Name == in.Explode })
 	if !ok || ranking.Op.Spec().Parameter != aggregate.LengthTies || ranking.Param.Ties() || first.Window.Kind != keyspace.Global {
@@ -64,7 +64,7 @@ func keyedBy(in *plan.Input, names []string) bool {
 }
 
 // hasShortKey reports whether the types of the stage's key make it fit in a name.
-func (j *Job) hasShortKey() bool {
+func (j *draft) hasShortKey() bool {
 	short := func(c plan.RowColumn) bool {
 		return c.Type == plan.RowInt || c.Type == plan.RowBool || c.Type == plan.RowTime
 	}

@@ -98,10 +98,7 @@ func (p *parser) settleConsistency(m strict.Pair) {
 	}
 }
 
-// ConsistencyWarnings says whether the job's sinks can get rows that were never true. A file that has decided needs no warning.
-func (j *Job) ConsistencyWarnings() []string { return j.consistencyWarnings(j.bare()) }
-
-func (j *Job) consistencyWarnings(p *plan.Plan) []string {
+func (j *draft) consistencyWarnings(p *plan.Plan) []string {
 	if j.saysConsistent || len(p.Emit.Sinks) == 0 {
 		return nil
 	}

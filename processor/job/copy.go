@@ -12,7 +12,7 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// CopyingPipe returns the name and the file of the pipe that writes the copy which an input reads, for Watershed's own packages.
+// CopyingPipe returns the name and the file of the pipe that writes the copy which an input reads.
 func CopyingPipe(in *plan.Input) (name string, file []byte) {
 	plain := strings.NewReplacer(".", "-", "_", "-").Replace(strings.ToLower(in.CopyOf))
 	name = fmt.Sprintf("copy-%.48s-%04x", plain, uint16(xxh3.HashString(in.Topic)))

@@ -7,10 +7,11 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func TestAColumnIsDecimalWhereTheFileTellsItsScale(t *testing.T) {
-	j, err := Parse("job.yaml", []byte(`
+	j, err := LoadJob("job.yaml", []byte(`
 name: a
 sources:
   - topic: t
@@ -47,7 +48,7 @@ window: {tumbling: 1m}
 		t.Fatal(err)
 	}
 	got := ""
-	for _, c := range slices.Concat(j.KeyColumns(), j.ValueColumns()) {
+	for _, c := range slices.Concat(j.Last().KeyColumns(), j.Last().ValueColumns()) {
 		if got += fmt.Sprintf(" %s:%s", c.Name, c.Type); c.Type == plan.RowDecimal {
 			got += fmt.Sprint(c.Scale)
 		}
@@ -59,17 +60,17 @@ window: {tumbling: 1m}
 	}
 
 	var key []byte
-	for range j.KeyNames {
+	for range j.Last().Key {
 		key = crdt.DecimalOf(50, 2).AppendKey(key)
 	}
-	values, err := j.DecodeKey(key)
-	if got := string(j.AppendKey(nil, values)); err != nil || got != `{"both":0.500,"beside_int":0.5,"beside_any":0.5,"beside_text":0.5}` {
+	values, err := j.Last().DecodeKey(key)
+	if got := string(rows.NewJSON(j.Last()).AppendKey(nil, values)); err != nil || got != `{"both":0.500,"beside_int":0.5,"beside_any":0.5,"beside_text":0.5}` {
 		t.Errorf("the key is %s: %v", got, err)
 	}
 }
 
 func TestAFoldTakesADecimalAsItsParameterSays(t *testing.T) {
-	j, err := Parse("job.yaml", []byte(`
+	j, err := LoadJob("job.yaml", []byte(`
 name: a
 sources:
   - {topic: t, format: json, time: ts, key: [k], takes: {t: text, i: int, f: float}, with: {t: "decimal(x, 2)", i: "decimal(x, 2)", f: "decimal(x, 2)"}}
@@ -79,7 +80,7 @@ emit: {sinks: [{kafka: {topic: out}}]}
 	if err != nil {
 		t.Fatal(err)
 	}
-	record := slices.Repeat([]crdt.Value{crdt.DecimalOf(-190, 2)}, len(j.Inputs[0].Fields))
+	record := slices.Repeat([]crdt.Value{crdt.DecimalOf(-190, 2)}, len(j.Last().Inputs[0].Fields))
 	packed, err := j.Fold.Events[0].Pack(record)
 	if want := crdt.AppendValues(nil, crdt.Text("-1.90"), crdt.Int(-1), crdt.Float(-1.9)); err != nil || packed.Text() != string(want) {
 		t.Errorf("the event is %x, not %x: %v", packed.Text(), want, err)

@@ -16,7 +16,7 @@ import (
 const arrivalIdleAfter = 1000
 
 // hasRows reports whether shards make the stage's rows, which they don't for a fold or a pipe.
-func (j *Job) hasRows() bool { return j.Needs().Queries }
+func (j *draft) hasRows() bool { return j.Needs().Queries }
 
 // early reads whether a sink gets rows that are not final. Sinks that share an outlet get the same rows.
 func (p *parser) early(m strict.Pair, at *yaml.Node, what string, s sinks.Sink) {
@@ -42,17 +42,17 @@ func (p *parser) early(m strict.Pair, at *yaml.Node, what string, s sinks.Sink) 
 }
 
 // endsGloballyAfterWindows reports whether the stage is global, and reads what windows give. It can't tell open ones from closed ones.
-func (j *Job) endsGloballyAfterWindows() bool {
-	hasWindows := func(s *Job) bool { return s.Window.Kind != keyspace.Global && !s.onlySlices }
+func (j *draft) endsGloballyAfterWindows() bool {
+	hasWindows := func(s *draft) bool { return s.Window.Kind != keyspace.Global && !s.onlySlices }
 	return j.Window.Kind == keyspace.Global && slices.ContainsFunc(j.chain, hasWindows)
 }
 
 // eventTimeOf checks that the rows of a stage can count at their own event times.
-func (p *parser) eventTimeOf(from *Job, at *yaml.Node, what string) bool {
+func (p *parser) eventTimeOf(from *draft, at *yaml.Node, what string) bool {
 	if len(p.Errs) > 0 {
 		return false
 	}
-	earlier := lists.Map(p.job.chain[:from.number+1], (*Job).stage)
+	earlier := lists.Map(p.job.chain[:from.number+1], (*draft).stage)
 	switch {
 	case from.Window.Kind != keyspace.Global:
 		p.Fail(at, "no time here", "%s is %s, and the rows of the stage %s already use their event times", what, plan.EventTime, from.stageName)
@@ -66,22 +66,22 @@ func (p *parser) eventTimeOf(from *Job, at *yaml.Node, what string) bool {
 }
 
 // readsByEventTime reports whether the stage puts the rows of a global one into windows.
-func (j *Job) readsByEventTime() bool {
+func (j *draft) readsByEventTime() bool {
 	return slices.ContainsFunc(j.Inputs, func(in plan.Input) bool { return in.ByEventTime })
 }
 
 // timedFeeders is feeders, with a select of events in place of each stage that is read by event time.
-func (j *Job) timedFeeders() []*Job {
-	return lists.Map(j.wiring.Edges, func(e plan.Edge) *Job {
+func (j *draft) timedFeeders() []*draft {
+	return lists.Map(j.wiring.Edges, func(e plan.Edge) *draft {
 		if e.Input < len(j.Inputs) && j.Inputs[e.Input].ByEventTime {
-			return &Job{Window: plan.FoldWindow(), onlySlices: true}
+			return &draft{Window: plan.FoldWindow(), onlySlices: true}
 		}
 		return j.chain[e.From]
 	})
 }
 
 // appendsStatelessRows reports whether the job's rows are made of one record each, and only get appended to topics.
-func (j *Job) appendsStatelessRows() bool {
+func (j *draft) appendsStatelessRows() bool {
 	isAppend := func(s sinks.Sink) bool {
 		t := sinks.TraitsOf(s)
 		return t.Topic != "" && t.Flat != nil && !t.Flat.Upsert
@@ -89,13 +89,13 @@ func (j *Job) appendsStatelessRows() bool {
 	return j.canKeepSourceOrder() && len(j.Emit.Sinks) > 0 && lists.All(j.Emit.Sinks, isAppend)
 }
 
-func (j *Job) canKeepSourceOrder() bool {
-	keyless := func(s *Job) bool { return len(s.KeyNames) == 1 && s.order == nil && s.Window.Kind != keyspace.Global }
+func (j *draft) canKeepSourceOrder() bool {
+	keyless := func(s *draft) bool { return len(s.KeyNames) == 1 && s.order == nil && s.Window.Kind != keyspace.Global }
 	return j.Last().properties.Stateless && lists.All(j.Stages(), keyless)
 }
 
 // keepsSourceOrder is plan.Stage.BySource. The sinks decide that for a new job. A running one keeps its cells whatever sinks it gets.
-func (j *Job) keepsSourceOrder() bool {
+func (j *draft) keepsSourceOrder() bool {
 	if j.terms.begins() {
 		return j.appendsStatelessRows()
 	}
@@ -103,7 +103,7 @@ func (j *Job) keepsSourceOrder() bool {
 }
 
 // settleDelivery gives the stage's inputs their default idle_after. It follows settleProcessingTime.
-func (j *Job) settleDelivery() {
+func (j *draft) settleDelivery() {
 	j.bySource = j.keepsSourceOrder()
 	for i := range j.Inputs {
 		in := &j.Inputs[i]

@@ -50,8 +50,8 @@ func (p *parser) distinctStage(m map[string]strict.Pair, what string) string {
 	return name
 }
 
-func hasDistinctStage(name string) func(*Job) bool {
-	return func(stage *Job) bool {
+func hasDistinctStage(name string) func(*draft) bool {
+	return func(stage *draft) bool {
 		return slices.ContainsFunc(stage.Inputs, func(in plan.Input) bool { return in.DistinctStage == name })
 	}
 }

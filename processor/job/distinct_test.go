@@ -27,7 +27,7 @@ select: {v: a.v}`
 		{"[k, v]", "[k, v], unique: id", "a source with distinct"},
 		{"{}\nwindow: {tumbling: 1s}", "{between: [0s, 1s]}", "a join with a tumbling window"},
 	} {
-		if _, err := Parse("j.yaml", []byte(strings.Replace(file, c.old, c.with, 1))); !strings.Contains(fmt.Sprint(err), c.want) {
+		if _, err := LoadJob("j.yaml", []byte(strings.Replace(file, c.old, c.with, 1))); !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("with %s: got %v, want %s", c.with, err, c.want)
 		}
 	}

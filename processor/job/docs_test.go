@@ -45,7 +45,7 @@ func TestTheJobsPageAgreesWithTheParser(t *testing.T) {
 	page := referencePage(t, "jobs.md")
 	_, example, _ := strings.Cut(referencePage(t, "job-file.md"), "```yaml\n")
 	example, _, _ = strings.Cut(example, "```")
-	if _, err := Parse("job-file.md", []byte(example)); err != nil {
+	if _, err := LoadJob("job-file.md", []byte(example)); err != nil {
 		t.Errorf("the example: %v", err)
 	}
 	for heading, place := range map[string][2]string{
@@ -57,7 +57,7 @@ func TestTheJobsPageAgreesWithTheParser(t *testing.T) {
 		if !strings.Contains(example, place[0]) {
 			t.Fatalf("no %q in the example", place[0])
 		}
-		_, err := Parse("job-file.md", []byte(strings.Replace(example, place[0], place[1], 1)))
+		_, err := LoadJob("job-file.md", []byte(strings.Replace(example, place[0], place[1], 1)))
 		if err == nil {
 			t.Fatalf("%s: an unknown field is taken", heading)
 		}
@@ -83,9 +83,9 @@ func TestTheExamplesOfJobFilesAreValid(t *testing.T) {
 		t.Errorf("%s has no example", name)
 	}
 	for _, example := range examples {
-		j, err := ParseEither(name, []byte(example[1]))
+		j, err := LoadEither(name, []byte(example[1]))
 		if err == nil {
-			err = j.RequireTopics(name)
+			err = j.Review.Unsaid
 		}
 		if err != nil {
 			t.Errorf("%s\n%v", example[1], err)

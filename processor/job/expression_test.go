@@ -13,13 +13,13 @@ func TestNullFailsInADecision(t *testing.T) {
 		{`city contains "x"`, "contains of null"}, {"lower(city) == \"x\"", "lower of null"},
 		{"fare == nil", "true"}, {"(fare ?? 1) > 0", "true"}, {"flag", "null"}, {"fare != nil && fare > 0", "false"},
 	} {
-		j, err := Parse("job.yaml", []byte("name: a\nsources:\n  - topic: t\n    format: json\n"+
+		j, err := LoadJob("job.yaml", []byte("name: a\nsources:\n  - topic: t\n    format: json\n"+
 			"    time: {field: ts, unit: ms}\n    key: [k]\n    where: '"+c.where+"'\n"+
 			"    aggregates: {n: count()}\nwindow: {tumbling: 1s}\n"))
 		if err != nil {
 			t.Fatalf("%s: %v", c.where, err)
 		}
-		v, err := j.Inputs[0].Where.Eval(make([]crdt.Value, len(j.Inputs[0].Fields)))
+		v, err := j.Last().Inputs[0].Where.Eval(make([]crdt.Value, len(j.Last().Inputs[0].Fields)))
 		got := string(v.AppendJSON(nil))
 		if err != nil {
 			got = err.Error()
@@ -39,7 +39,7 @@ func TestAMistakeInAnExpressionHasItsPlaceInTheFile(t *testing.T) {
 		`$["a.b"]`:       "a dot in it",
 		`""`:             `9:10: sources[0].where is the text ""`,
 	} {
-		if _, err := Parse("job.yaml", []byte(head+where)); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := LoadJob("job.yaml", []byte(head+where)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", where, err, want)
 		}
 	}

@@ -4,16 +4,17 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func TestHavingFiresByTheUnionOfTheSetsOfAllOrigins(t *testing.T) {
-	j, err := Parse("j.yaml", []byte(`{name: j, window: {global: true, every: 1s}, having: "d > 3",
+	j, err := LoadJob("j.yaml", []byte(`{name: j, window: {global: true, every: 1s}, having: "d > 3",
 		sources: [{topic: in, format: json, time: {field: ts, unit: ms}, aggregates: {d: distinct(v)}}]}`))
 	if err != nil {
 		t.Fatal(err)
 	}
 	setOf := func(values ...int64) []byte {
-		c := crdt.NewCell(j.Stage().Schema())
+		c := crdt.NewCell(j.Last().Schema())
 		for _, v := range values {
 			c.Touch(0)
 			c.Add(0, crdt.Int(v), crdt.Order{})
@@ -22,7 +23,7 @@ func TestHavingFiresByTheUnionOfTheSetsOfAllOrigins(t *testing.T) {
 	}
 	stored := func(crdt.Slot) ([][]byte, error) { return [][]byte{setOf(1, 2), setOf(2, 3)}, nil }
 	for added, want := range map[int64]bool{1: false, 3: false, 4: true} {
-		if got, err := j.Fires(crdt.Slot{Time: crdt.MaxTime}, setOf(added), stored); got != want || err != nil {
+		if got, err := rows.NewMaker(j.Last()).Fires(crdt.Slot{Time: crdt.MaxTime}, setOf(added), stored, nil); got != want || err != nil {
 			t.Errorf("the value %d fires: %t, %v", added, got, err)
 		}
 	}

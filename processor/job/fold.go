@@ -66,18 +66,6 @@ func (p *parser) foldEmit(emit strict.Pair) {
 	}
 }
 
-// FoldOutlets returns the names of all outlets of a job with a fold.
-func (j *Job) FoldOutlets() []string { return j.bare().FoldOutlets() }
-
-// Refusals returns a job whose rows say what this one's fold has refused, and whose sink is side_outputs.invalid.
-func (j *Job) Refusals() *Job {
-	other, p := *j, j.bare().Refusals()
-	other.Fold = p.Fold
-	other.Emit = p.Emit
-	other.prepareRows()
-	return &other
-}
-
 // foldMembers returns the members that a source may have, given those that it has without a fold.
 func (p *parser) foldMembers(known []string) []string {
 	if p.job.Fold == nil {

@@ -27,7 +27,7 @@ func TestMistakesInAFoldAreRefusedWithTheReason(t *testing.T) {
 		{"cards.watch", "watch", `fold.call is "watch"`},
 		{"version: 1, ", "", `"version"`},
 	} {
-		_, err := job.Parse("job.yaml", []byte(strings.Replace(foldFile, c.old, c.new, 1)))
+		_, err := job.LoadJob("job.yaml", []byte(strings.Replace(foldFile, c.old, c.new, 1)))
 		if err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("with %s: %v; want %s", c.new, err, c.want)
 		}
@@ -35,7 +35,7 @@ func TestMistakesInAFoldAreRefusedWithTheReason(t *testing.T) {
 }
 
 func TestAFoldsMeaningHasItsVersionAndInputsButNotItsInterval(t *testing.T) {
-	j, err := job.Parse("job.yaml", []byte(foldFile))
+	j, err := job.LoadJob("job.yaml", []byte(foldFile))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,7 +48,7 @@ func TestAFoldsMeaningHasItsVersionAndInputsButNotItsInterval(t *testing.T) {
 		{"version: 1", "version: 1, forget_after: 1d", []string{"fold.forget_after"}},
 		{"'block'", "'stop'", []string{"sources[1].takes"}},
 	} {
-		other, err := job.ParsePinned("job.yaml", []byte(strings.Replace(foldFile, c.old, c.new, 1)), job.PinsOf(j.Plan()))
+		other, err := job.Load("job.yaml", []byte(strings.Replace(foldFile, c.old, c.new, 1)), job.PinsOf(j))
 		if err != nil {
 			t.Fatal(err)
 		}

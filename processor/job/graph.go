@@ -13,7 +13,7 @@ import (
 )
 
 // Sources returns the sources of all stages that are topics, in the order of the file. A crdt.Source's Input is an index into it.
-func (j *Job) Sources() []plan.Input {
+func (j *draft) Sources() []plan.Input {
 	if j.chain == nil {
 		return j.Inputs
 	}
@@ -24,25 +24,25 @@ func (j *Job) Sources() []plan.Input {
 	return topics
 }
 
-func (j *Job) readsTopics() bool {
+func (j *draft) readsTopics() bool {
 	return slices.ContainsFunc(j.Inputs, func(in plan.Input) bool { return !in.Staged })
 }
 
 // feeders returns the stages that this one reads, one for each edge.
-func (j *Job) feeders() []*Job {
-	return lists.Map(j.wiring.Edges, func(e plan.Edge) *Job { return j.chain[e.From] })
+func (j *draft) feeders() []*draft {
+	return lists.Map(j.wiring.Edges, func(e plan.Edge) *draft { return j.chain[e.From] })
 }
 
 // readers returns the stages that read this one.
-func (j *Job) readers() []*Job {
-	return lists.Filter(j.chain, func(s *Job) bool {
+func (j *draft) readers() []*draft {
+	return lists.Filter(j.chain, func(s *draft) bool {
 		return slices.ContainsFunc(s.wiring.Edges, func(e plan.Edge) bool { return e.From == j.number })
 	})
 }
 
 // upstream returns the stage, and all that its rows are made of.
-func (j *Job) upstream() []*Job {
-	found := []*Job{j}
+func (j *draft) upstream() []*draft {
+	found := []*draft{j}
 	for i := 0; i < len(found); i++ {
 		for _, s := range found[i].feeders() {
 			if !slices.Contains(found, s) {
@@ -54,13 +54,13 @@ func (j *Job) upstream() []*Job {
 }
 
 // readsEvents reports whether the stage reads a topic that is no table.
-func (j *Job) readsEvents() bool {
+func (j *draft) readsEvents() bool {
 	return slices.ContainsFunc(j.Inputs, func(in plan.Input) bool { return !in.Staged && !in.Table })
 }
 
 // lag returns how far the time of one of the stage's rows may lie before the window that has it. Selects keep the slices of an interval
 // join, and the times of its rows.
-func (j *Job) lag() int64 {
+func (j *draft) lag() int64 {
 	if j.hasOver() { // a row is in the slice of its record
 		return 0
 	}
@@ -78,7 +78,7 @@ func (p *parser) addEdge(from, input int) (*scope, *columnScope) {
 	j, before := p.job, p.job.chain[from]
 	p.graph.edges++
 	j.wiring.Edges = append(j.wiring.Edges, plan.Edge{Number: p.graph.edges, From: from, To: j.number, Input: input, Lag: before.lag(),
-		LikeTable: !before.hasEvents || !slices.ContainsFunc(before.upstream(), (*Job).readsEvents)})
+		LikeTable: !before.hasEvents || !slices.ContainsFunc(before.upstream(), (*draft).readsEvents)})
 	rows := p.graph.rows[from]
 	rows.names = slices.Clip(rows.names) // explode adds one
 	rows.scope = &scope{what: "the stage " + before.stageName, digits: before.readsDigits(), other: &rows}
@@ -186,18 +186,18 @@ func (p *parser) checkGraph(root *yaml.Node) {
 	}
 }
 
-func (j *Job) isChain() bool {
-	return lists.All(j.Stages(), func(s *Job) bool { return s.stage().Chained() })
+func (j *draft) isChain() bool {
+	return lists.All(j.Stages(), func(s *draft) bool { return s.stage().Chained() })
 }
 
 // finishWiring sets what only the whole graph tells of each stage.
-func (j *Job) finishWiring() {
+func (j *draft) finishWiring() {
 	if j.isChain() {
 		return
 	}
-	shared := lists.Count(j.Stages(), (*Job).readsTopics) > 1
+	shared := lists.Count(j.Stages(), (*draft).readsTopics) > 1
 	for _, s := range slices.Backward(j.Stages()) {
-		s.wiring.Timed = slices.ContainsFunc(s.readers(), (*Job).goesByTime)
+		s.wiring.Timed = slices.ContainsFunc(s.readers(), (*draft).goesByTime)
 		if shared && s.readsTopics() {
 			s.wiring.Prefix = plan.PrefixOf(s.number)
 		}
@@ -205,6 +205,6 @@ func (j *Job) finishWiring() {
 }
 
 // goesByTime reports whether the times of the rows that a stage reads decide any values, there or later.
-func (j *Job) goesByTime() bool {
+func (j *draft) goesByTime() bool {
 	return j.Window.Kind != keyspace.Global && (j.selects == nil || j.join() != nil || j.wiring.Timed)
 }

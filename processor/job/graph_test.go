@@ -21,7 +21,7 @@ sources: [{stage: x}, {stage: y}, {stage: x, select: {n: 1}}]
 select: {n: n}`
 	meanings := map[[32]byte]bool{}
 	for _, last := range []string{"x, select: {n: 1", "y, select: {n: 1", "x, select: {n: 2"} {
-		j, err := Parse("job.yaml", []byte(strings.Replace(file, "x, select: {n: 1", last, 1)))
+		j, err := LoadJob("job.yaml", []byte(strings.Replace(file, "x, select: {n: 1", last, 1)))
 		if err != nil || meanings[j.Meaning()] {
 			t.Fatalf("%s means nothing new: %v", last, err)
 		}

@@ -1,5 +1,5 @@
-// Package job reads the files of jobs and pipes. It checks a file, and reports each mistake with its place. A Job holds what the
-// file says, and tells its meaning and the rows of its cells. The package is pure: no I/O, no clock, no environment.
+// Package job reads the files of jobs and pipes. It checks a file, reports each mistake with its place, and gives a plan.Plan.
+// The package is pure: no I/O, no clock, no environment.
 package job
 
 import (
@@ -11,7 +11,6 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/plan"
-	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 )
 
@@ -28,8 +27,8 @@ const (
 	MaxSinks           = 16
 )
 
-// Job is a checked job file. It is immutable and safe for concurrent use. Durations are milliseconds.
-type Job struct {
+// draft is what the parser has read of a file so far. Durations are milliseconds.
+type draft struct {
 	Name   string
 	File   []byte       // as it was parsed
 	Inputs []plan.Input // the stage's sources, in order; see Sources
@@ -52,8 +51,8 @@ type Job struct {
 
 	Pipe *plan.Pipe // nil, unless the file is that of a pipe
 
-	// A Job is one stage. chain has all of them, and is nil if there is no other; number is this one's index.
-	chain      []*Job
+	// A draft is one stage. chain has all of them, and is nil if there is no other; number is this one's index.
+	chain      []*draft
 	number     int
 	stageName  string
 	wiring     plan.Wiring
@@ -70,7 +69,7 @@ type Job struct {
 	tellsEvents bool             // as in plan.Stage
 	closedBy    *keyspace.Window // the same
 	computed    *plan.Computed
-	total       bool // as in rows.Maker
+	total       bool // as in plan.Stage
 
 	selects     *plan.Select     // nil without; with one, Window, Trigger and Lateness repeat its own, and there are no Aggregates
 	show        []int            // as in plan.Windows
@@ -85,10 +84,7 @@ type Job struct {
 	saysLateness   bool
 	foldAt         position
 	windowAt       position
-	unfit          strict.ErrorList // for RequireFit
-	json           rows.JSON
-	columns        []plan.RowColumn // as in rows.Maker
-	keys           plan.Keys
+	unfit          strict.ErrorList // for requireFit
 	terms          terms
 	ttl, freeze    int64    // as in plan.Plan
 	forgetsDeletes bool     // the same; only the last stage has it
@@ -96,33 +92,20 @@ type Job struct {
 	saysDelivery   bool     // the file has that retention
 	sqlNulls       bool
 	where          plan.Scope
-	start          plan.Start // as the file says it
-	from           plan.Start // that, unless From has replaced it
+	start          plan.Start
 }
 
 var formatNames = recordformat.Names
 
-// InAnyOrder returns the job with sources whose watermark does not move until they end.
-func (j *Job) InAnyOrder() *Job {
-	held := j.clone()
-	for _, s := range held.Stages() {
-		s.Inputs = slices.Clone(s.Inputs)
-		for i := range s.Inputs {
-			s.Inputs[i].Bound = 1 << 60 // larger than any distance between event times
-		}
-	}
-	return held
-}
-
-// Warnings lists what a job asks for and does not get, and what it gets without asking.
-func (j *Job) Warnings() []string {
+// warnings lists what a job asks for and does not get, and what it gets without asking.
+func (j *draft) warnings() []string {
 	return slices.Concat(j.Last().returning(), j.Last().triggerWarnings(), j.Last().nameWarnings(),
 		j.Last().plainKeyWarnings(), j.Last().idleRetention)
 }
 
-// RequireTopics checks what a job needs when its sources are topics: a CSV source must declare its columns, since a
+// requireTopics checks what a job needs when its sources are topics: a CSV source must declare its columns, since a
 // topic has no header line. filename is for the messages. The error is a strict.ErrorList.
-func (j *Job) RequireTopics(filename string) error {
+func (j *draft) requireTopics(filename string) error {
 	j = j.First()
 	var errs strict.ErrorList
 	if j.Fold != nil && len(j.Emit.Sinks) == 0 {
@@ -145,6 +128,6 @@ func (j *Job) RequireTopics(filename string) error {
 }
 
 // sourceMap returns the job's source map, or nil.
-func (j *Job) sourceMap() *sourcemap.Map { return j.First().Inputs[0].SourceMap }
+func (j *draft) sourceMap() *sourcemap.Map { return j.First().Inputs[0].SourceMap }
 
 type position struct{ line, column int }

@@ -5,7 +5,7 @@ import (
 )
 
 // settleJobRows sets how a stage reads the rows of other jobs.
-func (j *Job) settleJobRows() {
+func (j *draft) settleJobRows() {
 	stored := j.terms.stored
 	unique := stored.UniqueRows && j.stage().CanDeduplicateRows()
 	for i := range j.Inputs {
@@ -18,11 +18,11 @@ func (j *Job) settleJobRows() {
 }
 
 // isOneRegionsRows reports whether an input is a table of another job's rows, each of which comes from only one region's topic.
-func (j *Job) isOneRegionsRows(in plan.Input) bool {
+func (j *draft) isOneRegionsRows(in plan.Input) bool {
 	return in.RegionalRows || (in.Envelope == plan.JobRows && j.where.Regional)
 }
 
 // mergesUpserts reports whether an input keeps one current row of all regions' upserts. A temporal join keeps each by its time.
-func (j *Job) mergesUpserts(in plan.Input) bool {
+func (j *draft) mergesUpserts(in plan.Input) bool {
 	return in.Envelope == plan.Upsert && plan.HasOwnTimes(&in) && !j.where.Regional && (j.join() == nil || j.join().Kind != plan.Lookup)
 }

@@ -19,11 +19,8 @@ import (
 // An interval join's reach is cut into at most this many slices, each of whole seconds.
 const intervalSlices, second = 16, 1000
 
-// Selection returns the body of a stage with a select or a join, and otherwise nil.
-func (j *Job) Selection() *plan.Select { return j.selects }
-
 // join returns the stage's join, or nil.
-func (j *Job) join() *plan.Join {
+func (j *draft) join() *plan.Join {
 	if j.selects == nil {
 		return nil
 	}

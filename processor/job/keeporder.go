@@ -48,8 +48,8 @@ func (p *parser) keepOrder(m strict.Pair) {
 
 // sortsByEvent reports whether the stage's rows go to topics in the order of their records. Sessions and a last stage's windows go by
 // their ends instead, and the rows of a ranking by their places.
-func (j *Job) sortsByEvent() bool {
-	hasOwnOrder := func(s *Job) bool {
+func (j *draft) sortsByEvent() bool {
+	hasOwnOrder := func(s *draft) bool {
 		ranks := func(a plan.Aggregate) bool { return a.Op.Spec().Gives == aggregate.List }
 		return s.Window.Kind == keyspace.Session || slices.ContainsFunc(s.Aggregates, ranks)
 	}

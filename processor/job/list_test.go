@@ -25,12 +25,12 @@ func withWhere(where string) []byte {
 
 func TestALongListIsRead(t *testing.T) {
 	for format, member := range map[string]crdt.Value{"%d": crdt.Int(29997), "-%d": crdt.Int(-29997), `"%036d"`: crdt.Text(fmt.Sprintf("%036d", 29997))} {
-		j, err := Parse("job.yaml", withWhere("id in "+ids(10_000, format)))
+		j, err := LoadJob("job.yaml", withWhere("id in "+ids(10_000, format)))
 		if err != nil {
 			t.Fatal(err)
 		}
 		for v, want := range map[crdt.Value]bool{member: true, crdt.Int(29998): false, crdt.Null(): false} {
-			if got, err := j.Inputs[0].Where.Eval(slices.Repeat([]crdt.Value{v}, 2)); err != nil || got.Bool() != want {
+			if got, err := j.Last().Inputs[0].Where.Eval(slices.Repeat([]crdt.Value{v}, 2)); err != nil || got.Bool() != want {
 				t.Errorf("%v in a list of %s: %v, %v", v, format, got, err)
 			}
 		}
@@ -47,7 +47,7 @@ func TestOnlyListsAreFreeOfAnExpressionsLimits(t *testing.T) {
 		"id in " + ids(3000, "id+%d"):                         "at most 64000",
 		"id" + strings.Repeat("["+ids(900, "%d")+"]", 2) + "": "not supported",
 	} {
-		if _, err := Parse("job.yaml", withWhere(where)); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := LoadJob("job.yaml", withWhere(where)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.40s: %.300v, want %s", where, err, want)
 		}
 	}

@@ -2,23 +2,35 @@ package job
 
 import "github.com/watershed-db/watershed/processor/plan"
 
+// LoadJob reads and checks a job file. filename is only used to prefix messages. The error is a strict.ErrorList: everything that is
+// wrong, each with its line and column. The plan keeps src.
+func LoadJob(filename string, src []byte) (*plan.Plan, error) {
+	return load(filename, src, terms{}, jobForm)
+}
+
+// LoadPipe is LoadJob for the file of a pipe.
+func LoadPipe(filename string, src []byte) (*plan.Plan, error) {
+	return load(filename, src, terms{}, pipeForm)
+}
+
+// LoadEither is LoadJob for the file of a job or of a pipe.
+func LoadEither(filename string, src []byte) (*plan.Plan, error) {
+	return load(filename, src, terms{}, eitherForm)
+}
+
 // Load reads the file of a job or a pipe that has begun with some pins, or a file that is to take its place.
 func Load(filename string, src []byte, pins []Pinned) (*plan.Plan, error) {
-	return load(filename, src, func(filename string, src []byte) (*Job, error) { return ParsePinned(filename, src, pins) })
+	return load(filename, src, termsOf(pins), eitherForm)
 }
 
 // Begin is LoadEither for a generation that begins with some of plan.Stored. SourceOrder and FixedEpoch follow from its sinks.
 func Begin(filename string, src []byte, stored plan.Stored) (*plan.Plan, error) {
-	return load(filename, src, func(filename string, src []byte) (*Job, error) {
-		return parseAs(filename, src, terms{stored: stored}, "job", jobMembers, (*parser).jobOrPipe)
-	})
+	return load(filename, src, terms{stored: stored}, eitherForm)
 }
 
 // LoadAs reads the file of a generation that has begun again, as if it had another plan.Stored.
 func LoadAs(p *plan.Plan, stored plan.Stored) (*plan.Plan, error) {
-	return load(p.Name, p.File, func(filename string, src []byte) (*Job, error) {
-		return parseAs(filename, src, terms{p.Review.Pins, stored}, "job", jobMembers, (*parser).jobOrPipe)
-	})
+	return load(p.Name, p.File, terms{p.Review.Pins, stored}, eitherForm)
 }
 
 // loadLike reads another file for the generation that a plan is of.
@@ -29,19 +41,8 @@ func loadLike(filename string, src []byte, p *plan.Plan) (*plan.Plan, error) {
 	return Load(filename, src, PinsOf(p))
 }
 
-// LoadJob is Parse for Watershed's own packages.
-func LoadJob(filename string, src []byte) (*plan.Plan, error) { return load(filename, src, Parse) }
-
-// LoadPipe is ParsePipe for Watershed's own packages.
-func LoadPipe(filename string, src []byte) (*plan.Plan, error) { return load(filename, src, ParsePipe) }
-
-// LoadEither is ParseEither for Watershed's own packages.
-func LoadEither(filename string, src []byte) (*plan.Plan, error) {
-	return load(filename, src, ParseEither)
-}
-
-func load(filename string, src []byte, parse func(string, []byte) (*Job, error)) (*plan.Plan, error) {
-	j, err := parse(filename, src)
+func load(filename string, src []byte, t terms, f form) (*plan.Plan, error) {
+	j, err := parse(filename, src, t, f)
 	if err != nil {
 		return nil, err
 	}
@@ -49,14 +50,15 @@ func load(filename string, src []byte, parse func(string, []byte) (*Job, error))
 }
 
 // reviewed returns the job's plan, with all else that a node asks about its file.
-func (j *Job) reviewed(filename string) *plan.Plan {
+func (j *draft) reviewed(filename string) *plan.Plan {
 	p := j.bare()
 	p.Review = plan.Review{
-		Warnings:    j.Warnings(),
+		Warnings:    j.warnings(),
 		Consistency: j.consistencyWarnings(p),
-		Loop:        j.Loop(),
-		Unsaid:      j.RequireTopics(filename),
-		Unfit:       j.RequireFit(filename),
+		Loop:        j.loop(),
+		Unsaid:      j.requireTopics(filename),
+		Unfit:       j.requireFit(filename),
+		Split:       j.errorOf(filename, j.splitWindows()),
 	}
 	j.settleStored(p)
 	return p

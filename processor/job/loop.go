@@ -8,9 +8,9 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// Loop explains why a job that reads its own rows can't run: they would be counted again, and produce rows without end. It
+// loop explains why a job that reads its own rows can't run: they would be counted again, and produce rows without end. It
 // returns "" if the job reads none, or if they would be invalid records.
-func (j *Job) Loop() string {
+func (j *draft) loop() string {
 	j = j.Last()
 	for i := range j.Sources() {
 		in := &j.Sources()[i]
@@ -23,7 +23,7 @@ func (j *Job) Loop() string {
 }
 
 // counts reports whether a row of the job is a record that an input takes, for all that the file says.
-func (j *Job) counts(in *plan.Input) bool {
+func (j *draft) counts(in *plan.Input) bool {
 	if in.Format != recordformat.JSON || in.Where != nil || j.Fold != nil {
 		return false
 	}
@@ -36,7 +36,7 @@ func (j *Job) counts(in *plan.Input) bool {
 }
 
 // returning lists what comes back to a job by topics that it both reads and writes.
-func (j *Job) returning() (out []string) {
+func (j *draft) returning() (out []string) {
 	for _, in := range j.Sources() {
 		if slices.Contains(j.Emit.Topics(), in.Topic) && !j.counts(&in) {
 			out = append(out, fmt.Sprintf("%s writes rows to topic %s, which is a source of the job: it reads each of them as a record",
@@ -49,7 +49,7 @@ func (j *Job) returning() (out []string) {
 			}
 		}
 	}
-	if why := j.Loop(); why != "" {
+	if why := j.loop(); why != "" {
 		out = append(out, why)
 	}
 	slices.Sort(out)

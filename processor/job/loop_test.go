@@ -19,15 +19,15 @@ func TestAJobThatReadsItsOwnOutputIsWarnedOrRefused(t *testing.T) {
 		"late records that come back":  {"ts", "city", "side_outputs: {late: {topic: rides}}", false, "side_outputs.late"},
 		"late records that stay aside": {"ts", "city", "side_outputs: {late: {topic: late}}", false, ""},
 	} {
-		j, err := Parse("job", []byte("name: loop\nsources: [{topic: rides, format: json, time: "+c.time+", key: {k: "+c.key+"}, "+
+		j, err := LoadJob("job", []byte("name: loop\nsources: [{topic: rides, format: json, time: "+c.time+", key: {k: "+c.key+"}, "+
 			"aggregates: {n: count()}}]\nwindow: {tumbling: 1m}\n"+c.more+"\n"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if why := j.Loop(); (why != "") != c.endless {
+		if why := j.Review.Loop; (why != "") != c.endless {
 			t.Errorf("%s: %q", name, why)
 		}
-		warnings := strings.Join(j.Warnings(), "\n")
+		warnings := strings.Join(j.Review.Warnings, "\n")
 		if (warnings != "") != (c.warns != "") || !strings.Contains(warnings, c.warns) {
 			t.Errorf("%s: warned of %q, want %q", name, warnings, c.warns)
 		}

@@ -71,7 +71,7 @@ func (p *parser) nullRules(m strict.Pair) {
 	p.expressions.SQLNumbers = p.job.sqlNumbers()
 }
 
-func (j *Job) sqlNumbers() bool { return j.sqlNulls && !j.terms.stored.UntypedNumbers }
+func (j *draft) sqlNumbers() bool { return j.sqlNulls && !j.terms.stored.UntypedNumbers }
 
 // flag reads a member that is true, or not given.
 func (p *parser) flag(m strict.Pair, what string) bool {

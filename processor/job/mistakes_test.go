@@ -1,8 +1,9 @@
 package job
 
-import "testing"
-
-import "strings"
+import (
+	"strings"
+	"testing"
+)
 
 // mistake is a file with one thing wrong: old in base (minimal where empty) is replaced by new. more is how many further
 // errors follow from it.
@@ -227,7 +228,7 @@ func TestCommonMistakesAreReportedWithTheirPlaceAndFix(t *testing.T) {
 			"4:12: text stands behind the closing quote; expected quotes around the whole value"},
 		{"name: s\nwhere: @x\n", `2:8: a value begins with @; expected quotes around it, where: "@x"`},
 	} {
-		if _, err := Parse("job.yaml", []byte(c.file)); err == nil || err.Error() != "job.yaml:"+c.want {
+		if _, err := LoadJob("job.yaml", []byte(c.file)); err == nil || err.Error() != "job.yaml:"+c.want {
 			t.Errorf("%q:\n%v, want\njob.yaml:%s", c.file, err, c.want)
 		}
 	}

@@ -56,15 +56,15 @@ func (p *parser) hide(m strict.Pair) {
 	}
 }
 
-func (j *Job) hidesMembers() bool { return len(j.outward.Hidden) > 0 && !j.outward.PlainKeys }
+func (j *draft) hidesMembers() bool { return len(j.outward.Hidden) > 0 && !j.outward.PlainKeys }
 
 // shownMembers returns the members of the key that the file does not hide, without the name of a selected row.
-func (j *Job) shownMembers() []string {
+func (j *draft) shownMembers() []string {
 	return lists.Filter(j.KeyNames[:len(j.Inputs[0].Key)], func(name string) bool { return !slices.Contains(j.outward.Hidden, name) })
 }
 
 // publicKey returns the names in the key of plan.Stage.Public.
-func (j *Job) publicKey() []string {
+func (j *draft) publicKey() []string {
 	if !j.hidesMembers() {
 		return j.KeyNames
 	}
@@ -72,7 +72,7 @@ func (j *Job) publicKey() []string {
 }
 
 // publicKeyColumns describes those.
-func (j *Job) publicKeyColumns() []plan.RowColumn {
+func (j *draft) publicKeyColumns() []plan.RowColumn {
 	columns := j.KeyColumns()
 	if !j.hidesMembers() {
 		return columns
@@ -89,7 +89,7 @@ func sinkColumnsOf(columns []plan.RowColumn) []sinks.Column {
 }
 
 // plainKeyWarnings tells of the columns that row_keys keeps from being hidden.
-func (j *Job) plainKeyWarnings() []string {
+func (j *draft) plainKeyWarnings() []string {
 	if !j.outward.PlainKeys || len(j.outward.Hidden) == 0 {
 		return nil
 	}

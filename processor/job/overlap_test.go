@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 func TestTwoJobsThatWriteToOnePlaceAreDetected(t *testing.T) {
@@ -48,8 +49,8 @@ func TestTwoJobsThatWriteToOnePlaceAreDetected(t *testing.T) {
 		{"{webhook: {target: hook}}", "{webhook: {target: other}}", "in", ""},
 		{"{webhook: {target: hook}}", "{webhook: {target: hook}}", "in", "sure: emit.sinks[0] and job j both write to the webhook hook"},
 	} {
-		mine, err := Parse("j.yaml", withSink("k", c.mine))
-		theirs, errToo := Parse("j.yaml", bytes.Replace(withSink("k", c.theirs), []byte("topic: in"), []byte("topic: "+c.topic), 1))
+		mine, err := LoadJob("j.yaml", withSink("k", c.mine))
+		theirs, errToo := LoadJob("j.yaml", bytes.Replace(withSink("k", c.theirs), []byte("topic: in"), []byte("topic: "+c.topic), 1))
 		if err != nil || errToo != nil {
 			t.Fatal(err, errToo)
 		}
@@ -64,12 +65,12 @@ func TestTwoJobsThatWriteToOnePlaceAreDetected(t *testing.T) {
 }
 
 func TestTwoJobsMayShareATopicUnlessRowsAreDoubledOrReplaced(t *testing.T) {
-	file := func(source, key, form string) *Job {
+	file := func(source, key, form string) *plan.Plan {
 		return mustParse(t, fmt.Sprintf("{name: j, sources: [{topic: %s, format: json, time: ts, key: [%s], aggregates: {n: count()}}], "+
 			"window: {tumbling: 1m}, emit: {from: every-region, sinks: [{kafka: {topic: out, form: %s}}]}}", source, key, form))
 	}
 	for _, c := range []struct {
-		mine, theirs *Job
+		mine, theirs *plan.Plan
 		harm         string
 	}{
 		{file("a", "k", "append"), file("b", "k", "append"), ""},
@@ -87,7 +88,7 @@ func TestTwoJobsMayShareATopicUnlessRowsAreDoubledOrReplaced(t *testing.T) {
 }
 
 func TestTwoJobsMayShareATableIfAConstantKeepsTheirKeysApart(t *testing.T) {
-	file := func(source, channel string) *Job {
+	file := func(source, channel string) *plan.Plan {
 		return mustParse(t, fmt.Sprintf("{name: j, sources: [{topic: %s, format: json, time: ts, key: {channel: %q, k: k}, aggregates: {n: count()}}], "+
 			"window: {tumbling: 1m}, emit: {sinks: [{postgres: {target: db, table: t}}]}}", source, channel))
 	}
@@ -99,7 +100,7 @@ func TestTwoJobsMayShareATableIfAConstantKeepsTheirKeysApart(t *testing.T) {
 }
 
 func TestRegionalJobsShareATopicOnlyInARegionThatRunsBoth(t *testing.T) {
-	in := func(regions string) *Job {
+	in := func(regions string) *plan.Plan {
 		return mustParse(t, strings.Replace(string(withSink("k", "{kafka: {topic: out}}")), "name: j,", "name: j, scope: region, regions: "+regions+",", 1))
 	}
 	for regions, want := range map[string]int{"[us]": 0, "[eu, us]": 1} {

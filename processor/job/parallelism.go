@@ -17,7 +17,7 @@ const (
 
 func (p Pinned) ofShards() bool { return p.Name == firstShardPin || p.Name == shardCountPin }
 
-// PinnedShards returns the range that some pins record, or the zero one, for Watershed's own packages. In a command for the catalog,
+// PinnedShards returns the range that some pins record, or the zero one. In a command for the catalog,
 // a Count without a First asks for that many shards.
 func PinnedShards(pins []Pinned) (r keyspace.ShardRange) {
 	for _, p := range pins {
@@ -31,7 +31,7 @@ func PinnedShards(pins []Pinned) (r keyspace.ShardRange) {
 	return r
 }
 
-// ShardsOf returns the range of a generation in a deployment with that many shards, for Watershed's own packages.
+// ShardsOf returns the range of a generation in a deployment with that many shards.
 func ShardsOf(pins []Pinned, shards int) keyspace.ShardRange {
 	if r := PinnedShards(pins); r.Narrow() {
 		return r
@@ -39,7 +39,7 @@ func ShardsOf(pins []Pinned, shards int) keyspace.ShardRange {
 	return keyspace.AllShards(shards)
 }
 
-// WithShards returns sorted pins whose PinnedShards is r, for Watershed's own packages.
+// WithShards returns sorted pins whose PinnedShards is r.
 func WithShards(pins []Pinned, r keyspace.ShardRange) []Pinned {
 	if PinnedShards(pins) == r {
 		return pins
@@ -73,12 +73,12 @@ func (p *parser) parallelism(f strict.Pair) {
 	}
 }
 
-func (j *Job) needsAllShards() string {
+func (j *draft) needsAllShards() string {
 	outline := plan.Plan{Pipe: j.Pipe, Fold: j.Fold, Emit: j.Emit, TTL: j.ttl, ForgetsDeletes: j.forgetsDeletes, Stages: make([]*plan.Stage, len(j.chain))}
 	return outline.NeedsAllShards()
 }
 
 // autoscales reports whether the job's parallelism is auto, as it is by default, and the job can be rescaled.
-func (j *Job) autoscales() bool {
+func (j *draft) autoscales() bool {
 	return j.parallelism == 0 && !j.keepsShards && j.needsAllShards() == ""
 }

@@ -25,22 +25,22 @@ var (
 	memberName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]{0,62}$`)
 )
 
-// Parse reads and checks a job file. filename is only used to prefix messages. The
-// error is a strict.ErrorList: everything that is wrong, each with its line and column. src is kept.
-func Parse(filename string, src []byte) (*Job, error) {
-	return parseAs(filename, src, terms{}, "job", jobMembers, (*parser).jobAlone)
+// form is a kind of file: what messages call it, its members in words, and what reads its root.
+type form struct {
+	what, members string
+	read          func(*parser, *yaml.Node)
 }
 
-// ParsePinned is ParseEither for a generation that has begun with some pins.
-func ParsePinned(filename string, src []byte, pins []Pinned) (*Job, error) {
-	return parseAs(filename, src, termsOf(pins), "job", jobMembers, (*parser).jobOrPipe)
-}
+var (
+	jobForm    = form{"job", "name, sources and window", (*parser).jobAlone}
+	pipeForm   = form{"pipe", "name, from, process and to", (*parser).pipe}
+	eitherForm = form{jobForm.what, jobForm.members, (*parser).jobOrPipe}
+)
 
-const jobMembers = "name, sources and window"
-
-func parseAs(filename string, src []byte, t terms, what, members string, read func(*parser, *yaml.Node)) (*Job, error) {
+// parse reads and checks a file, and returns its last stage.
+func parse(filename string, src []byte, t terms, f form) (*draft, error) {
 	p := newParser(filename, src, t)
-	if root := p.Root(src, MaxFileBytes, what, members); root != nil {
+	if root := p.Root(src, MaxFileBytes, f.what, f.members); root != nil {
 		if t.migrates() {
 			migrate.Job(root, t.pins)
 			if p.sourceMap != nil {
@@ -48,7 +48,7 @@ func parseAs(filename string, src []byte, t terms, what, members string, read fu
 			}
 		}
 		p.checkEdition(root)
-		read(p, root)
+		f.read(p, root)
 	}
 	if len(p.Errs) > 0 {
 		p.withoutCuts()
@@ -65,10 +65,10 @@ func parseAs(filename string, src []byte, t terms, what, members string, read fu
 	return p.job, nil
 }
 
-// parser fills a Job from the nodes of a file.
+// parser fills a draft from the nodes of a file.
 type parser struct {
 	strict.Reader
-	job   *Job // the stage that is being read; in the end the last
+	job   *draft // the stage that is being read; in the end the last
 	stage stageState
 	graph graphState
 	names map[string]taken // of key members, aggregates and derived values
@@ -89,7 +89,7 @@ type parser struct {
 }
 
 func newParser(filename string, src []byte, t terms) *parser {
-	return &parser{Reader: strict.Reader{File: filename}, job: &Job{File: src, terms: t, sourcesAt: make(map[int]position)}, names: make(map[string]taken),
+	return &parser{Reader: strict.Reader{File: filename}, job: &draft{File: src, terms: t, sourcesAt: make(map[int]position)}, names: make(map[string]taken),
 		expressions: expr.Checker{IsAggregate: isAggregate}, sourceMap: sourcemap.Of(src)}
 }
 
@@ -111,7 +111,6 @@ func (p *parser) root(root *yaml.Node) {
 	p.name(root, m, "the job")
 	p.nullRules(m["nulls"])
 	p.job.start, _ = p.start(m["start"])
-	p.job.from = p.job.start
 	p.schemaTexts(m["schemas"])
 	p.duration(&p.job.ttl, m["ttl"], "ttl", minTTL)
 	p.readConsistency(m)

@@ -52,9 +52,9 @@ emit:
 side_outputs: {late: {topic: surge-late}, implausible: {topic: surge-implausible}, invalid: {topic: surge-invalid}}
 `
 
-func mustParse(t testing.TB, src string) *Job {
+func mustParse(t testing.TB, src string) *plan.Plan {
 	t.Helper()
-	j, err := Parse("job.yaml", []byte(src))
+	j, err := LoadJob("job.yaml", []byte(src))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,8 +63,8 @@ func mustParse(t testing.TB, src string) *Job {
 
 func TestTheSampleJobParsesToItsSettings(t *testing.T) {
 	j := mustParse(t, sample)
-	if j.Name != "surge" || j.Lateness != 60_000 || j.Retention != 129_600_000 || j.MaxSession != longestSession ||
-		j.Window != (keyspace.Window{Kind: keyspace.Tumbling, Size: 30_000}) {
+	if j.Name != "surge" || j.Last().Lateness != 60_000 || j.Retention != 129_600_000 || j.MaxSession != longestSession ||
+		j.Last().Window != (keyspace.Window{Kind: keyspace.Tumbling, Size: 30_000}) {
 		t.Errorf("%+v", j)
 	}
 	if !reflect.DeepEqual(j.Emit, plan.Emit{EveryRegion: true, Partial: true, PartialAfter: 5000, Sinks: []sinks.Sink{sinks.KafkaSink{Topic: "surge"}}}) {
@@ -73,7 +73,7 @@ func TestTheSampleJobParsesToItsSettings(t *testing.T) {
 	if j.SideOutputs != (plan.SideOutputs{Late: "surge-late", Implausible: "surge-implausible", Invalid: "surge-invalid"}) {
 		t.Errorf("side outputs: %+v", j.SideOutputs)
 	}
-	a, b := j.Inputs[0], j.Inputs[1]
+	a, b := j.Last().Inputs[0], j.Last().Inputs[1]
 	if a.Topic != "ride-requests" || a.Format != recordformat.JSON || a.Bound != 5000 || a.MaxFuture != 60_000 || a.IdleAfter != 20_000 ||
 		a.FirstAggregate != 0 || a.Aggregates != 2 || a.Where.String() != "fare > 0" {
 		t.Errorf("%+v", a)
@@ -89,22 +89,22 @@ func TestTheSampleJobParsesToItsSettings(t *testing.T) {
 		t.Errorf("%+v", b)
 	}
 	ops := []crdt.Op{crdt.OpRecords, crdt.OpSum, crdt.OpDistinct}
-	if s := j.Schema(); s.Spans || !reflect.DeepEqual(s.Ops, ops) || j.Aggregates[0].Arg != nil || j.Aggregates[2].Input != 1 {
+	if s := j.Last().Schema(); s.Spans || !reflect.DeepEqual(s.Ops, ops) || j.Last().Aggregation().Aggregates[0].Arg != nil || j.Last().Aggregation().Aggregates[2].Input != 1 {
 		t.Errorf("%+v", s)
 	}
-	if got := fmt.Sprint(PinsOf(j.Plan())); got != "[{file 1} {fixed_epoch 1}]" {
+	if got := fmt.Sprint(PinsOf(j)); got != "[{file 1} {fixed_epoch 1}]" {
 		t.Error(got)
 	}
 }
 
 func TestAMinimalJobGetsTheDefaults(t *testing.T) {
 	j := mustParse(t, minimal)
-	in := j.Inputs[0]
-	if j.Lateness != 0 || j.Retention != plan.Forever || j.MaxSession != longestSession || in.Bound != 0 ||
-		in.MaxFuture != plan.NoMaxFuture || !in.CapsWatermark || in.IdleAfter != 30_000 || j.Having != nil || j.Emit.Partial || j.Emit.EveryRegion {
+	in := j.Last().Inputs[0]
+	if j.Last().Lateness != 0 || j.Retention != plan.Forever || j.MaxSession != longestSession || in.Bound != 0 ||
+		in.MaxFuture != plan.NoMaxFuture || !in.CapsWatermark || in.IdleAfter != 30_000 || j.Last().Aggregation().Having != nil || j.Emit.Partial || j.Emit.EveryRegion {
 		t.Errorf("%+v", j)
 	}
-	if in.Time != (plan.Time{Given: true}) || in.Fields[0].Name != "ts" || j.KeyNames[0] != "who" {
+	if in.Time != (plan.Time{Given: true}) || in.Fields[0].Name != "ts" || j.Last().Key[0] != "who" {
 		t.Errorf("%+v", in)
 	}
 }
@@ -134,18 +134,18 @@ window: {global: true}
 
 func TestACSVSourceHasTypedColumnsAndNeedsThemForATopic(t *testing.T) {
 	j := mustParse(t, csvJob)
-	in := j.Inputs[0]
+	in := j.Last().Inputs[0]
 	if in.Format != recordformat.CSV || len(in.Columns) != 5 || in.Columns[3] != (plan.Column{Name: "ok", Type: plan.Boolean}) {
 		t.Errorf("%+v", in)
 	}
 	if want := []plan.Field{{Name: "Date/Time", Type: plan.Text, Number: false}, {Name: "who", Type: plan.Text, Number: false}, {Name: "fare", Type: plan.Float, Number: true}}; !reflect.DeepEqual(in.Fields, want) {
 		t.Errorf("%+v", in.Fields)
 	}
-	if err := j.RequireTopics("job.yaml"); err != nil {
+	if err := j.Review.Unsaid; err != nil {
 		t.Error(err)
 	}
 	bare := mustParse(t, strings.Replace(csvJob, csvColumns, "", 1))
-	err := bare.RequireTopics("job.yaml")
+	err := bare.Review.Unsaid
 	if err == nil || !strings.HasPrefix(err.Error(), "job.yaml:3:5: the source events is csv from a topic") {
 		t.Error(err)
 	}
@@ -165,7 +165,7 @@ func TestEveryBrokenRuleIsReportedAtItsPlace(t *testing.T) {
 			if !strings.Contains(base, c.old) {
 				t.Fatalf("no %q to replace", c.old)
 			}
-			_, err := Parse("job.yaml", []byte(strings.Replace(base, c.old, c.new, 1)))
+			_, err := LoadJob("job.yaml", []byte(strings.Replace(base, c.old, c.new, 1)))
 			var list strict.ErrorList
 			if !errors.As(err, &list) {
 				t.Fatalf("no error: %v", err)
@@ -187,7 +187,7 @@ func TestEveryJobFileOfTheHarnessParses(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := Parse(f, src); err != nil {
+		if _, err := LoadJob(f, src); err != nil {
 			t.Error(err)
 		}
 	}
@@ -198,12 +198,12 @@ func TestErrorsAreBounded(t *testing.T) {
 	for i := range 100 {
 		src += fmt.Sprintf("unknown%d: 1\n", i)
 	}
-	_, err := Parse("job.yaml", []byte(src))
+	_, err := LoadJob("job.yaml", []byte(src))
 	var list strict.ErrorList
 	if !errors.As(err, &list) || len(list) != strict.MaxErrors || !strings.HasSuffix(list[strict.MaxErrors-1].What, "(and 80 more errors)") {
 		t.Error(err)
 	}
-	if _, err = Parse("job.yaml", make([]byte, MaxFileBytes+1)); err == nil || !strings.Contains(err.Error(), "at most 1048576") {
+	if _, err = LoadJob("job.yaml", make([]byte, MaxFileBytes+1)); err == nil || !strings.Contains(err.Error(), "at most 1048576") {
 		t.Error(err)
 	}
 }
@@ -216,9 +216,9 @@ func TestKeyOfOtherSourcesIsPutInOrder(t *testing.T) {
     aggregates: {m: max(v)}
 window:`
 	j := mustParse(t, strings.Replace(strings.Replace(minimal, "[who]", "[who, b]", 1), "window:", more, 1))
-	in := j.Inputs[1]
-	if in.Key[0].String() != "x" || in.Key[1].String() != "y" || fmt.Sprint(j.KeyNames) != "[who b]" {
-		t.Errorf("%v %v", in.Key, j.KeyNames)
+	in := j.Last().Inputs[1]
+	if in.Key[0].String() != "x" || in.Key[1].String() != "y" || fmt.Sprint(j.Last().Key) != "[who b]" {
+		t.Errorf("%v %v", in.Key, j.Last().Key)
 	}
 	if slot, ok := in.Key[0].Bare(); !ok || in.Fields[slot].Name != "x" {
 		t.Errorf("bare: %d, %t", slot, ok)
@@ -231,7 +231,7 @@ func TestKeyFieldsAreThoseThatAKeyCannotDoWithout(t *testing.T) {
 		`{a: "(x ?? 1) + y"}`: "[2]", `{a: "1"}`: "[]",
 	} {
 		j := mustParse(t, strings.Replace(minimal, "[who]", key, 1))
-		if got := fmt.Sprint(append([]int{}, j.Inputs[0].KeyFields...)); got != want {
+		if got := fmt.Sprint(append([]int{}, j.Last().Inputs[0].KeyFields...)); got != want {
 			t.Errorf("%s: %s, want %s", key, got, want)
 		}
 	}
@@ -251,7 +251,7 @@ func FuzzParse(f *testing.F) {
 		f.Add([]byte(strings.Replace(base, c.old, c.new, 1)))
 	}
 	f.Fuzz(func(t *testing.T, src []byte) {
-		j, err := Parse("job.yaml", src)
+		j, err := LoadJob("job.yaml", src)
 		var list strict.ErrorList
 		switch {
 		case err != nil && (!errors.As(err, &list) || len(list) == 0 || j != nil):
@@ -259,12 +259,12 @@ func FuzzParse(f *testing.F) {
 		case err != nil:
 			return
 		}
-		for _, s := range j.Stages() {
+		for _, s := range j.Stages {
 			if err := s.Window.Validate(); err != nil {
 				t.Error(err)
 			}
 		}
-		if _, err := ParsePinned("job.yaml", src, PinsOf(j.Plan())); err != nil && (j.First().Stage().Keys().Named || j.First() != j) {
+		if _, err := Load("job.yaml", src, PinsOf(j)); err != nil && (j.First().Keys().Named || len(j.Stages) > 1) {
 			t.Errorf("with its own pins: %v", err)
 		}
 		again := mustParse(t, string(src))

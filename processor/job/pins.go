@@ -88,7 +88,7 @@ func (t terms) migrates() bool { return !t.begins() && t.pins[plan.FilePin] == 0
 func (t terms) beforeRaise() bool { return t.pins[migrate.BeforeRaise] > 0 }
 
 // settleStored completes the Stored and the pins of the job's plan.
-func (j *Job) settleStored(p *plan.Plan) {
+func (j *draft) settleStored(p *plan.Plan) {
 	p.Review.Begins = j.terms.begins()
 	p.Stored.FixedEpoch = (p.Review.Begins || p.Stored.FixedEpoch) && p.SendsBeside(p.Emit.TopicOutlet())
 	if !p.Review.Begins {

@@ -15,16 +15,6 @@ import (
 // recordID is the name under which a pipe's function takes the record's id.
 const recordID = "$id"
 
-// ParsePipe is Parse for the file of a pipe.
-func ParsePipe(filename string, src []byte) (*Job, error) {
-	return parseAs(filename, src, terms{}, "pipe", "name, from, process and to", (*parser).pipe)
-}
-
-// ParseEither is Parse for the file of a job or of a pipe.
-func ParseEither(filename string, src []byte) (*Job, error) {
-	return parseAs(filename, src, terms{}, "job", jobMembers, (*parser).jobOrPipe)
-}
-
 // isPipe reports whether a document is the file of a pipe.
 func isPipe(root *yaml.Node) bool {
 	return memberOf(root, "from") != nil && memberOf(root, "sources") == nil
@@ -214,26 +204,4 @@ func addKept(list *[]plan.Kept, path []string, field int) bool {
 		return false
 	}
 	return len(path) == 1 || addKept(&(*list)[i].Members, path[1:], field)
-}
-
-// Kind returns "job" or "pipe".
-func (j *Job) Kind() string { return j.bare().Kind() }
-
-// OverFiles returns a job whose rows are the records that a pipe with select writes, by region, partition and offset if all have one
-// timestamp. It is for `watershed run`, and nil for any other pipe or job.
-func (j *Job) OverFiles() *Job {
-	if j.Pipe == nil || j.Pipe.Select == nil {
-		return nil
-	}
-	in := j.Inputs[0]
-	in.Time = plan.Time{Field: slices.IndexFunc(in.Fields, func(f plan.Field) bool { return f.Own == plan.OwnTimestamp }), Unit: "ms", Given: true, Shared: true}
-	if in.Time.Field < 0 {
-		in.Time.Field, in.Time.Shared = len(in.Fields), false
-		in.Fields = append(slices.Clip(in.Fields), plan.Field{Name: "$timestamp", Own: plan.OwnTimestamp})
-	}
-	c := *j
-	c.Pipe, c.Inputs, c.KeyNames = nil, []plan.Input{in}, []string{plan.RowMember}
-	c.selects = &plan.Select{Window: j.Window, Kept: [][]*expr.Program{j.Pipe.Select}, Gives: j.Pipe.Gives}
-	c.prepareRows()
-	return &c
 }

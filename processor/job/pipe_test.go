@@ -34,23 +34,23 @@ func TestMistakesInAPipeAreRefusedWithTheReason(t *testing.T) {
 		{"keep:", "lost_cursor: ignore\nkeep:", "lost_cursor"},
 		{"from:", "sources:", "this file defines a job"},
 	} {
-		if _, err := ParsePipe("p.yaml", changedPipe(c.old, c.with)); err == nil || !strings.Contains(err.Error(), c.want) {
+		if _, err := LoadPipe("p.yaml", changedPipe(c.old, c.with)); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("with %q: %v; want %q", c.with, err, c.want)
 		}
 	}
-	if _, err := Parse("p.yaml", []byte(pipeFile)); err == nil || !strings.Contains(err.Error(), "watershed pipe apply") {
+	if _, err := LoadJob("p.yaml", []byte(pipeFile)); err == nil || !strings.Contains(err.Error(), "watershed pipe apply") {
 		t.Errorf("a pipe as a job: %v", err)
 	}
 }
 
 // Everything but its topics and its format.
 func TestAPipeMayChangeAllButItsTopicsAndFormat(t *testing.T) {
-	first, err := ParsePipe("p.yaml", []byte(pipeFile))
+	first, err := LoadPipe("p.yaml", []byte(pipeFile))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if takes := first.Inputs[0].Process.Takes; takes[0].Name != "id" || !takes[0].IsID() || takes[1].IsID() || !PinsAPipe(PinsOf(first.Plan())) {
-		t.Errorf("it takes %v and pins %v", takes, PinsOf(first.Plan()))
+	if takes := first.Last().Inputs[0].Process.Takes; takes[0].Name != "id" || !takes[0].IsID() || takes[1].IsID() || !PinsAPipe(PinsOf(first)) {
+		t.Errorf("it takes %v and pins %v", takes, PinsOf(first))
 	}
 	for _, c := range []struct {
 		old, with string
@@ -62,7 +62,7 @@ func TestAPipeMayChangeAllButItsTopicsAndFormat(t *testing.T) {
 		{"topic: payments", "topic: other", []string{"from.topic"}},
 		{"topic: scored", "topic: other", []string{"to.topic"}},
 	} {
-		next, err := ParsePinned("p.yaml", changedPipe(c.old, c.with), PinsOf(first.Plan()))
+		next, err := Load("p.yaml", changedPipe(c.old, c.with), PinsOf(first))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -78,7 +78,7 @@ func TestTheExampleOfThePipesPageParses(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := ParsePipe("pipes.md", regexp.MustCompile("(?s)```yaml\n(.*?)```").FindSubmatch(text)[1]); err != nil {
+	if _, err := LoadPipe("pipes.md", regexp.MustCompile("(?s)```yaml\n(.*?)```").FindSubmatch(text)[1]); err != nil {
 		t.Error(err)
 	}
 }
@@ -88,11 +88,11 @@ func FuzzParsePipe(f *testing.F) {
 	f.Add([]byte(`{name: p, nulls: sql, from: {topic: a, format: json, not_null: [x]}, select: {y: "decimal(x, 2)"}, to: {topic: b}}`))
 	f.Add(changedPipe("format: json", "format: csv, columns: {amount: float, ts: int, card: text}, where: amount > 1"))
 	f.Fuzz(func(t *testing.T, file []byte) {
-		j, err := ParsePipe("p.yaml", file)
+		j, err := LoadPipe("p.yaml", file)
 		if err != nil {
 			return
 		}
-		if again, err := ParsePinned("p.yaml", file, PinsOf(j.Plan())); err != nil || again.Meaning() != j.Meaning() {
+		if again, err := Load("p.yaml", file, PinsOf(j)); err != nil || again.Meaning() != j.Meaning() {
 			t.Errorf("with its own pins: %v", err)
 		}
 	})

@@ -35,7 +35,7 @@ func fieldNames(fields []plan.Field) string {
 }
 
 func TestAFunctionTakesTheRecordsFieldsAndItsResultsHideThem(t *testing.T) {
-	in := mustParse(t, zonesJob).Inputs[0]
+	in := mustParse(t, zonesJob).Last().Inputs[0]
 	f := in.Process
 	if f.Call() != "zones.zone" || f.Version != 3 || f.Signature() != "zones.zone 3 [{lat float} {n int} {who text} {ok bool}] [{zone text} {fare float}]" {
 		t.Errorf("%+v", f)
@@ -77,7 +77,7 @@ func TestMistakesInAProcessBlockAreReportedAtTheirPlace(t *testing.T) {
 		if !strings.Contains(zonesJob, c.old) {
 			t.Fatalf("no %q in the job", c.old)
 		}
-		_, err := Parse("job.yaml", []byte(strings.Replace(zonesJob, c.old, c.new, 1)))
+		_, err := LoadJob("job.yaml", []byte(strings.Replace(zonesJob, c.old, c.new, 1)))
 		if err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v; want %s", c.new, err, c.want)
 		}

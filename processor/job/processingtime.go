@@ -21,13 +21,13 @@ func (p *parser) processingTime(m strict.Pair, what string, s *scope, in *plan.I
 }
 
 // defaultsToProcessingTime reports whether an input's time is the log's timestamp, and serves only to order its records.
-func (j *Job) defaultsToProcessingTime(in plan.Input) bool {
+func (j *draft) defaultsToProcessingTime(in plan.Input) bool {
 	rows := j.Last().properties
 	return rows.UsesOrder && !rows.UsesEventTime && plan.TimedByLog(&in) && !in.Table && in.Bound == 0 && !in.SaysProcessingTime
 }
 
 // settleProcessingTime gives the stage's inputs that default.
-func (j *Job) settleProcessingTime() {
+func (j *draft) settleProcessingTime() {
 	for i, in := range j.Inputs {
 		if j.defaultsToProcessingTime(in) {
 			j.Inputs[i].ProcessingTime = true

@@ -25,7 +25,7 @@ func TestARangeThatCannotBeSortedForIsRejected(t *testing.T) {
 		{"b, stage: s", "b, topic: t, format: json, time: ts", "a source is a topic"},
 		{"global: true", "tumbling: 1h", "only for a global join"},
 	} {
-		if _, err := Parse("j.yaml", []byte(strings.Replace(rangeFile, c.old, c.with, 1))); err == nil || !strings.Contains(err.Error(), c.want) {
+		if _, err := LoadJob("j.yaml", []byte(strings.Replace(rangeFile, c.old, c.with, 1))); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("with %q the error is %v, want %q", c.with, err, c.want)
 		}
 	}
@@ -34,13 +34,13 @@ func TestARangeThatCannotBeSortedForIsRejected(t *testing.T) {
 func TestARangeIsPartOfTheMeaning(t *testing.T) {
 	seen := map[[32]byte]bool{}
 	for _, bounds := range []string{"from: b.y", "from: b.x", "above: b.y", "to: b.y", "below: b.y", "from: b.y, single: true"} {
-		j, err := Parse("j.yaml", []byte(strings.Replace(rangeFile, "from: b.y", bounds, 1)))
+		j, err := LoadJob("j.yaml", []byte(strings.Replace(rangeFile, "from: b.y", bounds, 1)))
 		if err == nil {
-			j, err = ParsePinned("j.yaml", j.File, PinsOf(j.Plan()))
+			j, err = Load("j.yaml", j.File, PinsOf(j))
 		}
-		if err != nil || seen[j.Plan().Meaning()] {
+		if err != nil || seen[j.Meaning()] {
 			t.Fatalf("%s has the meaning of another range, or fails: %v", bounds, err)
 		}
-		seen[j.Plan().Meaning()] = true
+		seen[j.Meaning()] = true
 	}
 }

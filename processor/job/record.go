@@ -64,8 +64,8 @@ func needsRowOrder(in *plan.Input, aggregates []plan.Aggregate) bool {
 }
 
 // readsDigits reports whether the job has a source whose texts may be Debezium's decimals.
-func (j *Job) readsDigits() bool {
-	return slices.ContainsFunc(j.upstream(), func(s *Job) bool {
+func (j *draft) readsDigits() bool {
+	return slices.ContainsFunc(j.upstream(), func(s *draft) bool {
 		return slices.ContainsFunc(s.Inputs, func(in plan.Input) bool { return plan.HasImages(in.Envelope) })
 	})
 }

@@ -51,7 +51,7 @@ func TestWrongScopesAreRefused(t *testing.T) {
 		ordersJob + "scope: region\nemit: {from: owner}": "each region emits its own rows",
 		ordersFold + "scope: region":                     "a fold can't have scope: region",
 	} {
-		if _, err := Parse("job.yaml", []byte(file)); !strings.Contains(fmt.Sprint(err), want) {
+		if _, err := LoadJob("job.yaml", []byte(file)); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s\ngot %v, want %q", file, err, want)
 		}
 	}

@@ -35,7 +35,7 @@ func (p *parser) horizons(m map[string]strict.Pair) {
 // retention reads how long the job keeps its windows, and reports whether that is valid.
 func (p *parser) retention(m strict.Pair) (ok bool) {
 	j, grows := p.job, p.job.growsForever()
-	byClock := slices.ContainsFunc(j.Stages(), (*Job).expires)
+	byClock := slices.ContainsFunc(j.Stages(), (*draft).expires)
 	j.Retention = plan.Forever
 	switch {
 	case !m.Given(), j.ttl > 0, m.Value.Value == "forever":
@@ -58,7 +58,7 @@ func (p *parser) retention(m strict.Pair) (ok bool) {
 }
 
 // deliveryNeeds returns the retention of a job whose windows only its sinks need.
-func (j *Job) deliveryNeeds() int64 {
+func (j *draft) deliveryNeeds() int64 {
 	if j.properties.Stateless {
 		return max(statelessDelivery, j.Lateness)
 	}
@@ -92,7 +92,7 @@ func (p *parser) maxSession(m strict.Pair) {
 }
 
 // keepWholeSessions lifts the retention of a job in which a stage reads sessions of any length. Any of its windows may need the oldest record.
-func (j *Job) keepWholeSessions() {
+func (j *draft) keepWholeSessions() {
 	if j.Retention != plan.Forever && !j.saysDelivery {
 		j.idleRetention = []string{"retention frees nothing here: a stage reads sessions, which may be of any length. max_session leaves out longer ones"}
 	}
@@ -100,17 +100,17 @@ func (j *Job) keepWholeSessions() {
 }
 
 // keepsRecords reports whether a stage has a slot for each record of a topic that is no table, and the clock deletes none.
-func (j *Job) keepsRecords() bool {
-	return slices.ContainsFunc(j.Stages(), func(s *Job) bool {
+func (j *draft) keepsRecords() bool {
+	return slices.ContainsFunc(j.Stages(), func(s *draft) bool {
 		return !s.expires() && (plan.HasUnique(s.Inputs) || (s.selects != nil && s.readsEvents()))
 	})
 }
 
 // growsForever says why nothing of the job can ever be dropped, although more and more is kept. It returns "" for other jobs.
-func (j *Job) growsForever() string {
-	hasWindows := func(s *Job) bool { return s.Window.Kind != keyspace.Global && s.Window.Kind != 0 }
+func (j *draft) growsForever() string {
+	hasWindows := func(s *draft) bool { return s.Window.Kind != keyspace.Global && s.Window.Kind != 0 }
 	switch {
-	case slices.ContainsFunc(j.Stages(), (*Job).readsByEventTime):
+	case slices.ContainsFunc(j.Stages(), (*draft).readsByEventTime):
 		return "the global stage before its windows keeps all its rows"
 	case j.Last().Window.Kind != keyspace.Global:
 	case j.keepsRecords():

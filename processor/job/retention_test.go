@@ -62,8 +62,8 @@ func TestNoSessionIsTooLongUnlessTheJobSaysSo(t *testing.T) {
 		{sessionsByHour + "retention: 1d\nmax_session: 2d", keyspace.Day, 2 * keyspace.Day, false},
 	} {
 		j := mustParse(t, c.file)
-		if warns := strings.Contains(strings.Join(j.Warnings(), ""), "max_session"); j.Retention != c.retention || j.MaxSession != c.longest || warns != c.warns {
-			t.Errorf("%s\nhas the retention %d and max_session %d: %q", c.file, j.Retention, j.MaxSession, j.Warnings())
+		if warns := strings.Contains(strings.Join(j.Review.Warnings, ""), "max_session"); j.Retention != c.retention || j.MaxSession != c.longest || warns != c.warns {
+			t.Errorf("%s\nhas the retention %d and max_session %d: %q", c.file, j.Retention, j.MaxSession, j.Review.Warnings)
 		}
 	}
 }

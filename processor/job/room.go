@@ -12,8 +12,8 @@ const shortRanking = 16
 
 // needsRoom reports whether an aggregate is a long ranking whose places become rows of their own, so that no sink has to take the whole
 // list. Ties could fill any room.
-func (j *Job) needsRoom(a plan.Aggregate) bool {
-	explodes := func(s *Job) bool {
+func (j *draft) needsRoom(a plan.Aggregate) bool {
+	explodes := func(s *draft) bool {
 		return slices.ContainsFunc(s.Inputs, func(in plan.Input) bool { return in.Staged && in.Explode == a.Name })
 	}
 	long := a.Op.Spec().Parameter == aggregate.LengthTies && a.Param.Length() > shortRanking && !a.Param.Ties()
@@ -21,7 +21,7 @@ func (j *Job) needsRoom(a plan.Aggregate) bool {
 }
 
 // makeRoom raises the limit of the rankings that need it. j is the last stage.
-func (j *Job) makeRoom() {
+func (j *draft) makeRoom() {
 	for _, s := range j.Stages() {
 		for i, a := range s.Aggregates {
 			if !j.terms.stored.ShortRankings && j.needsRoom(a) {

@@ -18,11 +18,8 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// NeedsRegistry reports whether the job reads or writes records that name their schemas.
-func (j *Job) NeedsRegistry() bool { return j.bare().NeedsRegistry() }
-
 // Bundle returns a job file with the schema files that it names added under `schemas`, so that it means the same wherever it is read. Its lines
-// keep their numbers. read gets paths with slashes, from the job file's folder. Bundle reports nothing: Parse finds what is wrong or missing.
+// keep their numbers. read gets paths with slashes, from the job file's folder. Bundle reports nothing: the parser finds what is wrong or missing.
 func Bundle(src []byte, read func(name string) ([]byte, error)) []byte {
 	p := newParser("", src, terms{})
 	p.schemas.read = read

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 const (
@@ -31,9 +33,9 @@ var rideFiles = map[string]string{"ride.avsc": rideSchema, "broken.avsc": `{"typ
 }
 
 // rideWith parses the job, with replacements in it and in its schemas.
-func rideWith(replace ...string) (*Job, error) {
+func rideWith(replace ...string) (*plan.Plan, error) {
 	r := strings.NewReplacer(replace...)
-	return Parse("job.yaml", Bundle([]byte(r.Replace(rideJob)), func(name string) ([]byte, error) {
+	return LoadJob("job.yaml", Bundle([]byte(r.Replace(rideJob)), func(name string) ([]byte, error) {
 		if text, ok := rideFiles[name]; ok {
 			return []byte(r.Replace(text)), nil
 		}
@@ -50,7 +52,7 @@ func rideMeaning(t *testing.T, replace ...string) string {
 		t.Fatal(replace, err)
 	}
 	// A shard has the file and the pins, and nothing else.
-	again, err := ParsePinned("job", j.File, PinsOf(j.Plan()))
+	again, err := Load("job", j.File, PinsOf(j))
 	if err != nil || again.Meaning() != j.Meaning() {
 		t.Fatalf("%q: with its pins: %v", replace, err)
 	}

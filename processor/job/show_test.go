@@ -18,7 +18,7 @@ derive: {mean: total / n}
 func TestShowChoosesAndOrdersTheValuesOfRows(t *testing.T) {
 	for show, want := range map[string]string{"[mean, n]": "[mean n]", "[]": "[]"} {
 		j := mustParse(t, showing+"show: "+show)
-		if got := fmt.Sprint(lists.Map(j.ValueColumns(), func(c plan.RowColumn) string { return c.Name })); got != want {
+		if got := fmt.Sprint(lists.Map(j.Last().ValueColumns(), func(c plan.RowColumn) string { return c.Name })); got != want {
 			t.Errorf("show: %s gives the columns %s", show, got)
 		}
 		if meaning, _ := j.Diff(mustParse(t, showing)); fmt.Sprint(meaning) != "[show]" {
@@ -26,7 +26,7 @@ func TestShowChoosesAndOrdersTheValuesOfRows(t *testing.T) {
 		}
 	}
 	for show, want := range map[string]string{"[maen]": `5:8: show: unknown value "maen" (did you mean "mean"?)`, "[n, n]": `5:11: duplicate "n"`, "[k]": "always have their window and key"} {
-		if _, err := Parse("f", []byte(showing+"show: "+show)); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := LoadJob("f", []byte(showing+"show: "+show)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("show: %s: %v, want %s", show, err, want)
 		}
 	}
@@ -34,7 +34,7 @@ func TestShowChoosesAndOrdersTheValuesOfRows(t *testing.T) {
 
 func TestAValueNamedAsABoundIsPinnedEvenIfItIsNotShown(t *testing.T) {
 	file := strings.Replace(showing, "mean:", "window_end:", 1) + "nulls: sql\nshow: [n]\n"
-	if _, err := ParsePinned("a.yaml", []byte(file), PinsOf(mustParse(t, file).Plan())); err != nil {
+	if _, err := Load("a.yaml", []byte(file), PinsOf(mustParse(t, file))); err != nil {
 		t.Errorf("the job can't be read with its own pins: %v", err)
 	}
 }

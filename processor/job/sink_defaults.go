@@ -52,7 +52,7 @@ func (p *parser) withCorrections(item sinkItem) sinkItem {
 	if item.option("form") != "append" || item.option("corrections") != "" {
 		return item
 	}
-	rows := plan.PropertiesOf(lists.Map(p.job.Stages(), (*Job).stage))[p.job.number]
+	rows := plan.PropertiesOf(lists.Map(p.job.Stages(), (*draft).stage))[p.job.number]
 	early := item.early.Given() && isTrue(item.early.Value)
 	once := !early && rows.SentOnce(p.job.Emit.Partial && !item.unreachable.Given())
 	for _, value := range []string{"reject", "append"} {

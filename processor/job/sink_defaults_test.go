@@ -82,7 +82,7 @@ func TestOnlyAStoredFileMayAskForTheEarlierDefaults(t *testing.T) {
 	if got := rulesOf(storedAt(t, file, ofFormat19)); got != "[]" {
 		t.Errorf("the stored job has %s", got)
 	}
-	if _, err := Parse("a.yaml", []byte(file)); !strings.Contains(fmt.Sprint(err), `a.yaml:1:10: edition "none" is not supported; expected no edition, and`) {
+	if _, err := LoadJob("a.yaml", []byte(file)); !strings.Contains(fmt.Sprint(err), `a.yaml:1:10: edition "none" is not supported; expected no edition, and`) {
 		t.Error(err)
 	}
 }

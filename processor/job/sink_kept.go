@@ -18,13 +18,12 @@ import (
 // the form, the corrections or the writer of a running job's topic to their defaults keeps those that the topic has.
 
 // KeepTopics returns the plan of a changed file, with the options written out that keep the topics of the running job as they are.
-// It is for Watershed's own packages.
 func KeepTopics(filename string, changed, running *plan.Plan) (*plan.Plan, error) {
 	shared := sharedTopics(changed, running)
 	if len(shared) == 0 {
 		return changed, nil
 	}
-	root := new(strict.Reader).Root(sourcemap.Strip(changed.File), MaxFileBytes, "job", jobMembers)
+	root := new(strict.Reader).Root(sourcemap.Strip(changed.File), MaxFileBytes, jobForm.what, jobForm.members)
 	emit := memberOf(root, "emit")
 	items := memberOf(emit, "sinks").Content
 	var written []string

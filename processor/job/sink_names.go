@@ -10,14 +10,14 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 )
 
-// RequireFit checks what a new job must satisfy besides Parse: RequireWholeWindows, and that its sinks can take its names and tell them
-// apart. filename is for the messages. The error is a strict.ErrorList. Parse does not check this, since such jobs may be running.
-func (j *Job) RequireFit(filename string) error {
+// requireFit checks what a new job must satisfy, and a running one need not: it has no splitWindows, and its sinks can take its names and
+// tell them apart. filename is for the messages. The error is a strict.ErrorList.
+func (j *draft) requireFit(filename string) error {
 	return j.errorOf(filename, slices.Concat(j.unfit, j.splitWindows()))
 }
 
 // errorOf returns some mistakes of a file as an error, or nil. It changes them.
-func (j *Job) errorOf(filename string, errs strict.ErrorList) error {
+func (j *draft) errorOf(filename string, errs strict.ErrorList) error {
 	for i := range errs {
 		errs[i].File = filename
 	}
@@ -27,7 +27,7 @@ func (j *Job) errorOf(filename string, errs strict.ErrorList) error {
 	return j.sourceMap().Errors(errs)
 }
 
-// unfit notes a name for RequireFit.
+// unfit notes a name for requireFit.
 func (p *parser) unfit(n *yaml.Node, expected, format string, args ...any) {
 	p.job.unfit = append(p.job.unfit, p.Mistake(n, expected, format, args...))
 }
@@ -58,7 +58,7 @@ func (p *parser) writtenTopic(n *yaml.Node, m map[string]strict.Pair, what strin
 }
 
 // nameWarnings lists the names that a target takes, and that some of its readers can't tell apart.
-func (j *Job) nameWarnings() (list []string) {
+func (j *draft) nameWarnings() (list []string) {
 	for _, s := range j.Emit.Sinks {
 		described := j.forSinks()
 		whole := j.bare()

@@ -21,14 +21,14 @@ func TestNamesThatATargetCannotTakeAreRefusedAndStillParse(t *testing.T) {
 		{"k", "{kafka: {topic: __consumer_offsets}}", "only Kafka itself"},
 		{"k", "{kafka: {topic: a.b}}, {webhook: {target: hook, dead_letters: {topic: a_b}}}", "colliding with a.b"},
 	} {
-		j, err := Parse("j.yaml", withSink(c[0], c[1]))
+		j, err := LoadJob("j.yaml", withSink(c[0], c[1]))
 		if err == nil {
-			j, err = ParsePinned("j.yaml", j.File, PinsOf(j.Plan()))
+			j, err = Load("j.yaml", j.File, PinsOf(j))
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := fmt.Sprint(j.RequireFit("f.yaml")); !strings.Contains(got, c[2]) {
+		if got := fmt.Sprint(j.Review.Unfit); !strings.Contains(got, c[2]) {
 			t.Errorf("%s to %s: %s, want %s", c[0], c[1], got, c[2])
 		}
 	}

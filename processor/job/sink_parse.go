@@ -137,7 +137,7 @@ var boundsOf = map[keyspace.WindowKind][][]string{
 }
 
 // forSinks returns what a kind of sink may know of the job, without Columns and EveryRegion.
-func (j *Job) forSinks() *sinks.Job {
+func (j *draft) forSinks() *sinks.Job {
 	s := &sinks.Job{Name: j.Name, Keys: j.publicKey(), Values: j.valueNames(), Members: rowMembers, Staged: j.revises(),
 		Sources: lists.Map(j.Sources(), func(in plan.Input) string { return in.Topic }), RowInNames: j.terms.stored.RowInNames, HashedKeys: j.terms.stored.HashedKeys}
 	s.Selects = len(j.Inputs) > 0 && len(j.KeyNames) > len(j.Inputs[0].Key)

@@ -16,7 +16,7 @@ func TestSinksRefuseWhatALaterStagesRowsCannotHave(t *testing.T) {
 		{"size", "owner", "{webhook: {target: hook}}", ""},
 		{"size", "every-region", "{webhook: {target: hook}}", "has no cursor"},
 	} {
-		_, err := Parse("job.yaml", fmt.Appendf(nil, file, c.key, c.from, c.sink))
+		_, err := LoadJob("job.yaml", fmt.Appendf(nil, file, c.key, c.from, c.sink))
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%+v: %v", c, err)
 		}

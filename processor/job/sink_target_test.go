@@ -50,7 +50,7 @@ func TestSinksParseToTheirTargetsOrAreRefusedWithoutSecrets(t *testing.T) {
 		"{webhook: {target: hook}}, {webhook: {target: hook}}":                     "as an earlier sink does",
 		"{files: {target: lake}}, {files: {target: lake, path: j, format: jsonl}}": "as an earlier sink does",
 	} {
-		j, err := Parse("j.yaml", withSink("k", sink))
+		j, err := LoadJob("j.yaml", withSink("k", sink))
 		got := fmt.Sprint(err)
 		if err == nil {
 			got = fmt.Sprintf("%s %+v", j.Emit.Sinks[0].Target(), j.Emit.Sinks[0])
@@ -67,7 +67,7 @@ func TestNamesThatCannotBeColumnsAreRefused(t *testing.T) {
 		{strings.Repeat("k", 64), "{postgres: {target: db, table: t}}", "can't have a column"},
 		{"window_day", "{files: {target: lake}}", `the column "window_day" twice`},
 	} {
-		if _, err := Parse("j.yaml", withSink(c[0], c[1])); err == nil || !strings.Contains(err.Error(), c[2]) {
+		if _, err := LoadJob("j.yaml", withSink(c[0], c[1])); err == nil || !strings.Contains(err.Error(), c[2]) {
 			t.Errorf("%s: %v, want %s", c[0], err, c[2])
 		}
 	}
@@ -85,11 +85,11 @@ func TestFileColumnsThatDifferOnlyInCaseAreWarnedOf(t *testing.T) {
 		{"Region", "{files: {target: lake}}", ""},
 		{"Revision", "{postgres: {target: db, table: t}}", ""},
 	} {
-		j, err := Parse("j.yaml", withSink(c[0], c[1]))
+		j, err := LoadJob("j.yaml", withSink(c[0], c[1]))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := j.Warnings(); len(got) != min(len(c[2]), 1) || !strings.Contains(strings.Join(got, ""), c[2]) {
+		if got := j.Review.Warnings; len(got) != min(len(c[2]), 1) || !strings.Contains(strings.Join(got, ""), c[2]) {
 			t.Errorf("%s to %s: warnings %q, want %s", c[0], c[1], got, c[2])
 		}
 	}
@@ -105,7 +105,7 @@ func TestSinksThatCannotTakeAFoldsRowsAreRefused(t *testing.T) {
 		{"epoch", "{valkey: {target: cache}}", `the member "epoch" twice`},
 		{"epoch", "{webhook: {target: hook}}", `the member "epoch" twice`},
 	} {
-		_, err := Parse("j.yaml", fmt.Appendf(nil, "{name: j, sources: [{topic: in, format: json, time: ts, key: [k], takes: {x: float}}], "+
+		_, err := LoadJob("j.yaml", fmt.Appendf(nil, "{name: j, sources: [{topic: in, format: json, time: ts, key: [k], takes: {x: float}}], "+
 			"fold: {call: a.b, version: 1, gives: {%s: text}}, emit: {sinks: [%s]}}", c[0], c[1]))
 		if !strings.Contains(fmt.Sprint(err), c[2]) {
 			t.Errorf("%s: %v, want %s", c[1], err, c[2])
@@ -120,7 +120,7 @@ func TestEachSinksPageListsExactlyTheFieldsThatParse(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = Parse("j.yaml", withSink("k", "{"+kind+": {target: a, zz: 1}}"))
+		_, err = LoadJob("j.yaml", withSink("k", "{"+kind+": {target: a, zz: 1}}"))
 		_, list, _ := strings.Cut(fmt.Sprint(err), "expected one of ")
 		known := strings.Split(strings.Split(list, "\n")[0], ", ")
 		if slices.Sort(known); !slices.Equal(documented(t, string(page), "Fields"), known) {

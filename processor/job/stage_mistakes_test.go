@@ -89,7 +89,7 @@ func TestMistakesOfStagesJoinsAndTablesAreToldOnceWithTheirPlace(t *testing.T) {
 		if !strings.Contains(c.base, c.old) {
 			t.Fatalf("%s: the file has no %q", c.name, c.old)
 		}
-		_, err := Parse("job.yaml", []byte(strings.Replace(c.base, c.old, c.new, 1)))
+		_, err := LoadJob("job.yaml", []byte(strings.Replace(c.base, c.old, c.new, 1)))
 		if err == nil || !strings.HasPrefix(err.Error(), "job.yaml:"+c.want) || strings.Count(err.Error(), "\n") != c.more {
 			t.Errorf("%s:\n%v\nwant %s, and %d more", c.name, err, c.want, c.more)
 		}

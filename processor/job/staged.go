@@ -29,7 +29,7 @@ func (c *columnScope) add(name string, b expr.Binding) {
 }
 
 // columnsOf returns what the next stage can name of the stage that has been read.
-func (p *parser) columnsOf(j *Job) (c columnScope) {
+func (p *parser) columnsOf(j *draft) (c columnScope) {
 	if len(p.Errs) > 0 {
 		return columnScope{unknown: true}
 	}
@@ -47,7 +47,7 @@ func (p *parser) columnsOf(j *Job) (c columnScope) {
 }
 
 // valueBindings returns what the expressions of a stage tell of its values.
-func (p *parser) valueBindings(j *Job) []expr.Binding {
+func (p *parser) valueBindings(j *draft) []expr.Binding {
 	gives := func(p *expr.Program) expr.Binding { return expr.Tree(p).Gives() }
 	if p.stage.unites {
 		return unionBindings(j.selects)

@@ -57,7 +57,7 @@ func (p *parser) stages(root *yaml.Node, m map[string]strict.Pair) {
 	}
 	p.keepOrder(m[plan.KeepOrder])
 	if len(p.Errs) == 0 {
-		p.job.properties = plan.PropertiesOf(lists.Map(p.job.Stages(), (*Job).stage))[p.job.number]
+		p.job.properties = plan.PropertiesOf(lists.Map(p.job.Stages(), (*draft).stage))[p.job.number]
 	}
 	p.settleExpiries(root)
 	if p.job.Fold == nil {
@@ -123,7 +123,7 @@ func (p *parser) nextStage() {
 	done.hasEvents = done.givesEvents()
 	p.graph.rows = append(p.graph.rows, p.columnsOf(done))
 	p.stage = stageState{}
-	p.job = &Job{Name: done.Name, File: done.File, terms: done.terms, sqlNulls: done.sqlNulls, start: done.start, from: done.from, ttl: done.ttl,
+	p.job = &draft{Name: done.Name, File: done.File, terms: done.terms, sqlNulls: done.sqlNulls, start: done.start, ttl: done.ttl,
 		number: done.number + 1, sourcesAt: make(map[int]position)}
 	p.job.chain = append(done.Stages(), p.job)
 	p.names, p.wrong = make(map[string]taken), nil
@@ -145,7 +145,6 @@ func (p *parser) share() {
 		s.settleHalts(last)
 		s.settleAlternatives(p.alternatives)
 		s.settlePatches(last.ttl == 0 && !last.forgetsDeletes)
-		s.prepareRows()
 	}
 	last.finishWiring()
 	for _, s := range slices.Backward(last.Stages()) {

@@ -76,14 +76,14 @@ var stagedFiles = []string{bestCountries, twoStages, intervalJoin, loneSelect, l
 	twoStages + "window: {global: true}\nretention: forever\n"}
 
 // outline says what a stage's rows are like.
-func outline(j *Job) string {
+func outline(s *plan.Stage) string {
 	column := func(c plan.RowColumn) string {
 		if c.Type == plan.RowDecimal {
 			return fmt.Sprintf("%s:decimal(%d)", c.Name, c.Scale)
 		}
 		return c.Name + ":" + c.Type.String()
 	}
-	return fmt.Sprint(j.Window.Kind, " ", j.Window.Size, " ", lists.Map(j.KeyColumns(), column), lists.Map(j.ValueColumns(), column))
+	return fmt.Sprint(s.Window.Kind, " ", s.Window.Size, " ", lists.Map(s.KeyColumns(), column), lists.Map(s.ValueColumns(), column))
 }
 
 func TestWindowsAndTypesCarryFromStageToStage(t *testing.T) {
@@ -96,7 +96,7 @@ func TestWindowsAndTypesCarryFromStageToStage(t *testing.T) {
 		loneTable:    {"global 0 [id:any row:text] [balance:any]"},
 	} {
 		j := mustParse(t, file)
-		if got := lists.Map(j.Stages(), outline); !reflect.DeepEqual(got, want) {
+		if got := lists.Map(j.Stages, outline); !reflect.DeepEqual(got, want) {
 			t.Errorf("%s has the stages\n%q, want\n%q", j.Name, got, want)
 		}
 	}
@@ -104,9 +104,8 @@ func TestWindowsAndTypesCarryFromStageToStage(t *testing.T) {
 
 func TestEveryStageHasWhatBelongsToTheWholeJob(t *testing.T) {
 	j := mustParse(t, bestCountries+"allowed_lateness: 1m\nemit: {from: owner, sinks: [{kafka: {topic: out}}]}\n")
-	for i, s := range j.Stages() {
-		if s.Name != j.Name || s.Retention != keyspace.Day || s.Stage().Cells().Lateness != 60_000 || len(s.Emit.Sinks) != 1 || s.Meaning() != j.Meaning() ||
-			!reflect.DeepEqual(PinsOf(s.Plan()), PinsOf(j.Plan())) || s.Last() != j || s.First() != j.First() || s.Stage().Number != i {
+	for i, s := range j.Stages {
+		if s.Plan != j || s.Plan.Retention != keyspace.Day || s.Cells().Lateness != 60_000 || len(s.Plan.Emit.Sinks) != 1 || s.Number != i {
 			t.Errorf("stage %d is %+v", i, s)
 		}
 	}
@@ -115,15 +114,15 @@ func TestEveryStageHasWhatBelongsToTheWholeJob(t *testing.T) {
 func TestAStagedFileIsReadAgainWithExactlyItsPins(t *testing.T) {
 	for _, file := range stagedFiles {
 		j := mustParse(t, file)
-		again, err := ParsePinned("job.yaml", j.File, PinsOf(j.Plan()))
-		if err != nil || again.Meaning() != j.Meaning() || !reflect.DeepEqual(PinsOf(again.Plan()), PinsOf(j.Plan())) {
-			t.Errorf("%s\nwith %v: %v", file, PinsOf(j.Plan()), err)
+		again, err := Load("job.yaml", j.File, PinsOf(j))
+		if err != nil || again.Meaning() != j.Meaning() || !reflect.DeepEqual(PinsOf(again), PinsOf(j)) {
+			t.Errorf("%s\nwith %v: %v", file, PinsOf(j), err)
 		}
 	}
 }
 
 func TestAJoinKeepsEachFieldThatItNamesOnce(t *testing.T) {
-	b := mustParse(t, intervalJoin).First().Stage().Body.(*plan.Select)
+	b := mustParse(t, intervalJoin).First().Body.(*plan.Select)
 	if got := fmt.Sprint(b.Kept); got != "[[user] [user ts ts]]" { // the time as it is written, and in ms
 		t.Errorf("it keeps %s", got)
 	}
@@ -135,7 +134,7 @@ func TestAJoinKeepsEachFieldThatItNamesOnce(t *testing.T) {
 func TestAnIntervalJoinKeepsARecordUntilItsLastPartnerCanCome(t *testing.T) {
 	for _, between := range []string{"[0s, 0s]", "[-5s, 1h]", "[2s, 7s]", "[-9s, -1s]", "[0s, 10s], every: 3s"} {
 		first := mustParse(t, strings.Replace(intervalJoin, "[-5s, 1h]", between, 1)).First()
-		w, reach := first.Window, first.join().Reach()
+		w, reach := first.Window, first.Join().Reach()
 		for _, at := range []int64{0, 1, w.Every - 1} {
 			if slot, _, _ := w.Place(at, crdt.MinTime, 0); slot <= at+reach || slot > at+reach+2*w.Every {
 				t.Errorf("%s: a record at %d is kept until %d", between, at, slot)
@@ -188,13 +187,13 @@ func TestEarlierStagesStartEarlyEnoughToFillTheFirstWindowOfTheLast(t *testing.T
 		{strings.Replace(intervalJoin, "[-5s, 1h]", "[0s, 4s]", 1), "[55000 59000]"},
 	} {
 		j := mustParse(t, c.file)
-		got := lists.Map(j.From(start).Plan().Stages, func(s *plan.Stage) any {
+		got := lists.Map(j.From(start).Stages, func(s *plan.Stage) any {
 			if s.Start.Kind == plan.Earliest {
 				return "earliest"
 			}
 			return s.Start.Time
 		})
-		if fmt.Sprint(got) != c.want || j.First().Stage().Start.Kind != plan.Earliest {
+		if fmt.Sprint(got) != c.want || j.First().Start.Kind != plan.Earliest {
 			t.Errorf("%s\nstarts at %v, want %s", c.file, got, c.want)
 		}
 	}
@@ -202,7 +201,7 @@ func TestEarlierStagesStartEarlyEnoughToFillTheFirstWindowOfTheLast(t *testing.T
 
 func TestTablesAndGlobalStagesPassChangesOnEachSecond(t *testing.T) {
 	table, global := mustParse(t, loneTable), mustParse(t, twoStages+"window: {global: true}\n")
-	if table.Trigger.Every != 1000 || table.Inputs[0].IdleAfter != 1000 || global.Trigger.Every != 1000 || table.Warnings() != nil {
-		t.Errorf("the table has %+v, idle after %d, and warns of %q; the global stage has %+v", table.Trigger, table.Inputs[0].IdleAfter, table.Warnings(), global.Trigger)
+	if table.Last().Trigger.Every != 1000 || table.Last().Inputs[0].IdleAfter != 1000 || global.Last().Trigger.Every != 1000 || table.Review.Warnings != nil {
+		t.Errorf("the table has %+v, idle after %d, and warns of %q; the global stage has %+v", table.Last().Trigger, table.Last().Inputs[0].IdleAfter, table.Review.Warnings, global.Last().Trigger)
 	}
 }

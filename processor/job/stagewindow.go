@@ -36,7 +36,7 @@ func (p *parser) settleWindow(n *yaml.Node, m map[string]strict.Pair) {
 		p.Fail(w.Value, "a tumbling or global window; or no window, and join.between", "the window of a join is %s", j.Window.Kind)
 	}
 	j.inherits = (!w.Given() || j.Window.Kind == keyspace.Global) && p.keepsWindows()
-	j.onlySlices = !w.Given() && (!j.inherits || slices.ContainsFunc(j.timedFeeders(), (*Job).passesSlices))
+	j.onlySlices = !w.Given() && (!j.inherits || slices.ContainsFunc(j.timedFeeders(), (*draft).passesSlices))
 	p.settleTrigger(w, memberOf(m["emit"].Value, "sinks"))
 	j.windowAt = position{cmp.Or(w.Value, n).Line, cmp.Or(w.Value, n).Column}
 }
@@ -71,13 +71,13 @@ func (p *parser) impliedWindow() (w keyspace.Window, why string) {
 }
 
 // readsGlobal reports whether the stage reads a global one.
-func (j *Job) readsGlobal() bool {
-	return slices.ContainsFunc(j.timedFeeders(), func(s *Job) bool { return s.Window.Kind == keyspace.Global })
+func (j *draft) readsGlobal() bool {
+	return slices.ContainsFunc(j.timedFeeders(), func(s *draft) bool { return s.Window.Kind == keyspace.Global })
 }
 
 // readsUnknown reports whether a mistake, which is told already, hides the windows of a source.
 func (p *parser) readsUnknown() bool {
-	known := lists.Count(p.job.timedFeeders(), func(s *Job) bool { return s.Window.Kind != 0 })
+	known := lists.Count(p.job.timedFeeders(), func(s *draft) bool { return s.Window.Kind != 0 })
 	return known < lists.Count(p.job.Inputs, func(in plan.Input) bool { return in.Staged })
 }
 
@@ -85,9 +85,9 @@ func (p *parser) readsUnknown() bool {
 func (p *parser) inheritedWindow() (w keyspace.Window, why string) {
 	from := p.job.timedFeeders()
 	w = p.passedWindow(from[0])
-	alike := lists.All(from, func(s *Job) bool { return sameWindows(p.passedWindow(s), w) })
+	alike := lists.All(from, func(s *draft) bool { return sameWindows(p.passedWindow(s), w) })
 	switch {
-	case p.stage.joins && (!alike || slices.ContainsFunc(from, (*Job).passesSlices)):
+	case p.stage.joins && (!alike || slices.ContainsFunc(from, (*draft).passesSlices)):
 		return keyspace.Window{}, "a join needs one, or between, or lookup, unless both its sources have the same windows"
 	case p.stage.joins:
 		return w, ""
@@ -106,7 +106,7 @@ func (p *parser) inheritedWindow() (w keyspace.Window, why string) {
 }
 
 // passedWindow returns the window with which the present stage would keep each row of another in its own, or the zero Window.
-func (p *parser) passedWindow(from *Job) keyspace.Window {
+func (p *parser) passedWindow(from *draft) keyspace.Window {
 	switch w := from.Window; {
 	case w.Kind == keyspace.Session && p.stage.selects:
 		return plan.FoldWindow()
@@ -120,7 +120,7 @@ func (p *parser) passedWindow(from *Job) keyspace.Window {
 }
 
 // passesSlices reports whether the stage's passedWindow only cuts time.
-func (j *Job) passesSlices() bool { return j.onlySlices || j.Window.Kind == keyspace.Session }
+func (j *draft) passesSlices() bool { return j.onlySlices || j.Window.Kind == keyspace.Session }
 
 // keepsWindows reports whether each row that the present stage reads can stay in its window. A join finds a row by its time.
 func (p *parser) keepsWindows() bool {

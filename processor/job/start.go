@@ -3,26 +3,9 @@ package job
 import (
 	"time"
 
-	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/plan"
 )
-
-// FirstWindow rounds a start up, to the beginning of the job's first window at or after t. Infinite times stay as they are.
-func (j *Job) FirstWindow(t int64) int64 { return plan.FirstWindow(j.Last().Window, t) }
-
-// From returns the job with rows only in windows that begin at or after start, whatever its file says. Earlier events count as filtered.
-// With crdt.MinTime it takes all events. Its meaning stays that of the file.
-func (j *Job) From(start int64) *Job {
-	from := j.clone()
-	for _, s := range from.Stages() {
-		s.from = plan.Start{}
-		if start != crdt.MinTime {
-			s.from = plan.Start{Kind: plan.StartAt, Time: start}
-		}
-	}
-	return from
-}
 
 const startExpected = "earliest, latest, or a time such as 2026-01-01T00:00:00Z"
 

@@ -21,7 +21,7 @@ func TestAStartIsPartOfTheMeaningAndPinnedUnlessItIsEarliest(t *testing.T) {
 		{{"start: 2026-01-01T00:01:00Z", ""}},
 	} {
 		for _, starts := range same {
-			j, err := Parse("a", withStart(starts[0], starts[1]))
+			j, err := LoadJob("a", withStart(starts[0], starts[1]))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -29,10 +29,10 @@ func TestAStartIsPartOfTheMeaningAndPinnedUnlessItIsEarliest(t *testing.T) {
 				t.Errorf("%q has a wrong meaning", starts)
 			}
 			meanings[j.Meaning()] = i
-			if slices.Contains(PinsOf(j.Plan()), Pinned{"start", 1}) != (i > 0) {
-				t.Errorf("%q pins %v", starts, PinsOf(j.Plan()))
+			if slices.Contains(PinsOf(j), Pinned{"start", 1}) != (i > 0) {
+				t.Errorf("%q pins %v", starts, PinsOf(j))
 			}
-			if j.From(5).Meaning() != j.Meaning() || j.From(crdt.MinTime).Plan().First().FirstEvent() != crdt.MinTime {
+			if j.From(5).Meaning() != j.Meaning() || j.From(crdt.MinTime).First().FirstEvent() != crdt.MinTime {
 				t.Errorf("%q: From changes the meaning, or leaves the file's start", starts)
 			}
 		}

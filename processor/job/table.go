@@ -121,12 +121,12 @@ func (p *parser) unique(m strict.Pair, what string, s, after *scope, in *plan.In
 	}
 }
 
-func readsTable(j *Job) bool {
+func readsTable(j *draft) bool {
 	return slices.ContainsFunc(j.Inputs, func(in plan.Input) bool { return in.Table })
 }
 
 // settlePatches sets which of a stage's tables keep the values that an update leaves out.
-func (j *Job) settlePatches(keepsDeletes bool) {
+func (j *draft) settlePatches(keepsDeletes bool) {
 	for i := range j.Inputs {
 		in := &j.Inputs[i]
 		in.Patches = !j.terms.stored.WholeRows && plan.MayPatch(*in)
@@ -136,9 +136,9 @@ func (j *Job) settlePatches(keepsDeletes bool) {
 
 // settleHalts sets which of a stage's inputs have changes of a table. Without a primary key, a job follows a table by taking back
 // its old rows, which may be another input's task.
-func (j *Job) settleHalts(last *Job) {
+func (j *draft) settleHalts(last *draft) {
 	takesBack := func(topic string) bool {
-		return slices.ContainsFunc(last.Stages(), func(s *Job) bool {
+		return slices.ContainsFunc(last.Stages(), func(s *draft) bool {
 			return slices.ContainsFunc(s.Inputs, func(in plan.Input) bool { return in.OldRows && in.Topic == topic })
 		})
 	}

@@ -135,7 +135,7 @@ func (p *parser) keyIsTime(i int) bool {
 }
 
 // settleMicros says whether the times of a stage's topics keep their microseconds, which costs time for each record.
-func (j *Job) settleMicros(read bool) {
+func (j *draft) settleMicros(read bool) {
 	for i := range j.Inputs {
 		j.Inputs[i].KeepsMicros = read && !j.Inputs[i].Staged && j.Pipe == nil
 	}

@@ -33,7 +33,7 @@ func (p *parser) trigger(every, count strict.Pair) {
 }
 
 // triggerWarnings warns of a global window that has sinks or a trigger, and not both.
-func (j *Job) triggerWarnings() []string {
+func (j *draft) triggerWarnings() []string {
 	switch sinks := len(j.Emit.Sinks) > 0; {
 	case j.Window.Kind != keyspace.Global || sinks == j.Trigger.Set() || j.prompted:
 		return nil

@@ -13,7 +13,7 @@ import (
 const minTTL = 1000 // ms
 
 // revises is plan.Plan.Revises, asked of the last stage.
-func (j *Job) revises() bool { return j.number > 0 || j.ttl > 0 || j.forgetsDeletes }
+func (j *draft) revises() bool { return j.number > 0 || j.ttl > 0 || j.forgetsDeletes }
 
 // orTTL ends the advice to a job that would grow for ever.
 const orTTL = "; or a ttl in place of the retention, after which an event counts no more"
@@ -38,7 +38,7 @@ func (p *parser) expiry(m map[string]strict.Pair) {
 
 func (p *parser) checkTTL(m map[string]strict.Pair) {
 	j, at := p.job, m["ttl"].Key
-	overlapping, overlaps := lists.Find(j.Stages(), func(s *Job) bool {
+	overlapping, overlaps := lists.Find(j.Stages(), func(s *draft) bool {
 		return s.readsEvents() && s.selects == nil && (s.Window.Sliced() || s.Window.Kind == keyspace.Session)
 	})
 	switch {
@@ -46,7 +46,7 @@ func (p *parser) checkTTL(m map[string]strict.Pair) {
 		p.Fail(at, "fold.forget_after", "ttl would free nothing: a fold keeps states, and no events")
 	case j.Window.Kind != keyspace.Global:
 		p.Fail(at, "retention, which says how long they are kept", "ttl would free nothing: the job's rows have windows that end")
-	case !slices.ContainsFunc(j.Stages(), (*Job).readsEvents):
+	case !slices.ContainsFunc(j.Stages(), (*draft).readsEvents):
 		p.Fail(at, "retention, which says how long deletes are kept", "ttl would free nothing: a table's rows stay until they are deleted")
 	case m["retention"].Given():
 		p.Fail(m["retention"].Key, "only one of them", "the job has both ttl and retention")
@@ -56,7 +56,7 @@ func (p *parser) checkTTL(m map[string]strict.Pair) {
 }
 
 // keepsDeletes says why the retention of a job with a global window can't end the deletes of its tables, or returns "".
-func (j *Job) keepsDeletes(emit strict.Pair) string {
+func (j *draft) keepsDeletes(emit strict.Pair) string {
 	tables := lists.Filter(j.Sources(), func(in plan.Input) bool { return in.Table && !in.Clock })
 	switch {
 	case len(tables) == 0:
@@ -84,7 +84,7 @@ func (j *Job) keepsDeletes(emit strict.Pair) string {
 func (p *parser) freezing(m strict.Pair) {
 	j := p.job
 	p.duration(&j.freeze, m, "freeze", 1)
-	isGlobal := func(s *Job) bool { return s.Window.Kind == keyspace.Global }
+	isGlobal := func(s *draft) bool { return s.Window.Kind == keyspace.Global }
 	switch {
 	case len(p.Errs) > 0 || j.freeze == 0:
 	case j.ttl <= j.freeze:

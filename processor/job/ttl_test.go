@@ -23,12 +23,12 @@ func TestASettingThatWouldFreeNothingSaysSo(t *testing.T) {
 		table + ", retention: 1h":                              "",
 		table + ", retention: 1h, emit: {from: every-region}":  "deletes are kept while every region sends",
 	} {
-		j, err := Parse("a.yaml", []byte("{name: a, "+body+"}"))
+		j, err := LoadJob("a.yaml", []byte("{name: a, "+body+"}"))
 		got := fmt.Sprint(err)
 		if err == nil {
-			got = strings.Join(j.Warnings(), "\n")
+			got = strings.Join(j.Review.Warnings, "\n")
 		}
-		if !strings.Contains(got, want) || (want == "" && (got != "" || !j.Plan().Expires())) {
+		if !strings.Contains(got, want) || (want == "" && (got != "" || !j.Expires())) {
 			t.Errorf("%s:\n%s\nwant %q", body, got, want)
 		}
 	}

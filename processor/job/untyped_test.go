@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 const untypedJob = `
@@ -23,17 +24,17 @@ having: "price > least"
 // What first and last keep of a column without a type, and what a key is, stay the texts that were written,
 // and are numbers where derive and having compute with them.
 func TestUntypedResultsStayTextsAndComputeAsNumbers(t *testing.T) {
-	j, err := Parse("job.yaml", []byte(untypedJob))
+	j, err := LoadJob("job.yaml", []byte(untypedJob))
 	if err != nil {
 		t.Fatal(err)
 	}
-	cell := crdt.NewCell(j.Schema())
+	cell := crdt.NewCell(j.Last().Schema())
 	for i, amount := range []string{"99.5", "1101.25"} {
-		rec := make([]crdt.Value, len(j.Inputs[0].Fields))
-		for f, field := range j.Inputs[0].Fields {
+		rec := make([]crdt.Value, len(j.Last().Inputs[0].Fields))
+		for f, field := range j.Last().Inputs[0].Fields {
 			rec[f] = crdt.Raw(map[string]string{"amount": amount, "code": "007"}[field.Name])
 		}
-		for col, a := range j.Aggregates {
+		for col, a := range j.Last().Aggregation().Aggregates {
 			v, err := a.Arg.Eval(rec)
 			if err == nil {
 				v, err = crdt.Check(a.Op, v)
@@ -49,8 +50,8 @@ func TestUntypedResultsStayTextsAndComputeAsNumbers(t *testing.T) {
 	span := Everything()
 	span.Hidden = true
 	var got string
-	if err := j.Rows(span, slots, func(r *Row) error {
-		got = string(j.AppendRow(nil, r, false)) + fmt.Sprint(r.Hidden)
+	if err := rows.NewMaker(j.Last()).Rows(span, slots, func(r *Row) error {
+		got = string(rows.NewJSON(j.Last()).AppendRow(nil, r, false)) + fmt.Sprint(r.Hidden)
 		return nil
 	}); err != nil {
 		t.Fatal(err)

@@ -30,8 +30,8 @@ func (p *parser) maxFuture(m strict.Pair, what string, in *plan.Input) {
 }
 
 // settleLateness keeps all windows open to corrections if the file declares neither a watermark nor a lateness. The stages are settled.
-func (j *Job) settleLateness() {
-	if j.Fold != nil || j.saysLateness || !slices.ContainsFunc(j.Stages(), (*Job).impliesWatermark) {
+func (j *draft) settleLateness() {
+	if j.Fold != nil || j.saysLateness || !slices.ContainsFunc(j.Stages(), (*draft).impliesWatermark) {
 		return
 	}
 	for _, s := range j.Stages() {
@@ -43,7 +43,7 @@ func (j *Job) settleLateness() {
 }
 
 // impliesWatermark reports whether events could be late for the stage by their timestamps, although no delay is declared for those.
-func (j *Job) impliesWatermark() bool {
+func (j *draft) impliesWatermark() bool {
 	if j.Window.Kind == keyspace.Global || !(j.goesByTime() || plan.HasUnique(j.Inputs)) {
 		return false
 	}

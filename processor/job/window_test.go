@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 func TestOffsetAndZoneAreMeaning(t *testing.T) {
@@ -35,7 +37,7 @@ func TestWindowsOfMonthsFitEveryMonth(t *testing.T) {
 		"{tumbling: 1mo, offset: -10d}": "less than 28d",
 		"{tumbling: 1mo, offset: 1mo}":  "less than 1mo",
 	} {
-		if _, err := Parse("job.yaml", []byte(strings.Replace(good, "{tumbling: 1mo}", window, 1))); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := LoadJob("job.yaml", []byte(strings.Replace(good, "{tumbling: 1mo}", window, 1))); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", window, err)
 		}
 	}
@@ -43,7 +45,7 @@ func TestWindowsOfMonthsFitEveryMonth(t *testing.T) {
 
 func TestATriggerChangesInPlaceAndWarnsWithoutASink(t *testing.T) {
 	for rest, want := range map[string]string{"emit: {from: owner, sinks: [{kafka: {topic: out}}]}": "", "": "the job has no emit.sinks"} {
-		warnings := strings.Join(rowsJob(t, "{global: true, count: 5}", rest).Warnings(), "")
+		warnings := strings.Join(rowsJob(t, "{global: true, count: 5}", rest).Review.Warnings, "")
 		if !strings.Contains(warnings, want) || (warnings == "") != (want == "") {
 			t.Errorf("with %q it warns %q", rest, warnings)
 		}
@@ -54,7 +56,7 @@ func TestATriggerChangesInPlaceAndWarnsWithoutASink(t *testing.T) {
 	}
 }
 
-func rowsJob(t testing.TB, window, rest string) *Job {
+func rowsJob(t testing.TB, window, rest string) *plan.Plan {
 	return mustParse(t, `name: rows
 sources:
   - topic: t

@@ -9,13 +9,9 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 )
 
-// RequireWholeWindows checks that no stage's local windows end within the windows that it reads, since a row can't be split between two
-// of them. filename is for the messages. The error is a strict.ErrorList. Parse does not check this, since such jobs may be running.
-func (j *Job) RequireWholeWindows(filename string) error {
-	return j.errorOf(filename, j.splitWindows())
-}
-
-func (j *Job) splitWindows() (errs strict.ErrorList) {
+// splitWindows lists the stages whose local windows end within the windows that they read. A row can't be split between two of them.
+// It is no mistake of the file, since such jobs may be running.
+func (j *draft) splitWindows() (errs strict.ErrorList) {
 	passed := make([]keyspace.Window, len(j.Stages())) // by stage: of the latest on the way to it that aggregates
 	for _, s := range j.Stages() {
 		var inner keyspace.Window

@@ -16,7 +16,7 @@ func TestLocalDaysThatSplitTheWindowsBeforeAreRefused(t *testing.T) {
 		{"1d", "Europe/London", true}, // in summer only
 		{"1d, zone: Europe/London", "Europe/London", false},
 	} {
-		j, err := Parse("j.yaml", []byte(`name: j
+		j, err := LoadJob("j.yaml", []byte(`name: j
 stages:
   parts:
     sources: [{topic: t, format: json, time: ts, aggregates: {c: count()}}]
@@ -26,7 +26,7 @@ window: {tumbling: 1d, zone: `+c.zone+`}`))
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, err := range []error{j.RequireWholeWindows("j.yaml"), j.RequireFit("j.yaml")} {
+		for _, err := range []error{j.Review.Split, j.Review.Unfit} {
 			if (err != nil) != c.refused || (c.refused && !strings.HasPrefix(err.Error(), "j.yaml:7:9: the windows in "+c.zone)) {
 				t.Errorf("%+v: %v", c, err)
 			}

@@ -51,12 +51,12 @@ func TestRecordsKeepTheirMeaning(t *testing.T) {
 		{1, `{"ts":"1709629200000","shop":"Bern"}`, counted},
 		{1, `[{"ts":1709629200000,"shop":"Bern"}]`, invalid},
 	} {
-		j, err := job.Parse("job.yaml", []byte(salesJob))
+		j, err := job.LoadJob("job.yaml", []byte(salesJob))
 		if err != nil {
 			t.Fatal(err)
 		}
-		source := crdt.Source{Input: c.input, Region: "us", Topic: j.Inputs[c.input].Topic}
-		o, err := operator.New(j.Plan().First(), source, input.DeclaredLayout(&j.Inputs[c.input]), crdt.FirstPoint(source, 0))
+		source := crdt.Source{Input: c.input, Region: "us", Topic: j.Last().Inputs[c.input].Topic}
+		o, err := operator.New(j.First(), source, input.DeclaredLayout(&j.Last().Inputs[c.input]), crdt.FirstPoint(source, 0))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -175,11 +175,11 @@ func TestNewOperatorRefusesAnUnknownInputOrAMissingColumn(t *testing.T) {
 	j := enginetest.ParseJob(t, tumblingJob)
 	other := enginetest.Rides
 	other.Input = 1
-	if _, err := operator.New(j.Plan().First(), other, decode.Layout{}, crdt.FirstPoint(other, 0)); err == nil {
+	if _, err := operator.New(j.First(), other, decode.Layout{}, crdt.FirstPoint(other, 0)); err == nil {
 		t.Error("an input that the job has not")
 	}
 	csv := enginetest.ParseJob(t, strings.Replace(tumblingJob, "format: json", "format: csv", 1))
-	_, err := operator.New(csv.Plan().First(), enginetest.Rides, decode.Layout{Columns: []decode.Column{{Name: "ts"}}}, crdt.FirstPoint(enginetest.Rides, 0))
+	_, err := operator.New(csv.First(), enginetest.Rides, decode.Layout{Columns: []decode.Column{{Name: "ts"}}}, crdt.FirstPoint(enginetest.Rides, 0))
 	if !errors.Is(err, decode.ErrColumns) {
 		t.Errorf("a column that the file has not: %v", err)
 	}
@@ -188,7 +188,7 @@ func TestNewOperatorRefusesAnUnknownInputOrAMissingColumn(t *testing.T) {
 func TestJudgeDoesNotAllocate(t *testing.T) {
 	o := enginetest.NewOperator(t, tumblingJob)
 	r := log.Record{Value: []byte(`{"ts":1442018952942,"fare":23.5,"city":"NYC","rider":"r1"}`), Timestamp: log.NoTimestamp}
-	b := batch.New(enginetest.ParseJob(t, tumblingJob).Schema())
+	b := batch.New(enginetest.ParseJob(t, tumblingJob).Last().Schema())
 	if n := testing.AllocsPerRun(100, func() {
 		if v, err := o.Judge(&r); err != nil || v.Outcome != crdt.Counted {
 			t.Fatal(v, err)
@@ -205,7 +205,7 @@ func BenchmarkJudge(b *testing.B) {
 	in := []byte(`{"ride_id":"r-000123","rider":"u-4711","driver_id":"d-0815","ts":1442018952942,"lat":40.74844,` +
 		`"lon":-73.98566,"city":"NYC","fare":23.5,"currency":"USD","pool":false,"seats":2,"note":null}`)
 	r := log.Record{Value: in, Timestamp: log.NoTimestamp}
-	batch := batch.New(enginetest.ParseJob(b, tumblingJob).Schema())
+	batch := batch.New(enginetest.ParseJob(b, tumblingJob).Last().Schema())
 	b.SetBytes(int64(len(in)))
 	b.ReportAllocs()
 	for b.Loop() {

@@ -18,6 +18,7 @@ import (
 	"github.com/watershed-db/watershed/processor/internal/evaluator"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/outcome"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/rows/join"
@@ -42,9 +43,9 @@ type fedReader struct {
 }
 
 // readerOf returns a reader of the first input in a region.
-func readerOf(t testing.TB, j *job.Job, region crdt.RegionID, shards int) fedReader {
+func readerOf(t testing.TB, j *plan.Plan, region crdt.RegionID, shards int) fedReader {
 	t.Helper()
-	source, f := crdt.Source{Region: region, Topic: "rides"}, batcher.New(j.Plan(), crdt.GenerationID{}, region, shards)
+	source, f := crdt.Source{Region: region, Topic: "rides"}, batcher.New(j, crdt.GenerationID{}, region, shards)
 	if _, err := f.Add(source, decode.Layout{}, slices.Repeat([]crdt.Point{crdt.FirstPoint(source, 0)}, shards)); err != nil {
 		t.Fatal(err)
 	}
@@ -66,7 +67,7 @@ func originOf(t *testing.T, file string, region crdt.RegionID, values ...string)
 	t.Helper()
 	var o origin
 	j := enginetest.ParseJob(t, file).First()
-	r := readerOf(t, j, region, 1)
+	r := readerOf(t, j.Plan, region, 1)
 	err := r.ReadAll(logOf(values...), func(rec *log.Record, d outcome.Decision) {
 		if d.Outcome != crdt.Counted {
 			o.reasons = append(o.reasons, fmt.Sprintf("%d %s: %s", rec.Offset, d.Outcome, d.Reason))
@@ -92,7 +93,7 @@ func expectRows(t *testing.T, file string, want []string, origins ...origin) {
 			streams = append(streams, rows.NewSorted(o.deltas))
 		}
 		var got []string
-		err := enginetest.ParseJob(t, file).Rows(job.Everything(), job.MergeStreams(streams...), func(r *job.Row) error {
+		err := rows.NewMaker(enginetest.ParseJob(t, file).Last()).Rows(job.Everything(), job.MergeStreams(streams...), func(r *job.Row) error {
 			got = append(got, fmt.Sprintf("%d %s %s r%d t%d", r.End, crdt.ListOf(r.KeyValues...).AppendJSON(nil), crdt.ListOf(r.Values...).AppendJSON(nil), r.Revision, r.Time))
 			return nil
 		})
@@ -236,7 +237,7 @@ func TestRecordsGoToTheShardOfTheirKeyOrWithoutOneOfTheirName(t *testing.T) {
 			deltas := r.feed.Flush(shard).Deltas
 			shards += min(len(deltas), 1)
 			for _, d := range deltas {
-				if got := keyspace.ShardOf(j.Stage().Keys().ShardKey(d.Slot.Key), 4); int(got) != shard {
+				if got := keyspace.ShardOf(j.Last().Keys().ShardKey(d.Slot.Key), 4); int(got) != shard {
 					t.Fatalf("%s: shard %d gets a slot of shard %d", c.file, shard, got)
 				}
 			}
@@ -307,7 +308,7 @@ func TestTheSmallRecordsOfAJoinShareSlotsWhateverTheBatches(t *testing.T) {
 		values, want = append(values, fmt.Sprintf(`{"ts":%d,"k":1,"v":%q}`, i%2*record.BundleTimes, v)), append(want, v)
 	}
 	slotsOf := func(batch int) map[string][]byte {
-		r, slots := readerOf(t, j, "east", 1), map[string][]byte{}
+		r, slots := readerOf(t, j.Plan, "east", 1), map[string][]byte{}
 		for some := range slices.Chunk(logOf(values...), batch) {
 			err := r.ReadAll(some, func(*log.Record, outcome.Decision) {})
 			a := r.feed.Flush(0)
@@ -332,7 +333,7 @@ func TestTheSmallRecordsOfAJoinShareSlotsWhateverTheBatches(t *testing.T) {
 		deltas = append(deltas, crdt.Delta{Slot: crdt.Slot{Time: crdt.MaxTime, Key: []byte(key)}, Cell: slots[key]})
 	}
 	var got []string
-	reader := join.NewReader(j.Stage(), func() ([]rows.Cursor, error) { return []rows.Cursor{rows.NewSorted(deltas)}, nil }, nil)
+	reader := join.NewReader(j, func() ([]rows.Cursor, error) { return []rows.Cursor{rows.NewSorted(deltas)}, nil }, nil)
 	err := reader.Rows(job.Everything(), func(r *job.Row) error { got = append(got, strings.Clone(r.Values[0].Text())); return nil })
 	if err != nil || !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
 		t.Errorf("%d rows, which are not those of the records: %v", len(got), err)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -31,7 +32,7 @@ func value(kind any) *watershedv1.Value {
 
 // A row from the wire is printed like a row of the job itself.
 func TestRowsReadAsTheJobPrintsThem(t *testing.T) {
-	j, err := job.Parse("j", []byte(`
+	j, err := job.LoadJob("j", []byte(`
 name: j
 sources:
   - {topic: t, format: json, time: ts, key: [k], aggregates: {n: sum(x)}}
@@ -46,7 +47,7 @@ window: {tumbling: 1s}
 		key   string
 		n     float64
 	}{{0, "a", 1.5}, {1_500, "\x00\"é\u2028", 1e-9}, {-62_135_596_800_000, "", 0}} {
-		want := j.AppendRow(nil, &job.Row{
+		want := rows.NewJSON(j.Last()).AppendRow(nil, &job.Row{
 			Start: tt.start, End: tt.start + 1000, KeyValues: []crdt.Value{crdt.Text(tt.key)},
 			Values: []crdt.Value{crdt.Float(tt.n)}, Revision: 2, Complete: true,
 		}, true)

@@ -12,7 +12,7 @@ import (
 func New(p Plan) *Plan {
 	p.Stages = slices.Clone(p.Stages)
 	for i, s := range p.Stages {
-		p.Stages[i] = NewStage(*s)
+		p.Stages[i] = NewStage(s.given())
 		p.Stages[i].Plan = &p
 	}
 	for i, derived := range PropertiesOf(p.Stages) {
@@ -44,6 +44,27 @@ func New(p Plan) *Plan {
 	p.planDelivery()
 	p.Autoscales = p.Autoscales && !p.StartsOnOneShard()
 	return &p
+}
+
+// given returns the stage without what New sets.
+func (s *Stage) given() Stage {
+	c := *s
+	c.Properties, c.prepared = Properties{}, prepared{}
+	c.TellsDue, c.TellsTime, c.Opaque = false, false, false
+	c.peak, c.placed = nil, 0
+	return c
+}
+
+// WithInputs returns the plan that results from a change to the inputs of all stages.
+func (p *Plan) WithInputs(change func(*Input)) *Plan {
+	changed := p.clone()
+	for _, s := range changed.Stages {
+		s.Inputs = slices.Clone(s.Inputs)
+		for i := range s.Inputs {
+			change(&s.Inputs[i])
+		}
+	}
+	return New(*changed)
 }
 
 // clone returns a copy whose stages may be changed.

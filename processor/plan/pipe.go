@@ -1,6 +1,8 @@
 package plan
 
 import (
+	"slices"
+
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/expr"
@@ -52,4 +54,23 @@ func (p *Plan) Kind() string {
 		return "pipe"
 	}
 	return "job"
+}
+
+// OverFiles returns a job whose rows are the records that a pipe with select writes, by region, partition and offset if all have one
+// timestamp. It is for `watershed run`, and nil for any other pipe or job.
+func (p *Plan) OverFiles() *Plan {
+	if p.Pipe == nil || p.Pipe.Select == nil {
+		return nil
+	}
+	job := p.clone()
+	s := job.First()
+	in := s.Inputs[0]
+	in.Time = Time{Field: slices.IndexFunc(in.Fields, func(f Field) bool { return f.Own == OwnTimestamp }), Unit: "ms", Given: true, Shared: true}
+	if in.Time.Field < 0 {
+		in.Time.Field, in.Time.Shared = len(in.Fields), false
+		in.Fields = append(slices.Clip(in.Fields), Field{Name: "$timestamp", Own: OwnTimestamp})
+	}
+	s.Inputs, s.Key = []Input{in}, []string{RowMember}
+	s.Body = &Select{Window: s.Window, Kept: [][]*expr.Program{p.Pipe.Select}, Gives: p.Pipe.Gives}
+	return New(*job)
 }

@@ -20,9 +20,9 @@ const (
 	pipes  = "name: a\nfrom: {topic: in, format: json}\nprocess: {call: p.f, version: 1, takes: {x: text}, gives: {y: int}}\nto: {topic: out}\n"
 )
 
-func parse(t *testing.T, file string) *job.Job {
+func parse(t *testing.T, file string) *plan.Plan {
 	t.Helper()
-	j, err := job.ParseEither("job.yaml", []byte(file))
+	j, err := job.LoadEither("job.yaml", []byte(file))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -42,12 +42,11 @@ func TestEachBodyTellsItsNeedsAndColumns(t *testing.T) {
 		{pipes, plan.Needs{}, "[]"},
 	} {
 		j := parse(t, c.file)
-		body := j.Plan().Last().Body
+		body := j.Last().Body
 		if body.Needs() != c.needs || j.Needs() != c.needs || fmt.Sprint(body.Columns()) != c.columns {
 			t.Errorf("%s\nneeds %+v and has %v, want %+v and %s", c.file, body.Needs(), body.Columns(), c.needs, c.columns)
 		}
-		made := j.Plan()
-		if n := testing.AllocsPerRun(10, func() { made.Needs() }); n > 0 {
+		if n := testing.AllocsPerRun(10, func() { j.Needs() }); n > 0 {
 			t.Errorf("%s\nNeeds makes %v allocations, and shards ask it for each command", c.file, n)
 		}
 	}
@@ -59,7 +58,7 @@ func TestOutputsNameAllThatAJobWrites(t *testing.T) {
 		counts + "window: {tumbling: 1m}\n" + sinks + "side_outputs: {late: {topic: old}}": `[emit.sinks: emit.sinks:rows dead_letters:dead side_outputs.late:old] [rows dead old] ""`,
 		pipes + "side_outputs: {invalid: {topic: bad}}":                                    `[to:out side_outputs.invalid:bad] [out bad] "out"`,
 	} {
-		p := parse(t, file).Plan()
+		p := parse(t, file)
 		outputs := lists.Map(p.Outputs, func(o plan.Output) string { return o.Name() + ":" + o.Topic })
 		if got := fmt.Sprintf("%v %v %q", outputs, p.Topics(), p.Forwards()); got != want {
 			t.Errorf("%s, want %s", got, want)
@@ -69,11 +68,11 @@ func TestOutputsNameAllThatAJobWrites(t *testing.T) {
 
 func TestAFoldKeepsEventsAndHasNoAggregates(t *testing.T) {
 	j := parse(t, folds)
-	if len(j.Aggregates) != 0 || len(j.Fold.Events) != 1 || len(j.Schema().Ops) != 1 {
-		t.Fatalf("aggregates %v, events %v, cells %v", j.Aggregates, j.Fold.Events, j.Schema())
+	if len(j.Last().Aggregation().Aggregates) != 0 || len(j.Fold.Events) != 1 || len(j.Last().Schema().Ops) != 1 {
+		t.Fatalf("aggregates %v, events %v, cells %v", j.Last().Aggregation().Aggregates, j.Fold.Events, j.Last().Schema())
 	}
 	pack := func(x string) (crdt.Value, error) {
-		return j.Fold.Events[0].Pack(slices.Repeat([]crdt.Value{crdt.Text(x)}, len(j.Inputs[0].Fields)))
+		return j.Fold.Events[0].Pack(slices.Repeat([]crdt.Value{crdt.Text(x)}, len(j.Last().Inputs[0].Fields)))
 	}
 	packed, err := pack("kept")
 	row := make([]crdt.Value, 1)

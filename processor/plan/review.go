@@ -10,4 +10,5 @@ type Review struct {
 	Loop        string   // why the job would read its own rows without end, or ""
 	Unsaid      error    // what the file must say to run in a region, and does not
 	Unfit       error    // what a new job is refused for, and a running one is warned of
+	Split       error    // the part of Unfit that concerns results: local windows that end within those that they read
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/internal/enginetest"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/processor/rows"
 )
@@ -24,14 +25,14 @@ const (
 )
 
 // chain is a job of two stages.
-type chain struct{ *job.Job }
+type chain struct{ *plan.Plan }
 
 func newChain(t enginetest.Failer, first, rest string) chain {
 	return chain{enginetest.ParseJob(t, fmt.Sprintf("{name: a, retention: forever, stages: {in: %s}, %s}", first, rest))}
 }
 
 func (c chain) relay(from keyspace.ShardID, shards int) *Relay {
-	return New(c.Plan(), c.Stage().Edges[0], from, shards)
+	return New(c.Plan, c.Last().Edges[0], from, shards)
 }
 
 // minuteRow returns a row of the first stage, in the window that ends after that many minutes.
@@ -47,7 +48,7 @@ func (c chain) rowsOf(t *testing.T, relays ...*Relay) (out []string) {
 	for _, r := range relays {
 		for _, shard := range keyspace.Shards(len(r.added.of)) {
 			for _, d := range r.Drain(shard) {
-				if of := keyspace.ShardOf(c.Stage().Keys().ShardKey(d.Slot.Key), len(r.added.of)); of != shard {
+				if of := keyspace.ShardOf(c.Last().Keys().ShardKey(d.Slot.Key), len(r.added.of)); of != shard {
 					t.Errorf("shard %d gets a slot of shard %d", shard, of)
 				}
 				slots = append(slots, d)
@@ -55,8 +56,8 @@ func (c chain) rowsOf(t *testing.T, relays ...*Relay) (out []string) {
 		}
 	}
 	slices.SortFunc(slots, func(a, b crdt.Delta) int { return crdt.CompareSlots(a.Slot, b.Slot) })
-	err := c.Rows(job.Everything(), rows.NewSorted(slots), func(r *job.Row) error {
-		values := slices.Concat(r.KeyValues[:len(c.Inputs[0].Key)], r.Values)
+	err := rows.NewMaker(c.Last()).Rows(job.Everything(), rows.NewSorted(slots), func(r *job.Row) error {
+		values := slices.Concat(r.KeyValues[:len(c.Last().Inputs[0].Key)], r.Values)
 		out = append(out, fmt.Sprintf("%d%s", r.End/1000, crdt.ListOf(values...).AppendJSON(nil)))
 		return nil
 	})

@@ -12,12 +12,12 @@ import (
 )
 
 func byAddressAndCountry(t testing.TB) *plan.Stage {
-	j, err := job.Parse("j.yaml", []byte(`{name: j, sources: [{topic: t, format: json, time: ts, key: [email, country], aggregates: {n: count()}}],
+	j, err := job.LoadJob("j.yaml", []byte(`{name: j, sources: [{topic: t, format: json, time: ts, key: [email, country], aggregates: {n: count()}}],
   window: {tumbling: 1m}, hide: [email]}`))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return j.Stage()
+	return j.Last()
 }
 
 func rowOf(email string) *job.Row {

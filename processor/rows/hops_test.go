@@ -6,16 +6,16 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // eachMinute returns the slots of a job that has one aggregate, with some values for each key in each minute. No two values are equal.
-func eachMinute(j *job.Job, minutes, keys, values int) (list []crdt.Delta) {
+func eachMinute(j *plan.Plan, minutes, keys, values int) (list []crdt.Delta) {
 	for minute := range int64(minutes) {
-		time, class, _ := j.Window.Place(minute*60_000, crdt.MinTime, 0)
+		time, class, _ := j.Last().Window.Place(minute*60_000, crdt.MinTime, 0)
 		for key := range int64(keys) {
-			cell := crdt.NewCell(j.Schema())
+			cell := crdt.NewCell(j.Last().Schema())
 			for i := range int64(values) {
 				cell.Touch(minute * 60_000)
 				cell.Add(0, crdt.Text(fmt.Sprintf("%d-%d-%030d", i, minute, 0)), crdt.Order{})
@@ -26,7 +26,7 @@ func eachMinute(j *job.Job, minutes, keys, values int) (list []crdt.Delta) {
 	return list
 }
 
-func jobOf(t testing.TB, window, aggregate string) *job.Job {
+func jobOf(t testing.TB, window, aggregate string) *plan.Plan {
 	return mustParse(t, fmt.Sprintf("{name: j, window: %s, sources: [{topic: t, format: json, time: ts, key: [k], aggregates: {n: %s}}]}", window, aggregate))
 }
 
@@ -53,7 +53,7 @@ func TestHoppingWindowsHoldAFewTimesTheirRoom(t *testing.T) {
 		j := jobOf(t, c.window, c.aggregate)
 		slots := rows.NewSorted(eachMinute(j, c.minutes, c.keys, c.values))
 		before, most, made, total := liveBytes(), 0, int64(0), int64(0)
-		err := j.Maker().RowsWithin(rows.Everything(), []rows.Cursor{slots}, func(bytes int) bool { return bytes <= room }, func(r *rows.Row) error {
+		err := rows.NewMaker(j.Last()).RowsWithin(rows.Everything(), []rows.Cursor{slots}, func(bytes int) bool { return bytes <= room }, func(r *rows.Row) error {
 			if made%(c.rows/8) == 0 {
 				most = max(most, liveBytes()-before)
 			}
@@ -74,7 +74,7 @@ func BenchmarkHoppingRows(b *testing.B) {
 			j := jobOf(b, fmt.Sprintf("{hopping: %dm, every: 1m}", c.slices), "count()")
 			slots, made := eachMinute(j, c.minutes, c.keys, 1), 0
 			for b.Loop() {
-				if err := j.Rows(rows.Everything(), rows.NewSorted(slots), func(*rows.Row) error { made++; return nil }); err != nil {
+				if err := rows.NewMaker(j.Last()).Rows(rows.Everything(), rows.NewSorted(slots), func(*rows.Row) error { made++; return nil }); err != nil {
 					b.Fatal(err)
 				}
 			}

@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
@@ -45,7 +46,7 @@ func (s *slots) Err() error      { return nil }
 var testSource = crdt.Source{Region: "r", Topic: "t"}
 
 // store folds events into slots, a stream for each origin. classes says for how many of its windows an event is late.
-func store(t testing.TB, j *job.Job, events []event, origins int, classes func(i int) uint16) []rows.Stream {
+func store(t testing.TB, j *plan.Plan, events []event, origins int, classes func(i int) uint16) []rows.Stream {
 	t.Helper()
 	out := make([]rows.Stream, origins)
 	for g := range origins {
@@ -55,7 +56,7 @@ func store(t testing.TB, j *job.Job, events []event, origins int, classes func(i
 			if e.origin != g {
 				continue
 			}
-			time, class, ok := j.Window.Place(e.at, crdt.MinTime, 0)
+			time, class, ok := j.Last().Window.Place(e.at, crdt.MinTime, 0)
 			if !ok {
 				t.Fatal("late without a watermark")
 			}
@@ -65,7 +66,7 @@ func store(t testing.TB, j *job.Job, events []event, origins int, classes func(i
 			slot := crdt.Slot{Time: time, Class: class, Key: e.who.AppendKey(nil)}
 			id := fmt.Sprint(slot)
 			if cells[id] == nil {
-				cells[id] = crdt.NewCell(j.Schema())
+				cells[id] = crdt.NewCell(j.Last().Schema())
 				list = append(list, entry{slot: slot})
 			}
 			cells[id].Touch(e.at)
@@ -82,8 +83,8 @@ func store(t testing.TB, j *job.Job, events []event, origins int, classes func(i
 }
 
 // within cuts a store down to the slot times of a span, as a reader does.
-func within(j *job.Job, span rows.Span, streams []rows.Stream) rows.Stream {
-	from, to := j.SlotTimes(span)
+func within(j *plan.Plan, span rows.Span, streams []rows.Stream) rows.Stream {
+	from, to := rows.SlotTimes(j.Last().Window, span)
 	var out []rows.Stream
 	for _, s := range streams {
 		var list []entry
@@ -97,11 +98,11 @@ func within(j *job.Job, span rows.Span, streams []rows.Stream) rows.Stream {
 	return rows.MergeStreams(out...)
 }
 
-func print(t testing.TB, j *job.Job, span rows.Span, s rows.Stream) string {
+func print(t testing.TB, j *plan.Plan, span rows.Span, s rows.Stream) string {
 	t.Helper()
 	var b []byte
-	err := j.Rows(span, s, func(r *rows.Row) error {
-		b = append(j.AppendRow(b, r, false), '\n')
+	err := rows.NewMaker(j.Last()).Rows(span, s, func(r *rows.Row) error {
+		b = append(rows.NewJSON(j.Last()).AppendRow(b, r, false), '\n')
 		return nil
 	})
 	if err != nil {
@@ -110,7 +111,7 @@ func print(t testing.TB, j *job.Job, span rows.Span, s rows.Stream) string {
 	return string(b)
 }
 
-func rowsJob(t testing.TB, window, rest string) *job.Job {
+func rowsJob(t testing.TB, window, rest string) *plan.Plan {
 	return mustParse(t, `name: rows
 sources:
   - topic: t
@@ -159,12 +160,12 @@ func TestRowsOfEveryWindowKindPrintAsRecorded(t *testing.T) {
 func TestRevisionsAndRetractionsPrintAsRecorded(t *testing.T) {
 	j := rowsJob(t, "{tumbling: 1m}", "having: n > 1")
 	var out []string
-	err := j.Rows(rows.Span{From: 0, To: 60_000, Horizon: crdt.MinTime, Hidden: true}, rows.MergeStreams(store(t, j, golden, 2, nil)...),
+	err := rows.NewMaker(j.Last()).Rows(rows.Span{From: 0, To: 60_000, Horizon: crdt.MinTime, Hidden: true}, rows.MergeStreams(store(t, j, golden, 2, nil)...),
 		func(r *rows.Row) error {
 			c := r.Clone()
 			c.Complete = !c.Hidden
-			out = append(out, string(j.AppendRow(nil, c, true)), string(j.AppendRetraction(nil, c)), fmt.Sprint(c.Hidden))
-			if key, err := j.DecodeKey(c.Key); err != nil || string(j.AppendKey(nil, key)) != string(j.AppendKey(nil, c.KeyValues)) {
+			out = append(out, string(rows.NewJSON(j.Last()).AppendRow(nil, c, true)), string(rows.NewJSON(j.Last()).AppendRetraction(nil, c)), fmt.Sprint(c.Hidden))
+			if key, err := j.Last().DecodeKey(c.Key); err != nil || string(rows.NewJSON(j.Last()).AppendKey(nil, key)) != string(rows.NewJSON(j.Last()).AppendKey(nil, c.KeyValues)) {
 				t.Error(key, err)
 			}
 			return nil
@@ -178,17 +179,17 @@ func TestRevisionsAndRetractionsPrintAsRecorded(t *testing.T) {
 	if err != nil || !slices.Equal(out, want) {
 		t.Errorf("%v\n%s", err, strings.Join(out, "\n"))
 	}
-	if _, err := j.DecodeKey([]byte{9}); !errors.Is(err, crdt.ErrKey) {
+	if _, err := j.Last().DecodeKey([]byte{9}); !errors.Is(err, crdt.ErrKey) {
 		t.Error(err)
 	}
-	if _, err := j.DecodeKey([]byte{1, 1}); !errors.Is(err, crdt.ErrKey) {
+	if _, err := j.Last().DecodeKey([]byte{1, 1}); !errors.Is(err, crdt.ErrKey) {
 		t.Error(err)
 	}
 }
 
 func TestBadCellsAndFailingStreamsEndRowsWithTheirError(t *testing.T) {
 	j := rowsJob(t, "{tumbling: 1m}", "")
-	cell := crdt.NewCell(j.Schema()).AppendTo(nil)
+	cell := crdt.NewCell(j.Last().Schema()).AppendTo(nil)
 	null := crdt.Null().AppendKey(nil)
 	none := func(*rows.Row) error { return nil }
 	for name, c := range map[string]struct {
@@ -201,16 +202,16 @@ func TestBadCellsAndFailingStreamsEndRowsWithTheirError(t *testing.T) {
 		"a longer key":     {[]entry{{crdt.Slot{Time: 60_000, Key: append(null, null...)}, cell}}, crdt.ErrKey},
 		"a cell":           {[]entry{{crdt.Slot{Time: 60_000, Key: null}, []byte{1, 2, 3}}}, crdt.ErrEncoding},
 	} {
-		if err := j.Rows(rows.Everything(), &slots{of: c.of}, none); !errors.Is(err, c.want) {
+		if err := rows.NewMaker(j.Last()).Rows(rows.Everything(), &slots{of: c.of}, none); !errors.Is(err, c.want) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
 	stop := errors.New("stop")
 	one := &slots{of: []entry{{crdt.Slot{Time: 60_000, Key: null}, cell}}}
-	if err := j.Rows(rows.Everything(), one, func(*rows.Row) error { return stop }); err != stop {
+	if err := rows.NewMaker(j.Last()).Rows(rows.Everything(), one, func(*rows.Row) error { return stop }); err != stop {
 		t.Error(err)
 	}
-	if err := j.Rows(rows.Everything(), rows.MergeStreams(&slots{}, broken{}), none); !errors.Is(err, errBroken) {
+	if err := rows.NewMaker(j.Last()).Rows(rows.Everything(), rows.MergeStreams(&slots{}, broken{}), none); !errors.Is(err, errBroken) {
 		t.Error(err)
 	}
 }
@@ -292,10 +293,10 @@ func naive(w keyspace.Window, events []event, late func(i int) uint16) []oneRow 
 	return rows
 }
 
-func collect(t testing.TB, j *job.Job, span rows.Span, s rows.Stream) []oneRow {
+func collect(t testing.TB, j *plan.Plan, span rows.Span, s rows.Stream) []oneRow {
 	t.Helper()
 	var out []oneRow
-	err := j.Rows(span, s, func(r *rows.Row) error {
+	err := rows.NewMaker(j.Last()).Rows(span, s, func(r *rows.Row) error {
 		out = append(out, oneRow{r.Start, r.End, string(r.Key), r.Values[0].Int(), r.Values[1].Int()})
 		if r.Revision != uint64(r.Values[0].Int()) {
 			t.Errorf("revision %d of %d records", r.Revision, r.Values[0].Int())
@@ -311,7 +312,7 @@ func collect(t testing.TB, j *job.Job, span rows.Span, s rows.Stream) []oneRow {
 // This test compares rows with the windows' definition: all of them, by spans of window ends, by single keys,
 // and above a horizon.
 func TestRowsAgreeWithTheDefinitionOfTheirWindows(t *testing.T) {
-	jobs := []*job.Job{rowsJob(t, "{tumbling: 10ms}", ""), rowsJob(t, "{hopping: 50ms, every: 10ms}", ""), rowsJob(t, "{hopping: 100ms, every: 5ms}", ""),
+	jobs := []*plan.Plan{rowsJob(t, "{tumbling: 10ms}", ""), rowsJob(t, "{hopping: 50ms, every: 10ms}", ""), rowsJob(t, "{hopping: 100ms, every: 5ms}", ""),
 		rowsJob(t, "{hopping: 10ms, every: 10ms}", ""), rowsJob(t, "{session: 10ms}", ""), rowsJob(t, "{tumbling: 10ms, offset: 3ms}", ""),
 		rowsJob(t, "{hopping: 25ms, every: 10ms, offset: 1ms}", ""), rowsJob(t, "{cumulative: 40ms, every: 10ms, offset: 15ms}", "")}
 	rapid.Check(t, func(rt *rapid.T) {
@@ -321,11 +322,11 @@ func TestRowsAgreeWithTheDefinitionOfTheirWindows(t *testing.T) {
 		for range rapid.IntRange(0, 40).Draw(rt, "events") {
 			events = append(events, event{rapid.Int64Range(-60, 200).Draw(rt, "at"), crdt.Int(rapid.Int64Range(0, 3).Draw(rt, "key")),
 				rapid.Int64Range(-5, 5).Draw(rt, "v"), rapid.IntRange(0, 2).Draw(rt, "origin")})
-			windows := len(naive(j.Window, events[len(events)-1:], func(int) uint16 { return 0 }))
+			windows := len(naive(j.Last().Window, events[len(events)-1:], func(int) uint16 { return 0 }))
 			late = append(late, uint16(max(rapid.IntRange(-windows, windows-1).Draw(rt, "late"), 0)))
 		}
 		lateOf := func(i int) uint16 { return late[i] }
-		all := naive(j.Window, events, lateOf)
+		all := naive(j.Last().Window, events, lateOf)
 		streams := func() []rows.Stream { return store(t, j, events, 3, lateOf) }
 		if got := collect(t, j, rows.Everything(), rows.MergeStreams(streams()...)); !slices.Equal(got, all) {
 			rt.Fatalf("%v\nwant %v", got, all)
@@ -342,8 +343,8 @@ func TestRowsAgreeWithTheDefinitionOfTheirWindows(t *testing.T) {
 		above := rows.Span{From: crdt.MinTime, To: crdt.MaxTime, Horizon: cut}
 		var want []oneRow
 		for _, r := range all {
-			cell := r.start - ((r.start%j.Window.Size)+j.Window.Size)%j.Window.Size
-			if r.end > cut && (j.Window.Kind != keyspace.Session || cell+j.Window.Size > cut) {
+			cell := r.start - ((r.start%j.Last().Window.Size)+j.Last().Window.Size)%j.Last().Window.Size
+			if r.end > cut && (j.Last().Window.Kind != keyspace.Session || cell+j.Last().Window.Size > cut) {
 				want = append(want, r)
 			}
 		}
@@ -351,24 +352,24 @@ func TestRowsAgreeWithTheDefinitionOfTheirWindows(t *testing.T) {
 			rt.Fatalf("above %d: %v\nwant %v", cut, got, want)
 		}
 		byKey(t, rt, j, all, streams())
-		if j.Window.Sliced() {
+		if j.Last().Window.Sliced() {
 			inPasses(rt, j, all, cut, streams())
 		}
-		if j.Window.Kind == keyspace.Session {
+		if j.Last().Window.Kind == keyspace.Session {
 			byEnds(rt, j, all, cut, streams())
 		}
 	})
 }
 
 // inPasses checks that any room gives the same rows.
-func inPasses(rt *rapid.T, j *job.Job, all []oneRow, from int64, streams []rows.Stream) {
+func inPasses(rt *rapid.T, j *plan.Plan, all []oneRow, from int64, streams []rows.Stream) {
 	span := rows.Everything()
 	if rapid.Bool().Draw(rt, "a part") {
 		span.From, span.To = from, from+rapid.Int64Range(0, 150).Draw(rt, "width")
 	}
 	room := rapid.IntRange(0, 6000).Draw(rt, "room")
 	var got []oneRow
-	err := j.Maker().RowsWithin(span, cursors(streams), func(bytes int) bool { return bytes <= room }, func(r *rows.Row) error {
+	err := rows.NewMaker(j.Last()).RowsWithin(span, cursors(streams), func(bytes int) bool { return bytes <= room }, func(r *rows.Row) error {
 		got = append(got, oneRow{r.Start, r.End, string(r.Key), r.Values[0].Int(), r.Values[1].Int()})
 		return nil
 	})
@@ -385,9 +386,9 @@ func cursors(streams []rows.Stream) []rows.Cursor {
 }
 
 // byEnds checks that the sessions which end in a span are found from their last cells, and each one from its end.
-func byEnds(rt *rapid.T, j *job.Job, all []oneRow, from int64, streams []rows.Stream) {
+func byEnds(rt *rapid.T, j *plan.Plan, all []oneRow, from int64, streams []rows.Stream) {
 	span := rows.Span{From: from, To: from + rapid.Int64Range(0, 100).Draw(rt, "width"), Horizon: crdt.MinTime}
-	least, greatest := j.EndTimes(span)
+	least, greatest := rows.EndTimes(j.Last().Window, span)
 	var stored []entry
 	for _, s := range streams {
 		list := s.(*slots)
@@ -408,19 +409,19 @@ func byEnds(rt *rapid.T, j *job.Job, all []oneRow, from int64, streams []rows.St
 		return nil
 	}
 	want := slices.DeleteFunc(slices.Clone(all), func(r oneRow) bool { return r.end <= span.From || r.end > span.To })
-	if err := j.Sessions(span, rows.MergeStreams(streams...), lookup, take); err != nil || !slices.Equal(got, want) {
+	if err := rows.NewMaker(j.Last()).Sessions(span, rows.MergeStreams(streams...), lookup, take); err != nil || !slices.Equal(got, want) {
 		rt.Fatalf("ending in %+v: %v, %v\nwant %v", span, got, err, want)
 	}
 	for _, r := range all {
 		got = nil
-		if err := j.SessionOver([]byte(r.key), r.start+j.Window.Size, rows.Everything(), lookup, take); err != nil || !slices.Equal(got, []oneRow{r}) {
+		if err := rows.NewMaker(j.Last()).SessionOver([]byte(r.key), r.start+j.Last().Window.Size, rows.Everything(), lookup, take); err != nil || !slices.Equal(got, []oneRow{r}) {
 			rt.Fatalf("over the first event of %v: %v, %v", r, got, err)
 		}
 	}
 }
 
 // byKey checks that the slots of one key alone give the rows of that key.
-func byKey(t *testing.T, rt *rapid.T, j *job.Job, all []oneRow, streams []rows.Stream) {
+func byKey(t *testing.T, rt *rapid.T, j *plan.Plan, all []oneRow, streams []rows.Stream) {
 	key := crdt.Int(rapid.Int64Range(0, 3).Draw(rt, "one")).AppendKey(nil)
 	for _, s := range streams {
 		s.(*slots).of = slices.DeleteFunc(s.(*slots).of, func(e entry) bool { return !bytes.Equal(e.slot.Key, key) })
@@ -440,8 +441,8 @@ func BenchmarkRows(b *testing.B) {
 	list := store(b, j, events, 1, nil)[0].(*slots).of
 	var buf []byte
 	for b.Loop() {
-		err := j.Rows(rows.Everything(), &slots{of: list}, func(r *rows.Row) error {
-			buf = j.AppendRow(buf[:0], r, true)
+		err := rows.NewMaker(j.Last()).Rows(rows.Everything(), &slots{of: list}, func(r *rows.Row) error {
+			buf = rows.NewJSON(j.Last()).AppendRow(buf[:0], r, true)
 			return nil
 		})
 		if err != nil {
@@ -451,9 +452,9 @@ func BenchmarkRows(b *testing.B) {
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*len(list)), "ns/row")
 }
 
-func mustParse(t testing.TB, file string) *job.Job {
+func mustParse(t testing.TB, file string) *plan.Plan {
 	t.Helper()
-	j, err := job.Parse("job.yaml", []byte(file))
+	j, err := job.LoadJob("job.yaml", []byte(file))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/processor/inherit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 const (
@@ -36,7 +37,7 @@ const (
 )
 
 // idsAtNoon returns the sorted column id of a job's rows, at noon on 1 March 2026.
-func idsAtNoon(t *testing.T, j *job.Job) string {
+func idsAtNoon(t *testing.T, j *plan.Plan) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "logins")
 	err := os.WriteFile(file, []byte(loginRecords), 0o600)
@@ -48,7 +49,7 @@ func idsAtNoon(t *testing.T, j *job.Job) string {
 	var ids []string
 	_, err = r.Read(t.Context())
 	err = errors.Join(err, r.Rows(func(row *job.Row) error {
-		_, id, _ := strings.Cut(string(j.AppendRow(nil, row, false)), `"id":"`)
+		_, id, _ := strings.Cut(string(rows.NewJSON(j.Last()).AppendRow(nil, row, false)), `"id":"`)
 		id, _, _ = strings.Cut(id, `"`)
 		ids = append(ids, id)
 		return nil
@@ -61,8 +62,8 @@ func idsAtNoon(t *testing.T, j *job.Job) string {
 }
 
 // expiries lists after how long the clock deletes the records of a job's stages.
-func expiries(j *job.Job) string {
-	expiring := lists.Filter(j.Plan().Stages, func(s *plan.Stage) bool { return s.Expiry() != nil })
+func expiries(j *plan.Plan) string {
+	expiring := lists.Filter(j.Stages, func(s *plan.Stage) bool { return s.Expiry() != nil })
 	return strings.Join(lists.Map(expiring, func(s *plan.Stage) string { return strict.FormatDuration(s.Expiry().After) }), " ")
 }
 
@@ -104,7 +105,7 @@ func TestFlinksNowIsReadOnceForEachRecord(t *testing.T) {
 	_, j := mustParse(t, "x.sql", "CREATE TABLE logins (id STRING, `at` TIMESTAMP_LTZ(3)) "+
 		"WITH ('connector' = 'kafka', 'topic' = 'logins', 'format' = 'json', 'json.timestamp-format.standard' = 'ISO-8601');\n"+
 		"SELECT id FROM logins WHERE `at` > NOW() - INTERVAL '1' HOUR")
-	if ids := idsAtNoon(t, j); ids != "c d e" || j.Plan().ReadsClock() {
+	if ids := idsAtNoon(t, j); ids != "c d e" || j.ReadsClock() {
 		t.Errorf("it gives %q from %d sources", ids, len(j.Sources()))
 	}
 }
@@ -136,7 +137,7 @@ func TestTheClockDeletesNothingWhereTheHorizonIsAnEventTime(t *testing.T) {
 		strings.Replace(logins, "v AS", "v WITH (ttl = '1d') AS", 1) + loginsWhere + lastHour,
 		logins + loginsWhere + lastHour + ` AND who IN (SELECT who FROM TUMBLE(logins, "$timestamp", INTERVAL '1' HOUR) GROUP BY window_start, who)`,
 	} {
-		if _, j := mustParse(t, "x.sql", text); j.Plan().ExpiresByClock() {
+		if _, j := mustParse(t, "x.sql", text); j.ExpiresByClock() {
 			t.Error(text)
 		}
 	}
@@ -146,7 +147,7 @@ func TestOnlyAShorterPeriodFollowsFromTheStoredEvents(t *testing.T) {
 	_, old := mustParse(t, "x.sql", logins+loginsWhere+lastHour)
 	for condition, follows := range map[string]bool{"at > now() - INTERVAL '1 minute'": true, "at > now() - INTERVAL '2 hours'": false, "at < now()": false} {
 		_, changed := mustParse(t, "x.sql", logins+loginsWhere+condition)
-		if m := inherit.Matches(old.Plan(), changed.Plan())[0]; (m.Fit <= inherit.Exact) != follows {
+		if m := inherit.Matches(old, changed)[0]; (m.Fit <= inherit.Exact) != follows {
 			t.Errorf("%s: %+v", condition, m)
 		}
 	}
@@ -154,7 +155,7 @@ func TestOnlyAShorterPeriodFollowsFromTheStoredEvents(t *testing.T) {
 
 func TestTheClockIsNoTopicThatMustStayInItsRegion(t *testing.T) {
 	_, j := mustParse(t, "x.sql", logins+loginsWhere+lastHour)
-	if err := j.Plan().CheckResidency("a", func(topic string) bool { return topic != "logins" }); err != nil {
+	if err := j.CheckResidency("a", func(topic string) bool { return topic != "logins" }); err != nil {
 		t.Error(err)
 	}
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // ColumnsOf returns the columns of one of a text's views, as a source would declare them. The text is in Watershed's SQL, and the
-// error is a job.ErrorList.
+// error is a strict.ErrorList.
 func ColumnsOf(ctx context.Context, name, text string, view *sql.CreateView) ([]sql.ColumnDef, error) {
 	reader := &sql.CreateView{
 		Materialized: true, Name: sql.Name{Text: "all_columns_of_a_view", Written: "all_columns_of_a_view"}, Options: view.Options,

@@ -42,7 +42,7 @@ func TestOnlyViewsThatCanShowUntrueRowsAreWarnedOf(t *testing.T) {
 		"SELECT window_start, count(*) AS n FROM TUMBLE(transfers, ts, INTERVAL '1 minute') GROUP BY window_start": "",
 	} {
 		_, j := mustParse(t, "v.sql", viewWithSink("", query))
-		got := strings.Join(j.ConsistencyWarnings(), "\n")
+		got := strings.Join(j.Review.Consistency, "\n")
 		if (got == "") != (why == "") || !strings.Contains(got, why) || (why != "" && !strings.Contains(got, "consistent = true")) {
 			t.Errorf("%s: want %q, got %q", query, why, got)
 		}
@@ -55,12 +55,12 @@ func TestAViewThatHasDecidedOrHasNoSinkIsNotWarnedOf(t *testing.T) {
 		viewWithSink(", consistent = false", ledger),
 		shopInputs + "CREATE MATERIALIZED VIEW v AS " + ledger,
 	} {
-		if _, j := mustParse(t, "v.sql", text); j.ConsistencyWarnings() != nil {
-			t.Errorf("%s: %q", text, j.ConsistencyWarnings())
+		if _, j := mustParse(t, "v.sql", text); j.Review.Consistency != nil {
+			t.Errorf("%s: %q", text, j.Review.Consistency)
 		}
 	}
 	_, j := mustParse(t, "v.sql", viewWithSink(", ttl = '1d'", ledger))
-	if got := strings.Join(j.ConsistencyWarnings(), ""); !strings.Contains(got, "Only a job without a ttl") {
+	if got := strings.Join(j.Review.Consistency, ""); !strings.Contains(got, "Only a job without a ttl") {
 		t.Errorf("with a ttl: %q", got)
 	}
 }

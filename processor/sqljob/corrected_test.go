@@ -38,7 +38,7 @@ func results(t *testing.T, text string, inputs []bounded.Input) string {
 	if err != nil {
 		return err.Error() + "\n"
 	}
-	j, err := job.ParseEither("x.sql", f.Text)
+	j, err := job.LoadEither("x.sql", f.Text)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,7 +51,7 @@ func results(t *testing.T, text string, inputs []bounded.Input) string {
 	}
 
 	var lines []string
-	columns := slices.Concat(j.KeyColumns(), j.ValueColumns())
+	columns := slices.Concat(j.Last().KeyColumns(), j.Last().ValueColumns())
 	if err := r.Rows(func(row *job.Row) error {
 		line := " "
 		for i, value := range slices.Concat(row.KeyValues, row.Values) {

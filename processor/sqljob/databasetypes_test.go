@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 )
 
@@ -31,7 +32,7 @@ func TestDebeziumsValuesAreReadAsTheirDatabaseMeansThem(t *testing.T) {
 }
 
 // copyOf returns what becomes of one value, with the first words of any warning.
-func copyOf(t *testing.T, j *job.Job, schema, value string) (out string) {
+func copyOf(t *testing.T, j *plan.Plan, schema, value string) (out string) {
 	record := `{"op":"c","after":{"id":1,"v":` + value + `}}`
 	if schema != "-" {
 		record = `{"schema":{"type":"struct","fields":[{"type":"struct","field":"after","fields":[{"field":"v",` + schema + `}]}]},"payload":` + record + "}"

@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/encode"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // The last of a's sales in the log is not its latest.
@@ -43,14 +44,14 @@ func TestViewsGiveTheRecordsThatTheyDeclare(t *testing.T) {
 			return err.Error()
 		}
 		for _, f := range files {
-			j, err := f.ParseEither()
+			j, err := f.Plan()
 			if err == nil {
-				err = j.RequireTopics("x.sql")
+				err = j.Review.Unsaid
 			}
 			if err != nil {
 				return err.Error()
 			}
-			out += fmt.Sprintf("%s %s of %d: %q\n", j.Kind(), j.Name, len(j.Stages()), j.Warnings())
+			out += fmt.Sprintf("%s %s of %d: %q\n", j.Kind(), j.Name, len(j.Stages), j.Review.Warnings)
 			if j.Emit.Sinks != nil {
 				out += recordsOf(t, j, input)
 			}
@@ -59,8 +60,8 @@ func TestViewsGiveTheRecordsThatTheyDeclare(t *testing.T) {
 	})
 }
 
-func recordsOf(t *testing.T, j *job.Job, input string) string {
-	key, value, err := encode.NewFlat(j.Stage(), j.Emit.Sinks[0].(sinks.KafkaSink))
+func recordsOf(t *testing.T, j *plan.Plan, input string) string {
+	key, value, err := encode.NewFlat(j.Last(), j.Emit.Sinks[0].(sinks.KafkaSink))
 	if err != nil {
 		t.Fatal(err)
 	}

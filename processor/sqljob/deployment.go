@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 )
@@ -24,7 +25,7 @@ type Deployment struct {
 // returns the context's error once that has ended.
 func OpenAt(ctx context.Context, d Deployment, name string, written []byte, beside func(name string) ([]byte, error)) ([]*File, error) {
 	files, err := openEach(ctx, name, written, beside, d.open)
-	if _, refused := errors.AsType[job.ErrorList](err); refused && !d.Replay {
+	if _, refused := errors.AsType[strict.ErrorList](err); refused && !d.Replay {
 		if stored := d.unedited(ctx, name, Decode(written), beside, err); stored != nil {
 			return stored, nil
 		}
@@ -50,7 +51,7 @@ func checkTargets(files []*File) error {
 		for _, other := range earlier {
 			for _, o := range p.Overlaps(other, func(sinks.Sink) string { return "" }) {
 				if o.Replaces {
-					return job.ErrorList{{File: f.Name, Line: 1, Column: 1, What: "in job " + f.Job + ", " + o.Text}}
+					return strict.ErrorList{{File: f.Name, Line: 1, Column: 1, What: "in job " + f.Job + ", " + o.Text}}
 				}
 			}
 		}
@@ -85,7 +86,7 @@ func (d Deployment) open(r result) (*File, error) {
 
 // asRunning adds to the mistakes of SQL that would be right for a new job what the running one has to do with them.
 func asRunning(err error) error {
-	mistakes, ok := errors.AsType[job.ErrorList](err)
+	mistakes, ok := errors.AsType[strict.ErrorList](err)
 	if !ok {
 		return err
 	}

@@ -64,7 +64,7 @@ func Open(name string, written []byte, beside func(name string) ([]byte, error))
 }
 
 // OpenAll returns the job files of what a user wrote, with the schemas that they name. beside reads those, as for job.Bundle. The error
-// is a job.ErrorList; only SQL can have one here, or several files.
+// is a strict.ErrorList; only SQL can have one here, or several files.
 func OpenAll(name string, written []byte, beside func(name string) ([]byte, error)) ([]*File, error) {
 	return openEach(context.Background(), name, written, beside, result.open)
 }
@@ -98,14 +98,14 @@ func openEach(ctx context.Context, name string, written []byte, beside func(name
 	}
 	kept, note := dialect.Redact(text), dialectNote(name, text)
 	names := slices.Clone(results)
-	var mistakes job.ErrorList
+	var mistakes strict.ErrorList
 	for _, own := range results {
 		r := result{ctx: ctx, file: name, text: text, name: own, beside: beside, kept: kept, dialect: note}
 		opened, err := r.openWithKeyJobs(open, &names)
 		if ctx.Err() != nil { // an interrupted translation may have been taken for a refused one
 			return nil, ctx.Err()
 		}
-		wrong, ok := errors.AsType[job.ErrorList](err)
+		wrong, ok := errors.AsType[strict.ErrorList](err)
 		if err != nil && !ok {
 			return nil, err
 		}
@@ -235,12 +235,12 @@ func (r result) openTimed(chosen timing) (_ *File, s *script, _ error) {
 	return f, s, nil
 }
 
-// inFile returns an *sql.Error as a job.ErrorList.
+// inFile returns an *sql.Error as a strict.ErrorList.
 func inFile(name, text string, err error) error {
 	if e, ok := errors.AsType[*sql.Error](err); ok {
 		file, line := sourcemap.PartsOf(text).Locate(name, e.Line)
 		mistake := strict.Error{File: file, Line: line, Column: e.Column, What: e.What, Expected: e.Expected, State: string(e.Code)}
-		return job.ErrorList{sourcemap.WithNote(mistake, dialectNote(name, text))}
+		return strict.ErrorList{sourcemap.WithNote(mistake, dialectNote(name, text))}
 	}
 	return err
 }
@@ -296,9 +296,6 @@ func (f *File) Label() string {
 
 // Translation returns the file as people read it: without its source map.
 func (f *File) Translation() []byte { return sourcemap.Strip(f.Text) }
-
-// ParseEither reads the file as a job or a pipe.
-func (f *File) ParseEither() (*job.Job, error) { return job.ParseEither(f.Name, f.Text) }
 
 // Plan returns what the job or pipe means.
 func (f *File) Plan() (*plan.Plan, error) { return job.LoadEither(f.Name, f.Text) }

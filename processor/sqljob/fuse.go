@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
@@ -94,16 +93,16 @@ func (s *side) readDistinct(stage string, source *node) {
 	own.parts = slices.Concat([]*node{own.part("as")}, source.parts, []*node{own.part("key")})
 }
 
-// ParseWithAllStages is ParseEither for a job in which no stage is merged into a join, so that each can be run by itself.
-func (f *File) ParseWithAllStages() (*job.Job, error) {
+// PlanWithAllStages is Plan for a job in which no stage is merged into a join, so that each can be run by itself.
+func (f *File) PlanWithAllStages() (*plan.Plan, error) {
 	if f.unfuse == nil {
-		return f.ParseEither()
+		return f.Plan()
 	}
 	plain, _, err := f.unfuse()
 	if err != nil {
 		return nil, err
 	}
-	return plain.ParseEither()
+	return plain.Plan()
 }
 
 // like returns the result as it is translated for a running job. One that began without fused joins keeps its stages, so that an edit can

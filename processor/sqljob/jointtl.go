@@ -7,7 +7,6 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
 )
@@ -165,7 +164,7 @@ func (r result) whyKept() string {
 	if err == nil {
 		return "SET 'watershed.join.ttl' frees it, but rows without a partner, windows and OVER may then wait until the TTL has passed"
 	}
-	if mistakes, _ := errors.AsType[job.ErrorList](err); len(mistakes) > 0 && mistakes[0].Expected != "" {
+	if mistakes, _ := errors.AsType[strict.ErrorList](err); len(mistakes) > 0 && mistakes[0].Expected != "" {
 		return fmt.Sprintf("In line %d, %s; use %s", mistakes[0].Line, mistakes[0].What, mistakes[0].Expected)
 	}
 	return "SET 'watershed.ttl' frees it, but also deletes expired rows from sinks"

@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/postgres"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 )
 
@@ -42,8 +43,8 @@ func (l leanJoin) file() string {
 }
 
 // leanWayOf says how a job's joins store less.
-func leanWayOf(j *job.Job) string {
-	for _, s := range j.Plan().Stages {
+func leanWayOf(j *plan.Plan) string {
+	for _, s := range j.Stages {
 		for i, in := range s.Inputs {
 			switch {
 			case in.Distinct != nil:
@@ -104,8 +105,8 @@ func TestLeanJoinsGiveTheRowsThatPostgreSQLGives(t *testing.T) {
 	}
 }
 
-func unfused(t *testing.T, file string) *job.Job {
-	j, err := job.Parse("x.sql", translated(t, result{unfused: true}, file))
+func unfused(t *testing.T, file string) *plan.Plan {
+	j, err := job.LoadJob("x.sql", translated(t, result{unfused: true}, file))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -113,9 +114,9 @@ func unfused(t *testing.T, file string) *job.Job {
 }
 
 // readableStages returns the columns of the stages that a query can name.
-func readableStages(j *job.Job) map[string]string {
+func readableStages(j *plan.Plan) map[string]string {
 	columns := map[string]string{}
-	for _, s := range j.Plan().NamedStages() {
+	for _, s := range j.NamedStages() {
 		columns[s.Name] = fmt.Sprint(s.KeyColumns(), s.ValueColumns())
 	}
 	return columns
@@ -125,8 +126,8 @@ func readableStages(j *job.Job) map[string]string {
 func TestLeanJoinsKeepTheRowsAndTheLayoutOfPlainOnes(t *testing.T) {
 	dir := t.TempDir()
 	writeDisordered(t, dir, 7)
-	layout := func(j *job.Job) []any {
-		return []any{j.KeyColumns(), j.ValueColumns(), j.Plan().Last().Properties, j.Retention}
+	layout := func(j *plan.Plan) []any {
+		return []any{j.Last().KeyColumns(), j.Last().ValueColumns(), j.Last().Properties, j.Retention}
 	}
 	for _, l := range leanJoins(t) {
 		f, j := mustParse(t, "x.sql", l.file())

@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
 
@@ -87,7 +88,7 @@ func rowsOfParcels(t *testing.T, text, file string) string {
 	}
 	var lines []string
 	err = r.Rows(func(row *job.Row) error {
-		lines = append(lines, string(unselected.ReplaceAll(j.AppendRow(nil, row, false), nil)))
+		lines = append(lines, string(unselected.ReplaceAll(rows.NewJSON(j.Last()).AppendRow(nil, row, false), nil)))
 		return nil
 	})
 	if err != nil {
@@ -101,10 +102,10 @@ func rowsOfParcels(t *testing.T, text, file string) string {
 }
 
 // asOnANode returns a job as a node reads it, and checks that a region takes it.
-func asOnANode(t *testing.T, f *File, j *job.Job) *job.Job {
+func asOnANode(t *testing.T, f *File, j *plan.Plan) *plan.Plan {
 	t.Helper()
-	pinned, err := job.ParsePinned(f.Name, f.Text, job.PinsOf(j.Plan()))
-	if err = cmp.Or(err, j.RequireTopics(f.Name)); err != nil {
+	pinned, err := job.Load(f.Name, f.Text, job.PinsOf(j))
+	if err = cmp.Or(err, j.Review.Unsaid); err != nil {
 		t.Fatalf("%s\n%v", f.Translation(), err)
 	}
 	return pinned

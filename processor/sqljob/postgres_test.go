@@ -67,7 +67,7 @@ func TestJSONAndTimesGiveTheRowsThatPostgreSQLGives(t *testing.T) {
 			t.Errorf("%s: %v", query, err)
 			continue
 		}
-		j, _ := f.ParseEither()
+		j, _ := f.Plan()
 		got := columnsLike(t, want[0], flatRows(t, j, dir), sourcemap.Of(f.Text).Documents)
 		if !reflect.DeepEqual(inOrder(got), inOrder(want)) {
 			t.Errorf("%s\n gives %v\n  want %v", query, inOrder(got), inOrder(want))

@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 )
@@ -21,9 +20,9 @@ const (
 )
 
 // rangesOf tells how each of a job's ranges stores its bounds.
-func rangesOf(j *job.Job) string {
+func rangesOf(j *plan.Plan) string {
 	var all []string
-	for _, s := range j.Plan().Stages {
+	for _, s := range j.Stages {
 		switch join := s.Join(); {
 		case join == nil || join.Range == nil:
 		case join.Range.Single:
@@ -87,7 +86,7 @@ func TestSortedJoinsKeepTheirValuesAndTheirLayout(t *testing.T) {
 			return fmt.Sprint(row["id"], row["other"], row["k"])
 		})
 		slices.Sort(rows)
-		return rangesOf(j), rows, []any{j.KeyColumns(), j.ValueColumns(), j.Plan().Last().Updating, j.Retention}
+		return rangesOf(j), rows, []any{j.Last().KeyColumns(), j.Last().ValueColumns(), j.Last().Updating, j.Retention}
 	}
 	for _, c := range []struct{ usual, forced, query string }{
 		{"binned", "binned", rangeQuery},

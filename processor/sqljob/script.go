@@ -35,7 +35,7 @@ func (d Directives) AddTo(name string, written []byte) []byte {
 	return []byte(text)
 }
 
-// Import returns a script in Watershed's SQL, and the report of what that ignores or replaces. The error is a job.ErrorList.
+// Import returns a script in Watershed's SQL, and the report of what that ignores or replaces. The error is a strict.ErrorList.
 func Import(name string, written []byte) (text string, report []string, _ error) {
 	// Only the jobs' plans tell what rows wait for. A job that is refused, or lacks its schema, adds nothing to the report.
 	files, _ := OpenAll(name, written, func(string) ([]byte, error) { return nil, fs.ErrNotExist })

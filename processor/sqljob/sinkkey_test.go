@@ -47,7 +47,7 @@ func TestOnlyAKeyThatMayHideRowsGetsAJobOfItsOwn(t *testing.T) {
 	} {
 		files, err := OpenAll("x.sql", withKeys(c.query, strings.Fields(c.keys)...), nil)
 		sinks := lists.Map(files, func(f *File) string {
-			j, err := f.ParseEither()
+			j, err := f.Plan()
 			if err != nil {
 				return err.Error()
 			}

@@ -17,10 +17,10 @@ func TestTheSQLTravelsOutsideTheMeaning(t *testing.T) {
 	text := twoStages + " -- what ends a comment in YAML: \u0085 \u2028"
 	f, with := mustParse(t, "jobs/x.sql", text)
 	_, without := mustParse(t, "x.yaml", string(f.Translation()))
-	if with.Meaning() != without.Meaning() || without.Plan().SourceMap() != nil {
+	if with.Meaning() != without.Meaning() || without.SourceMap() != nil {
 		t.Error("the translation alone is another job, or has a map")
 	}
-	if m := with.Plan().SourceMap(); m.Text() != text || m.File != "x.sql" {
+	if m := with.SourceMap(); m.Text() != text || m.File != "x.sql" {
 		t.Errorf("the job has %+v", m)
 	}
 	if edited := bytes.Replace(f.Text, []byte("n > 0"), []byte("n > 1"), 1); sourcemap.Of(edited) != nil {
@@ -30,7 +30,7 @@ func TestTheSQLTravelsOutsideTheMeaning(t *testing.T) {
 
 func TestSQLThatHasNoRoomIsLeftOutAndItsPlacesStay(t *testing.T) {
 	_, j := mustParse(t, "x.sql", twoStages+"--"+strings.Repeat("x", job.MaxFileBytes*7/8))
-	if m := j.Plan().SourceMap(); m.Text() != "" || m.Name("stages.p.sources[0].where") != "WHERE (x.sql:2:91)" {
+	if m := j.SourceMap(); m.Text() != "" || m.Name("stages.p.sources[0].where") != "WHERE (x.sql:2:91)" {
 		t.Errorf("%d bytes of SQL, and %s", len(m.Text()), m.Name("stages.p.sources[0].where"))
 	}
 }
@@ -38,7 +38,7 @@ func TestSQLThatHasNoRoomIsLeftOutAndItsPlacesStay(t *testing.T) {
 func TestChangesAreNamedInSQL(t *testing.T) {
 	_, old := mustParse(t, "x.sql", twoStages)
 	_, changed := mustParse(t, "x.sql", strings.NewReplacer("n > 0", "n > 1", "max(most)", "min(most)", ", max(wide) AS wide", "").Replace(twoStages))
-	got, _ := old.Plan().Changes(changed.Plan())
+	got, _ := old.Changes(changed)
 	const want = "WHERE (x.sql:2:91), column wide, the list of SELECT, column most (x.sql:3:59)"
 	if strings.Join(got, ", ") != want {
 		t.Errorf("got %q, want %s", got, want)
@@ -50,7 +50,7 @@ func TestChangesHaveNoInventedNames(t *testing.T) {
 CREATE MATERIALIZED VIEW v (PRIMARY KEY (k)) AS SELECT k, a FROM s`
 	_, old := mustParse(t, "x.sql", latest)
 	_, changed := mustParse(t, "x.sql", strings.Replace(latest, "a FROM", "a, b FROM", 1))
-	names, _ := old.Plan().Changes(changed.Plan())
+	names, _ := old.Changes(changed)
 	if got := strings.Join(names, ", "); strings.Contains(got, "best") || !strings.Contains(got, "column b (") || !strings.Contains(got, "an intermediate result (x.sql:2:") {
 		t.Error(got)
 	}

@@ -18,6 +18,8 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
 )
@@ -31,12 +33,12 @@ func beside(name string) ([]byte, error) {
 	return []byte(`{"type":"record","name":"O","fields":[{"name":"ts","type":{"type":"long","logicalType":"timestamp-millis"}},{"name":"n","type":"long"}]}`), nil
 }
 
-func parse(name, text string) (*File, *job.Job, error) {
+func parse(name, text string) (*File, *plan.Plan, error) {
 	f, err := Open(name, []byte(text), beside)
 	if err != nil {
 		return nil, nil, err
 	}
-	j, err := f.ParseEither()
+	j, err := f.Plan()
 	return f, j, err
 }
 
@@ -47,7 +49,7 @@ func only(files []*File, err error) (*File, error) {
 	return Pick(files, "")
 }
 
-func mustParse(t testing.TB, name, text string) (*File, *job.Job) {
+func mustParse(t testing.TB, name, text string) (*File, *plan.Plan) {
 	t.Helper()
 	f, j, err := parse(name, text)
 	if err != nil {
@@ -68,7 +70,7 @@ func read(t testing.TB, name string) string {
 func TestFilesKeepTheirTranslations(t *testing.T) {
 	datadriven.RunTest(t, "testdata/translations", func(t *testing.T, d *datadriven.TestData) string {
 		f, j := mustParse(t, "x.sql", d.Input)
-		if _, err := job.ParsePinned("x.sql", f.Text, job.PinsOf(j.Plan())); err != nil {
+		if _, err := job.Load("x.sql", f.Text, job.PinsOf(j)); err != nil {
 			t.Errorf("a node can't read it with its pins: %v", err)
 		}
 		return strings.ReplaceAll(string(f.Translation()), "\n\n", "\n")
@@ -95,7 +97,7 @@ func TestMistakesPointAtTheSQLAndSayWhatToWrite(t *testing.T) {
 			}
 			_, j, err := parse("x.sql", text)
 			if err == nil {
-				err = cmp.Or(j.RequireFit("x.sql"), j.RequireTopics("x.sql"))
+				err = cmp.Or(j.Review.Unfit, j.Review.Unsaid)
 			}
 			if err == nil {
 				t.Errorf("%s is taken", line)
@@ -114,7 +116,7 @@ func TestMistakesPointAtTheSQLAndSayWhatToWrite(t *testing.T) {
 	})
 }
 
-func rowsOf(t *testing.T, j *job.Job, topic, file string) string {
+func rowsOf(t *testing.T, j *plan.Plan, topic, file string) string {
 	t.Helper()
 	r, err := bounded.New(bounded.Config{Job: j, RecordTime: log.NoTimestamp, Inputs: []bounded.Input{{Region: bounded.DefaultRegion, Topic: topic, File: file}}})
 	if err != nil {
@@ -123,14 +125,14 @@ func rowsOf(t *testing.T, j *job.Job, topic, file string) string {
 	if stats, err := r.Read(t.Context()); err != nil || stats.Invalid > 0 {
 		t.Fatalf("%v, %+v", err, r.LeftOut())
 	}
-	var rows []byte
+	var printed []byte
 	if err := r.Rows(func(row *job.Row) error {
-		rows = append(j.AppendRow(rows, row, false), '\n')
+		printed = append(rows.NewJSON(j.Last()).AppendRow(printed, row, false), '\n')
 		return nil
 	}); err != nil {
 		t.Fatal(err)
 	}
-	return string(rows)
+	return string(printed)
 }
 
 func TestAJobInSQLGivesTheRowsOfItsHandwrittenTwin(t *testing.T) {

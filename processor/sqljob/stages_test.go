@@ -21,6 +21,8 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // fileOf returns the file of a query, or of some statements, with those of the sources a and b and of the table c that they name.
@@ -108,7 +110,7 @@ func forSQLite(query string) string {
 }
 
 // flatRows returns the rows of a job over the files in a folder, with the key's members among the values, and times as milliseconds.
-func flatRows(t *testing.T, j *job.Job, dir string) (rows []map[string]any) {
+func flatRows(t *testing.T, j *plan.Plan, dir string) (printed []map[string]any) {
 	config := bounded.Config{Job: j, RecordTime: log.NoTimestamp}
 	for _, in := range j.Sources() {
 		file := bounded.Input{Region: bounded.DefaultRegion, Topic: in.Topic, File: filepath.Join(dir, in.Topic)}
@@ -125,7 +127,7 @@ func flatRows(t *testing.T, j *job.Job, dir string) (rows []map[string]any) {
 	}
 	err = r.Rows(func(row *job.Row) error {
 		var flat map[string]any
-		if err := json.Unmarshal(j.AppendRow(nil, row, false), &flat); err != nil {
+		if err := json.Unmarshal(rows.NewJSON(j.Last()).AppendRow(nil, row, false), &flat); err != nil {
 			return err
 		}
 		maps.Copy(flat, flat["key"].(map[string]any))
@@ -134,13 +136,13 @@ func flatRows(t *testing.T, j *job.Job, dir string) (rows []map[string]any) {
 				flat[name] = float64(at.UnixMilli())
 			}
 		}
-		rows = append(rows, flat)
+		printed = append(printed, flat)
 		return nil
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return rows
+	return printed
 }
 
 func TestQueriesGiveTheRowsThatSQLiteGives(t *testing.T) {
@@ -228,7 +230,7 @@ func TestViewsThatReadEachOtherTwiceArePlannedOnce(t *testing.T) {
 		query += fmt.Sprintf(", v%d AS (SELECT ts FROM v%d UNION ALL SELECT ts FROM v%[2]d)", i+1, i)
 	}
 	_, j := mustParse(t, "x.sql", fileOf(query+" SELECT max_by(1, ts) FROM TUMBLE(v40, ts, INTERVAL '1' HOUR) GROUP BY window_end"))
-	if n := len(j.Plan().Stages); n != 41 {
+	if n := len(j.Stages); n != 41 {
 		t.Errorf("%d stages", n)
 	}
 }
@@ -239,8 +241,8 @@ func TestEveryQueryOfNEXMarkCanBeApplied(t *testing.T) {
 		t.Fatalf("%d queries", len(names))
 	}
 	for _, name := range names {
-		if _, j := mustParse(t, name, read(t, name)); j.RequireTopics(name) != nil {
-			t.Error(j.RequireTopics(name))
+		if _, j := mustParse(t, name, read(t, name)); j.Review.Unsaid != nil {
+			t.Error(j.Review.Unsaid)
 		}
 	}
 }

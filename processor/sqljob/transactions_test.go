@@ -54,7 +54,7 @@ func changeOfMySQL(id, table string, pos int) string {
 func balanceAfter(t *testing.T, options string, topics map[string][]string) plan.Balance {
 	t.Helper()
 	_, j := mustParse(t, "v.sql", viewWithSink(withTransactions+options, emptyOrders))
-	c := bounded.Config{Job: j.Stages()[j.Plan().Tally().Number], RecordTime: log.NoTimestamp}
+	c := bounded.Config{Job: j, Stage: j.Tally(), RecordTime: log.NoTimestamp}
 	for _, topic := range []string{"orders", "lines", "shop.transaction"} {
 		c.Inputs = append(c.Inputs, partitionsOf(t, topic, topics[topic])...)
 	}
@@ -65,7 +65,7 @@ func balanceAfter(t *testing.T, options string, topics map[string][]string) plan
 	if stats, err := r.Read(t.Context()); err != nil || stats.Invalid > 0 {
 		t.Fatalf("%v, %+v", err, r.LeftOut())
 	}
-	tally := plan.NewTallyReader(j.Plan().Tally())
+	tally := plan.NewTallyReader(j.Tally())
 	if err := r.Rows(func(row *job.Row) error { tally.Add(row.KeyValues, row.Values); return nil }); err != nil {
 		t.Fatal(err)
 	}

@@ -54,21 +54,21 @@ type Topics interface {
 }
 
 // Source is a job that is meant to select from one source.
-type Source struct{ job *job.Job }
+type Source struct{ job *plan.Plan }
 
 // Parse reads the file of one.
 func Parse(file []byte) (Source, error) {
-	j, err := job.Parse("source.yaml", file)
+	j, err := job.LoadJob("source.yaml", file)
 	return Source{j}, err
 }
 
 // Plan returns the job's.
-func (s Source) Plan() *plan.Plan { return s.job.Plan() }
+func (s Source) Plan() *plan.Plan { return s.job }
 
 // Check says why the job does more than select from a source.
 func (s Source) Check() error {
 	switch sources := s.job.Sources(); {
-	case len(s.job.Stages()) != 1 || len(sources) != 1 || sources[0].Clock || (!sources[0].Table && !s.Plan().Last().Stateless):
+	case len(s.job.Stages) != 1 || len(sources) != 1 || sources[0].Clock || (!sources[0].Table && !s.job.Last().Stateless):
 		return errors.New("a query can't compute its rows: create a materialized view over it")
 	case sources[0].Process != nil:
 		return errors.New("a query can't call its function: create a materialized view over it")

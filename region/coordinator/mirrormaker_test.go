@@ -7,7 +7,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -37,8 +36,8 @@ func TestTopicsThatMirrorMakerCopiesAreWarnedOf(t *testing.T) {
 		"another separator":               {"rides", []string{"rides", "dc7_rides"}, other, ""},
 		"a copy":                          {"us-east.rides", append([]string{"us-east.rides"}, maker...), noted, "topic us-east.rides is a copy of us-east's rides: MirrorMaker 2 repeats"},
 	} {
-		j := &job.Job{Inputs: []plan.Input{{Topic: c.topic}, {Topic: c.topic}}}
-		got := strings.Join(copied(j.Plan(), c.names, c.maker, "eu-west", []crdt.RegionID{"eu-west", "us-east"}), "\n")
+		j := plan.New(plan.Plan{Stages: []*plan.Stage{{Inputs: []plan.Input{{Topic: c.topic}, {Topic: c.topic}}, Body: &plan.Windows{}}}})
+		got := strings.Join(copied(j, c.names, c.maker, "eu-west", []crdt.RegionID{"eu-west", "us-east"}), "\n")
 		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") || strings.Contains(got, "\n") {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}

@@ -53,7 +53,7 @@ func withShardsElsewhere(t *testing.T) (*fixture, *elsewhere) {
 func TestEachJobCostsAShardElsewhereAsManyCommands(t *testing.T) {
 	f, e := withShardsElsewhere(t)
 	for i := range 10 {
-		j, err := job.Parse("job.yaml", bytes.Replace(jobFile(""), []byte("toy"), fmt.Append(nil, "toy", i), 1))
+		j, err := job.LoadJob("job.yaml", bytes.Replace(jobFile(""), []byte("toy"), fmt.Append(nil, "toy", i), 1))
 		if err != nil {
 			t.Fatal(err)
 		}

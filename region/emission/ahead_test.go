@@ -107,7 +107,7 @@ func TestABacklogBelowTheCursorRepeatsNoAppendedRow(t *testing.T) {
 	b.must(newWorker(t, b.id, b.j, "a")(9000, 0, 0, 1))
 	b.wantValues("of a first record", "1")
 
-	feed := batcher.New(b.j.Plan(), b.id, "b", 1)
+	feed := batcher.New(b.j, b.id, "b", 1)
 	s := sourcesOf(b.j, "b")[0]
 	if _, err := feed.Add(s.Source, decode.Layout{}, []crdt.Point{s.Point}); err != nil {
 		t.Fatal(err)

@@ -12,7 +12,6 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/batcher"
 	"github.com/watershed-db/watershed/processor/decode"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -34,7 +33,7 @@ func computedFile(body string) string {
 }
 
 // sourcesOf returns a job's sources in a region, at their first points.
-func sourcesOf(j *job.Job, region crdt.RegionID) []crdt.SourcePoint {
+func sourcesOf(j *plan.Plan, region crdt.RegionID) []crdt.SourcePoint {
 	return lists.Map(j.Sources(), func(in plan.Input) crdt.SourcePoint {
 		s := crdt.Source{Input: uint16(in.Index), Region: region, Topic: in.Topic}
 		return crdt.SourcePoint{Source: s, Point: crdt.FirstPoint(s, 0)}
@@ -42,13 +41,13 @@ func sourcesOf(j *job.Job, region crdt.RegionID) []crdt.SourcePoint {
 }
 
 // newWorker returns what makes the Advance for the next record of a region's topic.
-func newWorker(t *testing.T, id crdt.GenerationID, j *job.Job, region crdt.RegionID) func(time int64, side, k, v int) *shard.Advance {
+func newWorker(t *testing.T, id crdt.GenerationID, j *plan.Plan, region crdt.RegionID) func(time int64, side, k, v int) *shard.Advance {
 	return newRepeatingWorker(t, id, j, region, 1)
 }
 
 // newRepeatingWorker is newWorker for Advances that have their record so many times.
-func newRepeatingWorker(t *testing.T, id crdt.GenerationID, j *job.Job, region crdt.RegionID, times int) func(time int64, side, k, v int) *shard.Advance {
-	feed, offset := batcher.New(j.Plan(), id, region, 1), int64(-1)
+func newRepeatingWorker(t *testing.T, id crdt.GenerationID, j *plan.Plan, region crdt.RegionID, times int) func(time int64, side, k, v int) *shard.Advance {
+	feed, offset := batcher.New(j, id, region, 1), int64(-1)
 	for _, s := range sourcesOf(j, region) {
 		if _, err := feed.Add(s.Source, decode.Layout{}, []crdt.Point{s.Point}); err != nil {
 			t.Fatal(err)
@@ -85,7 +84,7 @@ func (w *simWorld) writeSides(region crdt.RegionID) {
 		if i == simRecords-1 {
 			time, side = 1000, 2
 		}
-		if w.versions[0].job.Plan().First().Needs().Versions {
+		if w.versions[0].job.First().Needs().Versions {
 			time, k = time/20*1000, k%3
 		}
 		for n, v := range w.versions {

@@ -26,7 +26,7 @@ func newSteppedScript(t *testing.T) steppedScript {
 func (s steppedScript) arrive(v *simVersion, origin crdt.RegionID, key string) {
 	from := source(origin)
 	at, _ := s.a.State().Generation(v.id).Point(from)
-	delta := (&machine{j: v.job.First()}).delta(origin, key, 10)
+	delta := (&machine{j: v.job}).delta(origin, key, 10)
 	stamp := record.StampOf(&from, at.Offset, 10)
 	delta.Slot = stamp.On(delta.Slot, nil)
 	s.a.must(&shard.Advance{Advance: crdt.Advance{Generation: v.id, Origin: origin, Deltas: []crdt.Delta{delta},

@@ -18,6 +18,7 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -159,17 +160,17 @@ func (m *machine) rows() map[string]string {
 		m.t.Fatal(err)
 	}
 	defer snap.Close()
-	g, rows := snap.Generation(m.id).For(sinks.KafkaKind), map[string]string{}
+	g, byID := snap.Generation(m.id).For(sinks.KafkaKind), map[string]string{}
 	err = snap.Rows(g.StageView, job.Span{From: crdt.MinTime, To: g.Outbox.Full}, func(row *job.Row) error {
-		v := short(m.j.AppendRow(nil, row, true))
+		v := short(rows.NewJSON(m.j.First()).AppendRow(nil, row, true))
 		id, _, _ := strings.Cut(v, ` "`)
-		rows[id] = v
+		byID[id] = v
 		return nil
 	})
-	if err != nil || len(rows) == 0 {
-		m.t.Fatalf("%d rows: %v", len(rows), err)
+	if err != nil || len(byID) == 0 {
+		m.t.Fatalf("%d rows: %v", len(byID), err)
 	}
-	return rows
+	return byID
 }
 
 // A region that was taken over from finds rows of the newer epoch in the sink, and writes nothing.

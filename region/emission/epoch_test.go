@@ -94,7 +94,7 @@ func TestTheFixedEpochRisesWhenAllRegionsAreRestored(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		m.must(&shard.AddGeneration{ID: v.id, Name: v.name(), File: v.job.File, Meaning: v.job.Meaning(), Pinned: job.PinsOf(v.job.Plan())})
+		m.must(&shard.AddGeneration{ID: v.id, Name: v.name(), File: v.job.File, Meaning: v.job.Meaning(), Pinned: job.PinsOf(v.job)})
 		before := m.State().Epoch()
 		m.must(&ownedlog.Rejoin{Revision: m.State().Ownership().Revision, As: 4, Incarnation: 4, Alone: true})
 		g := m.State().Generation(v.id).For("kafka")

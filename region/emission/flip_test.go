@@ -17,6 +17,8 @@ import (
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -33,7 +35,7 @@ type pair struct {
 	rng   *rand.Rand
 	world *peertest.World
 	id    crdt.GenerationID
-	j     *job.Job
+	j     *plan.Plan
 	sinks map[crdt.RegionID]*sink
 	owner *peertest.Region
 	now   int64              // event time
@@ -65,7 +67,7 @@ func newPairOf(t *testing.T, seed uint64, file string) *pair {
 	p.world = peertest.New(t, peertest.Options{Lead: p.emit}, "a", "b")
 	p.owner, p.times = p.world.Region("a"), map[string][]int64{}
 	var err error
-	p.j, err = job.Parse("job", []byte(file))
+	p.j, err = job.LoadJob("job", []byte(file))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -187,7 +189,7 @@ func (p *pair) settle() {
 	p.world.Await("all is sent", func() bool {
 		g := p.generation(p.owner)
 		for _, o := range g.Outboxes() {
-			if o.From != "" || o.Theirs < p.owner.Shard.Shown(g) || o.Open != nil || o.Pending > 0 || o.Full != outbox.LastEnd(p.j.Stage(), g.Watermark) {
+			if o.From != "" || o.Theirs < p.owner.Shard.Shown(g) || o.Open != nil || o.Pending > 0 || o.Full != outbox.LastEnd(p.j.Last(), g.Watermark) {
 				return false
 			}
 			if o.PendingRepair.Lacks() || o.PassDue() || o.Away { // batches have skipped what is left to a repair
@@ -250,10 +252,10 @@ func (p *pair) checkLastOf(outlet string) {
 		p.t.Fatal(err)
 	}
 	defer snap.Close()
-	g, all, rows := snap.Generation(p.id).For(outlet), p.versions(outlet), 0
+	g, all, count := snap.Generation(p.id).For(outlet), p.versions(outlet), 0
 	err = snap.Rows(g.StageView, job.Span{From: crdt.MinTime, To: g.Outbox.Full, Hidden: true}, func(row *job.Row) error {
-		rows++
-		want := short(p.j.AppendRow(nil, row, true))
+		count++
+		want := short(rows.NewJSON(p.j.Last()).AppendRow(nil, row, true))
 		id, _, _ := strings.Cut(want, ` "`)
 		last, retracted := version{}, false
 		for _, v := range all[id] {
@@ -269,8 +271,8 @@ func (p *pair) checkLastOf(outlet string) {
 		}
 		return nil
 	})
-	if err != nil || rows == 0 {
-		p.t.Errorf("%d rows: %v", rows, err)
+	if err != nil || count == 0 {
+		p.t.Errorf("%d rows: %v", count, err)
 	}
 }
 

@@ -64,7 +64,7 @@ func newRescaleBench(t *testing.T, body, sink string, from, to keyspace.ShardRan
 		b.tell(m)
 		for i, shards := range []keyspace.ShardRange{from, to} {
 			if v := versions[i]; shards.Has(id) {
-				m.must(&shard.AddGeneration{ID: v.id, Name: v.name(), File: v.job.File, Meaning: v.job.Meaning(), Pinned: job.WithShards(job.PinsOf(v.job.Plan()), shards)})
+				m.must(&shard.AddGeneration{ID: v.id, Name: v.name(), File: v.job.File, Meaning: v.job.Meaning(), Pinned: job.WithShards(job.PinsOf(v.job), shards)})
 				for region := range b.model.workers {
 					m.must(&shard.AddSources{Generation: v.id, Origin: region, Sources: sourcesOf(v.job, region)})
 				}

@@ -19,6 +19,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -44,7 +45,7 @@ type machine struct {
 	*shard.Machine
 	mu sync.Mutex
 	id crdt.GenerationID
-	j  *job.Job
+	j  *plan.Plan
 
 	outlet  string // that generation returns; "" for Kafka
 	store   *keyspace.Store
@@ -113,12 +114,11 @@ func newMachinePinned(t *testing.T, file string, pins []job.Pinned) *machine {
 			t.Error(err)
 		}
 	})
-	m.j, err = job.ParsePinned("job", []byte(file), pins)
+	m.j, err = job.Load("job", []byte(file), pins)
 	if err != nil {
 		t.Fatal(err)
 	}
-	m.must(&shard.AddGeneration{ID: m.id, Name: "counts", File: []byte(file), Meaning: m.j.Meaning(), Pinned: job.PinsOf(m.j.Plan())})
-	m.j = m.j.First()
+	m.must(&shard.AddGeneration{ID: m.id, Name: "counts", File: []byte(file), Meaning: m.j.Meaning(), Pinned: job.PinsOf(m.j)})
 	for _, r := range []crdt.RegionID{"a", "b"} {
 		m.must(&shard.AddSources{Generation: m.id, Origin: r, Sources: sourcesOf(m.j, r)})
 	}
@@ -144,10 +144,10 @@ func (m *machine) take(a crdt.Advance, w int64) {
 }
 
 func (m *machine) delta(r crdt.RegionID, k string, t int64) crdt.Delta {
-	s, c := source(r), crdt.NewCell(m.j.Schema())
+	s, c := source(r), crdt.NewCell(m.j.First().Schema())
 	c.Touch(t)
 	c.Add(0, crdt.Null(), crdt.Order{Time: t, Source: &s})
-	time, class, _ := m.j.Window.Place(t, crdt.MinTime, 0)
+	time, class, _ := m.j.First().Window.Place(t, crdt.MinTime, 0)
 	return crdt.Delta{Slot: crdt.Slot{Time: time, Class: class, Key: crdt.Text(k).AppendKey(nil)}, Cell: c.AppendTo(nil)}
 }
 

@@ -92,7 +92,7 @@ func TestTheKeysOfACumulativeWindowAreCountedWithoutAllTheirSlices(t *testing.T)
 		t.Fatal(err)
 	}
 	defer it.Close()
-	c := &cutter{window: m.j.Window, most: batchSlots, to: 400}
+	c := &cutter{window: m.j.First().Window, most: batchSlots, to: 400}
 	if c.walk(it, 0); c.keys != len(slicesOf) || c.slots != 3*stepsPerSeek+2 {
 		t.Errorf("it finds %d keys in %d slots", c.keys, c.slots)
 	}

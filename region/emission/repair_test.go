@@ -249,7 +249,7 @@ func TestARepairDoesNotRepeatARowOfANewWindowThatWasHiddenWhenItCompared(t *test
 		to := at.After(at.Offset, crdt.Hash{}, now, crdt.Counted)
 		s.a.must(&shard.Advance{Advance: crdt.Advance{Generation: s.v1.id, Origin: s.a.name,
 			Ranges: []crdt.Range{{Source: from, From: at.Mark(), To: to}},
-			Deltas: []crdt.Delta{(&machine{j: s.v1.job.First()}).delta(s.a.name, "late", time)}}})
+			Deltas: []crdt.Delta{(&machine{j: s.v1.job}).delta(s.a.name, "late", time)}}})
 		at = to
 	}
 	count(10, 500)

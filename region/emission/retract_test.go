@@ -51,7 +51,7 @@ func TestManyRowsAreTakenBack(t *testing.T) {
 	defer func() { cancel(); <-done }()
 
 	src, rows := source("a"), 3*most+5
-	hidden := crdt.NewCell(m.j.Schema())
+	hidden := crdt.NewCell(m.j.First().Schema())
 	for range 3 {
 		hidden.Touch(5)
 		hidden.Add(0, crdt.Null(), crdt.Order{Time: 5, Source: &src})

@@ -123,7 +123,7 @@ func TestASessionWaitsForItsSink(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer snap.Close()
-	if floor, err := snap.Floor(snap.Generation(m.id)); err != nil || m.j.Window.HeadLost(100, floor) {
+	if floor, err := snap.Floor(snap.Generation(m.id)); err != nil || m.j.First().Window.HeadLost(100, floor) {
 		t.Errorf("the horizon may rise to %d: %v", floor, err)
 	}
 }
@@ -260,7 +260,7 @@ func (p *pair) takeOver() {
 		p.some()
 		p.world.Await("the region has sent what it has", func() bool {
 			g := p.generation(r).For(sinks.KafkaKind)
-			return g.Outbox.Open == nil && g.Outbox.Pending == 0 && g.Outbox.Partial >= outbox.LastEnd(p.j.Stage(), g.Partial)
+			return g.Outbox.Open == nil && g.Outbox.Pending == 0 && g.Outbox.Partial >= outbox.LastEnd(p.j.Last(), g.Partial)
 		})
 	}
 	old := p.owner

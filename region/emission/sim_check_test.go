@@ -89,7 +89,7 @@ func (w *simWorld) check() {
 		if w.day != takeovers {
 			w.compare("order", sent)
 		}
-		if w.day != forward || w.versions[0].job.Plan().SendsEarly() { // early rows are of windows that a switch may still take
+		if w.day != forward || w.versions[0].job.SendsEarly() { // early rows are of windows that a switch may still take
 			continue
 		}
 		seen := map[simSent]bool{}
@@ -154,9 +154,9 @@ func (w *simWorld) compareTable(order string, got simTable) {
 	}
 }
 
-func (w *simWorld) ofSessions() bool { return w.versions[0].job.Window.Kind == keyspace.Session }
+func (w *simWorld) ofSessions() bool { return w.versions[0].job.Last().Window.Kind == keyspace.Session }
 
-func (w *simWorld) staged() bool { return len(w.versions[0].job.Stages()) > 1 }
+func (w *simWorld) staged() bool { return len(w.versions[0].job.Stages) > 1 }
 
 // compareStaged checks what a consumer of a later stage's rows has, who follows sweeps.
 func (w *simWorld) compareStaged(sent []simSent) {

@@ -19,6 +19,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -148,7 +149,7 @@ type simWorld struct {
 // simVersion is a generation, with what it makes of each region's log.
 type simVersion struct {
 	id   crdt.GenerationID
-	job  *job.Job
+	job  *plan.Plan
 	logs map[crdt.RegionID][]*shard.Advance
 }
 
@@ -216,7 +217,7 @@ func inRows(options string) string {
 }
 
 func newSimVersion(t *testing.T, number int, file string) *simVersion {
-	j, err := job.Parse("job", []byte(file))
+	j, err := job.LoadJob("job", []byte(file))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -242,7 +243,7 @@ func (v *simVersion) name() string {
 // add gives the shard a generation, with both regions' sources.
 func (m *machine) add(v *simVersion) {
 	// As in the registry, a job has a fixed epoch in all its generations or in none.
-	pins, others := job.PinsOf(v.job.Plan()), m.State().Generations()
+	pins, others := job.PinsOf(v.job), m.State().Generations()
 	if !registry.HasFixedEpoch(pins) || slices.ContainsFunc(others, func(g *shard.Generation) bool { return !registry.HasFixedEpoch(g.Pinned) }) {
 		pins = registry.SetFixedEpoch(pins, false)
 		for _, g := range others {
@@ -274,7 +275,7 @@ func (w *simWorld) write(region crdt.RegionID) {
 		for _, v := range w.versions {
 			a := crdt.Advance{Generation: v.id, Origin: region, Ranges: []crdt.Range{{Source: s, From: at.Mark(), To: to}}}
 			if w.rng.IntN(3) > 0 {
-				a.Deltas = []crdt.Delta{(&machine{j: v.job.First()}).delta(region, key, time)}
+				a.Deltas = []crdt.Delta{(&machine{j: v.job}).delta(region, key, time)}
 			}
 			v.logs[region] = append(v.logs[region], &shard.Advance{Advance: a})
 		}
@@ -412,7 +413,7 @@ func (w *simWorld) hold(r *simRegion, v *simVersion) {
 	w.wanted--
 	l.Hold = &registry.Hold{To: v.id, After: registry.NextWindow}
 	switch {
-	case v.job.Window.Kind == keyspace.Global:
+	case v.job.Last().Window.Kind == keyspace.Global:
 		l.Hold.After = crdt.MinTime
 	case w.day != forward:
 		l.Hold.After = []int64{registry.NextWindow, crdt.MinTime, l.Timeline.Last().After, w.rng.Int64N(10) * 10}[w.rng.IntN(4)]

@@ -22,15 +22,15 @@ func TestJobsAreWarnedOfRowsOutOfTimeOrder(t *testing.T) {
 	const minutes = "{tumbling: 1m}"
 	writer := func(name, sink string) *plan.Plan { return parse(name, "in", "at", minutes, sink) }
 	reader := parse("reader", "mid", "window_end", minutes, "out")
-	pipe := &job.Job{Name: "pipe", Inputs: []plan.Input{{Topic: "before"}}, Pipe: &plan.Pipe{To: "mid"}}
+	pipe := plan.New(plan.Plan{Name: "pipe", Stages: []*plan.Stage{{Inputs: []plan.Input{{Topic: "before"}}, Body: &plan.Pipe{To: "mid"}}}})
 	for name, c := range map[string]struct {
 		jobs []*plan.Plan
 		want string
 	}{
 		"by key":             {[]*plan.Plan{reader, writer("a", "mid")}, "job a write to all partitions of mid"},
 		"by shard":           {[]*plan.Plan{reader, writer("a", "mid, partition_by: shard")}, ""},
-		"through a pipe":     {[]*plan.Plan{reader, pipe.Plan(), writer("a", "before")}, "job a write to all partitions of before"},
-		"by shard, and pipe": {[]*plan.Plan{reader, pipe.Plan(), writer("a", "before, partition_by: shard")}, ""},
+		"through a pipe":     {[]*plan.Plan{reader, pipe, writer("a", "before")}, "job a write to all partitions of before"},
+		"by shard, and pipe": {[]*plan.Plan{reader, pipe, writer("a", "before, partition_by: shard")}, ""},
 		"two writers":        {[]*plan.Plan{reader, writer("a", "mid, partition_by: shard"), writer("b", "mid, partition_by: shard")}, "a topic of its own"},
 		"a global window":    {[]*plan.Plan{parse("reader", "mid", "window_end", "{global: true, every: 1s}", "out"), writer("a", "mid")}, ""},
 		"by timestamps":      {[]*plan.Plan{parse("reader", "mid", "$timestamp", minutes, "out"), writer("a", "mid")}, ""},

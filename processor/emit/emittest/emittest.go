@@ -103,14 +103,14 @@ func run(t *testing.T, kind string, s Sink, tests []test) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			c := &contract{T: t, Sink: s, Target: s.New(t), kind: sinks.Named(kind)}
-			j, err := job.Parse("contract.yaml", fmt.Appendf(nil, File, c.Target.Sink))
+			j, err := job.LoadJob("contract.yaml", fmt.Appendf(nil, File, c.Target.Sink))
 			if err != nil {
 				t.Fatal(err)
 			}
 			if got := j.Emit.Sinks[0].Kind(); got != kind {
 				t.Fatalf("the target is of the kind %s, want %s", got, kind)
 			}
-			c.spec = emit.Spec{Deployment: "test", Region: "a", Stage: j.Stage(), Generation: crdt.GenerationID{5: 1, 7: 1, 15: 7}, Tag: "-0a1b", Shard: 3, Shards: 8,
+			c.spec = emit.Spec{Deployment: "test", Region: "a", Stage: j.Last(), Generation: crdt.GenerationID{5: 1, 7: 1, 15: 7}, Tag: "-0a1b", Shard: 3, Shards: 8,
 				Epoch: epoch, Sinks: j.Emit.Sinks}
 			test.run(c)
 		})

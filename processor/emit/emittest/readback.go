@@ -130,10 +130,10 @@ func readsRanks(c *contract) {
 
 // specOf returns the contract's spec for another job.
 func (c *contract) specOf(body string) emit.Spec {
-	j, err := job.Parse("contract.yaml", fmt.Appendf(nil, "name: contract\n%s\nemit: {sinks: [%s]}", body, c.Target.Sink))
+	j, err := job.LoadJob("contract.yaml", fmt.Appendf(nil, "name: contract\n%s\nemit: {sinks: [%s]}", body, c.Target.Sink))
 	c.must(err)
 	spec := c.spec
-	spec.Stage, spec.Sinks = j.Stage(), j.Emit.Sinks
+	spec.Stage, spec.Sinks = j.Last(), j.Emit.Sinks
 	return spec
 }
 

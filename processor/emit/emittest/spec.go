@@ -15,12 +15,12 @@ import (
 // and sink is its only sink, both in YAML's flow style.
 func Spec(t testing.TB, members, sink string) emit.Spec {
 	t.Helper()
-	j, err := job.Parse("test.yaml", fmt.Appendf(nil,
+	j, err := job.LoadJob("test.yaml", fmt.Appendf(nil,
 		"{name: test, sources: [{topic: events, format: json, time: ts, %s}], window: {tumbling: 1m}, emit: {from: owner, sinks: [%s]}}", members, sink))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return emit.Spec{Deployment: "test", Region: "a", Stage: j.Stage(), Generation: crdt.GenerationID{15: 7}, Tag: "-0a1b", Epoch: epoch, Sinks: j.Emit.Sinks}
+	return emit.Spec{Deployment: "test", Region: "a", Stage: j.Last(), Generation: crdt.GenerationID{15: 7}, Tag: "-0a1b", Epoch: epoch, Sinks: j.Emit.Sinks}
 }
 
 // Typed returns a complete row of the nth minute after 2024-01-01T23:50:00Z, with a key of one member.

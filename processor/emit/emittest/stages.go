@@ -26,12 +26,12 @@ emit: {%s}
 // of its file, and emitted the members of emit.
 func Staged(t testing.TB, more, emitted string) emit.Spec {
 	t.Helper()
-	j, err := job.Parse("staged.yaml", fmt.Appendf(nil, stagedFile, more, emitted))
+	j, err := job.LoadJob("staged.yaml", fmt.Appendf(nil, stagedFile, more, emitted))
 	if err != nil {
 		t.Fatal(err)
 	}
 	spec := Spec(t, "key: [k], aggregates: {n: count()}", "{kafka: {topic: out}}")
-	spec.Stage, spec.Sinks, spec.Shard, spec.Shards = j.Stage(), j.Emit.Sinks, 3, 8
+	spec.Stage, spec.Sinks, spec.Shard, spec.Shards = j.Last(), j.Emit.Sinks, 3, 8
 	return spec
 }
 

@@ -58,10 +58,10 @@ type tables struct {
 
 // spec returns a shard of a job that writes the columns k and n to a table.
 func (d *tables) spec(table string, shard uint32) emit.Spec {
-	j, err := job.Parse("test.yaml", fmt.Appendf(nil, `{name: test, sources: [{topic: events, format: json, time: ts, key: {k: string(k)},
+	j, err := job.LoadJob("test.yaml", fmt.Appendf(nil, `{name: test, sources: [{topic: events, format: json, time: ts, key: {k: string(k)},
   aggregates: {n: last(string(n))}}], window: {global: true, every: 1s}, emit: {sinks: [{%s: {target: db, table: %s, form: upsert}}]}}`, d.Kind, table))
 	d.must(err)
-	return emit.Spec{Deployment: "test", Region: "a", Stage: j.Stage(), Generation: crdt.GenerationID{15: table[0]}, Shard: shard, Shards: 4, Epoch: 1,
+	return emit.Spec{Deployment: "test", Region: "a", Stage: j.Last(), Generation: crdt.GenerationID{15: table[0]}, Shard: shard, Shards: 4, Epoch: 1,
 		Sinks: j.Emit.Sinks}
 }
 

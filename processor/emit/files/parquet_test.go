@@ -14,12 +14,12 @@ import (
 )
 
 func ridesSpec(t testing.TB) emit.Spec {
-	j, err := job.Parse("rides.yaml", []byte(`{name: rides, sources: [{topic: rides, format: json, time: ts, key: {cell: "geohash(lat, lon, 6)"},
+	j, err := job.LoadJob("rides.yaml", []byte(`{name: rides, sources: [{topic: rides, format: json, time: ts, key: {cell: "geohash(lat, lon, 6)"},
   aggregates: {rides: count(), drivers: distinct(driver), mean: avg(fare)}}], window: {tumbling: 1m}, emit: {sinks: [{files: {target: lake}}]}}`))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return emit.Spec{Deployment: "bench", Region: "a", Stage: j.Stage(), Epoch: 1, Sinks: j.Emit.Sinks}
+	return emit.Spec{Deployment: "bench", Region: "a", Stage: j.Last(), Epoch: 1, Sinks: j.Emit.Sinks}
 }
 
 // ridesOf returns n rows of a minute.

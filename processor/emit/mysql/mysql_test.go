@@ -229,11 +229,11 @@ func (d *database) global(aggregates string) emit.Spec {
 }
 
 func (d *database) windowed(window, aggregates string) emit.Spec {
-	j, err := job.Parse("test.yaml", fmt.Appendf(nil,
+	j, err := job.LoadJob("test.yaml", fmt.Appendf(nil,
 		"{name: test, sources: [{topic: events, format: json, time: ts, key: {k: string(k)}, aggregates: {%s}}], window: {%s}, emit: {sinks: [%s]}}",
 		aggregates, window, toTable))
 	d.must(err)
-	return emit.Spec{Deployment: "test", Region: "a", Stage: j.Stage(), Generation: crdt.GenerationID{15: 7}, Epoch: 1, Sinks: j.Emit.Sinks}
+	return emit.Spec{Deployment: "test", Region: "a", Stage: j.Last(), Generation: crdt.GenerationID{15: 7}, Epoch: 1, Sinks: j.Emit.Sinks}
 }
 
 const counts = "n: count()"

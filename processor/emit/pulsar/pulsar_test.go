@@ -70,11 +70,11 @@ func TestTheSinkKeepsTheContract(t *testing.T) {
 }
 
 func specOf(t *testing.T) emit.Spec {
-	j, err := job.Parse("job.yaml", fmt.Appendf(nil, emittest.File, sink))
+	j, err := job.LoadJob("job.yaml", fmt.Appendf(nil, emittest.File, sink))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return emit.Spec{Stage: j.Stage(), Epoch: 1, Sinks: j.Emit.Sinks}
+	return emit.Spec{Stage: j.Last(), Epoch: 1, Sinks: j.Emit.Sinks}
 }
 
 func send(t *testing.T, o *Opener, note string) error { return sendKeyed(t, o, "k", note) }

@@ -21,12 +21,12 @@ func TestARowIsADuplicateOutsideItsHomeRegion(t *testing.T) {
 		rows = append(rows, emittest.Typed(0, 1, record.Text(name), crdt.Int(1)))
 	}
 	for _, sink := range []string{"topic: out", "topic: out, form: append"} {
-		j, err := job.Parse("job.yaml", []byte(`{name: test, sources: [{topic: in, format: json, time: ts}], select: {n: n},
+		j, err := job.LoadJob("job.yaml", []byte(`{name: test, sources: [{topic: in, format: json, time: ts}], select: {n: n},
   emit: {from: every-region, sinks: [{kafka: {`+sink+`}}]}}`))
 		succeeds(t, err)
 		for region, want := range map[string][]bool{"east": {false, true, false}, "west": {true, false, true}} {
 			k, _ := newKafka(t)
-			s := emit.Spec{Deployment: "test", Region: region, Stage: j.Stage(), Epoch: 3, Sinks: j.Emit.Sinks}
+			s := emit.Spec{Deployment: "test", Region: region, Stage: j.Last(), Epoch: 3, Sinks: j.Emit.Sinks}
 			s.Homes = func() emit.Homes { return emit.Homes{"east", "west"} }
 			succeeds(t, emittest.Send(t, k, s, "1", rows...))
 			var got []bool

@@ -21,12 +21,12 @@ import (
 
 // flat returns the spec of counts by k, whose topic has some more fields.
 func flat(t testing.TB, fields string) emit.Spec {
-	j, err := job.Parse("flat.yaml", []byte(`{name: test, sources: [{topic: in, format: json, time: ts, key: {k: string(k)}, aggregates: {n: count()}}],
+	j, err := job.LoadJob("flat.yaml", []byte(`{name: test, sources: [{topic: in, format: json, time: ts, key: {k: string(k)}, aggregates: {n: count()}}],
   window: {tumbling: 1m}, emit: {from: every-region, sinks: [{kafka: {topic: out, `+fields+`}}]}}`))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return emit.Spec{Deployment: "test", Stage: j.Stage(), Epoch: 3, Sinks: j.Emit.Sinks}
+	return emit.Spec{Deployment: "test", Stage: j.Last(), Epoch: 3, Sinks: j.Emit.Sinks}
 }
 
 const endAndCount = "columns: {until: {from: window_end, type: timestamp(3)}, k: text not null, n: int}"

@@ -81,10 +81,10 @@ func TestARowThatItsSchemaCanNotHoldIsPutAside(t *testing.T) {
 		k.Registry, err = catalog.New(catalog.Config{URL: server.URL})
 		succeeds(t, err)
 		defer k.Registry.Close()
-		j, err := job.Parse("times.yaml", []byte(`{name: test, sources: [{topic: in, format: json, time: ts, key: {k: string(k)}, aggregates: {at: last(timestamp(at))}}],
+		j, err := job.LoadJob("times.yaml", []byte(`{name: test, sources: [{topic: in, format: json, time: ts, key: {k: string(k)}, aggregates: {at: last(timestamp(at))}}],
   window: {tumbling: 1m}, emit: {from: owner, sinks: [{kafka: {topic: out, format: `+format+`}}]}}`))
 		succeeds(t, err)
-		s := emit.Spec{Deployment: "test", Stage: j.Stage(), Epoch: 3, Sinks: j.Emit.Sinks}
+		s := emit.Spec{Deployment: "test", Stage: j.Last(), Epoch: 3, Sinks: j.Emit.Sinks}
 		row := func(at string) job.Row { return emittest.Typed(0, 1, crdt.Text(at), crdt.Text(at)) }
 		succeeds(t, emittest.Send(t, k, s, "1", row("+5874897-12-31T00:00:00.000Z"), row("infinity"), row("2026-03-05T09:00:00.000Z")))
 		if got := emittest.Rejected(t, k.Rejects, s); int(got) != want {

@@ -32,14 +32,14 @@ func TestARowThatIsTooLargeForItsTopicIsPutAside(t *testing.T) {
 			_, err := k.cluster.(*kafka.Client).CreateTopic(t.Context(), name, 1, 1, map[string]string{"max.message.bytes": strconv.Itoa(c.limit)})
 			succeeds(t, err)
 		}
-		j, err := job.Parse("large.yaml", []byte(`{name: test, sources: [{topic: in, format: json, time: ts, key: {k: string(k)}, aggregates: {s: max(string(s))}}],
+		j, err := job.LoadJob("large.yaml", []byte(`{name: test, sources: [{topic: in, format: json, time: ts, key: {k: string(k)}, aggregates: {s: max(string(s))}}],
   window: {tumbling: 1m}, emit: {from: every-region, sinks: [{kafka: {topic: narrow`+c.form+`}}]}}`))
 		succeeds(t, err)
 		var noise strings.Builder
 		for noise.Len() < 2*c.limit {
 			noise.WriteString(rand.Text())
 		}
-		s := emit.Spec{Deployment: "test", Stage: j.Stage(), Epoch: 3, Sinks: j.Emit.Sinks}
+		s := emit.Spec{Deployment: "test", Stage: j.Last(), Epoch: 3, Sinks: j.Emit.Sinks}
 		row := func(key, text string) job.Row { return emittest.Typed(0, 1, crdt.Text(key), crdt.Text(text)) }
 		rows := []job.Row{row("a", noise.String()), row("b", strings.Repeat("x", 2*c.limit)), row("c", "small")}
 		for range c.narrow { // only a refusal tells of a small limit

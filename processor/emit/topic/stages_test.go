@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func TestASweepReachesEveryPartitionThatMayHaveItsShardsRows(t *testing.T) {
@@ -52,18 +53,18 @@ func TestASweepReachesEveryPartitionThatMayHaveItsShardsRows(t *testing.T) {
 func TestARecordsKeyHasRowOnlyIfItHasNothingElse(t *testing.T) {
 	k, _ := newKafka(t)
 	for key, want := range map[string]string{", key: [k]": `{"k":"x"}`, "": `{"row":"r"}`} {
-		j, err := job.Parse("job", fmt.Appendf(nil, `{name: a, sources: [{topic: in, format: json, time: ts%s}], select: {v: v},
+		j, err := job.LoadJob("job", fmt.Appendf(nil, `{name: a, sources: [{topic: in, format: json, time: ts%s}], select: {v: v},
 			emit: {from: owner, sinks: [{kafka: {topic: out}}]}}`, key))
 		if err != nil {
 			t.Fatal(err)
 		}
-		o, err := k.Open(t.Context(), emit.Spec{Stage: j.Stage(), Epoch: 1, Sinks: j.Emit.Sinks})
+		o, err := k.Open(t.Context(), emit.Spec{Stage: j.Last(), Epoch: 1, Sinks: j.Emit.Sinks})
 		if err != nil {
 			t.Fatal(err)
 		}
-		row := job.Row{End: 1000, KeyValues: []crdt.Value{crdt.Text("x"), crdt.Text("r")}[2-len(j.KeyNames):], Values: []crdt.Value{crdt.Int(1)}}
+		row := job.Row{End: 1000, KeyValues: []crdt.Value{crdt.Text("x"), crdt.Text("r")}[2-len(j.Last().Key):], Values: []crdt.Value{crdt.Int(1)}}
 		m := o.(*outlet).messages(t.Context(), new(messageBuffer), []job.Row{row})[0]
-		if o.Close(); string(m.Key) != want || string(m.Value) != string(j.AppendSent(nil, &row)) {
+		if o.Close(); string(m.Key) != want || string(m.Value) != string(rows.NewJSON(j.Last()).AppendSent(nil, &row)) {
 			t.Errorf("with %q the record is %s %s, want the key %s and the whole row", key, m.Key, m.Value, want)
 		}
 	}

@@ -45,12 +45,12 @@ func newKafka(t *testing.T) (*Opener, []string) {
 
 func spec(t *testing.T, topics ...string) emit.Spec {
 	t.Helper()
-	j, err := job.Parse("job", []byte(`{name: surge, window: {tumbling: 1s},
+	j, err := job.LoadJob("job", []byte(`{name: surge, window: {tumbling: 1s},
   sources: [{topic: in, format: json, time: ts, key: [k], aggregates: {n: count()}}]}`))
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := emit.Spec{Deployment: "test", Stage: j.Stage(), Generation: crdt.GenerationID{15: 7}, Shard: 3, Epoch: 65537}
+	s := emit.Spec{Deployment: "test", Stage: j.Last(), Generation: crdt.GenerationID{15: 7}, Shard: 3, Epoch: 65537}
 	for _, topic := range topics {
 		s.Sinks = append(s.Sinks, sinks.KafkaSink{Topic: topic})
 	}

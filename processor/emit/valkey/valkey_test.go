@@ -42,10 +42,10 @@ func openerOf(t testing.TB, url string) *Opener {
 // specOf returns the spec of a job with the key k and the value n. more has its window and what else it needs, and fields those of its sink.
 func specOf(t testing.TB, more, fields string) emit.Spec {
 	t.Helper()
-	j, err := job.Parse("test.yaml", fmt.Appendf(nil,
+	j, err := job.LoadJob("test.yaml", fmt.Appendf(nil,
 		"{name: p, sources: [{topic: events, format: json, time: ts, key: [k], aggregates: {n: count()}}], %s, emit: {sinks: [{valkey: {target: cache, %s}}]}}", more, fields))
 	must(t, err)
-	return emit.Spec{Deployment: "test", Region: "a", Stage: j.Stage(), Generation: crdt.GenerationID{15: 7}, Epoch: 1<<16 | 1, Sinks: j.Emit.Sinks}
+	return emit.Spec{Deployment: "test", Region: "a", Stage: j.Last(), Generation: crdt.GenerationID{15: 7}, Epoch: 1<<16 | 1, Sinks: j.Emit.Sinks}
 }
 
 const minutes = "window: {tumbling: 1m}"

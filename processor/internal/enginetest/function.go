@@ -52,7 +52,7 @@ func split(t Failer, asked *sheet.Sheet) *sheet.Answer {
 
 // TakeAll feeds records in batches, and returns what they add up to.
 func TakeAll(t *testing.T, file string, records []log.Record, batch int) ([]crdt.Delta, crdt.Point) {
-	f := batcher.New(ParseJob(t, file).Plan(), crdt.GenerationID{}, Rides.Region, 1)
+	f := batcher.New(ParseJob(t, file), crdt.GenerationID{}, Rides.Region, 1)
 	if _, err := f.Add(Rides, decode.Layout{}, []crdt.Point{crdt.FirstPoint(Rides, 0)}); err != nil {
 		t.Fatal(err)
 	}

@@ -15,11 +15,12 @@ import (
 	"github.com/watershed-db/watershed/processor/input"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/outcome"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // TableOf returns a job that selects n from a table with these members.
-func TableOf(t testing.TB, members string) *job.Job {
+func TableOf(t testing.TB, members string) *plan.Plan {
 	return ParseJob(t, "{name: t, sources: [{topic: t, table: true, "+members+"}], select: {n: n}}")
 }
 
@@ -45,7 +46,7 @@ func LoggedAt(timestamp int64, id int, value string) log.Record {
 // Versions gathers the slots that the logs of a job's tables give.
 type Versions struct {
 	T       *testing.T
-	Job     *job.Job
+	Job     *plan.Plan
 	Input   uint16 // that is read next
 	Life    uint32 // the incarnation of its topic
 	Rules   uint32 // as in plan.Plan
@@ -85,7 +86,7 @@ func (v *Versions) Read(region crdt.RegionID, records ...log.Record) *Versions {
 // Fold takes a log in batches of a size, and returns what was told and the slots.
 func (v *Versions) Fold(region crdt.RegionID, records []log.Record, size int) (told []string, deltas []crdt.Delta) {
 	const shards = 3
-	stage := v.Job.First().Stage()
+	stage := v.Job.First()
 	stage.Plan.Rules = v.Rules
 	in := &stage.Inputs[v.Input]
 	feed, source := batcher.New(stage.Plan, crdt.GenerationID{}, region, shards), crdt.Source{Input: v.Input, Region: region, Topic: in.Topic, Incarnation: v.Life}
@@ -154,7 +155,7 @@ func (v *Versions) Want(want string, told ...string) {
 		span, got := job.Everything(), []string(nil)
 		span.Hidden = hidden
 		v.Rewind()
-		v.Check(v.Job.Rows(span, v, func(r *job.Row) error {
+		v.Check(rows.NewMaker(v.Job.First()).Rows(span, v, func(r *job.Row) error {
 			var b []byte
 			for _, member := range r.KeyValues[:len(r.KeyValues)-1] {
 				b = member.AppendJSON(b)

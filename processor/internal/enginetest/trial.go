@@ -26,7 +26,7 @@ const AnyTime = "time: {field: $offset, unit: ms}, "
 // Trial runs records through a job with one source and one key.
 type Trial struct {
 	t       *testing.T
-	Job     *job.Job
+	Job     *plan.Plan
 	op      *operator.Operator
 	Last    *evaluator.Result // of the record that was taken last
 	schemas Numbered
@@ -43,25 +43,21 @@ func NewTrial(t *testing.T, source string, schemas ...string) *Trial {
 func NewStoredTrial(t *testing.T, stored plan.Stored, source string, schemas ...string) *Trial {
 	t.Helper()
 	file := fmt.Appendf(nil, "name: j\nwindow: {global: true}\nsources: [{topic: t, max_future: none, %s}]", source)
-	p, err := job.Begin("job", file, stored)
-	var j *job.Job
-	if err == nil {
-		j, err = job.ParsePinned("job", file, job.PinsOf(p))
-	}
+	j, err := job.Begin("job", file, stored)
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &Trial{t: t, Job: j, cell: crdt.NewCell(j.Schema())}
+	r := &Trial{t: t, Job: j, cell: crdt.NewCell(j.Last().Schema())}
 	for _, text := range schemas {
-		s, err := schema.Parse(j.Inputs[0].Encoding.Format, []schema.File{{Name: "r.proto", Text: text}})
+		s, err := schema.Parse(j.Last().Inputs[0].Encoding.Format, []schema.File{{Name: "r.proto", Text: text}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		r.schemas = append(r.schemas, s)
 	}
-	layout := input.DeclaredLayout(&j.Inputs[0])
+	layout := input.DeclaredLayout(&j.Last().Inputs[0])
 	layout.Writers = r.schemas
-	r.op, err = operator.New(j.Plan().First(), Viewed, layout, crdt.FirstPoint(Viewed, 0))
+	r.op, err = operator.New(j.First(), Viewed, layout, crdt.FirstPoint(Viewed, 0))
 	if err != nil {
 		t.Fatal(err)
 	}

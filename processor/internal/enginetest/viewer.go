@@ -17,13 +17,13 @@ import (
 // Viewer returns the operator of a source with these members, which keeps the first value of an expression.
 func Viewer(t *testing.T, members, value string, writers schema.Writers) *operator.Operator {
 	t.Helper()
-	j, err := job.Parse("job", fmt.Appendf(nil, "name: j\nwindow: {tumbling: 1s}\nsources: [{topic: t, max_future: none, aggregates: {v: 'first(%s)'}, %s}]", value, members))
+	j, err := job.LoadJob("job", fmt.Appendf(nil, "name: j\nwindow: {tumbling: 1s}\nsources: [{topic: t, max_future: none, aggregates: {v: 'first(%s)'}, %s}]", value, members))
 	if err != nil {
 		t.Fatal(err)
 	}
-	layout := input.DeclaredLayout(&j.Inputs[0])
+	layout := input.DeclaredLayout(&j.Last().Inputs[0])
 	layout.Writers = writers
-	o, err := operator.New(j.Plan().First(), Viewed, layout, crdt.FirstPoint(Viewed, 0))
+	o, err := operator.New(j.First(), Viewed, layout, crdt.FirstPoint(Viewed, 0))
 	if err != nil {
 		t.Fatal(err)
 	}

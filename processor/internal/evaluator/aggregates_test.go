@@ -25,7 +25,7 @@ var sideBySide = []string{
 func feedOf(t testing.TB, aggregate string) (*batcher.Batcher, func([]log.Record)) {
 	j := enginetest.ParseJob(t, `{name: a, window: {tumbling: 1h}, sources: [{topic: rides, format: json, time: {field: ts, unit: ms}, key: [city],
 		aggregates: {a: `+aggregate+`}}]}`)
-	feed := batcher.New(j.Plan(), crdt.GenerationID{}, enginetest.Rides.Region, 1)
+	feed := batcher.New(j, crdt.GenerationID{}, enginetest.Rides.Region, 1)
 	if _, err := feed.Add(enginetest.Rides, decode.Layout{}, []crdt.Point{crdt.FirstPoint(enginetest.Rides, 0)}); err != nil {
 		t.Fatal(err)
 	}

@@ -70,7 +70,7 @@ func TestFirstAndLastGoByTheOrderOfAFunctionsRows(t *testing.T) {
 // A row without a key makes its record invalid, also where other rows have one.
 func TestOneRowWithoutAKeyMakesItsWholeRecordInvalid(t *testing.T) {
 	file := strings.Replace(enginetest.ProcessJob, "key: [part, city]", `key: {part: "int(part)"}`, 1)
-	f := batcher.New(enginetest.ParseJob(t, file).Plan(), crdt.GenerationID{}, enginetest.Rides.Region, 1)
+	f := batcher.New(enginetest.ParseJob(t, file), crdt.GenerationID{}, enginetest.Rides.Region, 1)
 	if _, err := f.Add(enginetest.Rides, decode.Layout{}, []crdt.Point{crdt.FirstPoint(enginetest.Rides, 0)}); err != nil {
 		t.Fatal(err)
 	}

@@ -15,7 +15,7 @@ import (
 // summing returns the slots of a job that sums n by the log's timestamps. It has some more members and pins.
 func summing(t *testing.T, members string, pins ...job.Pinned) *enginetest.Versions {
 	file := "{name: s, sources: [{topic: t, format: json, time: $timestamp, key: {k: '1'}, aggregates: {n: sum(n)}}], " + members + "}"
-	j, err := job.ParsePinned("job", []byte(file), append(pins, job.Pinned{Name: plan.FilePin, Version: 1}))
+	j, err := job.Load("job", []byte(file), append(pins, job.Pinned{Name: plan.FilePin, Version: 1}))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -21,11 +21,11 @@ const wholeTransactions = "consistent: true, transactions: ends,"
 
 // capturedAt returns the table of a job with some options, as a format has it.
 func capturedAt(t *testing.T, inForce uint32, options string) *enginetest.Versions {
-	j, err := job.ParsePinned("job.yaml", fmt.Appendf(nil, capturedTable, options), migratetest.PinsAt(inForce))
+	j, err := job.Load("job.yaml", fmt.Appendf(nil, capturedTable, options), migratetest.PinsAt(inForce))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &enginetest.Versions{T: t, Job: j.First()}
+	return &enginetest.Versions{T: t, Job: j}
 }
 
 // captured is a change of the row id, whose n is its id too unless it has another.
@@ -134,9 +134,9 @@ func storedAndLoadedIn(t *testing.T, inForce uint32) *enginetest.Versions {
 	if inForce == format.Previous {
 		pins = append(pins, job.Pinned{Name: migrate.BeforeRaise, Version: 1})
 	}
-	j, err := job.ParsePinned("job.yaml", v.Job.File, pins)
+	j, err := job.Load("job.yaml", v.Job.File, pins)
 	v.Check(err)
-	v.Job = j.First()
+	v.Job = j
 	return v
 }
 

@@ -114,7 +114,7 @@ func TestAGlobalJoinPairsTheCurrentRowsOfTwoTables(t *testing.T) {
 	v.Read("a", enginetest.Upsert(`{"id":1}`, `{"n":10}`), enginetest.Upsert(`{"id":2}`, `{"n":20}`), enginetest.Upsert(`{"id":2}`, ""), enginetest.Upsert(`{"id":3}`, `{"n":30}`))
 	v.Rewind()
 	var got []byte
-	reader := join.NewReader(v.Job.First().Stage(), func() ([]rows.Cursor, error) { return []rows.Cursor{new(*v)}, nil }, nil)
+	reader := join.NewReader(v.Job.First(), func() ([]rows.Cursor, error) { return []rows.Cursor{new(*v)}, nil }, nil)
 	v.Check(reader.Rows(job.Everything(), func(r *job.Row) error { got = crdt.ListOf(r.Values...).AppendJSON(got); return nil }))
 	if want := "[1,10][2,null][null,30]"; string(got) != want {
 		t.Errorf("%s, want %s", got, want)
@@ -159,7 +159,7 @@ func TestAnotherJobsRowsAreReadInAvroAndProtobufToo(t *testing.T) {
 	writer := enginetest.ParseJob(t, "{name: w, window: {tumbling: 1s}, sources: [{topic: e, format: json, time: ts, key: [zone], aggregates: {n: count()}}]}")
 	for name, format := range map[string]schema.Format{"avro": schema.Avro, "protobuf": schema.Protobuf} {
 		v := &enginetest.Versions{T: t, Job: enginetest.TableOf(t, "envelope: rows, format: "+name)}
-		w, err := encode.NewRows(writer.Stage(), format)
+		w, err := encode.NewRows(writer.Last(), format)
 		v.Check(err)
 		v.Schemas = enginetest.Numbered{w.Schema}
 		row := func(end, n int64, retracted bool) log.Record {
@@ -182,7 +182,7 @@ func TestAnotherJobsRowsInAFileHaveTheirKeyAndEpochInTheirValue(t *testing.T) {
 }
 
 func TestTheKeyOfAnotherJobsRowsIsOfWhatARetractionHas(t *testing.T) {
-	_, err := job.Parse("t", []byte("{name: t, sources: [{topic: t, table: true, format: json, envelope: rows, key: [n]}], select: {n: n}}"))
+	_, err := job.LoadJob("t", []byte("{name: t, sources: [{topic: t, table: true, format: json, envelope: rows, key: [n]}], select: {n: n}}"))
 	if err == nil || !strings.Contains(err.Error(), "reads n, which a retraction does not have") {
 		t.Error(err)
 	}
@@ -191,7 +191,7 @@ func TestTheKeyOfAnotherJobsRowsIsOfWhatARetractionHas(t *testing.T) {
 // BenchmarkVersions takes updates of 100,000 rows of a table.
 func BenchmarkVersions(b *testing.B) {
 	source := crdt.Source{Region: "a", Topic: "t"}
-	p := enginetest.TableOf(b, debeziumTable+"format: json").Plan()
+	p := enginetest.TableOf(b, debeziumTable+"format: json")
 	feed := batcher.New(p, crdt.GenerationID{}, "a", 1)
 	if _, err := feed.Add(source, input.DeclaredLayout(&p.First().Inputs[0]), []crdt.Point{crdt.FirstPoint(source, 0)}); err != nil {
 		b.Fatal(err)

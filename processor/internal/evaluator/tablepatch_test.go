@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/internal/enginetest"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/rows/join"
 )
@@ -55,7 +56,7 @@ func lacksValue(v *enginetest.Versions) bool {
 	span, lacks, shown := job.Everything(), false, false
 	span.Withheld = func(w rows.Withheld) { lacks = w.Limit == rows.UnknownValue }
 	v.Rewind()
-	v.Check(v.Job.Rows(span, v, func(*job.Row) error { shown = true; return nil }))
+	v.Check(rows.NewMaker(v.Job.Last()).Rows(span, v, func(*job.Row) error { shown = true; return nil }))
 	return lacks && !shown
 }
 
@@ -112,7 +113,7 @@ func TestARowIsWithheldWhileAnExpressionFailsForIt(t *testing.T) {
 			}
 		}
 		v.Rewind()
-		v.Check(v.Job.Rows(span, v, func(row *job.Row) error { got += "1=" + string(row.Values[0].AppendJSON(nil)); return nil }))
+		v.Check(rows.NewMaker(v.Job.Last()).Rows(span, v, func(row *job.Row) error { got += "1=" + string(row.Values[0].AppendJSON(nil)); return nil }))
 		if got != c.want {
 			t.Errorf("%+v: got %s", c, got)
 		}
@@ -187,8 +188,8 @@ func twinLogs(r *rand.Rand, changes int) (whole, patched [2][]log.Record) {
 }
 
 // rowsOver returns the rows after a horizon of a job whose last input is a table with these logs, and how many versions it needs for them.
-func rowsOver(t *testing.T, j *job.Job, logs [2][]log.Record, horizon int64) (got []string, kept int) {
-	stage := j.First().Stage()
+func rowsOver(t *testing.T, j *plan.Plan, logs [2][]log.Record, horizon int64) (got []string, kept int) {
+	stage := j.First()
 	var origins []*enginetest.Versions
 	for i, region := range []crdt.RegionID{"a", "b"} {
 		v := &enginetest.Versions{T: t, Job: j, Private: true}
@@ -216,7 +217,7 @@ func rowsOver(t *testing.T, j *job.Job, logs [2][]log.Record, horizon int64) (go
 		return nil
 	}
 	if a, b := origins[0], origins[1]; stage.Join() == nil {
-		a.Check(j.Rows(span, rows.MergeStreams(a, b), each))
+		a.Check(rows.NewMaker(j.Last()).Rows(span, rows.MergeStreams(a, b), each))
 	} else {
 		a.Check(join.NewReader(stage, func() ([]rows.Cursor, error) { return []rows.Cursor{new(*a), new(*b)}, nil }, nil).Rows(span, each))
 	}
@@ -270,7 +271,7 @@ func TestAFieldThatOnlyTheFilterReadsIsNotStored(t *testing.T) {
 					t.Errorf("where %s stores %q", where, d.Cell)
 				}
 			}
-			crossing := v.Job.First().Stage().Plan.Crossing()[0]
+			crossing := v.Job.First().Plan.Crossing()[0]
 			if !strings.Contains(crossing, "; n as single values;") || !strings.Contains(crossing, "of the rows that are filtered out, only the key") {
 				t.Errorf("where %s: %s", where, crossing)
 			}
@@ -330,7 +331,7 @@ func TestARowMayHaveTenMebibytes(t *testing.T) {
 			size int
 			want crdt.Outcome
 		}{{10<<20 - 100, crdt.Counted}, {10 << 20, crdt.Invalid}} {
-			j, err := job.Parse("t", fmt.Appendf(nil, file, value))
+			j, err := job.LoadJob("t", fmt.Appendf(nil, file, value))
 			if err != nil {
 				t.Fatal(err)
 			}

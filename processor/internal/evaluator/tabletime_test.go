@@ -25,7 +25,7 @@ func rowAt(id, at, n int) log.Record {
 
 // lookedUp returns n of row 1 as of each second from 1 to 6, under the rules of a format.
 func lookedUp(t *testing.T, inForce uint32, table string, records ...log.Record) string {
-	j, err := job.ParsePinned("t", []byte(`{name: t, retention: 1h, join: {type: left, lookup: r}, select: {n: r.n}, sources: [
+	j, err := job.Load("t", []byte(`{name: t, retention: 1h, join: {type: left, lookup: r}, select: {n: r.n}, sources: [
 		{as: e, topic: e, format: json, time: {field: ts, unit: s}, key: [id]}, {as: r, topic: t, table: true, `+table+`}]}`), migratetest.PinsAt(inForce))
 	v := &enginetest.Versions{T: t, Job: j}
 	v.Check(err)
@@ -37,7 +37,7 @@ func lookedUp(t *testing.T, inForce uint32, table string, records ...log.Record)
 	v.Input = 1
 	v.Read("a", records...).Rewind()
 	var got []string
-	reader := join.NewReader(j.First().Stage(), func() ([]rows.Cursor, error) { return []rows.Cursor{new(*v)}, nil }, nil)
+	reader := join.NewReader(j.First(), func() ([]rows.Cursor, error) { return []rows.Cursor{new(*v)}, nil }, nil)
 	v.Check(reader.Rows(job.Everything(), func(r *job.Row) error {
 		got = append(got, string(r.Values[0].AppendJSON(nil)))
 		return nil
@@ -130,7 +130,7 @@ func TestATombstoneDeletesFromATableInAvroWhateverItsKeyIsWrittenIn(t *testing.T
 
 func TestWhatDebeziumWritesInPlaceOfValuesIsNamed(t *testing.T) {
 	const placeholder = `"X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ=="`
-	j, err := job.ParsePinned("t", []byte("{name: t, sources: [{topic: t, table: true, "+debeziumTable+"format: json}], select: {n: n}}"), migratetest.PinsAt(17))
+	j, err := job.Load("t", []byte("{name: t, sources: [{topic: t, table: true, "+debeziumTable+"format: json}], select: {n: n}}"), migratetest.PinsAt(17))
 	v := &enginetest.Versions{T: t, Job: j}
 	v.Check(err)
 	v.Read("a", change("u", 1, "null", `{"id":1,"n":`+placeholder+`}`), change("c", 1, "null", `"{\"id\":2}"`))

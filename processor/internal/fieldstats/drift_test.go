@@ -27,7 +27,7 @@ type watched struct {
 func newWatched(t *testing.T, members string, avro ...string) *watched {
 	w := &watched{Versions: enginetest.Versions{T: t, Job: enginetest.ParseJob(t, "{name: t, select: {n: n}, sources: [{topic: t, time: $timestamp, "+members+"}]}")}}
 	w.Register(schema.Avro, avro...)
-	stage, source := w.Job.First().Stage(), crdt.Source{Region: "a", Topic: "t"}
+	stage, source := w.Job.First(), crdt.Source{Region: "a", Topic: "t"}
 	layout := input.DeclaredLayout(&stage.Inputs[0])
 	layout.Writers = w.Schemas
 	feed := batcher.New(stage.Plan, crdt.GenerationID{}, "a", 1)

@@ -119,10 +119,10 @@ func TestChangesThatASumDoesNotFollowAreDoubted(t *testing.T) {
 			{"c", `null`, `{"k":"a","n":1}`, ""},
 		} {
 			if v := r.Take(int32(id), fmt.Sprintf(`{"op":%q,"before":%s,"after":%s}`, c[0], c[1], c[2])); v.Reason != c[3] {
-				t.Errorf("%s, %s: %+v", r.Job.Inputs[0].Format, c, v)
+				t.Errorf("%s, %s: %+v", r.Job.Last().Inputs[0].Format, c, v)
 			}
 			if stops := r.Last.Objection != ""; stops != (c[3] == view.NoBefore || c[0] == "t") {
-				t.Errorf("%s, %s: the partition stops: %t", r.Job.Inputs[0].Format, c, stops)
+				t.Errorf("%s, %s: the partition stops: %t", r.Job.Last().Inputs[0].Format, c, stops)
 			}
 		}
 	}
@@ -160,12 +160,12 @@ func TestALocalTimestampIsOfTheJobsZone(t *testing.T) {
 }
 
 func BenchmarkChange(b *testing.B) {
-	j, err := job.Parse("job", []byte(`{name: j, window: {global: true}, sources: [{topic: t, format: json, envelope: debezium-with-deletes,
+	j, err := job.LoadJob("job", []byte(`{name: j, window: {global: true}, sources: [{topic: t, format: json, envelope: debezium-with-deletes,
 time: {field: $envelope.source.ts_ms, unit: ms}, max_future: none, key: [k], aggregates: {n: 'sum(($envelope.after.n ?? 0) - ($envelope.before.n ?? 0))'}}]}`))
 	if err != nil {
 		b.Fatal(err)
 	}
-	o, err := operator.New(j.Plan().First(), enginetest.Viewed, input.DeclaredLayout(&j.Inputs[0]), crdt.FirstPoint(enginetest.Viewed, 0))
+	o, err := operator.New(j.First(), enginetest.Viewed, input.DeclaredLayout(&j.Last().Inputs[0]), crdt.FirstPoint(enginetest.Viewed, 0))
 	r := log.Record{Value: []byte(`{"op":"u","before":{"id":1,"k":"Bern","n":100},"after":{"id":1,"k":"Bern","n":130},"source":{"table":"t","ts_ms":1709629200000}}`)}
 	for err == nil && b.Loop() {
 		_, err = o.Judge(&r)

@@ -31,13 +31,13 @@ func joinOf(t testing.TB, rest string, bundled ...int) *plan.Stage {
 	if strings.Contains(rest, "lookup") {
 		more[2] = "table: true, envelope: debezium"
 	}
-	j, err := job.Parse("join.yaml", fmt.Appendf(nil, `{name: j, retention: forever, %s, sources: [
+	j, err := job.LoadJob("join.yaml", fmt.Appendf(nil, `{name: j, retention: forever, %s, sources: [
 		{as: l, topic: l, format: json, time: {field: ts, unit: ms}, key: [k], %s},
 		{as: r, topic: r, format: json, time: {field: ts, unit: ms}, key: [k], %s}], select: {l: l.v, r: %s}}`, more...))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return j.First().Stage()
+	return j.First()
 }
 
 // readerOf returns a reader of the slots that a horizon leaves, and the number of its cursors' moves.

@@ -27,12 +27,12 @@ func fedJoin(t *testing.T, join string) *plan.Stage {
 		second = "l.v"
 	}
 	const stage = "{sources: [{topic: t, format: json, time: ts}], window: {global: true}, select: {k: k, x: x, y: y, v: v}}"
-	j, err := job.Parse("join.yaml", fmt.Appendf(nil, `{name: j, retention: forever, stages: {l: %s, r: %[1]s},
+	j, err := job.LoadJob("join.yaml", fmt.Appendf(nil, `{name: j, retention: forever, stages: {l: %s, r: %[1]s},
 		sources: [{as: l, stage: l, key: [k]}, {as: r, stage: r, key: [k]}], join: {%s}, select: {l: l.v, r: %s}}`, stage, join, second))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return j.Plan().StageAt(2)
+	return j.StageAt(2)
 }
 
 type fedRow struct{ k, x, y, v crdt.Value }

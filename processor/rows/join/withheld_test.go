@@ -32,7 +32,7 @@ func TestARecordWhosePartnerIsWithheldIsNotTakenForUnmatched(t *testing.T) {
 		`join: {type: left, lookup: r}, select: {event: e.id, x: r.x}`:                                {"deleted": 1, "known": 1},
 	} {
 		j := enginetest.ParseJob(t, "{name: j, "+sources+", "+members+"}")
-		stage, states := j.First().Stage(), map[string][][]crdt.Delta{}
+		stage, states := j.First(), map[string][][]crdt.Delta{}
 		for name, table := range tables {
 			v := &enginetest.Versions{T: t, Job: j}
 			v.Read("a", enginetest.Upsert("", `{"id":1,"ts":"2026-01-01T00:00:00Z"}`)).Input = 1

@@ -41,14 +41,14 @@ type leaderboard struct {
 func newLeaderboard(t *testing.T, order, values string) *leaderboard {
 	t.Helper()
 	members := fmt.Sprintf("{order_by: [%s], values: {%s}}", order, values)
-	j, err := job.Parse("over.yaml", fmt.Appendf(nil, `{name: j, retention: forever, over: %s, select: {a: a, b: b, id: id, v: v},
+	j, err := job.LoadJob("over.yaml", fmt.Appendf(nil, `{name: j, retention: forever, over: %s, select: {a: a, b: b, id: id, v: v},
 		stages: {scores: {window: {global: true}, sources: [{topic: l, format: json, time: ts, key: [k, id], aggregates: {points: max(points), v: max(v)}}]}},
 		sources: [{stage: scores, key: [k]}]}`, members))
 	if err != nil {
 		t.Fatal(err)
 	}
-	stage := j.Plan().StageAt(1)
-	return &leaderboard{t: t, over: members, plan: j.Plan(), stage: stage, scores: map[int64]score{}, stored: [][]crdt.Delta{nil},
+	stage := j.StageAt(1)
+	return &leaderboard{t: t, over: members, plan: j, stage: stage, scores: map[int64]score{}, stored: [][]crdt.Delta{nil},
 		cache: over.NewFrameCache(stage, 0, nil), held: map[string]rowstest.Row{}}
 }
 

@@ -22,12 +22,12 @@ import (
 // overOf returns the stage that selects the frames a and b over the field v of a topic. Without `unique` its records are bundled.
 func overOf(t testing.TB, over string, unique bool) *plan.Stage {
 	t.Helper()
-	j, err := job.Parse("over.yaml", fmt.Appendf(nil, `{name: j, retention: forever, %s, select: {a: a, b: b},
+	j, err := job.LoadJob("over.yaml", fmt.Appendf(nil, `{name: j, retention: forever, %s, select: {a: a, b: b},
 		sources: [{topic: l, format: json, time: {field: ts, unit: ms}, key: [k], %s}]}`, over, map[bool]string{true: "unique: id"}[unique]))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return j.First().Stage()
+	return j.First()
 }
 
 func readerOfOver(stage *plan.Stage, origins [][]crdt.Delta) *over.Reader {

@@ -75,7 +75,7 @@ func TestEachSourceHasItsOwnStartup(t *testing.T) {
 			t.Fatal(err)
 		}
 		checkTwins(t, text, files)
-		p := jobs[0].Plan()
+		p := jobs[0]
 		if in := p.Sources(); in[0].Startup != want || in[0].Where != nil || in[1].Startup != (plan.Startup{}) || p.Start.Kind != plan.Earliest {
 			t.Errorf("%s gives\n%s", mode, files[0].Translation())
 		}
@@ -134,7 +134,7 @@ func TestOnlyAStatelessJobIntoABlackholeKeepsAnHour(t *testing.T) {
 			continue
 		}
 		checkTwins(t, tables+insert, files)
-		if p := jobs[0].Plan(); p.NeverExpires() != (p.Retention == 3600_000) {
+		if p := jobs[0]; p.NeverExpires() != (p.Retention == 3600_000) {
 			t.Errorf("%s has the retention %d:\n%s", insert, p.Retention, files[0].Translation())
 		}
 	}

@@ -38,7 +38,7 @@ func TestBatchingOptionsSetTheIntervalOfUpdates(t *testing.T) {
 			t.Fatal(err)
 		}
 		checkTwins(t, preludes["flink"]+c.script, files)
-		p := jobs[0].Plan()
+		p := jobs[0]
 		if got := p.DeliveryOf(p.Emit.Outlets()[0]).Every; got != c.every {
 			t.Errorf("%s sends every %d ms, want %d: %q", c.script, got, c.every, files[0].Warnings)
 		}

@@ -114,7 +114,7 @@ func TestSinksGetRowsWhenTheirEngineSendsThem(t *testing.T) {
 			continue
 		}
 		checkTwins(t, c.text, files)
-		if got := deliveryOf(jobs[0].Plan()); got != c.want {
+		if got := deliveryOf(jobs[0]); got != c.want {
 			t.Errorf("%s\nhas the delivery %q, want %q", files[0].Translation(), got, c.want)
 		}
 	}
@@ -165,7 +165,7 @@ func TestEventTimeSurvivesDeduplicationAndOver(t *testing.T) {
 		}
 		checkTwins(t, text, files)
 		got := strings.Join(rowsOf(t, "testdata", files[0], jobs[0]), " ")
-		if last := jobs[0].Plan().Last(); got != want || last.Updating || !last.HasEventTime {
+		if last := jobs[0].Last(); got != want || last.Updating || !last.HasEventTime {
 			t.Errorf("%s\ngives %s, want %s; its properties are %+v", files[0].Translation(), got, want, last.Properties)
 		}
 	}
@@ -241,7 +241,7 @@ func TestFlinkBeginsAtItsGroupsOffsetsByDefault(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := jobs[0].Plan().Sources()[0].Startup; got != (plan.Startup{Group: "g"}) {
+	if got := jobs[0].Sources()[0].Startup; got != (plan.Startup{Group: "g"}) {
 		t.Errorf("the startup is %+v", got)
 	}
 }

@@ -16,8 +16,11 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
@@ -38,12 +41,12 @@ var preludes = map[string]string{
 }
 
 // open returns the jobs of a text as nodes would take them.
-func open(text string) (files []*sqljob.File, jobs []*job.Job, _ error) {
+func open(text string) (files []*sqljob.File, jobs []*plan.Plan, _ error) {
 	files, err := sqljob.OpenAll("x.sql", []byte(text), func(string) ([]byte, error) { return nil, os.ErrNotExist })
 	for _, f := range files {
-		j, err := f.ParseEither()
+		j, err := f.Plan()
 		if err == nil {
-			err = cmp.Or(j.RequireFit("x.sql"), j.RequireTopics("x.sql"))
+			err = cmp.Or(j.Review.Unfit, j.Review.Unsaid)
 		}
 		if err != nil {
 			return nil, nil, err
@@ -66,7 +69,7 @@ func checkTwins(t *testing.T, text string, files []*sqljob.File) {
 }
 
 // rowsOf returns the rows of a job over the topics in a folder, sorted, and without the day of their times.
-func rowsOf(t *testing.T, dir string, f *sqljob.File, j *job.Job) []string {
+func rowsOf(t *testing.T, dir string, f *sqljob.File, j *plan.Plan) []string {
 	rows, leftOut := run(t, dir, f, j)
 	if leftOut != "" {
 		t.Error(leftOut)
@@ -75,8 +78,8 @@ func rowsOf(t *testing.T, dir string, f *sqljob.File, j *job.Job) []string {
 }
 
 // run is rowsOf for records that may be invalid.
-func run(t *testing.T, dir string, f *sqljob.File, j *job.Job) (rows []string, leftOut string) {
-	if pinned, err := job.Load(j.Name, j.Plan().File, job.PinsOf(j.Plan())); err != nil || pinned.Meaning() != j.Plan().Meaning() {
+func run(t *testing.T, dir string, f *sqljob.File, j *plan.Plan) (printed []string, leftOut string) {
+	if pinned, err := job.Load(j.Name, j.File, job.PinsOf(j)); err != nil || pinned.Meaning() != j.Meaning() {
 		t.Errorf("under its own pins, as in a region, %s has another meaning: %v", j.Name, err)
 	}
 	config := bounded.Config{Job: j, RecordTime: time.Date(2026, 3, 1, 12, 0, 30, 0, time.UTC).UnixMilli()}
@@ -95,16 +98,16 @@ func run(t *testing.T, dir string, f *sqljob.File, j *job.Job) (rows []string, l
 	}
 	if err := r.Rows(func(row *job.Row) error {
 		var members map[string]json.RawMessage
-		err := json.Unmarshal(j.AppendRow(nil, row, false), &members)
+		err := json.Unmarshal(rows.NewJSON(j.Last()).AppendRow(nil, row, false), &members)
 		err = cmp.Or(err, json.Unmarshal(members["key"], &members))
 		values := lists.Map(f.Columns, func(c sqljob.Column) string { return c.Name + "=" + string(members[c.Member]) })
-		rows = append(rows, "("+noise.Replace(strings.Join(values, " "))+")")
+		printed = append(printed, "("+noise.Replace(strings.Join(values, " "))+")")
 		return err
 	}); err != nil {
 		t.Fatal(err)
 	}
-	slices.Sort(rows)
-	return rows, leftOut
+	slices.Sort(printed)
+	return printed, leftOut
 }
 
 var dialectNote = regexp.MustCompile(` \(read as a \w+ script because of line 1\)`)
@@ -157,7 +160,7 @@ func TestRefusalsPointIntoTheScript(t *testing.T) {
 		for line := range strings.SplitSeq(d.Input, "\n") {
 			text := preludes[d.Cmd] + "\n" + line
 			_, _, err := open(text)
-			wrong, ok := errors.AsType[job.ErrorList](err)
+			wrong, ok := errors.AsType[strict.ErrorList](err)
 			if !ok {
 				t.Errorf("%s: the error is %v", line, err)
 				continue
@@ -302,7 +305,7 @@ func TestNothingInAScriptTakesBackAScope(t *testing.T) {
 		preludes["risingwave"] + `CREATE MATERIALIZED VIEW a WITH (watershed.scope = 'OTHER') AS SELECT n, count(*) AS c FROM orders GROUP BY n;
 			CREATE MATERIALIZED VIEW b WITH (watershed.scope = 'region') AS SELECT max(c) AS most FROM a;`,
 	} {
-		if _, jobs, err := open(strings.ReplaceAll(script, "OTHER", "region")); err != nil || !jobs[len(jobs)-1].Plan().Scope.Regional {
+		if _, jobs, err := open(strings.ReplaceAll(script, "OTHER", "region")); err != nil || !jobs[len(jobs)-1].Scope.Regional {
 			t.Errorf("with one scope there is no regional job: %v", err)
 		}
 		if _, _, err := open(strings.ReplaceAll(script, "OTHER", "global")); !strings.Contains(fmt.Sprint(err), "watershed.scope has another value") {

@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/sqljob"
 )
 
@@ -61,12 +62,12 @@ func declarations() string {
 const recordTime = 1_800_000_000_000
 
 // run returns the rows of a script over a file, with the key's members among the values; or why it is refused.
-func run(t *testing.T, script, file string) (rows []map[string]any, _ error) {
+func run(t *testing.T, script, file string) (printed []map[string]any, _ error) {
 	f, err := sqljob.Open("x.sql", []byte(script), nil)
 	if err != nil {
 		return nil, err
 	}
-	j, err := job.Parse(f.Name, f.Text)
+	j, err := job.LoadJob(f.Name, f.Text)
 	if err != nil {
 		return nil, fmt.Errorf("its translation: %w", err)
 	}
@@ -76,16 +77,16 @@ func run(t *testing.T, script, file string) (rows []map[string]any, _ error) {
 	must(t, err)
 	err = r.Rows(func(row *job.Row) error {
 		var flat map[string]any
-		decoder := json.NewDecoder(bytes.NewReader(j.AppendRow(nil, row, false)))
+		decoder := json.NewDecoder(bytes.NewReader(rows.NewJSON(j.Last()).AppendRow(nil, row, false)))
 		decoder.UseNumber()
 		must(t, decoder.Decode(&flat))
 		maps.Copy(flat, flat["key"].(map[string]any))
-		rows = append(rows, flat)
+		printed = append(printed, flat)
 		return nil
 	})
 	if errors.Is(err, bounded.ErrWithheld) {
 		return nil, err
 	}
 	must(t, err)
-	return rows, nil
+	return printed, nil
 }

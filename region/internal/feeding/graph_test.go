@@ -23,6 +23,7 @@ import (
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -322,7 +323,7 @@ func (w *graphWorld) install(id keyspace.ShardID, a *crdt.Advance) {
 
 // look notes a shard's rows as final.
 func (w *graphWorld) look(id keyspace.ShardID, upTo int64) {
-	w.view(id, len(w.job.Stages())-1, func(snap *shard.Snapshot, g *shard.StageView) error {
+	w.view(id, len(w.job.Stages)-1, func(snap *shard.Snapshot, g *shard.StageView) error {
 		s := shown{shard: id, after: g.Horizon, upTo: upTo}
 		err := snap.Rows(g, job.Span{From: crdt.MinTime, To: upTo}, func(row *job.Row) error {
 			s.rows = append(s.rows, w.text(row))
@@ -333,10 +334,12 @@ func (w *graphWorld) look(id keyspace.ShardID, upTo int64) {
 	})
 }
 
-func (w *graphWorld) text(row *job.Row) string { return string(w.job.AppendRow(nil, row, false)) }
+func (w *graphWorld) text(row *job.Row) string {
+	return string(rows.NewJSON(w.job.Last()).AppendRow(nil, row, false))
+}
 
 func (w *graphWorld) compare() {
-	truth, keys, compared := w.run(), w.job.Stage().Keys(), 0
+	truth, keys, compared := w.run(), w.job.Last().Keys(), 0
 	for _, s := range w.final {
 		want := lists.Map(lists.Filter(truth, func(row *job.Row) bool {
 			return row.End > s.after && row.End <= s.upTo && keyspace.ShardOf(keys.ShardKeyOfUser(row.Key), len(w.machines)) == s.shard

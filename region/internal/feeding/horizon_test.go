@@ -102,7 +102,7 @@ func expireAtRandom(r, whole *region, seed uint64) {
 // checkAgainst demands that the last stage has dropped some slots, and has all others as in a region that keeps everything.
 func (r *region) checkAgainst(whole *region) {
 	r.t.Helper()
-	last, want := len(r.job.Stages())-1, slots{}
+	last, want := len(r.job.Stages)-1, slots{}
 	for _, id := range keyspace.Shards(len(r.machines)) {
 		whole.view(id, last, func(snap *shard.Snapshot, g *shard.StageView) error {
 			return snap.Cells(g, r.generation(id).Result().Horizon+1, crdt.MaxTime, func(slot crdt.Slot, cell []byte) (bool, error) {

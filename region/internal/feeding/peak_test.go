@@ -28,7 +28,7 @@ func TestSurpassedRowsAreFedOnlyOnceThePeakHasFallen(t *testing.T) {
 		r.put(0, 100_000, 0, 0, step.add)
 		r.pass(time.Minute)
 		rows := 0
-		r.view(0, len(r.job.Stages())-1, func(snap *shard.Snapshot, g *shard.StageView) error {
+		r.view(0, len(r.job.Stages)-1, func(snap *shard.Snapshot, g *shard.StageView) error {
 			return snap.Rows(g, job.Span{To: 104_000}, func(*job.Row) error {
 				rows++
 				return nil
@@ -50,7 +50,7 @@ sources: [{as: a, `+source+`, key: [v]}, {as: b, stage: y, key: [v]}]
 join: {}
 window: {tumbling: 4s}
 select: {id: a.id}`, usualLimits)
-	if r.job.Plan().Stages[1].PeakFilterOf(0) == nil {
+	if r.job.Stages[1].PeakFilterOf(0) == nil {
 		t.Fatal("the join has no peak filter")
 	}
 	for input := range 2 {

@@ -126,7 +126,7 @@ func TestOpenWindowsCostNothingBeforeAQueryAndReachNoSink(t *testing.T) {
 			w, unread := newAfterWindows(t, rest+finalSink), newAfterWindows(t, rest+finalSink)
 			w.fill(100_000)
 			unread.fill(100_000)
-			for _, preview := range w.job.Plan().Previews() {
+			for _, preview := range w.job.Previews() {
 				if held := w.held(preview.Number); len(held) > 0 {
 					t.Errorf("before any query a preview has %d slots", len(held))
 				}
@@ -135,7 +135,7 @@ func TestOpenWindowsCostNothingBeforeAQueryAndReachNoSink(t *testing.T) {
 			w.settle()
 			w.fill(113_000)
 			unread.fill(113_000)
-			last := w.job.Stage()
+			last := w.job.Last()
 			if got, want := w.sorted(last, true), unread.sorted(last, true); len(want) == 0 || !slices.Equal(got, want) {
 				t.Errorf("sinks get\n%s\nin place of\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 			}
@@ -154,7 +154,7 @@ func TestAnEarlySinkReplacesThePreviewsWhileTheJobHasIt(t *testing.T) {
 		w.settle()
 		w.fill(113_000 + 13_000*int64(i))
 		w.compareQuery()
-		if slots := len(w.held(len(w.job.Plan().AllEdges()))); (slots == 0) != (sink == earlySink) {
+		if slots := len(w.held(len(w.job.AllEdges()))); (slots == 0) != (sink == earlySink) {
 			t.Errorf("with %q the last preview has %d slots", sink, slots)
 		}
 	}
@@ -167,7 +167,7 @@ func TestAChangedJobIsReadyForQueriesIfTheRunningOneGetsThem(t *testing.T) {
 	next := w.id
 	next[15]++
 	for id, want := range []bool{true, false} {
-		w.apply(keyspace.ShardID(id), &shard.AddGeneration{ID: next, Name: "a", File: w.job.File, Meaning: w.job.Meaning(), Pinned: job.PinsOf(w.job.Plan())})
+		w.apply(keyspace.ShardID(id), &shard.AddGeneration{ID: next, Name: "a", File: w.job.File, Meaning: w.job.Meaning(), Pinned: job.PinsOf(w.job)})
 		if got := w.machines[id].State().Generation(next).Queried(); got != want {
 			t.Errorf("shard %d works for queries: %v", id, got)
 		}

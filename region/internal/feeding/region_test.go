@@ -20,6 +20,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/migrate/migratetest"
 	"github.com/watershed-db/watershed/processor/outcome"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/relay"
 	"github.com/watershed-db/watershed/region/internal/backpressure"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -63,7 +64,7 @@ type region struct {
 	config        shard.Config // see newRegionWith
 	t             testing.TB
 	id            crdt.GenerationID
-	job           *job.Job
+	job           *plan.Plan
 	machines      []*machine
 	feeders       [][]*feeder // by shard, and by the stage that they read
 	limits        limits
@@ -131,7 +132,7 @@ func (r *region) start(name, file string) *region {
 		r.job, err = job.ParsePinned("job.yaml", []byte(file), migratetest.PinsAt(inForce))
 	}
 	r.must(err)
-	r.worker, r.feeders = batcher.New(r.job.Plan(), r.id, "a", shards), make([][]*feeder, shards)
+	r.worker, r.feeders = batcher.New(r.job, r.id, "a", shards), make([][]*feeder, shards)
 	var sources []crdt.SourcePoint
 	for input := range r.job.Sources() {
 		s := r.source(input)
@@ -144,7 +145,7 @@ func (r *region) start(name, file string) *region {
 		r.must(err)
 	}
 	for _, id := range keyspace.Shards(shards) {
-		r.apply(id, &shard.AddGeneration{ID: r.id, Name: name, File: []byte(file), Meaning: r.job.Meaning(), Pinned: job.PinsOf(r.job.Plan())})
+		r.apply(id, &shard.AddGeneration{ID: r.id, Name: name, File: []byte(file), Meaning: r.job.Meaning(), Pinned: job.PinsOf(r.job)})
 		r.apply(id, &shard.AddSources{Generation: r.id, Origin: "a", Sources: sources})
 		r.elect(id)
 	}
@@ -412,7 +413,7 @@ func (r *region) due(edge int) slots {
 // check demands that every later stage has exactly the bytes that its input gives, and returns how many slots the last one has.
 func (r *region) check() (n int) {
 	r.t.Helper()
-	for stage := 1; stage <= len(r.job.Plan().Edges()); stage++ {
+	for stage := 1; stage <= len(r.job.Edges()); stage++ {
 		got, want := r.held(stage), r.due(stage)
 		if n = len(got); !maps.Equal(got, want) {
 			for name, cell := range maps.Clone(got) {

@@ -65,7 +65,7 @@ func (r *region) rowsIn(stage int) (list []string) {
 
 // rowsOfCells returns the rows that a stage would have with one plain cell for each key.
 func (r *region) rowsOfCells(stage int) (list []string) {
-	relay := relay.New(r.job.Plan(), r.job.Plan().Edges()[stage-1], 0, 1)
+	relay := relay.New(r.job, r.job.Edges()[stage-1], 0, 1)
 	relay.OnlyAdds()
 	for _, id := range keyspace.Shards(len(r.machines)) {
 		r.view(id, stage-1, func(snap *shard.Snapshot, g *shard.StageView) error {
@@ -75,14 +75,14 @@ func (r *region) rowsOfCells(stage int) (list []string) {
 			})
 		})
 	}
-	r.must(r.job.Stages()[stage].Rows(rows.Everything(), &listed{left: relay.Drain(0)}, printInto(&list)))
+	r.must(rows.NewMaker(r.job.Stages[stage]).Rows(rows.Everything(), &listed{left: relay.Drain(0)}, printInto(&list)))
 	return slices.Sorted(slices.Values(list))
 }
 
 // checkSorted demands that sorted slots and their counters give the rows of plain cells.
 func (r *region) checkSorted(stage int) {
 	r.t.Helper()
-	if !r.job.Stages()[stage].Stage().Sorts {
+	if !r.job.Stages[stage].Sorts {
 		return
 	}
 	if got, want := r.rowsIn(stage), r.rowsOfCells(stage); !slices.Equal(got, want) {
@@ -99,7 +99,7 @@ func TestSortedSlotsGiveTheRowsOfCellsThroughFaults(t *testing.T) {
 	} {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			r := newRegion(t, 3, file, limits{flush: 3000, chunk: 1000, held: 9000, keys: 3, spans: 3})
-			if !r.job.Stages()[1].Stage().Sorts {
+			if !r.job.Stages[1].Sorts {
 				t.Fatal("the stage does not sort")
 			}
 			playAtRandom(r, uint64(i))
@@ -123,7 +123,7 @@ func TestValuesOfAllKindsAndLengthsAreSorted(t *testing.T) {
 func TestASortedSketchHasTheEstimateOfAPlainOneAsItsValuesGo(t *testing.T) {
 	file := fileOf(table, `sources: [{stage: in, aggregates: {vs: approx_distinct(v), ks: approx_distinct(k), hi: max(v)}}]`)
 	r := newRegion(t, 2, file, usualLimits)
-	if !r.job.Stages()[1].Stage().Sorts {
+	if !r.job.Stages[1].Sorts {
 		t.Fatal("the stage does not sort")
 	}
 	random := rand.New(rand.NewPCG(1, 2))

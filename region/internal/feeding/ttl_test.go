@@ -52,7 +52,7 @@ func (r *region) hide() {
 // outcome returns the values of the job's rows, sorted, and the number of slots in all stages.
 func (r *region) outcome() (list []string, slots int) {
 	for _, id := range keyspace.Shards(len(r.machines)) {
-		for stage := range r.job.Stages() {
+		for stage := range r.job.Stages {
 			r.view(id, stage, func(snap *shard.Snapshot, g *shard.StageView) error {
 				r.must(snap.Cells(g, crdt.MinTime, crdt.MaxTime, func(crdt.Slot, []byte) (bool, error) {
 					slots++

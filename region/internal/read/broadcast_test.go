@@ -242,5 +242,5 @@ func BenchmarkTellingAWatcher(b *testing.B) {
 }
 
 func emptyStage() *shard.StageView {
-	return (&shard.Generation{Plan: new(job.Job).Plan()}).First()
+	return (&shard.Generation{Plan: new(plan.Plan)}).First()
 }

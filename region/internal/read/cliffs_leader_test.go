@@ -20,6 +20,7 @@ import (
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/emission"
 	"github.com/watershed-db/watershed/region/internal/feeding"
 	"github.com/watershed-db/watershed/region/internal/read"
@@ -35,7 +36,7 @@ type leader struct {
 	t      *testing.T
 	store  *keyspace.Store
 	id     crdt.GenerationID
-	job    *job.Job
+	job    *plan.Plan
 	worker *batcher.Batcher
 	events int
 	offset int64
@@ -53,9 +54,9 @@ type proposal struct {
 }
 
 // newLeader starts a job.
-func newLeader(t *testing.T, j *job.Job) *leader { return newLeaderWith(t, j, true) }
+func newLeader(t *testing.T, j *plan.Plan) *leader { return newLeaderWith(t, j, true) }
 
-func newLeaderWith(t *testing.T, j *job.Job, carries bool) *leader {
+func newLeaderWith(t *testing.T, j *plan.Plan, carries bool) *leader {
 	l := &leader{t: t, id: registry.GenerationOf(1, 1), job: j, proposed: make(chan struct{}, 1), observer: func(shard.Change) {}}
 	l.open(carries)
 	l.addJob()
@@ -83,7 +84,7 @@ func (l *leader) open(carries bool) {
 }
 
 func (l *leader) addJob() {
-	l.worker = batcher.New(l.job.Plan(), l.id, "a", 1)
+	l.worker = batcher.New(l.job, l.id, "a", 1)
 	var sources []crdt.SourcePoint
 	for input := range l.job.Sources() {
 		s := l.source(input)
@@ -92,7 +93,7 @@ func (l *leader) addJob() {
 		l.must(err)
 	}
 	slices.SortFunc(sources, func(a, b crdt.SourcePoint) int { return crdt.CompareSources(a.Source, b.Source) })
-	l.apply(&shard.AddGeneration{ID: l.id, Name: l.job.Plan().Name, File: l.job.Plan().File, Meaning: l.job.Meaning(), Pinned: job.PinsOf(l.job.Plan())})
+	l.apply(&shard.AddGeneration{ID: l.id, Name: l.job.Name, File: l.job.File, Meaning: l.job.Meaning(), Pinned: job.PinsOf(l.job)})
 	l.apply(&shard.AddSources{Generation: l.id, Origin: "a", Sources: sources})
 }
 

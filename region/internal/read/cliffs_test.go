@@ -14,7 +14,6 @@ import (
 
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sqljob"
 	"github.com/watershed-db/watershed/region/internal/backlog"
@@ -94,11 +93,11 @@ var (
 )
 
 // play builds a history's state, and returns the work of further events in each phase.
-func play(t *testing.T, j *job.Job, h history, spikes, carries bool) (costs []work) {
+func play(t *testing.T, j *plan.Plan, h history, spikes, carries bool) (costs []work) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLeaderWith(t, j, carries)
 		l.run(h, phase{flushes: 2, events: h.events / 2, weight: backfill.weight})
-		if len(j.Plan().Emit.Sinks) == 0 {
+		if len(j.Emit.Sinks) == 0 {
 			l.start(l.watch)
 		}
 		for _, p := range phases {
@@ -140,7 +139,7 @@ func (l *leader) run(h history, p phase) work {
 	return work{float64(after.Entries-before.Entries) / n, float64(after.Bytes-before.Bytes) / n, float64(l.rows.Load()-rows) / n}
 }
 
-func compile(t *testing.T, f form, o output, h history) *job.Job {
+func compile(t *testing.T, f form, o output, h history) *plan.Plan {
 	t.Helper()
 	text := strings.NewReplacer("$query", f.query, "$options", f.options).Replace(o.script)
 	seconds := func(n int) string { return fmt.Sprintf("INTERVAL '%d' SECOND", n) }
@@ -149,7 +148,7 @@ func compile(t *testing.T, f form, o output, h history) *job.Job {
 	if err != nil {
 		t.Fatal(err)
 	}
-	j, err := file.ParseEither()
+	j, err := file.Plan()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -208,7 +207,7 @@ func TestTheFormsHaveEveryOperatorAndKindOfWindow(t *testing.T) {
 	drawn := map[string]bool{}
 	note := func(what string, has bool) { drawn[what] = drawn[what] || has }
 	for _, f := range forms {
-		for _, s := range compile(t, f, outputs[0], growths[0].at(1)).Plan().Stages {
+		for _, s := range compile(t, f, outputs[0], growths[0].at(1)).Stages {
 			_, aggregates := s.Body.(*plan.Windows)
 			for kind := keyspace.Tumbling; !strings.HasPrefix(kind.String(), "WindowKind"); kind++ {
 				note(kind.String()+" windows", aggregates && s.Window.Kind == kind)

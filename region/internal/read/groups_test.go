@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sqljob"
 	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/internal/read"
@@ -33,7 +34,7 @@ func (l *leader) writeRepeats(i int) {
 }
 
 // readsOf returns a stage's columns, how many rows its watch is told, and its rows in a scan and by key.
-func readsOf(t *testing.T, j *job.Job, stage string) (lines []string) {
+func readsOf(t *testing.T, j *plan.Plan, stage string) (lines []string) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLeader(t, j)
 		l.start(func(ctx context.Context) { l.watchStage(ctx, stage) })
@@ -63,15 +64,15 @@ func TestStagesThatAreFusedIntoAJoinAreReadAsStoredOnesAre(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	fused, err := file.ParseEither()
+	fused, err := file.Plan()
 	if err != nil {
 		t.Fatal(err)
 	}
-	plain, err := file.ParseWithAllStages()
+	plain, err := file.PlanWithAllStages()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(fused.Stages()) != len(plain.Stages())-2 {
+	if len(fused.Stages) != len(plain.Stages)-2 {
 		t.Fatalf("the stages are not fused:\n%s", file.Translation())
 	}
 	for _, stage := range []string{"pairs", "ids"} {

@@ -61,14 +61,14 @@ func (r *lateObserved) BetweenCommands(do func()) {
 
 // For a consistent job, that state's cut is what subscribers are told that they have.
 func TestABroadcastSendsAllRowsOfTheStateThatItNames(t *testing.T) {
-	j, err := job.Parse("a.yaml", []byte(`{name: a, window: {global: true},
+	j, err := job.LoadJob("a.yaml", []byte(`{name: a, window: {global: true},
 		sources: [{topic: t, format: json, time: ts, key: [k], aggregates: {n: count()}}]}`))
 	if err != nil {
 		t.Fatal(err)
 	}
 	r, id, source := newLateObserved(t), registry.GenerationOf(1<<16|1, 1), crdt.Source{Region: "a", Topic: "t"}
 	first := crdt.FirstPoint(source, 0)
-	mustApply(t, r.Machine, &shard.AddGeneration{ID: id, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.PinsOf(j.Plan())})
+	mustApply(t, r.Machine, &shard.AddGeneration{ID: id, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.PinsOf(j)})
 	mustApply(t, r.Machine, &shard.AddSources{Generation: id, Origin: "a", Sources: []crdt.SourcePoint{{Source: source, Point: first}}})
 
 	g := r.State().Generation(id).Result()
@@ -77,7 +77,7 @@ func TestABroadcastSendsAllRowsOfTheStateThatItNames(t *testing.T) {
 	f := newBroadcast(s, w, r, func(*shard.State, *shard.StageView, bool) *watershedv1.ShardState { return nil })
 	defer f.listen()()
 
-	cell := crdt.NewCell(j.Schema())
+	cell := crdt.NewCell(j.Last().Schema())
 	cell.Touch(1)
 	cell.Add(0, crdt.Null(), crdt.Order{Time: 1, Source: &source})
 	advance := &shard.Advance{Advance: crdt.Advance{Generation: id, Origin: "a",

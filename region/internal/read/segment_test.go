@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rowid"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -19,9 +20,9 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-func parseRides(t *testing.T, top, source string) *job.Job {
+func parseRides(t *testing.T, top, source string) *plan.Plan {
 	t.Helper()
-	j, err := job.Parse("rides.yaml", fmt.Appendf(nil, `{name: rides, %s, sources: [{topic: rides, format: json, time: ts, %s}]}`, top, source))
+	j, err := job.LoadJob("rides.yaml", fmt.Appendf(nil, `{name: rides, %s, sources: [{topic: rides, format: json, time: ts, %s}]}`, top, source))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -36,14 +37,14 @@ func TestAKeyThatSpellsANumberReadsNoOtherKeys(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	j, err := job.Parse("rides.yaml", []byte(file))
+	j, err := job.LoadJob("rides.yaml", []byte(file))
 	must(err)
 	store, err := keyspace.Open(keyspace.Options{Dir: t.TempDir(), Fatal: must})
 	must(err)
 	m, err := shard.Open(shard.Options{Config: shard.Config{Self: "a", Regions: []crdt.RegionID{"a"}, Shards: 1, Owner: true}, Store: store, Fatal: must})
 	must(err)
 	defer m.Close()
-	id, source, cell := crdt.GenerationID{1}, crdt.Source{Region: "a", Topic: "rides"}, crdt.NewCell(j.Schema())
+	id, source, cell := crdt.GenerationID{1}, crdt.Source{Region: "a", Topic: "rides"}, crdt.NewCell(j.Last().Schema())
 	first := crdt.FirstPoint(source, 0)
 	advance := crdt.Advance{Generation: id, Origin: "a", Ranges: []crdt.Range{{Source: source, From: first.Mark(), To: first.After(0, crdt.Hash{1}, 0, crdt.Counted)}}}
 	cell.Touch(0)
@@ -53,7 +54,7 @@ func TestAKeyThatSpellsANumberReadsNoOtherKeys(t *testing.T) {
 		}
 	}
 	for i, c := range []shard.Command{
-		&shard.AddGeneration{ID: id, Name: j.Name, File: []byte(file), Meaning: j.Meaning(), Pinned: job.PinsOf(j.Plan())},
+		&shard.AddGeneration{ID: id, Name: j.Name, File: []byte(file), Meaning: j.Meaning(), Pinned: job.PinsOf(j)},
 		&shard.AddSources{Generation: id, Origin: "a", Sources: []crdt.SourcePoint{{Source: source, Point: first}}},
 		&shard.Advance{Advance: advance},
 	} {
@@ -62,7 +63,7 @@ func TestAKeyThatSpellsANumberReadsNoOtherKeys(t *testing.T) {
 	snap, err := m.Snapshot()
 	must(err)
 	defer snap.Close()
-	sel, err := newSelection(j.Stage(), rowid.Secret{}, &watershedv1.Selection{Key: []*watershedv1.KeyFilter{keyPart("zone", crdt.Text("7"))}})
+	sel, err := newSelection(j.Last(), rowid.Secret{}, &watershedv1.Selection{Key: []*watershedv1.KeyFilter{keyPart("zone", crdt.Text("7"))}})
 	must(err)
 	var read []byte
 	must((&segment{selection: *sel}).read(snap, snap.Generation(id).First(), job.Everything(), func(r *job.Row) error {
@@ -78,12 +79,12 @@ func TestAnEarlierRowGetsTheServingColumnsByName(t *testing.T) {
 	old := parseRides(t, "window: {tumbling: 1m}", `key: [zone, city, kind], aggregates: {n: count(), fare: sum(f), tip: sum(t), at: last(x), gone: count()}`)
 	next := parseRides(t, "window: {tumbling: 1m}", `columns: {zone: text}, key: [city, zone, car],
   aggregates: {fare: "sum(decimal(f, 2))", n: count(), tip: count(), at: "max(timestamp(x))", added: count()}`)
-	r := newShape(old.Stage(), next.Stage()).of(&job.Row{
+	r := newShape(old.Last(), next.Last()).of(&job.Row{
 		KeyValues: []crdt.Value{crdt.Int(7), crdt.Text("Basel"), crdt.Text("van")},
 		Values:    []crdt.Value{crdt.Int(3), crdt.Float(1.5), crdt.Float(0.5), crdt.Text("noon"), crdt.Int(3)},
 	})
 	got := string(crdt.ListOf(append(r.KeyValues, r.Values...)...).AppendJSON(nil))
-	if want := `["Basel","7",null,1.50,3,null,null,null]`; got != want || newShape(old.Stage(), old.Stage()) != nil {
+	if want := `["Basel","7",null,1.50,3,null,null,null]`; got != want || newShape(old.Last(), old.Last()) != nil {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
@@ -113,7 +114,7 @@ func TestASourceIsCompleteIfItIsFinalOrReadToItsEndAndPastTheTimeOrIdle(t *testi
 		{watermark: 2 * minute, ends: map[crdt.Source]int64{sealed: 0}, says: "has stopped"},
 		{watermark: 2 * minute, ends: map[crdt.Source]int64{source: 10, other: 1}, says: "b/rides/1 is not being read yet"},
 	} {
-		x := &segment{selection: selection{spec: j.Stage()}, upTo: crdt.MaxTime}
+		x := &segment{selection: selection{spec: j.Last()}, upTo: crdt.MaxTime}
 		if c.upTo != 0 {
 			x.upTo = c.upTo
 		}
@@ -152,7 +153,7 @@ func TestAnAddedRegionWaitsForTheWindowsOfARetiredGenerationOnlyIfRegionsShareTh
 		j := parseRides(t, "window: {tumbling: 1m}, scope: "+scope, "key: [k], aggregates: {n: count()}")
 		id := registry.GenerationOf(1<<16|1, 1)
 		m := newMachine(t, 1)
-		mustApply(t, m, &shard.AddGeneration{ID: id, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.PinsOf(j.Plan())})
+		mustApply(t, m, &shard.AddGeneration{ID: id, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.PinsOf(j)})
 		retired := registry.Lineage{Job: j.Name, Generations: []registry.Generation{{ID: id, Number: 1, Name: j.Name, Retired: true}}}
 		x := segment{generation: id, after: crdt.MinTime, upTo: 60_000}
 		if err := x.checkRetired(m.State(), view{lineage: retired}); status.Code(err) != want {

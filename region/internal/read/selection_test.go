@@ -24,7 +24,7 @@ import (
 )
 
 // minutes is a job with windows of a minute, and a key of two parts.
-var minutes, _ = job.Parse("rides.yaml", []byte(`{name: rides, window: {tumbling: 1m},
+var minutes, _ = job.LoadJob("rides.yaml", []byte(`{name: rides, window: {tumbling: 1m},
   sources: [{topic: rides, format: json, time: ts, key: [city, zone], aggregates: {n: count()}}]}`))
 
 func keyPart(name string, v crdt.Value) *watershedv1.KeyFilter {
@@ -33,7 +33,7 @@ func keyPart(name string, v crdt.Value) *watershedv1.KeyFilter {
 
 func mustSelect(t *testing.T, in *watershedv1.Selection) *selection {
 	t.Helper()
-	s, err := newSelection(minutes.Stage(), rowid.Secret{}, in)
+	s, err := newSelection(minutes.Last(), rowid.Secret{}, in)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,7 +50,7 @@ func TestWrongSelectionsAreRefused(t *testing.T) {
 		"more than 64 bits":             {Key: []*watershedv1.KeyFilter{keyPart("zone", crdt.Big("99999999999999999999"))}},
 		"the limit is":                  {Seen: make([]*watershedv1.SourcePoint, MaxSeen+1)},
 	} {
-		if _, err := newSelection(minutes.Stage(), rowid.Secret{}, in); status.Code(err) != codes.InvalidArgument || !strings.Contains(err.Error(), says) {
+		if _, err := newSelection(minutes.Last(), rowid.Secret{}, in); status.Code(err) != codes.InvalidArgument || !strings.Contains(err.Error(), says) {
 			t.Errorf("got %v, want InvalidArgument that says %s", err, says)
 		}
 	}
@@ -74,7 +74,7 @@ func TestATextSelectsWhatItSpells(t *testing.T) {
 }
 
 func TestADecimalSelectsItsKeyByAllDigits(t *testing.T) {
-	j, err := job.Parse("j", []byte(`{name: j, window: {tumbling: 1m},
+	j, err := job.LoadJob("j", []byte(`{name: j, window: {tumbling: 1m},
   sources: [{topic: t, format: json, time: ts, key: {id: "decimal(id, 2)"}, aggregates: {n: count()}}]}`))
 	if err != nil {
 		t.Fatal(err)
@@ -86,7 +86,7 @@ func TestADecimalSelectsItsKeyByAllDigits(t *testing.T) {
 		key, _ := crdt.ParseDecimal(digits)
 		other, _ := crdt.ParseDecimal(next)
 		for _, filter := range []*watershedv1.Value{apivalue.Of(key), {Decimal: digits}, apivalue.Of(crdt.Text(digits))} {
-			s, err := newSelection(j.Stage(), rowid.Secret{}, &watershedv1.Selection{Key: []*watershedv1.KeyFilter{{Name: "id", Value: filter}}})
+			s, err := newSelection(j.Last(), rowid.Secret{}, &watershedv1.Selection{Key: []*watershedv1.KeyFilter{{Name: "id", Value: filter}}})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -113,7 +113,7 @@ func TestOnlyAWholeKeySparesShards(t *testing.T) {
 
 // A request bounds the starts of windows, and the store is read by their ends. Both must select the same windows.
 func TestTheSpanHoldsTheWindowsThatStartInTheBounds(t *testing.T) {
-	g := &shard.Generation{Plan: (&job.Job{Emit: plan.Emit{Partial: true}}).Plan(), Partial: 180_000}
+	g := &shard.Generation{Plan: (&plan.Plan{Emit: plan.Emit{Partial: true}}), Partial: 180_000}
 	for _, c := range []struct {
 		from, to int64
 		closed   bool
@@ -168,7 +168,7 @@ func TestTopKeepsTheGreatestOfEachWindowInKeyOrder(t *testing.T) {
 }
 
 func TestColumnsHaveTheirTypesAndSayWhetherTheWindowIsGlobal(t *testing.T) {
-	j, err := job.Parse("j", []byte(`{name: j, window: {global: true}, sources: [{topic: t, format: json, time: ts, key: [k],
+	j, err := job.LoadJob("j", []byte(`{name: j, window: {global: true}, sources: [{topic: t, format: json, time: ts, key: [k],
   aggregates: {n: count(), total: "sum(decimal(x, 2))", seen: "max(timestamp(at))", pair: "last(row(a, b))"}}]}`))
 	if err != nil {
 		t.Fatal(err)
@@ -181,7 +181,7 @@ func TestColumnsHaveTheirTypesAndSayWhetherTheWindowIsGlobal(t *testing.T) {
 			{Kind: watershedv1.ColumnType_KIND_TIME}, {Kind: watershedv1.ColumnType_KIND_LIST},
 		},
 	}
-	if got := answer.ColumnsOf(&shard.Generation{Plan: j.Plan()}); !proto.Equal(got, want) || answer.Columns(minutes.Stage()).GetGlobal() {
+	if got := answer.ColumnsOf(&shard.Generation{Plan: j}); !proto.Equal(got, want) || answer.Columns(minutes.Last()).GetGlobal() {
 		t.Errorf("got %v", got)
 	}
 }

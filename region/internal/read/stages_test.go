@@ -42,7 +42,7 @@ func mustApply(t *testing.T, m *shard.Machine, c shard.Command) {
 }
 
 func TestAStageIsRefusedUntilEveryShardHasFedIt(t *testing.T) {
-	j, err := job.Parse("a.yaml", []byte(`{name: a, sources: [{stage: b, aggregates: {m: max(n)}}],
+	j, err := job.LoadJob("a.yaml", []byte(`{name: a, sources: [{stage: b, aggregates: {m: max(n)}}],
 		stages: {b: {sources: [{topic: t, format: json, time: ts, key: [k], aggregates: {n: count()}}], window: {tumbling: 1m}}}}`))
 	if err != nil {
 		t.Fatal(err)
@@ -53,7 +53,7 @@ func TestAStageIsRefusedUntilEveryShardHasFedIt(t *testing.T) {
 		mustApply(t, m, c)
 		return checkFed(m.State().Generation(id).Result())
 	}
-	_ = apply(&shard.AddGeneration{ID: id, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.PinsOf(j.Plan())})
+	_ = apply(&shard.AddGeneration{ID: id, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.PinsOf(j)})
 	feed := shard.Feed{Generation: id, Edge: 1, Cursor: shard.FeedCursor{Index: 1}}
 	if err := apply(&feed); status.Code(err) != codes.Unavailable || !strings.Contains(err.Error(), "its stage (last) is still waiting for the first batch from shard 1") {
 		t.Errorf("after one Feed: %v", err)

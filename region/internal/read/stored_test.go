@@ -97,7 +97,7 @@ func TestStoredInputsHaveTheirRecords(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		j, err := file.ParseEither()
+		j, err := file.Plan()
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -115,7 +115,7 @@ func TestStoredInputsHaveTheirRecords(t *testing.T) {
 func TestTheStoredInputsOfEveryFormCanBeRead(t *testing.T) {
 	for _, f := range forms {
 		j := compile(t, f, output{script: view}, history{window: 10})
-		inputs := j.Plan().StoredInputs()
+		inputs := j.StoredInputs()
 		if inputs == nil {
 			continue
 		}

@@ -171,7 +171,7 @@ func (h *hundredKeys) Scan(_ context.Context, _ int64, see func(*emit.Held) erro
 }
 
 func TestOneScanServesAllShardsThoughOneFails(t *testing.T) {
-	j, err := job.Parse("job", []byte(`{name: j, sources: [{topic: t, format: json, time: {field: ts, unit: ms}, key: [k], aggregates: {n: count()}}],
+	j, err := job.LoadJob("job", []byte(`{name: j, sources: [{topic: t, format: json, time: {field: ts, unit: ms}, key: [k], aggregates: {n: count()}}],
   window: {tumbling: 10ms}, emit: {from: owner, sinks: [{kafka: {topic: out}}]}}`))
 	must(t, err)
 	synctest.Test(t, func(t *testing.T) {
@@ -180,7 +180,7 @@ func TestOneScanServesAllShardsThoughOneFails(t *testing.T) {
 		var seen atomic.Int32
 		errFull := errors.New("full")
 		errs := lists.Concurrently([]uint32{0, 1, 2}, func(i uint32) error {
-			return scans.Read(t.Context(), emit.Spec{Stage: j.Stage(), Shard: i % 2, Shards: 2, Sinks: j.Emit.Sinks}, 0, func(e *Entry) error {
+			return scans.Read(t.Context(), emit.Spec{Stage: j.Last(), Shard: i % 2, Shards: 2, Sinks: j.Emit.Sinks}, 0, func(e *Entry) error {
 				if uint32(keyspace.ShardOf(e.Key, 2)) != i {
 					return errFull
 				}

@@ -134,14 +134,14 @@ func TestAMissingExtraOrChangedRowIsOneDifference(t *testing.T) {
 
 // The generator uses the same constants as the job file.
 func TestTheJobFileAgreesWithTheGeneratorsConstants(t *testing.T) {
-	j, err := job.Parse("surge.yaml", surgeJob)
+	j, err := job.LoadJob("surge.yaml", surgeJob)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if j.Name != jobName || j.Lateness != lateness || len(j.Inputs) != 2 || j.Emit.Topics()[0] != sinkTopic {
+	if j.Name != jobName || j.Last().Lateness != lateness || len(j.Last().Inputs) != 2 || j.Emit.Topics()[0] != sinkTopic {
 		t.Errorf("%+v", j)
 	}
-	for i, in := range j.Inputs {
+	for i, in := range j.Last().Inputs {
 		if in.Topic != topics[i] || in.Bound != bound || in.MaxFuture != maxFuture {
 			t.Errorf("%+v", in)
 		}

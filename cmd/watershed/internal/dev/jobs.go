@@ -18,6 +18,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sqljob"
 	"github.com/watershed-db/watershed/processor/sqljob/project"
@@ -30,7 +31,7 @@ type jobFile struct {
 	*sqljob.File
 	given    string // the file or directory that it is from
 	unit     project.Unit
-	job      *job.Job
+	job      *plan.Plan
 	pipe     bool     // it was given as a pipe, and goes to that service
 	together []string // the jobs of that file or directory, which are applied one after the other
 }
@@ -77,15 +78,15 @@ func readJob(name string, scripts sqljob.Directives, pipe bool) (jobs []jobFile,
 }
 
 func (f *jobFile) parse() (err error) {
-	parse := job.Parse
+	parse := job.LoadJob
 	if f.pipe {
-		parse = job.ParsePipe
+		parse = job.LoadPipe
 	}
 	f.job, err = parse(f.Name, f.Text)
 	if err != nil {
 		return err
 	}
-	return f.job.RequireTopics(f.Name)
+	return f.job.Review.Unsaid
 }
 
 // textOf returns all that nodes get of some jobs.
@@ -100,10 +101,10 @@ func textOf(jobs []jobFile) (text []byte) {
 func topics(jobs []jobFile) []string {
 	var out []string
 	for _, f := range jobs {
-		for _, in := range f.job.Plan().UserSources() {
+		for _, in := range f.job.UserSources() {
 			out = append(out, cmp.Or(in.CopyOf, in.Topic)) // the region makes a copy
 		}
-		out = append(out, f.job.Plan().Topics()...)
+		out = append(out, f.job.Topics()...)
 	}
 	slices.Sort(out)
 	return slices.Compact(out)

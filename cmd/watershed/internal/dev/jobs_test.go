@@ -58,7 +58,7 @@ func TestATopicByShardGetsAPartitionForEach(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer cluster.Close()
-	j, err := job.Parse("job", []byte(`{name: a, window: {tumbling: 1m}, sources: [{topic: in, format: json, time: at, key: [k], aggregates: {n: count()}}],
+	j, err := job.LoadJob("job", []byte(`{name: a, window: {tumbling: 1m}, sources: [{topic: in, format: json, time: at, key: [k], aggregates: {n: count()}}],
   emit: {sinks: [{kafka: {topic: old, partition_by: shard}}, {kafka: {topic: new, partition_by: shard}}, {kafka: {topic: keyed}}]}}`))
 	if err != nil {
 		t.Fatal(err)

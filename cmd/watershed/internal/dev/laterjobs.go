@@ -57,7 +57,7 @@ func (d *Deployment) makeLaterTopics(ctx context.Context, atOnce bool) error {
 			continue
 		}
 		ids = append(ids, id)
-		if j, err := job.ParseEither(r.GetName(), r.GetFile()); err == nil { // else it is another build's file
+		if j, err := job.LoadEither(r.GetName(), r.GetFile()); err == nil { // else it is another build's file
 			due = append(due, jobFile{job: j})
 		}
 	}

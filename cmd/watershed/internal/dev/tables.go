@@ -26,7 +26,7 @@ func (d *Deployment) serveTableTopics(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	for _, one := range running {
-		j, err := job.ParseEither(one.GetName(), one.GetFile())
+		j, err := job.LoadEither(one.GetName(), one.GetFile())
 		if err != nil { // it is another build's file
 			continue
 		}

@@ -27,7 +27,7 @@ func drafted(sample string, text Text, o Options) (*Sample, *Job, error) {
 
 // run runs a job over its sample, and returns what became of the records.
 func run(t *testing.T, dir string, j *Job, sample string) (bounded.Stats, error) {
-	parsed, err := job.Parse("first.yaml", j.Text)
+	parsed, err := job.LoadJob("first.yaml", j.Text)
 	if err != nil {
 		return bounded.Stats{}, err
 	}
@@ -206,8 +206,8 @@ func TestAnyNameComesOutRight(t *testing.T) {
 		if stats, err := run(t, dir, j, string(sample)); err != nil || stats != (bounded.Stats{Events: 1}) {
 			rt.Fatalf("%+v, %v\n%s", stats, err, j.Text)
 		}
-		parsed, _ := job.Parse("first.yaml", j.Text)
-		for _, f := range parsed.Inputs[0].Fields {
+		parsed, _ := job.LoadJob("first.yaml", j.Text)
+		for _, f := range parsed.Last().Inputs[0].Fields {
 			if f.Name != names[0] && f.Name != names[1] && f.Name != names[2] {
 				rt.Fatalf("the job reads %q\n%s", f.Name, j.Text)
 			}
@@ -234,7 +234,7 @@ func FuzzDraft(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if _, err := job.Parse("first.yaml", j.Text); err != nil {
+		if _, err := job.LoadJob("first.yaml", j.Text); err != nil {
 			t.Fatalf("%v\n%s", err, j.Text)
 		}
 		if stats, err := run(t, dir, j, sample); err == nil && stats.Late > 0 && !strings.Contains(string(j.Text), "36500d") {

@@ -115,10 +115,10 @@ func sideOf(name string, j *watershedv1.Job) Side {
 			s.start = max(s.start, g.GetStartMs())
 		}
 	}
-	if parsed, err := job.Parse(name, j.GetFile()); err == nil { // a later build may know more
-		s.corrected = parsed.Lateness > 0
-		if parsed.Window.Kind == keyspace.Session {
-			s.gap = parsed.Window.Size
+	if parsed, err := job.LoadJob(name, j.GetFile()); err == nil { // a later build may know more
+		s.corrected = parsed.Last().Lateness > 0
+		if parsed.Last().Window.Kind == keyspace.Session {
+			s.gap = parsed.Last().Window.Size
 		}
 	}
 	return s

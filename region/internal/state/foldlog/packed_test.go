@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/processor/fold"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 func TestAStepOverManySourcesFitsIntoTheLog(t *testing.T) {
@@ -17,8 +17,8 @@ func TestAStepOverManySourcesFitsIntoTheLog(t *testing.T) {
 		source := crdt.Source{Region: "us-east", Topic: "payments.transactions.authorized.v1", Partition: i}
 		p.Sources[source] = fold.Reached{Offset: rand.Int64N(1 << 34), Watermark: p.End + rand.Int64N(60_000)}
 	}
-	b, j := &Batch{head: Head{Done: p}, to: p, next: []byte("k")}, &job.Job{Name: "j"}
-	entries, err := b.Entries(j.Plan())
+	b, j := &Batch{head: Head{Done: p}, to: p, next: []byte("k")}, &plan.Plan{Name: "j"}
+	entries, err := b.Entries(j)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard/shardtest"
 )
@@ -36,7 +36,8 @@ func (g *generation) Latest() int64 { return g.clock }
 
 var (
 	id       = crdt.GenerationID{1}
-	tumbling = &job.Job{Window: keyspace.Window{Kind: keyspace.Tumbling, Size: 10}}
+	tens     = keyspace.Window{Kind: keyspace.Tumbling, Size: 10}
+	tumbling = plan.New(plan.Plan{Stages: []*plan.Stage{{Window: tens, Body: &plan.Windows{Window: tens}}}})
 	epoch    = election.EpochOf(2, 1)
 )
 
@@ -45,7 +46,7 @@ func (g *generation) do(want string, command func(s *Step)) {
 	g.T.Helper()
 	g.index++
 	g.Ended = ""
-	command(&Step{Shard: g, State: &g.box, Generation: id, Stage: tumbling.Stage(), Sources: g, Index: g.index, Horizon: 0, Watermark: g.clock, PartialWatermark: g.clock,
+	command(&Step{Shard: g, State: &g.box, Generation: id, Stage: tumbling.Last(), Sources: g, Index: g.index, Horizon: 0, Watermark: g.clock, PartialWatermark: g.clock,
 		Emits: g.emits, Epoch: epoch})
 	if !strings.HasPrefix(g.Ended, want) || want == "" && g.Ended != "" {
 		g.T.Errorf("command %d: %q, want %q", g.index, g.Ended, want)

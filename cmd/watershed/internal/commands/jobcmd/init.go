@@ -85,7 +85,7 @@ func (o *initOptions) init(cmd *cobra.Command, sample string) error {
 	}
 	f, err := sqljob.Open(o.defaultPath(), j.Text, dump.SchemaFilesBeside(o.path))
 	if err == nil {
-		_, err = f.ParseEither()
+		_, err = f.Plan()
 	}
 	if err != nil {
 		return fmt.Errorf("the job generated from the sample would not be valid: %w", err)

@@ -41,7 +41,7 @@ func New() *cobra.Command {
 // registered holds what differs between the commands for jobs and for pipes.
 type registered struct {
 	noun     string
-	parse    func(name string, file []byte) (*job.Job, error)
+	parse    func(name string, file []byte) (*plan.Plan, error)
 	validate func(c *client.Client, ctx context.Context, name string, file []byte) (*watershedv1.ValidateJobResponse, error)
 	apply    func(c *client.Client, ctx context.Context, name string, file []byte) (*watershedv1.ApplyJobResponse, error)
 	remove   func(c *client.Client, ctx context.Context, name string) (*watershedv1.DeleteJobResponse, error)
@@ -56,7 +56,7 @@ func openAt(ctx context.Context, c *client.Client, p project.Project, acceptsMis
 	return opened, err
 }
 
-var ofJobs = registered{"job", job.Parse, (*client.Client).ValidateJob, (*client.Client).ApplyJob, (*client.Client).DeleteJob}
+var ofJobs = registered{"job", job.LoadJob, (*client.Client).ValidateJob, (*client.Client).ApplyJob, (*client.Client).DeleteJob}
 
 // of returns the kind of a file. SQL with several results may have both, and the commands of either take it.
 func (k registered) of(f *sqljob.File) registered {
@@ -105,13 +105,9 @@ type validation struct {
 }
 
 // describe adds what a valid job does.
-func (v *validation) describe(j *job.Job) {
-	p, err := job.LoadEither(v.File, j.File)
-	if err != nil {
-		p = j.Plan()
-	}
+func (v *validation) describe(p *plan.Plan) {
 	v.plan = p
-	v.Stages = plannedStages(j)
+	v.Stages = plannedStages(p)
 	v.Edges = jobview.NewPlannedEdges(p)
 	v.Crossing = p.Crossing()
 	v.Assumes = p.Assumptions()
@@ -190,9 +186,9 @@ func (k registered) checkHere(f *sqljob.File) validation {
 	if err != nil {
 		return invalid(f.Name, err)
 	}
-	v := validation{File: f.Name, file: f, Valid: true, Problems: []string{}, Warnings: orEmpty(slices.Concat(j.Warnings(), j.ConsistencyWarnings(), f.Warnings))}
+	v := validation{File: f.Name, file: f, Valid: true, Problems: []string{}, Warnings: orEmpty(slices.Concat(j.Review.Warnings, j.Review.Consistency, f.Warnings))}
 	v.describe(j)
-	if err := errors.Join(j.RequireTopics(f.Name), j.RequireFit(f.Name)); err != nil {
+	if err := errors.Join(j.Review.Unsaid, j.Review.Unfit); err != nil {
 		v = invalid(f.Name, err)
 	}
 	v.named = k.named(j.Name)
@@ -416,7 +412,7 @@ func warnOfResults(cmd *cobra.Command, f output.Format, results []applyResult) {
 func (k registered) resultOf(file *sqljob.File, answer *watershedv1.ApplyJobResponse) applyResult {
 	var assumes []string
 	if j, err := k.of(file).parse(file.Name, file.Text); err == nil { // the node's build may know more
-		assumes = j.Plan().Assumptions()
+		assumes = j.Assumptions()
 	}
 	return applyResult{
 		Assumes: assumes,

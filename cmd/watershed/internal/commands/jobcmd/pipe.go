@@ -18,7 +18,7 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
-var ofPipes = registered{"pipe", job.ParsePipe, (*client.Client).ValidatePipe, (*client.Client).ApplyPipe, (*client.Client).DeletePipe}
+var ofPipes = registered{"pipe", job.LoadPipe, (*client.Client).ValidatePipe, (*client.Client).ApplyPipe, (*client.Client).DeletePipe}
 
 // NewPipe returns `watershed pipe`.
 func NewPipe() *cobra.Command {
@@ -91,9 +91,9 @@ func newPipeJSON(j *watershedv1.Job) pipeJSON {
 	as := jobview.NewJob(j)
 	out := pipeJSON{Pipe: as.Name, Generation: as.Generation, State: as.State,
 		Sources: []pipeSourceJSON{}, Warnings: as.Warnings, LeftOut: as.LeftOut, Stalls: as.Stalls}
-	if p, err := job.ParsePipe(as.Name, j.GetFile()); err == nil { // a newer build may have applied it, or the caller may not read it
-		in := p.Inputs[0]
-		out.From, out.To = in.Topic, p.Plan().Forwards()
+	if p, err := job.LoadPipe(as.Name, j.GetFile()); err == nil { // a newer build may have applied it, or the caller may not read it
+		in := p.Last().Inputs[0]
+		out.From, out.To = in.Topic, p.Forwards()
 		if in.Process != nil {
 			out.Function, out.Version = in.Process.Call(), in.Process.Version
 		}

@@ -2,9 +2,9 @@ package jobcmd
 
 import (
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/jobview"
 	"github.com/watershed-db/watershed/processor/output"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // addStages adds the graph and the table of stages, each with an empty line, or nothing if there are none.
@@ -19,11 +19,11 @@ func addStages(p *output.Page, stages []jobview.Stage) {
 }
 
 // plannedStages describes the stages of a job. It returns nil for a pipe, and for a job that only aggregates or folds its records.
-func plannedStages(j *job.Job) []jobview.PlannedStage {
-	if len(j.Stages()) == 1 && !j.Stage().Keys().Named {
+func plannedStages(j *plan.Plan) []jobview.PlannedStage {
+	if len(j.Stages) == 1 && !j.Last().Keys().Named {
 		return nil
 	}
-	return lists.Map(j.Stages(), func(s *job.Job) jobview.PlannedStage {
-		return jobview.NewPlannedStage(s.Stage(), s == j, j.Retention)
+	return lists.Map(j.Stages, func(s *plan.Stage) jobview.PlannedStage {
+		return jobview.NewPlannedStage(s, s.IsLast(), j.Retention)
 	})
 }

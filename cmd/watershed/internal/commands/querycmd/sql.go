@@ -70,7 +70,7 @@ func explainSQL(cmd *cobra.Command, name string, in jobfile.Flags) error {
 	}
 	var documents [][]byte
 	for _, f := range files {
-		if _, err := f.ParseEither(); err != nil {
+		if _, err := f.Plan(); err != nil {
 			return err
 		}
 		cli.Warn(cmd, f.Name, f.Warnings)

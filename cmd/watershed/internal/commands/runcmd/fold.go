@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/processor/bounded"
-	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/remote"
 	"github.com/watershed-db/watershed/processor/sqljob"
 )
@@ -21,7 +21,7 @@ type runResult struct {
 }
 
 // checkFold fails, before anything is read, if a job's fold is missing.
-func checkFold(ctx context.Context, j *job.Job, started remote.Set) error {
+func checkFold(ctx context.Context, j *plan.Plan, started remote.Set) error {
 	switch {
 	case !j.Needs().Processor:
 		return nil
@@ -33,11 +33,11 @@ func checkFold(ctx context.Context, j *job.Job, started remote.Set) error {
 
 // resultOf returns the result of a run that has read its inputs. If the job has a fold, it folds the events first, and
 // counts those that are refused. A fold is called once: it may answer differently the second time.
-func resultOf(ctx context.Context, r *bounded.Run, j *job.Job, started remote.Set, stats *bounded.Stats) (runResult, error) {
+func resultOf(ctx context.Context, r *bounded.Run, j *plan.Plan, started remote.Set, stats *bounded.Stats) (runResult, error) {
 	if j.Needs().Queries {
 		return runResult{rows: func(emit func(*job.Row) error) error { return r.RowsContext(ctx, emit) }}, nil
 	}
-	folded, err := r.Fold(ctx, fold.ForJobs{Caller: started})
+	folded, err := r.Fold(ctx, started)
 	if err != nil {
 		return runResult{}, err
 	}

@@ -21,14 +21,14 @@ import (
 )
 
 // printRows prints all rows of a run and returns their number.
-func printRows(ctx context.Context, j *job.Job, r runResult, stdout io.Writer, f output.Format) (count uint64, err error) {
+func printRows(ctx context.Context, stage *plan.Stage, r runResult, stdout io.Writer, f output.Format) (count uint64, err error) {
 	printer := jsonPrinter
 	if r.flat != nil {
 		printer = r.flatPrinter
 	} else if f == output.Table || f == output.CSV {
 		printer = columnPrinter
 	}
-	add, end := printer(j, stdout, f)
+	add, end := printer(stage, stdout, f)
 	err = r.rows(func(row *job.Row) error {
 		if count++; count%1024 == 0 && ctx.Err() != nil {
 			return ctx.Err()
@@ -45,15 +45,15 @@ func printRows(ctx context.Context, j *job.Job, r runResult, stdout io.Writer, f
 }
 
 // jsonPrinter prints rows as objects: one on each line, or in an array.
-func jsonPrinter(j *job.Job, stdout io.Writer, f output.Format) (add func(*job.Row) error, end func() error) {
+func jsonPrinter(stage *plan.Stage, stdout io.Writer, f output.Format) (add func(*job.Row) error, end func() error) {
 	w := bufio.NewWriterSize(stdout, 1<<16)
 	begin, between, last := "", "\n", "\n"
 	if f == output.JSON {
 		begin, between, last = "[", ",\n", "]\n"
 	}
 	line, empty := []byte(begin), true
-	key := shownKeyOf(j.Stage())
-	printer := rows.NewJSON(j.Stage().Public()).WithoutDocuments()
+	key := shownKeyOf(stage)
+	printer := rows.NewJSON(stage.Public()).WithoutDocuments()
 	add = func(row *job.Row) error {
 		if !empty {
 			line = append(line, between...)
@@ -72,9 +72,9 @@ func jsonPrinter(j *job.Job, stdout io.Writer, f output.Format) (add func(*job.R
 }
 
 // flatPrinter prints rows as the records of a pipe, or with the columns that a view declares.
-func (r runResult) flatPrinter(j *job.Job, stdout io.Writer, f output.Format) (add func(*job.Row) error, end func() error) {
+func (r runResult) flatPrinter(stage *plan.Stage, stdout io.Writer, f output.Format) (add func(*job.Row) error, end func() error) {
 	p := output.NewValues(stdout, f, lists.Map(r.flat, func(c sqljob.Column) string { return c.Name }))
-	members := lists.Map(r.flat, func(c sqljob.Column) encode.Member { return encode.MemberOf(j.Stage(), c.Member) })
+	members := lists.Map(r.flat, func(c sqljob.Column) encode.Member { return encode.MemberOf(stage, c.Member) })
 	values := make([]crdt.Value, len(members))
 	return func(row *job.Row) error {
 		for i, member := range members {
@@ -89,17 +89,17 @@ func (r runResult) flatPrinter(j *job.Job, stdout io.Writer, f output.Format) (a
 }
 
 // columnPrinter prints rows as a table or as CSV. The row of a fold has one time instead of a window.
-func columnPrinter(j *job.Job, stdout io.Writer, f output.Format) (add func(*job.Row) error, end func() error) {
+func columnPrinter(stage *plan.Stage, stdout io.Writer, f output.Format) (add func(*job.Row) error, end func() error) {
 	names := []string{"time"}
-	if j.Needs().Queries {
+	if stage.Needs().Queries {
 		names = []string{"window_start", "window_end"}
 	}
-	if slices.ContainsFunc(j.ValueColumns(), func(c plan.RowColumn) bool { return j.Needs().Queries && slices.Contains(names, c.Name) }) {
+	if slices.ContainsFunc(stage.ValueColumns(), func(c plan.RowColumn) bool { return stage.Needs().Queries && slices.Contains(names, c.Name) }) {
 		names = nil
 	}
 	times := len(names)
-	key := shownKeyOf(j.Stage())
-	for _, c := range slices.Concat(key.columns, j.ValueColumns()) {
+	key := shownKeyOf(stage)
+	for _, c := range slices.Concat(key.columns, stage.ValueColumns()) {
 		names = append(names, c.Name)
 	}
 	p := output.NewValues(stdout, f, names)

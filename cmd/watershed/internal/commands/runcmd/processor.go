@@ -9,7 +9,6 @@ import (
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/udf"
 	"github.com/watershed-db/watershed/processor"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/remote"
 	"github.com/watershed-db/watershed/processor/sheet"
@@ -30,7 +29,7 @@ func (p *processors) Call(ctx context.Context, process *plan.Process, records *s
 }
 
 // startProcessors starts the processors of a run, and checks that they have what the job calls.
-func startProcessors(ctx context.Context, names []string, j *job.Job, once bool, stderr io.Writer) (_ *processors, err error) {
+func startProcessors(ctx context.Context, names []string, j *plan.Plan, once bool, stderr io.Writer) (_ *processors, err error) {
 	p, unfit := &processors{bySignature: make(map[string]processor.Functions)}, make(map[*plan.Process]error)
 	defer func() {
 		if err != nil {

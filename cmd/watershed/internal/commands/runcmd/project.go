@@ -83,13 +83,13 @@ func (o *runOptions) open(ctx context.Context, cfg *bounded.Config, stderr io.Wr
 func topicsByName(files []*sqljob.File) map[string]string {
 	topics, ofSources := map[string]string{}, map[string]string{}
 	for _, file := range files {
-		j, err := file.ParseEither()
+		j, err := file.Plan()
 		if err != nil { // the run reports it
 			return nil
 		}
 		for _, in := range j.Sources() {
 			topics[in.Topic], topics[in.CopyOf] = in.Topic, in.CopyOf
-			ofSources[j.Plan().SourceMap().SourceName(in.Topic)] = in.Topic
+			ofSources[j.SourceMap().SourceName(in.Topic)] = in.Topic
 		}
 	}
 	for name, topic := range ofSources {
@@ -104,7 +104,7 @@ func topicsByName(files []*sqljob.File) map[string]string {
 func (o *runOptions) withInputs(files []*sqljob.File, inputs []bounded.Input, stderr io.Writer) []*sqljob.File {
 	var skipped []string
 	kept := lists.Filter(files, func(file *sqljob.File) bool {
-		j, _ := file.ParseEither() // topicsByName has checked it
+		j, _ := file.Plan() // topicsByName has checked it
 		hasAll := lists.All(j.Sources(), func(s plan.Input) bool {
 			return s.Clock || slices.ContainsFunc(inputs, func(in bounded.Input) bool { return reads(s, in) })
 		})

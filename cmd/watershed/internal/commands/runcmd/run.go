@@ -26,7 +26,6 @@ import (
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/catalog"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/output"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/remote"
@@ -180,7 +179,7 @@ func (o *runOptions) runFile(ctx context.Context, file *sqljob.File, cfg bounded
 		return err
 	}
 	res.flat = flat
-	rows, err := printRows(ctx, cfg.Job, res, stdout, format)
+	rows, err := printRows(ctx, cfg.Stage, res, stdout, format)
 	if err != nil {
 		return err
 	}
@@ -188,8 +187,8 @@ func (o *runOptions) runFile(ctx context.Context, file *sqljob.File, cfg bounded
 }
 
 // inLanguageOf returns an error that advises settings as a job's author writes them.
-func inLanguageOf(j *job.Job, err error) error {
-	if text := j.Plan().SourceMap().Explain(err); text != err.Error() {
+func inLanguageOf(j *plan.Plan, err error) error {
+	if text := j.SourceMap().Explain(err); text != err.Error() {
 		return errors.New(text)
 	}
 	return err
@@ -289,15 +288,15 @@ func (o *runOptions) config() (bounded.Config, error) {
 
 // setJob gives a run the file's job, or the one that stands for its pipe. It returns the columns to print, if rows are flat.
 func (o *runOptions) setJob(cfg *bounded.Config, file *sqljob.File) (flat []sqljob.Column, err error) {
-	parse := file.ParseEither
+	load := file.Plan
 	if o.stage != "" {
-		parse = file.ParseWithAllStages
+		load = file.PlanWithAllStages
 	}
-	cfg.Job, err = parse()
+	cfg.Job, err = load()
 	if err != nil {
 		return nil, err
 	}
-	if err := cfg.Job.RequireWholeWindows(file.Name); err != nil {
+	if err := cfg.Job.Review.Split; err != nil {
 		return nil, err
 	}
 	flat = file.Columns
@@ -306,28 +305,29 @@ func (o *runOptions) setJob(cfg *bounded.Config, file *sqljob.File) (flat []sqlj
 		if cfg.Job == nil {
 			return nil, fmt.Errorf("%s: the job forwards whole records from topic to topic, which `watershed run` does not support: list the output columns under `select`, or run the job with `watershed dev --pipe`", o.job)
 		}
-		flat = lists.Map(cfg.Job.ValueColumns(), func(c plan.RowColumn) sqljob.Column { return sqljob.Column{Name: c.Name, Member: c.Name} })
+		flat = lists.Map(cfg.Job.Last().ValueColumns(), func(c plan.RowColumn) sqljob.Column { return sqljob.Column{Name: c.Name, Member: c.Name} })
 	}
-	if o.stage != "" {
-		flat = nil
-		cfg.Job, err = stageOf(cfg.Job, o.stage)
-	}
-	if err == nil && o.recordTime == "" && (o.now != "" || !cfg.Job.Plan().ReadsClock()) && (file.OnlyOrder || cfg.Job.Plan().IgnoresTimestamps()) {
+	if o.recordTime == "" && (o.now != "" || !cfg.Job.ReadsClock()) && (file.OnlyOrder || cfg.Job.IgnoresTimestamps()) {
 		assumeTimestamp(cfg)
 	}
-	return flat, err
+	if o.stage != "" {
+		cfg.Stage, err = stageOf(cfg.Job, o.stage)
+		return nil, err
+	}
+	cfg.Stage = cfg.Job.Last()
+	return flat, nil
 }
 
 // stageOf returns the stage of a job that --stage names.
-func stageOf(j *job.Job, name string) (*job.Job, error) {
+func stageOf(j *plan.Plan, name string) (*plan.Stage, error) {
 	var names []string
-	for _, s := range j.Stages() {
-		switch own := s.Stage().Name; own {
+	for _, s := range j.Stages {
+		switch s.Name {
 		case name:
 			return s, nil
 		case "":
 		default:
-			names = append(names, own)
+			names = append(names, s.Name)
 		}
 	}
 	if names == nil {
@@ -339,13 +339,11 @@ func stageOf(j *job.Job, name string) (*job.Job, error) {
 // assumeTimestamp gives all records one timestamp, since files have none. It is arbitrary, so no event time is compared with it.
 func assumeTimestamp(cfg *bounded.Config) {
 	cfg.RecordTime = 0
-	for _, s := range cfg.Job.Stages() {
-		for i := range s.Inputs {
-			s.Inputs[i].MaxFuture = plan.NoMaxFuture
-			s.Inputs[i].MaxPast = plan.NoMaxFuture
-			s.Inputs[i].CapsWatermark = false
-		}
-	}
+	cfg.Job = cfg.Job.WithInputs(func(in *plan.Input) {
+		in.MaxFuture = plan.NoMaxFuture
+		in.MaxPast = plan.NoMaxFuture
+		in.CapsWatermark = false
+	})
 }
 
 // readAll reads the inputs, and shows progress on a terminal. When ctx is done, it does not wait for a blocked read.

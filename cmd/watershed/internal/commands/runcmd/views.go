@@ -81,7 +81,7 @@ func inputsOfViews(files []*sqljob.File, all []bounded.Input) (map[*sqljob.File]
 	inputs := map[*sqljob.File][]bounded.Input{}
 	unread := slices.Clone(all)
 	for _, file := range files {
-		j, err := file.ParseEither()
+		j, err := file.Plan()
 		if err != nil {
 			return nil, err
 		}
