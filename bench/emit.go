@@ -188,21 +188,21 @@ func openTopic(ctx context.Context, client *kafka.Client, spec emit.Spec) (o emi
 }
 
 // sinkRows returns rows of jobs/live.yaml, and their records.
-func sinkRows(j *plan.Plan, n int) ([]job.Row, []kgo.Record) {
+func sinkRows(j *plan.Plan, n int) ([]rows.Row, []kgo.Record) {
 	const keys = 10_000
 	headers := []kgo.RecordHeader{{Key: "job", Value: []byte(j.Name)}, {Key: "generation", Value: fmt.Appendf(nil, "%032x", 0)}, {Key: "epoch", Value: []byte("1")}}
 	printer := rows.NewJSON(j.Last())
-	made, records := make([]job.Row, n), make([]kgo.Record, n)
+	made, records := make([]rows.Row, n), make([]kgo.Record, n)
 	for i := range made {
 		start := firstEvent + int64(i/keys)*liveWindow.Milliseconds()
-		made[i] = job.Row{Start: start, End: start + liveWindow.Milliseconds(), KeyValues: []crdt.Value{crdt.Text(string(cell(nil, i%keys)))},
+		made[i] = rows.Row{Start: start, End: start + liveWindow.Milliseconds(), KeyValues: []crdt.Value{crdt.Text(string(cell(nil, i%keys)))},
 			Values: []crdt.Value{crdt.Int(int64(i%7 + 1)), crdt.Float(float64(i%9000) / 100)}, Revision: uint64(i%7 + 1), Complete: true}
 		records[i] = kgo.Record{Key: printer.AppendKey(nil, made[i].KeyValues), Value: printer.AppendSent(nil, &made[i]), Headers: headers}
 	}
 	return made, records
 }
 
-func byOutlet(ctx context.Context, o emit.Outlet, rows []job.Row) error {
+func byOutlet(ctx context.Context, o emit.Outlet, rows []rows.Row) error {
 	for batch := range slices.Chunk(rows, transactionRows) {
 		for part := range slices.Chunk(batch, 1000) {
 			if err := o.Write(ctx, part); err != nil {

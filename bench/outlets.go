@@ -21,6 +21,7 @@ import (
 	pgoutlet "github.com/watershed-db/watershed/processor/emit/postgres"
 	valkeyoutlet "github.com/watershed-db/watershed/processor/emit/valkey"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 const outletJob = `{name: rides, sources: [{topic: rides, format: json, time: ts, key: {cell: "geohash(lat, lon, 6)"},
@@ -184,7 +185,7 @@ func (c outletComparison) run(ctx context.Context, rows, batches, rounds int) er
 	return nil
 }
 
-func sendBatch(ctx context.Context, o emit.Outlet, rows []job.Row, n int) error {
+func sendBatch(ctx context.Context, o emit.Outlet, rows []rows.Row, n int) error {
 	for part := range slices.Chunk(rows, perWrite) {
 		if err := o.Write(ctx, part); err != nil {
 			return err
@@ -194,14 +195,14 @@ func sendBatch(ctx context.Context, o emit.Outlet, rows []job.Row, n int) error 
 }
 
 // windowOfRows returns the rows of the nth minute: as a program of its own would hold them, and as an outlet gets them.
-func windowOfRows(n, rows int) (plain []plainRow, typed []job.Row) {
+func windowOfRows(n, size int) (plain []plainRow, typed []rows.Row) {
 	start := time.Date(2026, 6, 1, 0, n, 0, 0, time.UTC)
-	for i := range int64(rows) {
+	for i := range int64(size) {
 		p := plainRow{Start: start, End: start.Add(time.Minute), Cell: fmt.Sprintf("d%05x", i), Rides: 1 + i%97, Drivers: 1 + i%13,
 			Mean: float64(i*7919%10007) / 7, Revision: 1 + i%97, Complete: true, Epoch: plainEpoch, Generation: plainGeneration}
 		key := crdt.Text(p.Cell)
 		plain = append(plain, p)
-		typed = append(typed, job.Row{Start: p.Start.UnixMilli(), End: p.End.UnixMilli(), Key: key.AppendKey(nil), KeyValues: []crdt.Value{key},
+		typed = append(typed, rows.Row{Start: p.Start.UnixMilli(), End: p.End.UnixMilli(), Key: key.AppendKey(nil), KeyValues: []crdt.Value{key},
 			Values: []crdt.Value{crdt.Int(p.Rides), crdt.Int(p.Drivers), crdt.Float(p.Mean)}, Revision: uint64(p.Revision), Complete: true})
 	}
 	return plain, typed

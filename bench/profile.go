@@ -5,7 +5,6 @@ import (
 
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/bounded"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
@@ -34,7 +33,7 @@ func profile(ctx context.Context, args []string) (err error) {
 		}
 		var line []byte
 		printer := rows.NewJSON(j.Last())
-		return run.Rows(func(row *job.Row) error {
+		return run.Rows(func(row *rows.Row) error {
 			line = printer.AppendRow(line[:0], row, false)
 			return nil
 		})

@@ -11,7 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -24,7 +24,7 @@ type quotingSink struct {
 
 func (s quotingSink) Open(context.Context, emit.Spec) (emit.Outlet, error) { return s, nil }
 
-func (quotingSink) Write(_ context.Context, rows []job.Row) error {
+func (quotingSink) Write(_ context.Context, rows []rows.Row) error {
 	if len(rows) == 0 {
 		return nil
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/coordinator"
 )
@@ -25,7 +25,7 @@ func (s frozenSink) Open(ctx context.Context, _ emit.Spec) (emit.Outlet, error) 
 	return s, clock.Await(ctx, s.thawed)
 }
 func (frozenSink) Cursors(context.Context) ([]string, error) { return []string{""}, nil }
-func (frozenSink) Write(context.Context, []job.Row) error    { return nil }
+func (frozenSink) Write(context.Context, []rows.Row) error   { return nil }
 func (frozenSink) Commit(context.Context, string) error      { return nil }
 func (frozenSink) Close()                                    {}
 

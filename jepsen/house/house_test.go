@@ -98,7 +98,7 @@ var may = map[string][]string{
 
 	"internal/schema":   {},
 	"processor/catalog": {"internal/secure", "log", "internal/schema"},
-	"processor/encode":  {"internal/sinks", "processor/times", "processor/plan", "crdt", "processor/job", "internal/schema", "internal/recordformat"},
+	"processor/encode":  {"internal/sinks", "processor/times", "processor/plan", "crdt", "processor/job", "internal/schema", "internal/recordformat", "processor/rows"},
 	"processor/dump":    {"log", "processor/decode", "processor/encode", "internal/schema"},
 
 	"processor/emit/files": {"crdt/wire", "processor/encode", "processor/rows", "processor/plan", "internal/sinks", "crdt", "keyspace", "processor/emit", "processor/job", "internal/objects"},
@@ -112,12 +112,12 @@ var may = map[string][]string{
 	"region/config":                 {"log", "internal/sinks", "crdt", "internal/strict", "internal/objects", "internal/secure"},
 	"region/checkpoint":             {"internal/objects"},
 	"internal/objects":              {"internal/redial"},
-	"region/internal/state/foldlog": {"processor/plan", "crdt", "crdt/wire", "failover/ownedtable", "failover/election", "keyspace", "processor/fold", "processor/job"},
-	"region/folding":                {"log", "processor/deadletter", "processor/meter", "processor/plan", "region/internal/supervisor", "internal/sinks", "region/internal/stall", "crdt", "failover/ownedtable", "failover/election", "processor/emit", "processor/fold", "processor/job", "region/internal/state/foldlog", "region/internal/state/registry", "region/shard"},
+	"region/internal/state/foldlog": {"processor/plan", "crdt", "crdt/wire", "failover/ownedtable", "failover/election", "keyspace", "processor/fold"},
+	"region/folding":                {"log", "processor/deadletter", "processor/meter", "processor/plan", "region/internal/supervisor", "internal/sinks", "region/internal/stall", "crdt", "failover/ownedtable", "failover/election", "processor/emit", "processor/fold", "processor/job", "region/internal/state/foldlog", "region/internal/state/registry", "region/shard", "processor/rows"},
 	"region/internal/sharing":       {"processor/plan", "internal/sinks", "crdt", "keyspace", "processor/job", "region/internal/state/registry", "region/shard"},
 	"region/internal/feeding":       {"region/internal/state/cut", "processor/meter", "processor/rows", "region/internal/supervisor", "processor/plan", "crdt", "keyspace", "processor/job", "region/internal/backlog", "region/internal/backpressure", "region/internal/stall", "region/internal/state/outbox", "region/shard", "processor/relay"},
 	"region/internal/supervisor":    {},
-	"region/internal/repair":        {"processor/plan", "crdt", "crdt/wire", "internal/sinks", "keyspace", "processor/emit", "processor/job"},
+	"region/internal/repair":        {"processor/plan", "crdt", "crdt/wire", "internal/sinks", "keyspace", "processor/emit", "processor/job", "processor/rows"},
 	"region/internal/border":        {"proto"},
 	"region/internal/redact":        {"proto"},
 	"region/internal/state/cut":     {"processor/plan", "crdt", "crdt/wire", "region/internal/state/registry"},
@@ -187,12 +187,12 @@ var may = map[string][]string{
 	"region/internal/read": {"processor/rowid", "crdt", "keyspace", "region/internal/redact", "processor/apivalue", "processor/decimal", "processor/flush", "processor/job", "processor/plan", "processor/rows",
 		"proto", "region/config", "region/coordinator", "region/group", "region/internal/answer", "region/internal/state/registry", "region/limit",
 		"region/replica", "region/router", "region/shard", "region/workflow"},
-	"region/internal/answer": {"crdt", "keyspace", "processor/apivalue", "processor/job", "processor/plan", "proto", "region/replica", "region/shard"},
+	"region/internal/answer": {"crdt", "keyspace", "processor/apivalue", "processor/plan", "proto", "region/replica", "region/shard", "processor/rows"},
 
 	"region/internal/pgwire": {"region/internal/ddl", "processor/sqljob/project", "region/internal/activity", "crdt", "internal/zone", "processor/sql/...", "region/limit", "processor/times"},
 	"region/internal/ddl": {"internal/strict", "processor/job", "processor/jobview", "processor/plan", "processor/replays", "processor/sourcemap", "processor/sql",
 		"processor/sql/dialect", "processor/sql/query", "processor/sql/remote", "processor/sqljob", "processor/sqljob/project", "proto", "proto/client", "region/internal/answer"},
-	"processor/topicscan":     {"crdt", "log", "processor", "processor/bounded", "processor/decode", "processor/job", "processor/plan"},
+	"processor/topicscan":     {"crdt", "log", "processor", "processor/bounded", "processor/decode", "processor/job", "processor/plan", "processor/rows"},
 	"region/internal/httpapi": {"processor/output", "processor/rowquery", "internal/secure", "proto", "proto/client", "region/access", "region/limit"},
 	"region/internal/datadir": {"region/config"},
 	"region/internal/console": {"processor/sourcemap", "processor/sqljob/project", "region/internal/activity", "processor/plan", "internal/strict", "processor/sql/dialect", "crdt", "processor/apivalue", "processor/jobview", "processor/sql", "processor/sql/query", "processor/sql/remote", "processor/job", "processor/sqljob",
@@ -228,7 +228,7 @@ var may = map[string][]string{
 	"cmd/watershed": {"cmd/watershed/internal/cli", "cmd/watershed/internal/commands/...", "processor/rowquery", "proto/client", "region"},
 
 	// No family of commands imports another.
-	"cmd/watershed/internal/commands/aboutcmd":      {"cmd/watershed/internal/cli", "cmd/watershed/internal/dev", "cmd/watershed/internal/parts", "log", "log/archive", "processor/job", "processor/output", "proto", "region"},
+	"cmd/watershed/internal/commands/aboutcmd":      {"cmd/watershed/internal/cli", "cmd/watershed/internal/dev", "cmd/watershed/internal/parts", "log", "log/archive", "processor/output", "proto", "region"},
 	"cmd/watershed/internal/commands/accesscmd":     {"cmd/watershed/internal/cli", "internal/secure", "processor/output", "region/access", "region/config"},
 	"cmd/watershed/internal/commands/checkpointcmd": {"cmd/watershed/internal/cli", "cmd/watershed/internal/daemon", "processor/output", "proto", "proto/client", "region/backup", "region/config"},
 	"cmd/watershed/internal/commands/deploycmd":     {"processor/migrate/retired", "cmd/watershed/internal/cli", "cmd/watershed/internal/controller", "cmd/watershed/internal/daemon", "cmd/watershed/internal/rollout", "cmd/watershed/internal/setup", "processor/output", "proto", "proto/client", "region/config"},
@@ -241,7 +241,7 @@ var may = map[string][]string{
 	"cmd/watershed/internal/commands/processorcmd":  {"cmd/watershed/internal/cli", "cmd/watershed/internal/udf", "processor/conformance", "processor/output", "processor/remote", "processor/sheet", "proto"},
 	"cmd/watershed/internal/commands/querycmd":      {"cmd/watershed/internal/cli", "cmd/watershed/internal/jobfile", "cmd/watershed/internal/sqlshell", "processor/output", "processor/rowquery", "processor/sql/query", "processor/sql/remote", "processor/sqljob", "proto", "proto/client"},
 	"cmd/watershed/internal/commands/regioncmd":     {"cmd/watershed/internal/cli", "processor/jobview", "processor/output", "proto", "proto/client"},
-	"cmd/watershed/internal/commands/runcmd":        {"processor/plan", "processor/rows", "cmd/watershed/internal/cli", "cmd/watershed/internal/jobfile", "cmd/watershed/internal/schemaflags", "cmd/watershed/internal/udf", "crdt", "internal/strict", "log", "processor", "processor/bounded", "processor/catalog", "processor/encode", "processor/fold", "processor/job", "processor/output", "processor/remote", "processor/rowquery", "processor/sheet", "processor/sqljob", "region/config", "processor/sqljob/project"},
+	"cmd/watershed/internal/commands/runcmd":        {"processor/plan", "processor/rows", "cmd/watershed/internal/cli", "cmd/watershed/internal/jobfile", "cmd/watershed/internal/schemaflags", "cmd/watershed/internal/udf", "crdt", "internal/strict", "log", "processor", "processor/bounded", "processor/catalog", "processor/encode", "processor/output", "processor/remote", "processor/rowquery", "processor/sheet", "processor/sqljob", "region/config", "processor/sqljob/project"},
 	"cmd/watershed/internal/commands/tablecmd":      {"cmd/watershed/internal/cli", "cmd/watershed/internal/jobfile", "internal/strict", "processor/jobview", "processor/output", "proto", "proto/client", "processor/sqljob/project"},
 	"cmd/watershed/internal/commands/topiccmd":      {"cmd/watershed/internal/cli", "cmd/watershed/internal/consume", "cmd/watershed/internal/dev", "cmd/watershed/internal/regionlog", "cmd/watershed/internal/schemaflags", "internal/schema", "log", "processor/dump", "processor/output", "region/config"},
 
@@ -255,7 +255,7 @@ var may = map[string][]string{
 	"cmd/watershed/internal/demo": {"failover/drill", "failover/workload", "log", "proto", "proto/client", "cmd/watershed/internal/dev",
 		"processor/output", "cmd/watershed/internal/player", "jepsen/oracle", "jepsen/versions"},
 	"processor/replays":               {"processor/sqljob/project", "processor/jobview", "processor/sqljob", "proto", "proto/client"},
-	"cmd/watershed/internal/dev":      {"processor/sourcemap", "processor/sql", "cmd/watershed/internal/jobfile", "processor/replays", "proto/client", "processor/sqljob", "processor/dump", "crdt", "log", "processor/job", "proto", "region/config", "region/access", "internal/secure", "processor/sqljob/project"},
+	"cmd/watershed/internal/dev":      {"processor/sourcemap", "processor/sql", "cmd/watershed/internal/jobfile", "processor/replays", "proto/client", "processor/sqljob", "processor/dump", "crdt", "log", "processor/job", "proto", "region/config", "region/access", "internal/secure", "processor/sqljob/project", "processor/plan"},
 	"cmd/watershed/internal/setup":    {"crdt", "internal/sinks", "internal/objects", "internal/secure", "internal/strict", "region/access", "region/config"},
 	"cmd/watershed/internal/consume":  {"crdt", "processor/output", "internal/schema", "log", "processor/catalog", "processor/decode"},
 	"cmd/watershed/internal/draft":    {"crdt", "internal/strict", "processor/times", "log", "processor/decode", "processor/job", "processor/sql", "processor/money"},
@@ -369,7 +369,7 @@ var may = map[string][]string{
 	"examples/processors": {"processor/sdk/go"},
 	"jepsen/nexmark":      {},
 	"bench/peers":         {"jepsen/nexmark", "jepsen/child", "jepsen/flink"},
-	"bench":               {"jepsen/nexmark", "bench/peers", "internal/sinks", "failover/drill", "failover/workload", "crdt", "keyspace", "keyspace/table", "log", "processor", "processor/bounded", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region/shard", "jepsen/kafka", "jepsen/mysql", "jepsen/port", "jepsen/postgres", "jepsen/s3", "jepsen/valkey", "processor/batcher", "processor/input", "processor/outcome", "processor/plan"},
+	"bench":               {"jepsen/nexmark", "bench/peers", "internal/sinks", "failover/drill", "failover/workload", "crdt", "keyspace", "keyspace/table", "log", "processor", "processor/bounded", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region/shard", "jepsen/kafka", "jepsen/mysql", "jepsen/port", "jepsen/postgres", "jepsen/s3", "jepsen/valkey", "processor/batcher", "processor/input", "processor/outcome", "processor/plan", "processor/rows"},
 }
 
 // everywhere may be imported by every room: they import nothing themselves.

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
 
@@ -131,7 +131,7 @@ func TestARunFailsForAnOverflowAlsoIfHavingWouldHideItsNull(t *testing.T) {
 	}
 	shown := 0
 	if err == nil {
-		err = r.Rows(func(*job.Row) error { shown++; return nil })
+		err = r.Rows(func(*rows.Row) error { shown++; return nil })
 	}
 	if !errors.Is(err, ErrWithheld) || shown != 1 || !strings.Contains(err.Error(), "large=true: a topk") {
 		t.Errorf("%d rows, and the error %v", shown, err)

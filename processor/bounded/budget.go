@@ -11,7 +11,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/bounded/internal/spill"
 	"github.com/watershed-db/watershed/processor/fold"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 )
@@ -137,14 +136,14 @@ func endOf(stage *plan.Stage, slot crdt.Slot) int64 {
 
 // watched is a stream that fails when its context has ended or the heap is full. It looks now and then.
 type watched struct {
-	job.Stream
+	rows.Stream
 	ctx    context.Context
 	budget budget
 	bytes  int // since the last look
 	err    error
 }
 
-func (r *Run) watch(ctx context.Context, s job.Stream) *watched {
+func (r *Run) watch(ctx context.Context, s rows.Stream) *watched {
 	return &watched{Stream: s, ctx: ctx, budget: r.budget}
 }
 
@@ -158,8 +157,8 @@ func (w *watched) pass(bytes int) bool {
 }
 
 // rows returns an emit that is watched too.
-func (w *watched) rows(emit func(*job.Row) error) func(*job.Row) error {
-	return func(row *job.Row) error {
+func (w *watched) rows(emit func(*rows.Row) error) func(*rows.Row) error {
+	return func(row *rows.Row) error {
 		if !w.pass(len(row.Key)) {
 			return w.err
 		}
@@ -167,8 +166,8 @@ func (w *watched) rows(emit func(*job.Row) error) func(*job.Row) error {
 	}
 }
 
-// Next implements job.Stream.
+// Next implements rows.Stream.
 func (w *watched) Next() bool { return w.Stream.Next() && w.pass(len(w.Cell())) }
 
-// Err implements job.Stream.
+// Err implements rows.Stream.
 func (w *watched) Err() error { return cmp.Or(w.err, w.Stream.Err()) }

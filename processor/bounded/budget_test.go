@@ -18,7 +18,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/fold"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 )
@@ -74,7 +73,7 @@ func rowsWhenFull(t *testing.T, cfg Config, at int) (printed string, looks int) 
 		return looks == at
 	}
 	var out []byte
-	if err := r.Rows(func(row *job.Row) error {
+	if err := r.Rows(func(row *rows.Row) error {
 		out = fmt.Appendln(rows.NewJSON(cfg.Job.Last()).AppendRow(out, row, true), row.Time, row.Key)
 		return nil
 	}); err != nil {
@@ -114,9 +113,9 @@ func TestSpillingDoesNotShowInTheRows(t *testing.T) {
 
 func TestARowInAFileKeepsEveryKindOfValue(t *testing.T) {
 	amount, _ := crdt.ParseDecimal("1.50")
-	want := job.Row{Start: -5, End: 7, Key: []byte("k"), Revision: 3, Time: 6, KeyValues: []crdt.Value{crdt.Null()}, Values: []crdt.Value{
+	want := rows.Row{Start: -5, End: 7, Key: []byte("k"), Revision: 3, Time: 6, KeyValues: []crdt.Value{crdt.Null()}, Values: []crdt.Value{
 		crdt.Bool(true), crdt.Int(-1), crdt.Float(2), crdt.Text("a"), crdt.Raw("1"), crdt.Big("18446744073709551616"), amount, crdt.ListOf(crdt.Int(1))}}
-	var got job.Row
+	var got rows.Row
 	err := readRow(&got, 1, crdt.Slot{Time: want.End, Key: appendTimed(nil, want.Start, want.Key)}, appendRow(nil, &want))
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v, %v", got, err)
@@ -124,9 +123,9 @@ func TestARowInAFileKeepsEveryKindOfValue(t *testing.T) {
 }
 
 func FuzzReadRow(f *testing.F) {
-	f.Add(appendRow(nil, &job.Row{KeyValues: []crdt.Value{crdt.Big("1")}}))
+	f.Add(appendRow(nil, &rows.Row{KeyValues: []crdt.Value{crdt.Big("1")}}))
 	f.Fuzz(func(t *testing.T, cell []byte) {
-		var row job.Row
+		var row rows.Row
 		if readRow(&row, 1, crdt.Slot{Key: make([]byte, timeBytes)}, cell) == nil && len(row.KeyValues) != 1 {
 			t.Errorf("%+v", row)
 		}
@@ -149,7 +148,7 @@ func (echo) CallFold(_ context.Context, _ *plan.Plan, parts []fold.Part) (replie
 
 func TestTheRowsOfAFoldAreSpilledAndItsStatesRefused(t *testing.T) {
 	j := parse(t, `{name: j, sources: [{`+visitsSource+`, out_of_orderness: 10s, takes: {id: int}}], fold: {call: p.echo, version: 1, gives: {id: int}}}`)
-	folded := func(spill int, full bool) (got []job.Row, files int, err error) {
+	folded := func(spill int, full bool) (got []rows.Row, files int, err error) {
 		cfg := configOver(t, j, "t", visits(900, 40))
 		cfg.Memory, cfg.SpillBytes, cfg.TempDir = plenty, spill, t.TempDir()
 		r, err := New(cfg)
@@ -163,7 +162,7 @@ func TestTheRowsOfAFoldAreSpilledAndItsStatesRefused(t *testing.T) {
 		files, r.budget.full = r.budget.limits.Folder.Files(), func(_, _ int64) bool { return full }
 		out, err := r.Fold(t.Context(), echo{})
 		if err == nil {
-			err = out.Rows(func(row *job.Row) error {
+			err = out.Rows(func(row *rows.Row) error {
 				got = append(got, *row.Clone())
 				return nil
 			})
@@ -171,7 +170,7 @@ func TestTheRowsOfAFoldAreSpilledAndItsStatesRefused(t *testing.T) {
 		return got, r.budget.limits.Folder.Files() - files, err
 	}
 	want, _, err := folded(plenty, false)
-	inOrder := slices.IsSortedFunc(want, func(a, b job.Row) int { return cmp.Or(cmp.Compare(a.End, b.End), bytes.Compare(a.Key, b.Key)) })
+	inOrder := slices.IsSortedFunc(want, func(a, b rows.Row) int { return cmp.Or(cmp.Compare(a.End, b.End), bytes.Compare(a.Key, b.Key)) })
 	if len(want) != 900 || !inOrder || err != nil {
 		t.Fatalf("%d rows, in order: %v, %v", len(want), inOrder, err)
 	}
@@ -208,7 +207,7 @@ func TestWhatCannotBeSpilledIsRefusedWithItsReason(t *testing.T) {
 			r.shard = newMemory(r.budget.limits)
 			if _, err = r.Read(t.Context()); err == nil {
 				r.budget.full = func(_, _ int64) bool { return c.full }
-				err = r.Rows(func(*job.Row) error { return nil })
+				err = r.Rows(func(*rows.Row) error { return nil })
 			}
 			if r.Close(); !errors.Is(err, ErrMemory) || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("spilling at %d bytes: %v; want %s", spill, err, c.want)
@@ -271,7 +270,7 @@ func BenchmarkClosedWindows(b *testing.B) {
 					}
 					runtime.GC()
 					held = heapBytes("/gc/heap/live:bytes")
-					if err != nil || r.Rows(func(*job.Row) error { return nil }) != nil {
+					if err != nil || r.Rows(func(*rows.Row) error { return nil }) != nil {
 						b.Fatal("the run fails: ", err)
 					}
 				}

@@ -14,7 +14,6 @@ import (
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/bounded/internal/spill"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 )
@@ -30,7 +29,7 @@ func assembles(stage *plan.Stage) bool {
 
 // assemble makes the rows of a stage that assembles them. If the heap runs full, it begins again by groups of keys, which is slower.
 // Both ways give the same rows in the same order, so the second leaves out as many as the first has given.
-func (r *Run) assemble(ctx context.Context, stage *plan.Stage, span job.Span, from job.Stream, emit func(*job.Row) error) error {
+func (r *Run) assemble(ctx context.Context, stage *plan.Stage, span rows.Span, from rows.Stream, emit func(*rows.Row) error) error {
 	store, err := r.storeOf(ctx, from)
 	if err != nil {
 		return err
@@ -39,7 +38,7 @@ func (r *Run) assemble(ctx context.Context, stage *plan.Stage, span job.Span, fr
 	given := 0
 	all := r.watch(ctx, store.Walk(ctx))
 	all.budget.mark = r.budget.heap / 2 // beyond that, the collector takes more time than the other way
-	err = rows.NewMaker(stage).Rows(span, all, all.rows(func(row *job.Row) error {
+	err = rows.NewMaker(stage).Rows(span, all, all.rows(func(row *rows.Row) error {
 		given++
 		return emit(row)
 	}))
@@ -57,7 +56,7 @@ func (r *Run) assemble(ctx context.Context, stage *plan.Stage, span job.Span, fr
 		return err
 	}
 	groups.Close()
-	var row job.Row
+	var row rows.Row
 	sorted := r.watch(ctx, made.Walk(ctx))
 	for sorted.Next() {
 		if given--; given >= 0 {
@@ -86,7 +85,7 @@ func cutTimed(b []byte) (time int64, key []byte) {
 }
 
 // group sorts slots by the group of their row's key, which has that many members. The group takes the place of the time.
-func group(ctx context.Context, members int, from job.Stream, into *spill.Store) error {
+func group(ctx context.Context, members int, from rows.Stream, into *spill.Store) error {
 	var key []byte
 	for from.Next() {
 		slot := from.Slot()
@@ -107,11 +106,11 @@ func group(ctx context.Context, members int, from job.Stream, into *spill.Store)
 }
 
 // rowsOfGroups makes the rows of one group after the other, and sorts them by window end, window start and key.
-func (r *Run) rowsOfGroups(ctx context.Context, stage *plan.Stage, span job.Span, groups job.Stream, into *spill.Store) error {
+func (r *Run) rowsOfGroups(ctx context.Context, stage *plan.Stage, span rows.Span, groups rows.Stream, into *spill.Store) error {
 	var key, cell []byte
 	maker := rows.NewMaker(stage)
 	all := r.watch(ctx, groups)
-	keep := all.rows(func(row *job.Row) error {
+	keep := all.rows(func(row *rows.Row) error {
 		key, cell = appendTimed(key[:0], row.Start, row.Key), appendRow(cell[:0], row)
 		return into.Put(ctx, crdt.Slot{Time: row.End, Key: key}, cell)
 	})
@@ -126,12 +125,12 @@ func (r *Run) rowsOfGroups(ctx context.Context, stage *plan.Stage, span job.Span
 
 // oneGroup gives the slots of the group that a stream stands at, as they were before they were grouped.
 type oneGroup struct {
-	job.Stream
+	rows.Stream
 	number      int64
 	begun, more bool // more says that the stream stands at a slot
 }
 
-// Next implements job.Stream.
+// Next implements rows.Stream.
 func (g *oneGroup) Next() bool {
 	if g.begun && g.inside() {
 		g.more = g.Stream.Next()
@@ -142,7 +141,7 @@ func (g *oneGroup) Next() bool {
 
 func (g *oneGroup) inside() bool { return g.more && g.Stream.Slot().Time == g.number }
 
-// Slot implements job.Stream.
+// Slot implements rows.Stream.
 func (g *oneGroup) Slot() crdt.Slot {
 	slot := g.Stream.Slot()
 	slot.Time, slot.Key = cutTimed(slot.Key)
@@ -150,7 +149,7 @@ func (g *oneGroup) Slot() crdt.Slot {
 }
 
 // appendRow appends what a row has besides its window and its encoded key: revision, time, events, the kinds of its values, and the values.
-func appendRow(b []byte, row *job.Row) []byte {
+func appendRow(b []byte, row *rows.Row) []byte {
 	b = binary.AppendVarint(binary.AppendUvarint(b, row.Revision), row.Time-row.End)
 	b = wire.AppendList(b, row.Events, rows.Event.AppendTo)
 	b = binary.AppendUvarint(b, uint64(len(row.KeyValues)+len(row.Values)))
@@ -170,7 +169,7 @@ func appendRow(b []byte, row *job.Row) []byte {
 }
 
 // readRow sets a row whose key has that many members to what rowsOfGroups has stored.
-func readRow(row *job.Row, members int, slot crdt.Slot, cell []byte) error {
+func readRow(row *rows.Row, members int, slot crdt.Slot, cell []byte) error {
 	r := wire.Reader{B: bytes.Clone(cell)} // values are immutable
 	row.End, row.Revision, row.Time = slot.Time, r.Uvarint(), slot.Time+r.Varint()
 	row.Start, row.Key = cutTimed(slot.Key)

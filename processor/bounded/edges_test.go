@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/sqljob"
 )
 
@@ -92,10 +93,10 @@ func TestFirstAndLastGoByEventTimeAndThenByTheLogAfterAnyStage(t *testing.T) {
 // lendingShard overwrites each slot and cell as soon as its stream moves on.
 type lendingShard struct{ Shard }
 
-func (s lendingShard) Slots() job.Stream { return &lending{Stream: s.Shard.Slots()} }
+func (s lendingShard) Slots() rows.Stream { return &lending{Stream: s.Shard.Slots()} }
 
 type lending struct {
-	job.Stream
+	rows.Stream
 	slot crdt.Slot
 	cell []byte
 }
@@ -116,14 +117,14 @@ func (l *lending) Next() bool {
 }
 
 // finished returns a run that has given its rows to each.
-func finished(t *testing.T, cfg Config, each func(*job.Row)) *Run {
+func finished(t *testing.T, cfg Config, each func(*rows.Row)) *Run {
 	t.Helper()
 	r, err := New(cfg)
 	if err == nil {
 		_, err = r.Read(t.Context())
 	}
 	if err == nil {
-		err = r.Rows(func(row *job.Row) error { each(row); return nil })
+		err = r.Rows(func(row *rows.Row) error { each(row); return nil })
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -142,7 +143,7 @@ func TestTheValuesOfEveryStagesRowsOutlastTheirBuffers(t *testing.T) {
 			cfg.Stage = stage
 			cfg.Shard = lendingShard{NewMemory()}
 			var kept, copied []crdt.Value
-			finished(t, cfg, func(row *job.Row) {
+			finished(t, cfg, func(row *rows.Row) {
 				kept = slices.Concat(kept, row.KeyValues, row.Values)
 				copied = slices.Concat(copied, row.Clone().KeyValues, row.Clone().Values)
 			})

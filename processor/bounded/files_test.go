@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 const (
@@ -113,7 +113,7 @@ func TestUnambiguousFilesAreReadAndAmbiguousOnesExplained(t *testing.T) {
 	}
 }
 
-func readFile(t *testing.T, cfg Config) (rows, told string) {
+func readFile(t *testing.T, cfg Config) (got, told string) {
 	t.Helper()
 	r, err := New(cfg)
 	if err != nil {
@@ -123,7 +123,7 @@ func readFile(t *testing.T, cfg Config) (rows, told string) {
 		return "", err.Error()
 	}
 	var out, said []string
-	if err := r.Rows(func(row *job.Row) error {
+	if err := r.Rows(func(row *rows.Row) error {
 		text := row.KeyValues[0].Text()
 		for _, v := range row.Values {
 			text += " " + string(v.AppendJSON(nil))

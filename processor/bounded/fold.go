@@ -13,8 +13,8 @@ import (
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/processor/bounded/internal/spill"
 	"github.com/watershed-db/watershed/processor/fold"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // stepEvents is about how many events are folded in one step of a run.
@@ -167,7 +167,7 @@ func (f *Folded) finish() {
 }
 
 // Rows calls emit for each row, by time, key and number. It returns emit's error unchanged.
-func (f *Folded) Rows(emit func(*job.Row) error) error {
+func (f *Folded) Rows(emit func(*rows.Row) error) error {
 	if f.rows == nil {
 		return nil
 	}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/sheet"
@@ -76,7 +75,7 @@ func TestARunCountsAFunctionsRowsAndReportsItsFailures(t *testing.T) {
 		t.Errorf("left out: %+v", left)
 	}
 	var got string
-	if err := r.Rows(func(row *job.Row) error {
+	if err := r.Rows(func(row *rows.Row) error {
 		got += string(rows.NewJSON(cfg.Job.Last()).AppendRow(nil, row, false))
 		return nil
 	}); err != nil || !strings.Contains(got, `{"half":0},"count":2500}`) || !strings.Contains(got, `{"half":1},"count":2500}`) {
@@ -101,7 +100,7 @@ func TestRowsOfAFoldSaysToCallFold(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := r.Rows(func(*job.Row) error { return nil }); err == nil || !strings.Contains(err.Error(), "call Fold") {
+	if err := r.Rows(func(*rows.Row) error { return nil }); err == nil || !strings.Contains(err.Error(), "call Fold") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/bounded/internal/spill"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/relay"
 	"github.com/watershed-db/watershed/processor/rows"
@@ -21,7 +20,7 @@ type graph struct {
 }
 
 // fill returns the slots of the run's own stage.
-func (r *Run) fill(ctx context.Context) (job.Stream, error) {
+func (r *Run) fill(ctx context.Context) (rows.Stream, error) {
 	own := r.cfg.Stage
 	g := &graph{Run: r, plan: own.Plan}
 	g.open(own.Number)
@@ -64,7 +63,7 @@ func (g *graph) open(last int) {
 }
 
 // deal gives each stage the slots of its own topics.
-func (g *graph) deal(ctx context.Context, from job.Stream) error {
+func (g *graph) deal(ctx context.Context, from rows.Stream) error {
 	all, err := g.storeOf(ctx, from)
 	if err != nil {
 		return err
@@ -86,7 +85,7 @@ func (g *graph) deal(ctx context.Context, from job.Stream) error {
 }
 
 // relay gives the rows of a stage to all that read it.
-func (g *graph) relay(ctx context.Context, number int, slots job.Stream) error {
+func (g *graph) relay(ctx context.Context, number int, slots rows.Stream) error {
 	from := g.plan.Stages[number]
 	edges := lists.Filter(g.plan.Readers(number), func(e plan.Edge) bool { return g.stores[e.To] != nil })
 	relays := lists.Map(edges, g.newRelay)
@@ -99,7 +98,7 @@ func (g *graph) relay(ctx context.Context, number int, slots job.Stream) error {
 		return nil
 	}
 	pending := 0
-	err := g.rowsOf(ctx, from, slots, func(row *job.Row) error {
+	err := g.rowsOf(ctx, from, slots, func(row *rows.Row) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
@@ -125,7 +124,7 @@ func (g *graph) newRelay(e plan.Edge) *relay.Relay {
 	relay := relay.New(g.plan, e, 0, 1)
 	relay.MaxSession = g.plan.MaxSession
 	relay.OnlyAdds()
-	relay.LeftOut = func(row *job.Row, why string) {
+	relay.LeftOut = func(row *rows.Row, why string) {
 		g.leaveOut(LeftOut{Outcome: crdt.Invalid.String(), Reason: why}, g.plan.Stages[e.To], g.plan.Stages[e.From], row.Key, row.End)
 	}
 	relay.Withheld = func(w rows.Withheld) { g.withhold(g.plan.Stages[e.From], w) }

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func TestARunStopsInAnEarlierStageWhenItsContextEnds(t *testing.T) {
@@ -21,7 +21,7 @@ func TestARunStopsInAnEarlierStageWhenItsContextEnds(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := r.RowsContext(ctx, func(*job.Row) error { return nil }); !errors.Is(err, context.Canceled) {
+	if err := r.RowsContext(ctx, func(*rows.Row) error { return nil }); !errors.Is(err, context.Canceled) {
 		t.Errorf("the run ends with %v", err)
 	}
 }

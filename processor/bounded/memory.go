@@ -8,7 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/bounded/internal/spill"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // Shard takes a run's Advances and returns its rows' slots.
@@ -17,7 +17,7 @@ type Shard interface {
 	// Advance's deltas, which nobody changes.
 	Apply(*crdt.Advance) error
 	// Slots returns everything that was applied. Nothing is applied after that.
-	Slots() job.Stream
+	Slots() rows.Stream
 }
 
 // Memory is a Shard that keeps a run's state in memory only.
@@ -62,7 +62,7 @@ func (m *Memory) Apply(a *crdt.Advance) error {
 }
 
 // Slots implements Shard. It empties the shard.
-func (m *Memory) Slots() job.Stream {
+func (m *Memory) Slots() rows.Stream {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	store := m.mu.store
@@ -72,14 +72,14 @@ func (m *Memory) Slots() job.Stream {
 
 // slots is a walk over a store, which can be walked again.
 type slots struct {
-	job.Stream
+	rows.Stream
 	store *spill.Store
 }
 
 func slotsOf(ctx context.Context, store *spill.Store) *slots { return &slots{store.Walk(ctx), store} }
 
 // storeOf returns a store with all that a Shard's Slots has.
-func (r *Run) storeOf(ctx context.Context, s job.Stream) (*spill.Store, error) {
+func (r *Run) storeOf(ctx context.Context, s rows.Stream) (*spill.Store, error) {
 	if own, ok := s.(*slots); ok {
 		return own.store, nil
 	}

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
@@ -63,7 +62,7 @@ func TestLookingAheadChangesNothing(t *testing.T) {
 					t.Fatal(err)
 				}
 				text := fmt.Appendf(nil, "%+v\n%+v\n%q\n", stats, r.LeftOut(), r.Warnings())
-				if err := r.Rows(func(row *job.Row) error {
+				if err := r.Rows(func(row *rows.Row) error {
 					text = append(rows.NewJSON(cfg.Job.Last()).AppendRow(text, row, true), '\n')
 					return nil
 				}); err != nil {

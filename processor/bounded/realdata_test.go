@@ -17,7 +17,7 @@ import (
 	"github.com/watershed-db/watershed/internal/leftout"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/long"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 type edit struct {
@@ -88,7 +88,7 @@ func TestAggregatesOfRealEditsAreExactOrWithinTheirError(t *testing.T) {
 			t.Fatal(stats, err)
 		}
 		covered := 0
-		err = r.Rows(func(row *job.Row) error {
+		err = r.Rows(func(row *rows.Row) error {
 			edits := lists.Filter(byChannel[row.KeyValues[0].Text()], func(e edit) bool { return e.Time.UnixMilli() >= row.Start && e.Time.UnixMilli() < row.End })
 			covered += len(edits)
 			for i, want := range exactly(edits) {

@@ -26,7 +26,6 @@ import (
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/input"
 	"github.com/watershed-db/watershed/processor/internal/evaluator"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 )
@@ -310,10 +309,12 @@ func (r *Run) Lacks() string {
 
 // Rows builds the rows of everything that was read, with the watermark at its end, and calls emit for each row in order. Call
 // it once. emit must not keep the row. Rows returns emit's error unchanged, and fails with ErrWithheld if a row exceeds a limit.
-func (r *Run) Rows(emit func(*job.Row) error) error { return r.RowsContext(context.Background(), emit) }
+func (r *Run) Rows(emit func(*rows.Row) error) error {
+	return r.RowsContext(context.Background(), emit)
+}
 
 // RowsContext is Rows, and fails when ctx ends between two rows of an earlier stage. emit gets none of those, so it can't stop them.
-func (r *Run) RowsContext(ctx context.Context, emit func(*job.Row) error) error {
+func (r *Run) RowsContext(ctx context.Context, emit func(*rows.Row) error) error {
 	if r.cfg.Job.Needs().Processor {
 		return errors.New("internal error: Rows was called for a job whose rows come from a stateful UDF; call Fold instead")
 	}

@@ -110,7 +110,7 @@ func resultOf(t testing.TB, cfg Config) (string, Stats) {
 		t.Fatal(err)
 	}
 	var out []byte
-	if err := r.Rows(func(row *job.Row) error {
+	if err := r.Rows(func(row *rows.Row) error {
 		out = append(rows.NewJSON(r.cfg.Stage).AppendRow(out, row, true), '\n')
 		return nil
 	}); err != nil {

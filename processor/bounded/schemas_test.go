@@ -46,7 +46,10 @@ aggregates: {n: count(), a: sum(items.a), first: first(items.b), last: last(item
 		if err != nil {
 			return "", err
 		}
-		err = r.Rows(func(row *job.Row) error { got += string(rows.NewJSON(j.Last()).AppendRow(nil, row, false)); return nil })
+		err = r.Rows(func(row *rows.Row) error {
+			got += string(rows.NewJSON(j.Last()).AppendRow(nil, row, false))
+			return nil
+		})
 		return got + fmt.Sprint(r.Warnings()), err
 	}
 	for flush := range 3 {

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/rows/join"
@@ -24,12 +23,12 @@ var ErrWithheld = errors.New("a row can't be computed")
 var errFailsInTable = errors.New("an expression fails for a row of a table")
 
 // rowsOf calls emit for each row that a stage makes of its slots.
-func (r *Run) rowsOf(ctx context.Context, stage *plan.Stage, from job.Stream, emit func(*job.Row) error) error {
+func (r *Run) rowsOf(ctx context.Context, stage *plan.Stage, from rows.Stream, emit func(*rows.Row) error) error {
 	if own, ok := from.(*slots); ok {
 		defer own.store.Close()
 	}
 	emit = rows.Lend(emit)
-	span := job.Everything()
+	span := rows.Everything()
 	span.Horizon = stage.FirstHorizon()
 	span.EmptyKey = true
 	span.Caveat = func(c rows.Caveat, _ int64) { r.caveats[c].Store(true) }
@@ -69,7 +68,7 @@ func (r *Run) withhold(stage *plan.Stage, w rows.Withheld) {
 }
 
 // pairsOf is rowsOf for a join or OVER, which jump among their slots.
-func (r *Run) pairsOf(ctx context.Context, stage *plan.Stage, span job.Span, from job.Stream, emit func(*job.Row) error) error {
+func (r *Run) pairsOf(ctx context.Context, stage *plan.Stage, span rows.Span, from rows.Stream, emit func(*rows.Row) error) error {
 	span.LeftOut = func(key []byte, end int64, why error) {
 		r.leaveOut(LeftOut{Outcome: crdt.Invalid.String(), Reason: why.Error()}, stage, stage, key, end)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 const bestCountries = `
@@ -60,7 +61,7 @@ func valuesOf(t *testing.T, cfg Config) string {
 	}
 	var out []byte
 	if err == nil {
-		err = r.Rows(func(row *job.Row) error {
+		err = r.Rows(func(row *rows.Row) error {
 			key := crdt.ListOf(row.KeyValues[:len(r.cfg.Stage.Inputs[0].Key)]...)
 			out = append(crdt.ListOf(row.Values...).AppendJSON(key.AppendJSON(out)), '\n')
 			return nil
@@ -90,7 +91,7 @@ func customer(op string, id, minute int, country string) string {
 // plainShard hides that a Shard is a Memory.
 type plainShard struct{ Shard }
 
-func (s plainShard) Slots() job.Stream { return struct{ job.Stream }{s.Shard.Slots()} }
+func (s plainShard) Slots() rows.Stream { return struct{ rows.Stream }{s.Shard.Slots()} }
 
 func TestEveryStageOfALookupAndItsRankingHasItsRowsAtAnyBatchSize(t *testing.T) {
 	j := parse(t, bestCountries)

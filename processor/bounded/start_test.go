@@ -10,7 +10,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/long"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 )
@@ -43,7 +42,7 @@ func rowsFrom(t *testing.T, j *plan.Plan, lines [][]byte, from int64) (printed [
 		stats, err = r.Read(t.Context())
 	}
 	if err == nil {
-		err = r.Rows(func(row *job.Row) error {
+		err = r.Rows(func(row *rows.Row) error {
 			if row.Start >= from {
 				printed = append(printed, string(rows.NewJSON(j.Last()).AppendRow(nil, row, true)))
 			}

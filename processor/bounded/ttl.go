@@ -4,13 +4,12 @@ import (
 	"maps"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // living returns the slots that a region would hold in the end: its time then stands at the greatest watermark.
-func (r *Run) living(p *plan.Plan, all job.Stream) job.Stream {
+func (r *Run) living(p *plan.Plan, all rows.Stream) rows.Stream {
 	if p.TTL == 0 || p.Freezes() { // the rows of a run are those of a sink
 		return all
 	}
@@ -27,12 +26,12 @@ func (r *Run) living(p *plan.Plan, all job.Stream) job.Stream {
 }
 
 type unexpired struct {
-	job.Stream
+	rows.Stream
 	plan    *plan.Plan
 	horizon int64
 }
 
-// Next implements job.Stream.
+// Next implements rows.Stream.
 func (u unexpired) Next() bool {
 	for u.Stream.Next() {
 		if rows.ExpiryOf(u.plan, u.Slot()) > u.horizon {

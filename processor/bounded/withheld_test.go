@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // countRows returns how many rows a run gives before it ends.
@@ -18,7 +18,7 @@ func countRows(t *testing.T, cfg Config) (n int, err error) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = r.Rows(func(*job.Row) error { n++; return nil })
+	err = r.Rows(func(*rows.Row) error { n++; return nil })
 	return n, err
 }
 
@@ -83,7 +83,7 @@ func TestARowForWhichSQLFailsIsNeitherNullNorUnmatched(t *testing.T) {
 		}
 		given := 0
 		if err == nil {
-			err = r.Rows(func(*job.Row) error { given++; return nil })
+			err = r.Rows(func(*rows.Row) error { given++; return nil })
 		}
 		if left := r.LeftOut(); err != nil || given != want.rows || len(left) != want.leftOut {
 			t.Errorf("%s\ngives %d rows, leaves out %+v, and has the error %v", query, given, left, err)

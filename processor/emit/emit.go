@@ -22,9 +22,9 @@ import (
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rowid"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // Spec says what an outlet writes, and where to.
@@ -125,7 +125,7 @@ type Outlet interface {
 	// of its call, and follows the rows that replace what it voids. Write must not keep the rows.
 	//
 	// The KeyValues of a row are those of the spec's Stage. Its Key is the shard's, and must not reach the target; see Namer.
-	Write(ctx context.Context, rows []job.Row) error
+	Write(ctx context.Context, rows []rows.Row) error
 	// Commit ends the transaction, or one without rows. It returns nil when rows and cursor are committed.
 	Commit(ctx context.Context, cursor string) error
 	// Close aborts what is not committed. It can be called twice.

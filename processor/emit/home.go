@@ -2,8 +2,8 @@ package emit
 
 import (
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/record"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // Homes lists the regions that can be the home of a row which every region writes, the oldest first. All regions agree on a row's home
@@ -12,7 +12,7 @@ type Homes []crdt.RegionID
 
 // IsDuplicate reports whether another region is a row's home. A row that is named after one record is at home where that record was
 // produced, so no other region's outage delays it. Any other row is at home in the oldest region.
-func (h Homes) IsDuplicate(s *Spec, row *job.Row) bool {
+func (h Homes) IsDuplicate(s *Spec, row *rows.Row) bool {
 	if len(h) == 0 {
 		return false
 	}

@@ -7,8 +7,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/deadletter"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rowheader"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // DeadLetters takes the rows that a table can't hold.
@@ -26,7 +26,7 @@ type Letters struct {
 }
 
 // Add puts a row aside.
-func (l *Letters) Add(spec Spec, row *job.Row, why error) {
+func (l *Letters) Add(spec Spec, row *rows.Row, why error) {
 	table, key := spec.Sinks[0].Target(), spec.AppendKey(nil, row.KeyValues)
 	l.rows++
 	l.reason = fmt.Sprintf("table %s, the row %.200s: %v", table, key, why)

@@ -5,9 +5,9 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rowid"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // Mask returns what gives the job's rows the keys of the spec's Stage.
@@ -31,7 +31,7 @@ func (s Spec) Namer(columns []sinks.FlatColumn) *Namer {
 }
 
 // Append appends a row's name.
-func (n *Namer) Append(b []byte, row *job.Row) []byte {
+func (n *Namer) Append(b []byte, row *rows.Row) []byte {
 	switch {
 	case n.stage.IsPublic(): // the row has its id already
 		return row.KeyValues[len(row.KeyValues)-1].AppendKey(b)
@@ -42,7 +42,7 @@ func (n *Namer) Append(b []byte, row *job.Row) []byte {
 }
 
 // Read gives a row the key in a name, and reports whether that is one of the job's. The key is valid until the next call.
-func (n *Namer) Read(row *job.Row, name []byte) bool {
+func (n *Namer) Read(row *rows.Row, name []byte) bool {
 	var err error
 	row.Key = n.mask.Reveal(name)
 	row.KeyValues, err = n.stage.Plan.Last().DecodeKey(row.Key)

@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rowid"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func TestTheNameOfAFlatRowTellsNoMoreThanItsColumns(t *testing.T) {
@@ -21,12 +22,12 @@ func TestTheNameOfAFlatRowTellsNoMoreThanItsColumns(t *testing.T) {
 			t.Fatal(err)
 		}
 		spec, email := Spec{Stage: j.Last().Public(), Secret: rowid.Secret{1}}, crdt.Text("ann@example.org")
-		rows := []job.Row{{End: 1, Key: email.AppendKey(nil), KeyValues: []crdt.Value{email}}}
-		spec.Mask().Apply(rows)
+		made := []rows.Row{{End: 1, Key: email.AppendKey(nil), KeyValues: []crdt.Value{email}}}
+		spec.Mask().Apply(made)
 		namer := spec.Namer([]sinks.FlatColumn{{From: c.column}})
-		name := namer.Append(nil, &rows[0])
-		var read job.Row
-		if bytes.Contains(name, []byte("ann@")) != c.tells || !namer.Read(&read, name) || !bytes.Equal(read.Key, rows[0].Key) {
+		name := namer.Append(nil, &made[0])
+		var read rows.Row
+		if bytes.Contains(name, []byte("ann@")) != c.tells || !namer.Read(&read, name) || !bytes.Equal(read.Key, made[0].Key) {
 			t.Errorf("%+v: the name %q gives the key %q", c, name, read.Key)
 		}
 	}

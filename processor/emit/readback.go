@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // Readable is an Opener whose targets can be read back, so that a repair writes only what differs.
@@ -24,7 +24,7 @@ type Target interface {
 	Scan(ctx context.Context, after int64, see func(*Held) error) error
 	// Expect returns what a Scan would show of each of about a thousand rows, none of them Hidden. It is called after Scan, and is
 	// safe for concurrent use.
-	Expect(ctx context.Context, rows []job.Row) ([]Expected, error)
+	Expect(ctx context.Context, rows []rows.Row) ([]Expected, error)
 	// Close releases the target's connections.
 	Close()
 }
@@ -50,7 +50,7 @@ type Copier interface {
 // Held is a version of a row that a target holds, or a sweep.
 type Held struct {
 	// Row has Start, End, Key, Revision, Complete, Hidden and Sweep, as the outlet got them.
-	job.Row
+	rows.Row
 	Epoch uint64
 	// Sum is a hash of the row's values in the target's types, the same in every region. It covers neither rank nor Complete.
 	// It is 0, which equals nothing, if the row has other members than the job's.

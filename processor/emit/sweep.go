@@ -7,8 +7,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/sinks"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // Staged reports whether the rows are those of a later stage. They then name their shard, and sweeps come among them.
@@ -27,10 +27,10 @@ func (s Spec) ShardName() string {
 
 // NewSweep returns the sweep that voids a shard's rows of lower rank whose windows end in (after, upTo]. It is the retraction of an empty
 // window, with a key of nulls. A global window ends with the year 9999.
-func NewSweep(stage *plan.Stage, after, upTo int64, revision uint64) job.Row {
-	window := job.Row{Start: after, End: upTo}
+func NewSweep(stage *plan.Stage, after, upTo int64, revision uint64) rows.Row {
+	window := rows.Row{Start: after, End: upTo}
 	from, to := window.Bounds()
-	sweep := job.Row{Start: to.UnixMilli(), End: to.UnixMilli(), Sweep: from.UnixMilli(), Revision: revision, Hidden: true}
+	sweep := rows.Row{Start: to.UnixMilli(), End: to.UnixMilli(), Sweep: from.UnixMilli(), Revision: revision, Hidden: true}
 	for range stage.Key {
 		sweep.Key, sweep.KeyValues = crdt.Null().AppendKey(sweep.Key), append(sweep.KeyValues, crdt.Null())
 	}
@@ -38,10 +38,10 @@ func NewSweep(stage *plan.Stage, after, upTo int64, revision uint64) job.Row {
 }
 
 // IsSweep reports whether a row is a sweep.
-func IsSweep(row *job.Row) bool { return row.Hidden && row.Start == row.End }
+func IsSweep(row *rows.Row) bool { return row.Hidden && row.Start == row.End }
 
 // SweepTime returns a sweep's Sweep as a row's bounds are written.
-func SweepTime(row *job.Row) string {
+func SweepTime(row *rows.Row) string {
 	layout := time.RFC3339
 	if row.Sweep%1000 != 0 {
 		layout = "2006-01-02T15:04:05.000Z"
@@ -50,7 +50,7 @@ func SweepTime(row *job.Row) string {
 }
 
 // AppendShard adds the members shard and sweep to the JSON of a later stage's row, with which b ends.
-func (s *Spec) AppendShard(b []byte, row *job.Row) []byte {
+func (s *Spec) AppendShard(b []byte, row *rows.Row) []byte {
 	b = strconv.AppendUint(append(b[:len(b)-1], `,"shard":"`...), uint64(s.Shard), 10)
 	b = strconv.AppendInt(append(b, '/'), int64(s.Shards), 10)
 	if IsSweep(row) {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/sinks"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 )
@@ -60,7 +59,7 @@ func (s Spec) GenerationName() string {
 }
 
 // AppendRanked appends the JSON of a row or its retraction, with epoch and generation as its last members.
-func (s Spec) AppendRanked(b []byte, row *job.Row) []byte {
+func (s Spec) AppendRanked(b []byte, row *rows.Row) []byte {
 	if b = rows.NewJSON(s.Stage).AppendSent(b, row); s.Staged() {
 		b = s.AppendShard(b, row)
 	}
@@ -93,6 +92,6 @@ func (s Spec) Printer() Printer { return Printer{json: *rows.NewJSON(s.Stage)} }
 func (p *Printer) AppendKey(b []byte, key []crdt.Value) []byte { return p.json.AppendKey(b, key) }
 
 // Append is rows.Printer.Append.
-func (p *Printer) Append(b []byte, r *job.Row) (_, row, key []byte) {
+func (p *Printer) Append(b []byte, r *rows.Row) (_, row, key []byte) {
 	return p.printer.Append(&p.json, b, r)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func TestStandardLibrariesReadDecimalsListsAndTimes(t *testing.T) {
@@ -20,7 +21,7 @@ func TestStandardLibrariesReadDecimalsListsAndTimes(t *testing.T) {
 	}
 	id, _ := crdt.ParseDecimal("123456789012345678901234567891")
 	pair := crdt.ListOf(crdt.Text("a"), crdt.DecimalOf(30, 2))
-	row := job.Row{Start: crdt.MinTime, End: crdt.MaxTime, KeyValues: []crdt.Value{id},
+	row := rows.Row{Start: crdt.MinTime, End: crdt.MaxTime, KeyValues: []crdt.Value{id},
 		Values: []crdt.Value{crdt.DecimalOf(-129, 2), pair, crdt.Text("1969-12-31T23:59:59.999Z"), crdt.DecimalOf(3, 1), crdt.DecimalOf(7, 0)}}
 	for format, want := range map[schema.Format]struct{ declares, row string }{
 		schema.Avro: {`{"name":"total","type":["null",{"type":"bytes","logicalType":"decimal","precision":38,"scale":2}]`,
@@ -64,7 +65,7 @@ func TestAJobReadsTheDecimalsOfRowsBackExactly(t *testing.T) {
 		}
 		for _, digits := range []string{"0.00", "1.28", "-1.28", "-92233720368547758.09", strings.Repeat("9", 60) + ".10"} {
 			v, _ := crdt.ParseDecimal(digits)
-			record, err := r.Append(nil, &job.Row{End: crdt.MaxTime, KeyValues: []crdt.Value{v}, Values: []crdt.Value{v}})
+			record, err := r.Append(nil, &rows.Row{End: crdt.MaxTime, KeyValues: []crdt.Value{v}, Values: []crdt.Value{v}})
 			read := decode.NewRow(2)
 			if err != nil || d.Decode(record, read) != nil || !slices.Equal(read.Values, []crdt.Value{v, v}) {
 				t.Errorf("%s: %s is read as %s, %v", format, digits, crdt.ListOf(read.Values...).AppendJSON(nil), err)

@@ -16,8 +16,8 @@ import (
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/special"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/times"
 )
 
@@ -102,7 +102,7 @@ func (f *Flat) withColumns(columns []sinks.FlatColumn) *Flat {
 }
 
 // Timestamp returns that of the row's record in milliseconds, or 0 for the time of writing.
-func (f *Flat) Timestamp(row *job.Row) int64 {
+func (f *Flat) Timestamp(row *rows.Row) int64 {
 	if f.timestamp == nil {
 		return 0
 	}
@@ -114,12 +114,12 @@ func (f *Flat) Timestamp(row *job.Row) int64 {
 }
 
 // IsNull reports whether the row's record has null in place of bytes.
-func (f *Flat) IsNull(row *job.Row) bool {
+func (f *Flat) IsNull(row *rows.Row) bool {
 	return (f.format == "text" || f.format == "raw") && !f.exact && f.members[0](row).IsNull()
 }
 
 // Append appends a row's columns, without a header. It fails for a value that its column can't hold.
-func (f *Flat) Append(b []byte, row *job.Row) ([]byte, error) {
+func (f *Flat) Append(b []byte, row *rows.Row) ([]byte, error) {
 	if ms := f.Timestamp(row); ms < 0 || !times.InRange(ms) {
 		return b, fmt.Errorf("the column %s is used as the Kafka record's timestamp, and can't hold a time before 1970 or after 9999", f.sink.Timestamp.Name)
 	}

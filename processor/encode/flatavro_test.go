@@ -7,6 +7,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func TestAStringIsWrittenAsAnAvroEnum(t *testing.T) {
@@ -34,11 +35,11 @@ emit:
 		t.Fatal(err)
 	}
 	for v, want := range map[crdt.Value]string{crdt.Text("PAID"): "\x02\x04", crdt.Text("NEW"): "\x02\x00", crdt.Null(): "\x00"} {
-		if got, err := flat.Append(nil, &job.Row{Values: []crdt.Value{v}}); string(got) != want || err != nil {
+		if got, err := flat.Append(nil, &rows.Row{Values: []crdt.Value{v}}); string(got) != want || err != nil {
 			t.Errorf("%v is %q, %v; want %q", v, got, err, want)
 		}
 	}
-	if _, err := flat.Append(nil, &job.Row{Values: []crdt.Value{crdt.Text("paid")}}); err == nil || !strings.Contains(err.Error(), "only NEW, SENT, PAID") {
+	if _, err := flat.Append(nil, &rows.Row{Values: []crdt.Value{crdt.Text("paid")}}); err == nil || !strings.Contains(err.Error(), "only NEW, SENT, PAID") {
 		t.Errorf("another symbol: %v", err)
 	}
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/special"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/times"
 )
 
@@ -53,7 +53,7 @@ func NewRows(stage *plan.Stage, format schema.Format) (*Rows, error) {
 }
 
 // Append appends a row, without a header. A retraction has null for its aggregates. It fails for a value that is not of its column's type.
-func (r *Rows) Append(b []byte, row *job.Row) ([]byte, error) {
+func (r *Rows) Append(b []byte, row *rows.Row) ([]byte, error) {
 	if r.Schema.Format == schema.Protobuf {
 		return r.appendProtobuf(b, row)
 	}
@@ -61,7 +61,7 @@ func (r *Rows) Append(b []byte, row *job.Row) ([]byte, error) {
 }
 
 // AppendShard completes the row of a later stage, which Append has begun, with the fields shard and sweep.
-func (r *Rows) AppendShard(b []byte, shard string, row *job.Row, sweep bool) []byte {
+func (r *Rows) AppendShard(b []byte, shard string, row *rows.Row, sweep bool) []byte {
 	if r.Schema.Format == schema.Protobuf {
 		if b = appendField(b, 7, crdt.Text(shard)); sweep {
 			b = appendMessage(b, 8, appendTimestamp(nil, row.Sweep))
@@ -75,12 +75,12 @@ func (r *Rows) AppendShard(b []byte, shard string, row *job.Row, sweep bool) []b
 }
 
 // bounds returns the bounds of a row's window as in its JSON: within the years 1 to 9999.
-func bounds(row *job.Row) [2]int64 {
+func bounds(row *rows.Row) [2]int64 {
 	const first, last = -62135596800000, 253402300799999
 	return [2]int64{min(max(row.Start, first), last), min(max(row.End, first), last)}
 }
 
-func valueOf(row *job.Row, i int) crdt.Value {
+func valueOf(row *rows.Row, i int) crdt.Value {
 	if row.Hidden {
 		return crdt.Null()
 	}
@@ -134,7 +134,7 @@ func formIn(c plan.RowColumn, v crdt.Value) crdt.Value {
 
 // keyOf returns a member of a row's key. If its type is unknown, a decimal that equals no integer or float is its digits, so that long
 // ids stay different.
-func (r *Rows) keyOf(row *job.Row, i int) crdt.Value {
+func (r *Rows) keyOf(row *rows.Row, i int) crdt.Value {
 	v := row.KeyValues[i]
 	if v.Kind() == crdt.KindDecimal && r.keys[i].Type == plan.RowAny && v.Canonical().Kind() == crdt.KindDecimal {
 		return crdt.Text(string(v.AppendJSON(nil)))
@@ -177,7 +177,7 @@ func (r *Rows) avroSchema() string {
 		shard + `]}`
 }
 
-func (r *Rows) appendAvro(b []byte, row *job.Row) (_ []byte, err error) {
+func (r *Rows) appendAvro(b []byte, row *rows.Row) (_ []byte, err error) {
 	for _, ms := range bounds(row) {
 		if row.Global() {
 			b = append(b, 0)
@@ -267,7 +267,7 @@ message Value {
 `
 }
 
-func (r *Rows) appendProtobuf(b []byte, row *job.Row) (_ []byte, err error) {
+func (r *Rows) appendProtobuf(b []byte, row *rows.Row) (_ []byte, err error) {
 	var space [128]byte
 	for i, ms := range bounds(row) {
 		if !row.Global() {

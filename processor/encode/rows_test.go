@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // readBack returns what the libraries read of a row, as JSON.
@@ -45,7 +46,7 @@ sources: [{topic: t, format: json, time: t, key: [user.id, 2nd], aggregates: {n:
 		t.Fatal(err)
 	}
 	key := []crdt.Value{crdt.Text("é"), crdt.Null()}
-	rows := []job.Row{
+	rows := []rows.Row{
 		{Start: -1500, End: 1000, KeyValues: key, Values: []crdt.Value{crdt.Int(2), crdt.Int(-7), crdt.Int(3), crdt.Bool(false)}, Revision: 2, Complete: true},
 		{Start: crdt.MinTime, End: crdt.MaxTime, KeyValues: key, Values: []crdt.Value{crdt.Int(0), crdt.Big("18446744073709551616"), crdt.Null(), crdt.Bool(true)}},
 		{Start: 0, End: 1000, KeyValues: key, Revision: 3, Complete: true, Hidden: true},
@@ -82,7 +83,7 @@ stages: {a: {window: {tumbling: 1s}, sources: [{topic: t, format: json, time: t,
 	if err != nil {
 		t.Fatal(err)
 	}
-	rows := []job.Row{{End: 1000, Values: []crdt.Value{crdt.Int(2)}, Revision: 5}, {Start: 2000, End: 2000, Sweep: 1000, Revision: 6, Hidden: true}}
+	rows := []rows.Row{{End: 1000, Values: []crdt.Value{crdt.Int(2)}, Revision: 5}, {Start: 2000, End: 2000, Sweep: 1000, Revision: 6, Hidden: true}}
 	for format, wants := range map[schema.Format][]string{
 		schema.Avro: {
 			`{"window_start":0,"window_end":1000,"key":{},"m":2,"revision":5,"complete":false,"retracted":false,"shard":"3/8","sweep":null}`,

@@ -6,8 +6,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // Leaf is a value without parts, with its place in a row as Parquet describes it.
@@ -32,7 +32,7 @@ func NewShredder(stage *plan.Stage, columns []sinks.FlatColumn) *Shredder {
 }
 
 // Shred calls take with each leaf of a row. It fails for a value that is not of its column's type, or that take refuses.
-func (s *Shredder) Shred(row *job.Row, take func(Leaf) bool) error {
+func (s *Shredder) Shred(row *rows.Row, take func(Leaf) bool) error {
 	var at Levels
 	for i := range s.columns {
 		c, v := &s.columns[i], s.members[i](row)

@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // Row is a row that a fold produced. Key, Time and Number identify it.
@@ -62,18 +63,18 @@ func (w *Work) RefusalRows() []Row {
 }
 
 // Decode returns the row as a job prints and sends it.
-func (r *Row) Decode(j *plan.Plan) (job.Row, error) {
+func (r *Row) Decode(j *plan.Plan) (rows.Row, error) {
 	f := j.Fold
 	key, err := j.Last().DecodeKey(r.Key)
 	if err != nil {
-		return job.Row{}, fmt.Errorf("decode the key of a stateful UDF's output row: %w", err)
+		return rows.Row{}, fmt.Errorf("decode the key of a stateful UDF's output row: %w", err)
 	}
 	values, err := crdt.DecodeValues(append(make([]crdt.Value, 0, 1+len(f.Gives)), crdt.Int(int64(r.Number))), r.Values)
 	if err == nil && len(values) != 1+len(f.Gives) {
 		err = fmt.Errorf("%w: %d values", crdt.ErrEncoding, len(values)-1)
 	}
 	if err != nil {
-		return job.Row{}, fmt.Errorf("decode the values of a stateful UDF's output row: %w", err)
+		return rows.Row{}, fmt.Errorf("decode the values of a stateful UDF's output row: %w", err)
 	}
-	return job.Row{Start: r.Time, End: r.Time, Key: r.Key, KeyValues: key, Values: values, Revision: 1, Complete: true}, nil
+	return rows.Row{Start: r.Time, End: r.Time, Key: r.Key, KeyValues: key, Values: values, Revision: 1, Complete: true}, nil
 }

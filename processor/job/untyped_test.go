@@ -47,10 +47,10 @@ func TestUntypedResultsStayTextsAndComputeAsNumbers(t *testing.T) {
 		cell.Touch(int64(i))
 	}
 	slots := &oneSlot{slot: crdt.Slot{Time: 3_600_000, Key: crdt.Text("007").AppendKey(nil)}, cell: cell.AppendTo(nil)}
-	span := Everything()
+	span := rows.Everything()
 	span.Hidden = true
 	var got string
-	if err := rows.NewMaker(j.Last()).Rows(span, slots, func(r *Row) error {
+	if err := rows.NewMaker(j.Last()).Rows(span, slots, func(r *rows.Row) error {
 		got = string(rows.NewJSON(j.Last()).AppendRow(nil, r, false)) + fmt.Sprint(r.Hidden)
 		return nil
 	}); err != nil {

@@ -16,7 +16,6 @@ import (
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/internal/enginetest"
 	"github.com/watershed-db/watershed/processor/internal/evaluator"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/outcome"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
@@ -88,12 +87,12 @@ func originOf(t *testing.T, file string, region crdt.RegionID, values ...string)
 func expectRows(t *testing.T, file string, want []string, origins ...origin) {
 	t.Helper()
 	for range 2 {
-		var streams []job.Stream
+		var streams []rows.Stream
 		for _, o := range origins {
 			streams = append(streams, rows.NewSorted(o.deltas))
 		}
 		var got []string
-		err := rows.NewMaker(enginetest.ParseJob(t, file).Last()).Rows(job.Everything(), job.MergeStreams(streams...), func(r *job.Row) error {
+		err := rows.NewMaker(enginetest.ParseJob(t, file).Last()).Rows(rows.Everything(), rows.MergeStreams(streams...), func(r *rows.Row) error {
 			got = append(got, fmt.Sprintf("%d %s %s r%d t%d", r.End, crdt.ListOf(r.KeyValues...).AppendJSON(nil), crdt.ListOf(r.Values...).AppendJSON(nil), r.Revision, r.Time))
 			return nil
 		})
@@ -334,7 +333,7 @@ func TestTheSmallRecordsOfAJoinShareSlotsWhateverTheBatches(t *testing.T) {
 	}
 	var got []string
 	reader := join.NewReader(j, func() ([]rows.Cursor, error) { return []rows.Cursor{rows.NewSorted(deltas)}, nil }, nil)
-	err := reader.Rows(job.Everything(), func(r *job.Row) error { got = append(got, strings.Clone(r.Values[0].Text())); return nil })
+	err := reader.Rows(rows.Everything(), func(r *rows.Row) error { got = append(got, strings.Clone(r.Values[0].Text())); return nil })
 	if err != nil || !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
 		t.Errorf("%d rows, which are not those of the records: %v", len(got), err)
 	}

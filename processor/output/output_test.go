@@ -47,7 +47,7 @@ window: {tumbling: 1s}
 		key   string
 		n     float64
 	}{{0, "a", 1.5}, {1_500, "\x00\"é\u2028", 1e-9}, {-62_135_596_800_000, "", 0}} {
-		want := rows.NewJSON(j.Last()).AppendRow(nil, &job.Row{
+		want := rows.NewJSON(j.Last()).AppendRow(nil, &rows.Row{
 			Start: tt.start, End: tt.start + 1000, KeyValues: []crdt.Value{crdt.Text(tt.key)},
 			Values: []crdt.Value{crdt.Float(tt.n)}, Revision: 2, Complete: true,
 		}, true)

@@ -11,7 +11,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/internal/enginetest"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/processor/rows"
@@ -56,7 +55,7 @@ func (c chain) rowsOf(t *testing.T, relays ...*Relay) (out []string) {
 		}
 	}
 	slices.SortFunc(slots, func(a, b crdt.Delta) int { return crdt.CompareSlots(a.Slot, b.Slot) })
-	err := rows.NewMaker(c.Last()).Rows(job.Everything(), rows.NewSorted(slots), func(r *job.Row) error {
+	err := rows.NewMaker(c.Last()).Rows(rows.Everything(), rows.NewSorted(slots), func(r *rows.Row) error {
 		values := slices.Concat(r.KeyValues[:len(c.Last().Inputs[0].Key)], r.Values)
 		out = append(out, fmt.Sprintf("%d%s", r.End/1000, crdt.ListOf(values...).AppendJSON(nil)))
 		return nil

@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rowid"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func byAddressAndCountry(t testing.TB) *plan.Stage {
@@ -20,9 +21,9 @@ func byAddressAndCountry(t testing.TB) *plan.Stage {
 	return j.Last()
 }
 
-func rowOf(email string) *job.Row {
+func rowOf(email string) *rows.Row {
 	values := []crdt.Value{crdt.Text(email), crdt.Text("CH")}
-	return &job.Row{End: 1, Key: encoded(values), KeyValues: values}
+	return &rows.Row{End: 1, Key: encoded(values), KeyValues: values}
 }
 
 func encoded(values []crdt.Value) (key []byte) {
@@ -52,7 +53,7 @@ func TestAnIDDependsOnTheKeyAndTheSecretAlone(t *testing.T) {
 func TestOnlyTheSecretRevealsAKey(t *testing.T) {
 	stage := byAddressAndCountry(t)
 	mask, stranger := rowid.NewMask(stage, rowid.Secret{1, 16: 2}), rowid.NewMask(stage, rowid.Secret{})
-	var rows []*job.Row
+	var rows []*rows.Row
 	var keys [][]crdt.Value
 	for length := range 100 {
 		row := rowOf(strings.Repeat("\x80", length/2) + strings.Repeat("\x00", length%2))
@@ -74,7 +75,7 @@ func TestOnlyTheSecretRevealsAKey(t *testing.T) {
 }
 
 func TestASweepKeepsItsKeyOfNulls(t *testing.T) {
-	sweep := job.Row{Start: 5, End: 5, Hidden: true, KeyValues: make([]crdt.Value, 2)}
+	sweep := rows.Row{Start: 5, End: 5, Hidden: true, KeyValues: make([]crdt.Value, 2)}
 	if key := rowid.NewMask(byAddressAndCountry(t), rowid.Secret{}).Key(&sweep); len(key) != 2 || !key[0].IsNull() || !key[1].IsNull() {
 		t.Error(key)
 	}

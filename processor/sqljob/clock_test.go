@@ -15,7 +15,6 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/inherit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 )
@@ -48,7 +47,7 @@ func idsAtNoon(t *testing.T, j *plan.Plan) string {
 	}
 	var ids []string
 	_, err = r.Read(t.Context())
-	err = errors.Join(err, r.Rows(func(row *job.Row) error {
+	err = errors.Join(err, r.Rows(func(row *rows.Row) error {
 		_, id, _ := strings.Cut(string(rows.NewJSON(j.Last()).AppendRow(nil, row, false)), `"id":"`)
 		id, _, _ = strings.Cut(id, `"`)
 		ids = append(ids, id)

@@ -10,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/bounded"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 const priceTables = `CREATE TABLE prices (id INT, until TIMESTAMP, f DOUBLE, d DATE, tz TIMESTAMPTZ, PRIMARY KEY (id, until)) WITH (format = 'json', envelope = 'debezium');
@@ -22,7 +22,7 @@ var priceRows = map[string]string{
 }
 
 // runOn returns the keys and values of a job's rows, and what it has said.
-func runOn(t *testing.T, text string, records map[string]string) (rows, said string) {
+func runOn(t *testing.T, text string, records map[string]string) (got, said string) {
 	f, j := mustParse(t, "x.sql", text)
 	config := bounded.Config{Job: asOnANode(t, f, j), RecordTime: 1e12}
 	for topic, lines := range records {
@@ -39,18 +39,18 @@ func runOn(t *testing.T, text string, records map[string]string) (rows, said str
 		_, err = r.Read(t.Context())
 	}
 	if err == nil {
-		err = r.Rows(func(row *job.Row) error {
-			rows += strings.Join(lists.Map(slices.Concat(row.KeyValues, row.Values), func(v crdt.Value) string { return string(v.AppendJSON(nil)) }), " ")
+		err = r.Rows(func(row *rows.Row) error {
+			got += strings.Join(lists.Map(slices.Concat(row.KeyValues, row.Values), func(v crdt.Value) string { return string(v.AppendJSON(nil)) }), " ")
 			return nil
 		})
 	}
 	if err != nil {
-		return rows, err.Error()
+		return got, err.Error()
 	}
 	for _, left := range r.LeftOut() {
 		said += left.Reason
 	}
-	return rows, said + strings.Join(r.Warnings(), "\n")
+	return got, said + strings.Join(r.Warnings(), "\n")
 }
 
 func TestSpecialValuesPassEveryStageThatOnlySelectsThem(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // A case is a file, and after each line `== TOPIC` that topic's records. It shows the right rows.
@@ -52,7 +53,7 @@ func results(t *testing.T, text string, inputs []bounded.Input) string {
 
 	var lines []string
 	columns := slices.Concat(j.Last().KeyColumns(), j.Last().ValueColumns())
-	if err := r.Rows(func(row *job.Row) error {
+	if err := r.Rows(func(row *rows.Row) error {
 		line := " "
 		for i, value := range slices.Concat(row.KeyValues, row.Values) {
 			if c := columns[i]; c.Name != "row" {

@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 )
 
@@ -51,7 +52,7 @@ func copyOf(t *testing.T, j *plan.Plan, schema, value string) (out string) {
 		}
 		return "fails: " + err.Error()
 	}
-	err = r.Rows(func(row *job.Row) error {
+	err = r.Rows(func(row *rows.Row) error {
 		out = string(row.Values[len(row.Values)-1].AppendJSON(nil))
 		return nil
 	})

@@ -14,8 +14,8 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/encode"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // The last of a's sales in the log is not its latest.
@@ -72,7 +72,7 @@ func recordsOf(t *testing.T, j *plan.Plan, input string) string {
 	defer r.Close()
 	var lines []string
 	_, err = r.Read(t.Context())
-	err = cmp.Or(err, r.Rows(func(row *job.Row) (err error) {
+	err = cmp.Or(err, r.Rows(func(row *rows.Row) (err error) {
 		var line []byte
 		for _, part := range []*encode.Flat{key, value} {
 			if part != nil && err == nil {

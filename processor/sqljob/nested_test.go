@@ -87,7 +87,7 @@ func rowsOfParcels(t *testing.T, text, file string) string {
 		t.Fatal(err)
 	}
 	var lines []string
-	err = r.Rows(func(row *job.Row) error {
+	err = r.Rows(func(row *rows.Row) error {
 		lines = append(lines, string(unselected.ReplaceAll(rows.NewJSON(j.Last()).AppendRow(nil, row, false), nil)))
 		return nil
 	})

@@ -83,7 +83,7 @@ func TestJSONIsQuotedOnlyInTheSinksOfAJobFromBeforeFormat20(t *testing.T) {
 		format.Previous: `"doc":"{\"a\": 1}","docs":["{\"a\": 1}"],"email":"1"}`,
 	} {
 		p, doc := begunIn(t, inForce, view), crdt.Text(`{"a": 1}`)
-		row := job.Row{KeyValues: []crdt.Value{crdt.Text("r")}, Values: []crdt.Value{doc, crdt.ListOf(doc), crdt.Text("1")}}
+		row := rows.Row{KeyValues: []crdt.Value{crdt.Text("r")}, Values: []crdt.Value{doc, crdt.ListOf(doc), crdt.Text("1")}}
 		got, flat := rows.NewJSON(p.Last()).AppendRow(nil, &row, false), sinks.TraitsOf(p.Emit.Sinks[0]).Flat
 		if !strings.HasSuffix(string(got), want) || flat.Documents != (inForce == format.Newest) {
 			t.Errorf("in format %d a row is %s, and flat rows have documents: %t", inForce, got, flat.Documents)

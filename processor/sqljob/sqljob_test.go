@@ -126,7 +126,7 @@ func rowsOf(t *testing.T, j *plan.Plan, topic, file string) string {
 		t.Fatalf("%v, %+v", err, r.LeftOut())
 	}
 	var printed []byte
-	if err := r.Rows(func(row *job.Row) error {
+	if err := r.Rows(func(row *rows.Row) error {
 		printed = append(rows.NewJSON(j.Last()).AppendRow(printed, row, false), '\n')
 		return nil
 	}); err != nil {

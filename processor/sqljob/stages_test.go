@@ -20,7 +20,6 @@ import (
 	"github.com/watershed-db/watershed/internal/leftout"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/bounded"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 )
@@ -125,7 +124,7 @@ func flatRows(t *testing.T, j *plan.Plan, dir string) (printed []map[string]any)
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = r.Rows(func(row *job.Row) error {
+	err = r.Rows(func(row *rows.Row) error {
 		var flat map[string]any
 		if err := json.Unmarshal(rows.NewJSON(j.Last()).AppendRow(nil, row, false), &flat); err != nil {
 			return err

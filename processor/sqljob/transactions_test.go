@@ -10,8 +10,8 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/bounded"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 const (
@@ -66,7 +66,7 @@ func balanceAfter(t *testing.T, options string, topics map[string][]string) plan
 		t.Fatalf("%v, %+v", err, r.LeftOut())
 	}
 	tally := plan.NewTallyReader(j.Tally())
-	if err := r.Rows(func(row *job.Row) error { tally.Add(row.KeyValues, row.Values); return nil }); err != nil {
+	if err := r.Rows(func(row *rows.Row) error { tally.Add(row.KeyValues, row.Values); return nil }); err != nil {
 		t.Fatal(err)
 	}
 	return tally.Balance()

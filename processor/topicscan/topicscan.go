@@ -25,6 +25,7 @@ import (
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 const (
@@ -89,10 +90,10 @@ func (s Source) HoldsAll() bool { return s.job.Sources()[0].Table }
 type Scan struct {
 	Topics Topics
 	Region crdt.RegionID
-	Source Source               // that has passed Check
-	Meter  *pace.Meter          // counts the work, but no wait for the log
-	Row    func(*job.Row) error // does not keep the row
-	Warn   func(text string)    // is called before the rows that the text is about
+	Source Source                // that has passed Check
+	Meter  *pace.Meter           // counts the work, but no wait for the log
+	Row    func(*rows.Row) error // does not keep the row
+	Warn   func(text string)     // is called before the rows that the text is about
 
 	topic    string
 	held     [][]log.Record // by partition
@@ -193,7 +194,7 @@ func (s *Scan) compute(ctx context.Context) error {
 	for _, left := range run.LeftOut() {
 		s.warnOf(left)
 	}
-	err = run.RowsContext(ctx, func(r *job.Row) error {
+	err = run.RowsContext(ctx, func(r *rows.Row) error {
 		if err := s.Meter.Check(); err != nil {
 			return err
 		}

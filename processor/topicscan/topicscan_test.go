@@ -13,7 +13,7 @@ import (
 	"github.com/watershed-db/watershed/internal/pace"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // topic has two partitions that begin at offset 10, and go on beyond the ends that it reports.
@@ -47,7 +47,7 @@ const (
 var errEnough = errors.New("enough")
 
 // scan returns at most so many rows.
-func scan(t *testing.T, file string, from *topic, most int) (rows, warnings []string, _ error) {
+func scan(t *testing.T, file string, from *topic, most int) (got, warnings []string, _ error) {
 	t.Helper()
 	source, err := Parse([]byte(file))
 	if err == nil {
@@ -57,15 +57,15 @@ func scan(t *testing.T, file string, from *topic, most int) (rows, warnings []st
 		t.Fatal(err)
 	}
 	s := Scan{Topics: from, Region: "eu", Source: source, Meter: pace.NewMeter(t.Context()), Warn: func(text string) { warnings = append(warnings, text) }}
-	s.Row = func(r *job.Row) error {
+	s.Row = func(r *rows.Row) error {
 		values := lists.Map(r.Values, func(v crdt.Value) string { return string(v.AppendJSON(nil)) })
-		if rows = append(rows, "["+strings.Join(values, ",")+"]"); len(rows) == most {
+		if got = append(got, "["+strings.Join(values, ",")+"]"); len(got) == most {
 			return errEnough
 		}
 		return nil
 	}
 	err = s.Run(t.Context())
-	return rows, warnings, err
+	return got, warnings, err
 }
 
 func TestEventsAreReadUpToTheEndAndNoFurtherThanNeeded(t *testing.T) {

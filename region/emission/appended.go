@@ -9,7 +9,6 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/repair"
 	"github.com/watershed-db/watershed/region/shard"
@@ -97,12 +96,12 @@ func (w *writer) skipAppended() error {
 			}
 		}
 	}
-	w.rows = slices.DeleteFunc(w.rows, func(row job.Row) bool { return isIntact(w.g, &row) })
+	w.rows = slices.DeleteFunc(w.rows, func(row rows.Row) bool { return isIntact(w.g, &row) })
 	return nil
 }
 
 // lookUp makes a row that seems new a correction if the topics have it with other values, and else keeps it from those that have it.
-func (w *writer) lookUp(row *job.Row) error {
+func (w *writer) lookUp(row *rows.Row) error {
 	a, name := w.appended, nameOf(row)
 	if !a.loaded {
 		return errTopicUnread
@@ -118,7 +117,7 @@ func (w *writer) lookUp(row *job.Row) error {
 			lacks = true
 			continue
 		}
-		expected, err := t.target.Expect(w.ctx, []job.Row{*row})
+		expected, err := t.target.Expect(w.ctx, []rows.Row{*row})
 		if err != nil {
 			return err
 		}

@@ -8,7 +8,6 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/repair"
@@ -19,7 +18,7 @@ import (
 // onceTopic makes the sink of a deliveryBench a topic that can be read back.
 type onceTopic struct {
 	*deliveryBench
-	earlier []job.Row // that the bench has taken
+	earlier []rows.Row // that the bench has taken
 	reads   int
 	down    error
 }
@@ -56,7 +55,7 @@ func (o *onceTopic) Scan(_ context.Context, _ int64, see func(*emit.Held) error)
 	return nil
 }
 
-func (o *onceTopic) Expect(_ context.Context, list []job.Row) (expected []emit.Expected, err error) {
+func (o *onceTopic) Expect(_ context.Context, list []rows.Row) (expected []emit.Expected, err error) {
 	for _, row := range list {
 		expected = append(expected, emit.Expected{Sum: uint64(row.Values[0].Int()), Kept: true})
 	}
@@ -139,7 +138,7 @@ func TestARepairDoesNotLeaveAMissingRowToTheBatchThatCompletesIt(t *testing.T) {
 	g.Outbox.Full, g.Outbox.Partial, g.Outbox.Release = 1000, 1000, outbox.Release{ByRow: true, Final: 100, Shown: 300}
 	for _, once := range []bool{false, true} {
 		diff := sinkDiff{g: &g, sink: sinks.Traits{Once: once}}
-		entry := diff.entryOf(&job.Row{End: 1000, Due: 200, Complete: true}, &repair.Rules{})
+		entry := diff.entryOf(&rows.Row{End: 1000, Due: 200, Complete: true}, &repair.Rules{})
 		if left := entry.Flags&repair.Coming != 0; left == once {
 			t.Errorf("each row once: %v; left to a batch: %v", once, left)
 		}

@@ -8,7 +8,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -113,7 +112,7 @@ func (w *writer) compare() error {
 }
 
 // runLength returns how many of the first rows are of one window, and in the order of their keys.
-func runLength(list []job.Row) int {
+func runLength(list []rows.Row) int {
 	n := 1
 	for n < len(list) && list[n].End == list[0].End && bytes.Compare(list[n-1].Key, list[n].Key) < 0 {
 		n++
@@ -122,8 +121,8 @@ func runLength(list []job.Row) int {
 }
 
 // lookBack returns for each row of a run the version that the sink has, or nil.
-func (w *writer) lookBack(run []job.Row) ([]*job.Row, error) {
-	olds := make([]*job.Row, len(run))
+func (w *writer) lookBack(run []rows.Row) ([]*rows.Row, error) {
+	olds := make([]*rows.Row, len(run))
 	end := min(run[0].End, outbox.GlobalEnd)
 	_, shown := w.g.Outbox.Release.Times()
 	computed := w.g.Spec.Computed != nil
@@ -138,7 +137,7 @@ func (w *writer) lookBack(run []job.Row) ([]*job.Row, error) {
 		return olds, nil
 	}
 	next := 0
-	note := func(old *job.Row) error {
+	note := func(old *rows.Row) error {
 		for next < len(run) && bytes.Compare(run[next].Key, old.Key) < 0 {
 			next++
 		}
@@ -152,7 +151,7 @@ func (w *writer) lookBack(run []job.Row) ([]*job.Row, error) {
 		return olds, w.past.RowsOfKeys(w.past.Stage, keys, outbox.SpanOf(end-1, end), note)
 	}
 	for _, key := range keys {
-		if err := w.past.SessionOver(w.past.Stage, key, end, job.Span{}, note); err != nil {
+		if err := w.past.SessionOver(w.past.Stage, key, end, rows.Span{}, note); err != nil {
 			return nil, err
 		}
 	}
@@ -160,7 +159,7 @@ func (w *writer) lookBack(run []job.Row) ([]*job.Row, error) {
 }
 
 // judge sets the Change of a row, given the version that the sink has, and reports whether the batch sends the row.
-func (w *writer) judge(row, old *job.Row) (sends bool, err error) {
+func (w *writer) judge(row, old *rows.Row) (sends bool, err error) {
 	o, d := &w.g.Outbox, w.g.Delivery
 	if w.origin == fromRepair {
 		return true, nil
@@ -196,7 +195,7 @@ func (w *writer) judge(row, old *job.Row) (sends bool, err error) {
 }
 
 // due reports whether a row is to be sent as far as its Due goes, and notes one that is held back.
-func (w *writer) due(row, old *job.Row) bool {
+func (w *writer) due(row, old *rows.Row) bool {
 	o := &w.g.Outbox
 	_, shown := o.Release.Times()
 	to := o.PlannedRelease()
@@ -219,7 +218,7 @@ func (w *writer) due(row, old *job.Row) bool {
 }
 
 // changeOf compares a row with the version that the sink has.
-func (w *writer) changeOf(row, old *job.Row) rows.Change {
+func (w *writer) changeOf(row, old *rows.Row) rows.Change {
 	switch {
 	case old == nil && row.Hidden:
 		return rows.Unchanged
@@ -234,7 +233,7 @@ func (w *writer) changeOf(row, old *job.Row) rows.Change {
 }
 
 // wasComplete reports whether a row that the sink has was sent complete.
-func (w *writer) wasComplete(old *job.Row) bool {
+func (w *writer) wasComplete(old *rows.Row) bool {
 	if final, _ := w.g.Outbox.Release.Times(); w.g.Delivery.ByRow {
 		return !w.g.Delivery.Holds || old.Due <= final
 	}
@@ -243,7 +242,7 @@ func (w *writer) wasComplete(old *job.Row) bool {
 
 // guessChange replaces changeOf when the previous batch's snapshot is lost. If in doubt it reports a correction, so that no row is
 // appended twice.
-func (w *writer) guessChange(row *job.Row) (rows.Change, error) {
+func (w *writer) guessChange(row *rows.Row) (rows.Change, error) {
 	_, shown := w.g.Outbox.Release.Times()
 	unreleased := w.g.Delivery.Holds && row.Due > shown
 	if !w.g.Delivery.Once || (!row.Hidden && (unreleased || w.g.Spec.Immutable) && w.origin != fromScan) {
@@ -263,7 +262,7 @@ func (w *writer) guessChange(row *job.Row) (rows.Change, error) {
 
 // changeByExpiry tells the corrections of a job with a ttl from the effects of expiry, as far as the event times of the rows show that.
 // A record that comes a ttl after the row's own makes a new row, whether or not that one has been dropped yet.
-func (w *writer) changeByExpiry(row, old *job.Row) rows.Change {
+func (w *writer) changeByExpiry(row, old *rows.Row) rows.Change {
 	switch {
 	case old == nil || row.Hidden || !w.g.Spec.HasEventTime:
 		return rows.Restated
@@ -276,6 +275,6 @@ func (w *writer) changeByExpiry(row, old *job.Row) rows.Change {
 }
 
 // reachesAll reports whether every sink of the outlet gets a row that a batch writes.
-func reachesAll(g *shard.OutletView, row *job.Row) bool {
+func reachesAll(g *shard.OutletView, row *rows.Row) bool {
 	return row.Change == rows.Added || (row.Change != rows.Unchanged && !g.Delivery.Once)
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/repair"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -175,7 +175,7 @@ func (s *sinkDiff) spares(n *repair.Name, v repair.Verdict) bool {
 }
 
 // spares reports whether a sibling's row may be on the sibling's side of a cutover.
-func (w *writer) spares(row *job.Row) bool {
+func (w *writer) spares(row *rows.Row) bool {
 	share := w.g.Outbox.Share
 	return share.ByOffset() && !share.MayRetract(row.End, row.Key)
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/repair"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -96,7 +96,7 @@ func (s *sinkDiff) precedes(snap *shard.Snapshot) bool {
 
 // rowsOfConsistent calls each with the rows of a consistent sibling at its last cut. Without a view of that, the present rows stand in: a
 // needless retraction does less harm than a missing one.
-func (s *sinkDiff) rowsOfConsistent(sibling crdt.GenerationID, span job.Span, each func(*job.Row) error) error {
+func (s *sinkDiff) rowsOfConsistent(sibling crdt.GenerationID, span rows.Span, each func(*rows.Row) error) error {
 	return s.r.withSnapshot(func(now *shard.Snapshot, _ *shard.OutletView) error {
 		g := now.Generation(sibling)
 		if g == nil {

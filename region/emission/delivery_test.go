@@ -15,7 +15,6 @@ import (
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -56,7 +55,7 @@ type deliveryBench struct {
 	workers map[crdt.RegionID]func(time int64, side, k, v int) *shard.Advance
 
 	sinks     emit.Opener // the bench itself, unless its topic can be read
-	committed []job.Row
+	committed []rows.Row
 	failsNext func() bool // is asked before and after each commit
 }
 
@@ -88,13 +87,13 @@ func (b *deliveryBench) Open(context.Context, emit.Spec) (emit.Outlet, error) {
 
 type deliveryOutlet struct {
 	b    *deliveryBench
-	open []job.Row
+	open []rows.Row
 }
 
 func (o *deliveryOutlet) Cursors(context.Context) ([]string, error) { return []string{o.b.cursor}, nil }
 func (o *deliveryOutlet) Close()                                    {}
 
-func (o *deliveryOutlet) Write(_ context.Context, rows []job.Row) error {
+func (o *deliveryOutlet) Write(_ context.Context, rows []rows.Row) error {
 	for i := range rows {
 		if !emit.IsSweep(&rows[i]) {
 			o.open = append(o.open, *rows[i].Clone())
@@ -153,7 +152,7 @@ func (b *deliveryBench) pass(watermark int64) {
 	}
 }
 
-func rowName(row *job.Row) string { return fmt.Sprintf("%d-%d %x", row.Start, row.End, row.Key) }
+func rowName(row *rows.Row) string { return fmt.Sprintf("%d-%d %x", row.Start, row.End, row.Key) }
 
 // query returns the values of the job's rows, and of those among them that are final.
 func (b *deliveryBench) query() (all, final map[string]int64) {
@@ -164,7 +163,7 @@ func (b *deliveryBench) query() (all, final map[string]int64) {
 	defer snap.Close()
 	g := snap.Generation(b.id).Result()
 	all, final = map[string]int64{}, map[string]int64{}
-	err = snap.Rows(g, job.Everything(), func(row *job.Row) error {
+	err = snap.Rows(g, rows.Everything(), func(row *rows.Row) error {
 		all[rowName(row)] = row.Values[0].Int()
 		if !(g.Spec.WaitsForWindow && row.End > g.Watermark) && !(g.Spec.WaitsForRowTime && row.Due > g.Watermark) {
 			final[rowName(row)] = row.Values[0].Int()

@@ -17,7 +17,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/sinks"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 	"github.com/watershed-db/watershed/region/shard"
@@ -161,7 +160,7 @@ func (m *machine) rows() map[string]string {
 	}
 	defer snap.Close()
 	g, byID := snap.Generation(m.id).For(sinks.KafkaKind), map[string]string{}
-	err = snap.Rows(g.StageView, job.Span{From: crdt.MinTime, To: g.Outbox.Full}, func(row *job.Row) error {
+	err = snap.Rows(g.StageView, rows.Span{From: crdt.MinTime, To: g.Outbox.Full}, func(row *rows.Row) error {
 		v := short(rows.NewJSON(m.j.First()).AppendRow(nil, row, true))
 		id, _, _ := strings.Cut(v, ` "`)
 		byID[id] = v

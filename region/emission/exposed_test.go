@@ -10,7 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 const (
@@ -33,7 +33,7 @@ func (e *endpoint) Cursors(context.Context) ([]string, error) { return []string{
 func (e *endpoint) Commit(context.Context, string) error      { return nil }
 func (e *endpoint) Close()                                    {}
 
-func (e *endpoint) Write(_ context.Context, rows []job.Row) error {
+func (e *endpoint) Write(_ context.Context, rows []rows.Row) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for i := range rows {

@@ -10,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
 
@@ -18,7 +18,7 @@ import (
 type namedTopics struct {
 	twoTopics
 	open       []sinks.Sink
-	rowsOf     map[string][]job.Row
+	rowsOf     map[string][]rows.Row
 	unreadable bool
 }
 
@@ -27,7 +27,7 @@ func (s *namedTopics) Open(_ context.Context, spec emit.Spec) (emit.Outlet, erro
 	return s, nil
 }
 
-func (s *namedTopics) Write(_ context.Context, rows []job.Row) error {
+func (s *namedTopics) Write(_ context.Context, rows []rows.Row) error {
 	s.locked(func() {
 		for _, row := range rows {
 			for place, sink := range s.open {
@@ -50,7 +50,7 @@ func (s *namedTopics) Read(_ context.Context, spec emit.Spec) (emit.Target, erro
 }
 
 func (s *namedTopics) ends(topic string) (ends []int64) {
-	s.locked(func() { ends = lists.Map(s.rowsOf[topic], func(row job.Row) int64 { return row.End }) })
+	s.locked(func() { ends = lists.Map(s.rowsOf[topic], func(row rows.Row) int64 { return row.End }) })
 	return ends
 }
 
@@ -68,7 +68,7 @@ func TestAnAddedTopicGetsAllRowsAndTheOthersNoneAgain(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := &running{machine: newMachineOf(t, withSinks(file, first))}
-			s := &namedTopics{rowsOf: map[string][]job.Row{}, unreadable: c.unreadable}
+			s := &namedTopics{rowsOf: map[string][]rows.Row{}, unreadable: c.unreadable}
 			defer clock.Beside(t.Context(), func(ctx context.Context) { New(Config{Replica: m.machine, Sinks: s}).Run(ctx, nil) })()
 			m.window(10)
 			m.window(20)

@@ -253,7 +253,7 @@ func (p *pair) checkLastOf(outlet string) {
 	}
 	defer snap.Close()
 	g, all, count := snap.Generation(p.id).For(outlet), p.versions(outlet), 0
-	err = snap.Rows(g.StageView, job.Span{From: crdt.MinTime, To: g.Outbox.Full, Hidden: true}, func(row *job.Row) error {
+	err = snap.Rows(g.StageView, rows.Span{From: crdt.MinTime, To: g.Outbox.Full, Hidden: true}, func(row *rows.Row) error {
 		count++
 		want := short(rows.NewJSON(p.j.Last()).AppendRow(nil, row, true))
 		id, _, _ := strings.Cut(want, ` "`)

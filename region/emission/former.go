@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
 
@@ -35,7 +35,7 @@ func (e *Emission) formerOutlets() (list []outletID) {
 type former struct {
 	e *Emission
 	outletID
-	outlet transaction.Writer[job.Row, string]
+	outlet transaction.Writer[rows.Row, string]
 	wake   chan struct{}
 }
 
@@ -62,7 +62,7 @@ func (f *former) watch(ctx context.Context) error {
 	if g == nil || f.e.c.Replica.State().Owns() { // the supervisor ends it soon
 		return nil
 	}
-	err := f.outlet.Fence(func() (transaction.Sink[job.Row, string], error) {
+	err := f.outlet.Fence(func() (transaction.Sink[rows.Row, string], error) {
 		return f.e.c.Sinks.Open(ctx, f.e.spec(g, f.sink, 0))
 	})
 	if err != nil {

@@ -13,7 +13,6 @@ import (
 	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rowid"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/repair"
@@ -253,7 +252,7 @@ func (w *writer) copyFrozen(snap *shard.Snapshot, p *pass) (err error) {
 		return err
 	}
 	if len(due) > 0 {
-		err = w.outlet.WriteWith(func(sink transaction.Sink[job.Row, string]) error {
+		err = w.outlet.WriteWith(func(sink transaction.Sink[rows.Row, string]) error {
 			return sink.(emit.Copier).Copy(w.ctx, placeOf(w.g, p.restatement.Topic), due)
 		})
 	}
@@ -280,7 +279,7 @@ func nextCopies(g *shard.OutletView, left *repair.Run) (page []emit.Held, _ erro
 		if err != nil {
 			return nil, fmt.Errorf("decode the key %x of a row in another region's topic: %w", e.Key, err)
 		}
-		row := job.Row{Start: e.Start, End: e.End, Key: e.Key, KeyValues: values, Revision: e.Revision, Complete: e.Flags&repair.Final != 0}
+		row := rows.Row{Start: e.Start, End: e.End, Key: e.Key, KeyValues: values, Revision: e.Revision, Complete: e.Flags&repair.Final != 0}
 		row.KeyValues = mask.Key(&row)
 		page = append(page, emit.Held{Row: row, Epoch: e.Epoch, Record: e.Record})
 		size += len(e.Record)
@@ -295,7 +294,7 @@ func (w *writer) withoutLive(snap *shard.Snapshot, copies []emit.Held) ([]emit.H
 	}
 	live := map[string]bool{}
 	keys := lists.Map(copies, func(h emit.Held) []byte { return h.Key })
-	err := snap.RowsOfKeys(w.g.StageView, keys, rows.Everything(), func(row *job.Row) error {
+	err := snap.RowsOfKeys(w.g.StageView, keys, rows.Everything(), func(row *rows.Row) error {
 		live[string(row.Key)] = !w.g.Frozen(row)
 		return nil
 	})

@@ -10,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -50,8 +50,8 @@ func (c *regionCopy) ScanRecords(_ context.Context, see func(*emit.Held) error) 
 }
 
 // Copy writes rows without values.
-func (o *deliveryOutlet) Copy(ctx context.Context, _ int, rows []emit.Held) error {
-	return o.Write(ctx, lists.Map(rows, func(h emit.Held) job.Row { return h.Row }))
+func (o *deliveryOutlet) Copy(ctx context.Context, _ int, held []emit.Held) error {
+	return o.Write(ctx, lists.Map(held, func(h emit.Held) rows.Row { return h.Row }))
 }
 
 // wantKeys checks all records of the topic, once the runner rests.
@@ -60,7 +60,7 @@ func (c *regionCopy) wantKeys(want ...string) {
 	if err := c.work(); err != nil {
 		c.t.Fatal(err)
 	}
-	got := lists.Map(c.committed, func(row job.Row) string {
+	got := lists.Map(c.committed, func(row rows.Row) string {
 		if len(row.Values) == 0 {
 			return fmt.Sprint(row.KeyValues[0].Int(), " copied")
 		}
@@ -95,7 +95,7 @@ func TestNoCopyOfAFrozenRowFollowsANewerVersion(t *testing.T) {
 		diff(ctx)
 		// A key comes again after the topics were compared, when the pass has no room to note that it was sent.
 		for i := 0; !eu.runner.pass.sent.isFull(); i++ {
-			eu.runner.pass.sent.add(nameOf(&job.Row{Start: int64(i), End: crdt.MaxTime}))
+			eu.runner.pass.sent.add(nameOf(&rows.Row{Start: int64(i), End: crdt.MaxTime}))
 		}
 		eu.pair(2, liveTime)
 		return func() {}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -12,9 +12,9 @@ import (
 // global writes a batch of a global window with a trigger. The first batch has all rows, and later ones the dirty rows. After a rewind
 // all rows are written again, unless only an overflow of dirty rows caused it.
 func (w *writer) global(snap *shard.Snapshot, dirty []outbox.DirtyRow, from int64) error {
-	o, all := w.g.Outbox, job.Everything()
+	o, all := w.g.Outbox, rows.Everything()
 	all.Hidden = true
-	send := func(row *job.Row) error {
+	send := func(row *rows.Row) error {
 		switch {
 		case row.Revision < w.g.Spec.Trigger.Count:
 			return nil

@@ -223,7 +223,7 @@ func (b *rescaleBench) feed(w *rescaleWriter) {
 	g = snap.Generation(g.ID).For(outlet)
 	feed := snap.NewFeed(g)
 	relay := relay.New(g.Plan, g.Edge(1), feed.From, g.Shards.Count)
-	if err := snap.Rows(g.StageView, outbox.SpanOf(crdt.MinTime, plan.To), func(row *job.Row) error { relay.Add(row); return nil }); err != nil {
+	if err := snap.Rows(g.StageView, outbox.SpanOf(crdt.MinTime, plan.To), func(row *rows.Row) error { relay.Add(row); return nil }); err != nil {
 		b.t.Fatal(err)
 	}
 	for _, id := range g.Shards.IDs() {
@@ -282,7 +282,7 @@ type fencedTopic struct {
 type fencedOutlet struct {
 	*fencedTopic
 	spec emit.Spec
-	open []*job.Row
+	open []*rows.Row
 }
 
 func (f *fencedTopic) Open(_ context.Context, spec emit.Spec) (emit.Outlet, error) {
@@ -297,7 +297,7 @@ func (o *fencedOutlet) Cursors(context.Context) ([]string, error) {
 	return nil, nil
 }
 
-func (o *fencedOutlet) Write(_ context.Context, list []job.Row) error {
+func (o *fencedOutlet) Write(_ context.Context, list []rows.Row) error {
 	for i := range list {
 		if !emit.IsSweep(&list[i]) {
 			o.open = append(o.open, list[i].Clone())
@@ -320,7 +320,7 @@ func (o *fencedOutlet) Commit(_ context.Context, cursor string) error {
 	return nil
 }
 
-func (o *fencedOutlet) append(row *job.Row) {
+func (o *fencedOutlet) append(row *rows.Row) {
 	o.b.model.committed = append(o.b.model.committed, *row)
 	if o.once && row.Change != rows.Added {
 		return
@@ -342,7 +342,7 @@ func (o *fencedOutlet) append(row *job.Row) {
 	o.last[rowName(row)] = next
 }
 
-func sumOf(row *job.Row) uint64 { return uint64(row.Values[0].Int()) + 1 }
+func sumOf(row *rows.Row) uint64 { return uint64(row.Values[0].Int()) + 1 }
 
 func (f *fencedTopic) Read(context.Context, emit.Spec) (emit.Target, error) { return f, nil }
 func (f *fencedTopic) History() bool                                        { return true }
@@ -356,6 +356,6 @@ func (f *fencedTopic) Scan(_ context.Context, _ int64, see func(*emit.Held) erro
 	return err
 }
 
-func (f *fencedTopic) Expect(_ context.Context, list []job.Row) ([]emit.Expected, error) {
-	return lists.Map(list, func(row job.Row) emit.Expected { return emit.Expected{Sum: sumOf(&row), Kept: true} }), nil
+func (f *fencedTopic) Expect(_ context.Context, list []rows.Row) ([]emit.Expected, error) {
+	return lists.Map(list, func(row rows.Row) emit.Expected { return emit.Expected{Sum: sumOf(&row), Kept: true} }), nil
 }

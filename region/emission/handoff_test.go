@@ -13,7 +13,7 @@ import (
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -179,7 +179,7 @@ func TestAnOldWritersLastCursorHasTheExtentOfItsLastRows(t *testing.T) {
 	if err := r.claim(t.Context(), st, r.in(st)); err != nil {
 		t.Fatal(err)
 	}
-	s.rows[1] = make([]job.Row, 3)
+	s.rows[1] = make([]rows.Row, 3)
 	_ = r.endDrain(t.Context(), st, r.in(st)) // the shard refuses it, since no rescale is under way
 	if c, err := parseCursor(s.cursor); err != nil || c.Extent != "3" {
 		t.Errorf("the cursor is %q: %v", s.cursor, err)

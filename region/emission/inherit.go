@@ -16,7 +16,7 @@ import (
 	"github.com/watershed-db/watershed/internal/phrases"
 	"github.com/watershed-db/watershed/internal/timing"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -242,14 +242,14 @@ func (r *runner) retractHidden(ctx context.Context, st *shard.State, shown int64
 	}
 	last, size, enough, unknown := retractProgress{}, 0, errors.New("enough"), errors.New("unknown")
 	err := r.withSnapshot(func(snap *shard.Snapshot, g *shard.OutletView) error {
-		span := job.Span{From: g.Outbox.Theirs, To: min(shown, g.Outbox.Partial), Hidden: true}
+		span := rows.Span{From: g.Outbox.Theirs, To: min(shown, g.Outbox.Partial), Hidden: true}
 		if g.Spec.Window.Kind == keyspace.Session { // a part of one that ends later may have been sent
 			span.To = g.Outbox.Partial
 		}
 		if span.From >= span.To {
 			return nil
 		}
-		return snap.Rows(g.StageView, span, func(row *job.Row) error {
+		return snap.Rows(g.StageView, span, func(row *rows.Row) error {
 			done := r.retracting.epoch == c.Epoch &&
 				cmp.Or(cmp.Compare(row.End, r.retracting.end), cmp.Compare(row.Start, r.retracting.start), bytes.Compare(row.Key, r.retracting.key)) <= 0
 			if !row.Hidden || done || row.Start >= shown {

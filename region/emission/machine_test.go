@@ -222,7 +222,7 @@ func (o *outlet) Commit(_ context.Context, cursor string) error {
 	return nil
 }
 
-func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
+func (o *outlet) Write(ctx context.Context, rows []rows.Row) error {
 	s := o.s
 	if s.wrote != nil {
 		s.wrote <- struct{}{}
@@ -313,4 +313,4 @@ func (m *machine) generation() *shard.OutletView {
 	return m.State().Generation(m.id).For(cmp.Or(m.outlet, sinks.KafkaKind))
 }
 
-func asSent(spec emit.Spec, r *job.Row) []byte { return rows.NewJSON(spec.Stage).AppendSent(nil, r) }
+func asSent(spec emit.Spec, r *rows.Row) []byte { return rows.NewJSON(spec.Stage).AppendSent(nil, r) }

@@ -7,7 +7,6 @@ import (
 	"sync"
 
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/repair"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -117,7 +116,7 @@ func (w *watchers) remove(s *nameSet) {
 
 // note takes rows that a batch sends. A sink diff leaves the windows that close after its start to the batches, except for rows that
 // it finds hidden or gone. Such a row can return before its page, so changes in those windows are noted too.
-func (w *watchers) note(g *shard.OutletView, rows []job.Row) {
+func (w *watchers) note(g *shard.OutletView, rows []rows.Row) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, s := range w.sets {

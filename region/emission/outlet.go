@@ -7,8 +7,8 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rowid"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -52,7 +52,7 @@ func (r *runner) fence(ctx context.Context, g *shard.OutletView, epoch election.
 }
 
 func (r *runner) open(ctx context.Context, spec emit.Spec) error {
-	return r.outlet.Fence(func() (transaction.Sink[job.Row, string], error) { return r.e.c.Sinks.Open(ctx, spec) })
+	return r.outlet.Fence(func() (transaction.Sink[rows.Row, string], error) { return r.e.c.Sinks.Open(ctx, spec) })
 }
 
 // stale reports whether the epoch, the job's file or the region's member number has changed since the outlet was opened. A restored
@@ -66,7 +66,7 @@ func (m *memory) stale(st *shard.State, epoch election.Epoch, g *shard.OutletVie
 func closes(g *shard.OutletView, plan *outbox.Batch) bool { return plan.To > begin(g, plan.Partial) }
 
 // mask gives rows the keys that sinks may see.
-func (w *writer) mask(rows []job.Row) {
+func (w *writer) mask(rows []rows.Row) {
 	if !w.g.Spec.Opaque {
 		return
 	}

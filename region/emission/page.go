@@ -9,7 +9,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/repair"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -30,7 +29,7 @@ const (
 type page struct {
 	names   []repair.Name
 	changes map[pageKey]rows.Change // of those that a sink which appends each row once is to hear of
-	intact  map[pageKey]uint64      // of those that only some of the outlet's sinks are to get; see job.Row.Intact
+	intact  map[pageKey]uint64      // of those that only some of the outlet's sinks are to get; see rows.Row.Intact
 	copies  []emit.Held             // what a pass that copies frozen rows has in place of all these
 	rows    int                     // that the last try has written of them
 	reaches int64                   // the window end up to which no differences follow; crdt.MaxTime in the last page
@@ -58,7 +57,7 @@ func (p *page) add(e *repair.Entry) {
 }
 
 // changeOf returns the Change that a row of the page is written with, if a sink of the outlet appends each row once.
-func (p *page) changeOf(row *job.Row) rows.Change {
+func (p *page) changeOf(row *rows.Row) rows.Change {
 	if change, ok := p.changes[pageKey{row.Start, row.End, string(row.Key)}]; ok {
 		return change
 	}
@@ -139,13 +138,13 @@ func (w *writer) restateWindow(snap *shard.Snapshot, names []repair.Name, full i
 	start, end := names[0].Start, names[0].End
 	span := outbox.SpanOf(end-1, min(end, outbox.GlobalEnd))
 	span.Hidden = true
-	retractBefore := func(row *job.Row) (err error) {
+	retractBefore := func(row *rows.Row) (err error) {
 		for ; len(names) > 0 && (row == nil || bytes.Compare(names[0].Key, row.Key) < 0) && err == nil; names = names[1:] {
 			err = w.retractName(names[0], 0)
 		}
 		return err
 	}
-	err := snap.RowsOfKeys(w.g.StageView, lists.Map(names, func(n repair.Name) []byte { return n.Key }), span, func(row *job.Row) error {
+	err := snap.RowsOfKeys(w.g.StageView, lists.Map(names, func(n repair.Name) []byte { return n.Key }), span, func(row *rows.Row) error {
 		if row.Start != start || row.End != end {
 			return nil
 		}
@@ -162,8 +161,8 @@ func (w *writer) restateWindow(snap *shard.Snapshot, names []repair.Name, full i
 }
 
 func (w *writer) restateSession(snap *shard.Snapshot, n repair.Name, full int64) error {
-	var now *job.Row
-	err := snap.SessionOver(w.g.StageView, n.Key, n.End, job.Span{Hidden: true}, func(row *job.Row) error {
+	var now *rows.Row
+	err := snap.SessionOver(w.g.StageView, n.Key, n.End, rows.Span{Hidden: true}, func(row *rows.Row) error {
 		now = row.Clone()
 		return nil
 	})
@@ -184,10 +183,10 @@ func (w *writer) retractName(n repair.Name, revision uint64) error {
 	if err != nil {
 		return fmt.Errorf("decode the key %x of a row in the sink's target: %w", n.Key, err)
 	}
-	return w.restateRow(job.Row{Start: n.Start, End: n.End, Key: n.Key, KeyValues: values, Revision: revision, Hidden: true}, crdt.MaxTime)
+	return w.restateRow(rows.Row{Start: n.Start, End: n.End, Key: n.Key, KeyValues: values, Revision: revision, Hidden: true}, crdt.MaxTime)
 }
 
-func (w *writer) restateRow(row job.Row, full int64) error {
+func (w *writer) restateRow(row rows.Row, full int64) error {
 	row.Hidden = row.Hidden || belowCount(w.g.Spec, &row)
 	_, shown := w.g.Outbox.PlannedRelease().Times()
 	switch {

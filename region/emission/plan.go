@@ -8,7 +8,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
 	plans "github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -94,7 +93,7 @@ func divisible(g *shard.OutletView, plan *outbox.Batch) bool {
 
 // cut removes windows from the end of a plan until about slots slots, or a single window, are left.
 func cut(snap *shard.Snapshot, g *shard.OutletView, plan *outbox.Batch, slots int) error {
-	w, span := g.Spec.Window, job.Span{From: begin(g, plan.Partial), To: plan.To, Horizon: g.Horizon}
+	w, span := g.Spec.Window, rows.Span{From: begin(g, plan.Partial), To: plan.To, Horizon: g.Horizon}
 	from, to := rows.SlotTimes(g.Spec.Window, span)
 	if w.Kind == keyspace.Session {
 		from, to = rows.EndTimes(g.Spec.Window, span)

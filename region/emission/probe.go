@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/timing"
 	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -58,7 +58,7 @@ func (c *cursor) extent() string {
 }
 
 // withExtent returns a cursor for an outlet's open transaction.
-func withExtent(c cursor, outlet transaction.Sink[job.Row, string]) cursor {
+func withExtent(c cursor, outlet transaction.Sink[rows.Row, string]) cursor {
 	if outlet, ok := outlet.(emit.Watched); ok && c.Tells {
 		c.Extent = outlet.Extent()
 	}

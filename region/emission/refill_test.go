@@ -14,7 +14,7 @@ import (
 	dto "github.com/prometheus/client_model/go"
 
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 const (
@@ -53,7 +53,7 @@ func (c *cache) change(do func()) error {
 	return nil
 }
 
-func (c *cache) Write(_ context.Context, rows []job.Row) error {
+func (c *cache) Write(_ context.Context, rows []rows.Row) error {
 	return c.change(func() {
 		for _, r := range rows {
 			c.rows[r.KeyValues[0].Text()+strconv.FormatInt(r.End, 10)] = !r.Hidden

@@ -8,7 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/backlog"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -86,7 +86,7 @@ func (w *writer) release(snap *shard.Snapshot) error {
 	}
 	final, _ := o.Release.Times()
 	to := o.PlannedRelease()
-	send := func(row *job.Row) error {
+	send := func(row *rows.Row) error {
 		if releasedBetween(o.Release, to, row.Due) {
 			return w.putAny(*row)
 		}
@@ -115,7 +115,7 @@ func releasedBetween(from, to outbox.Release, due int64) bool {
 }
 
 // releaseListed calls send with some of the calendar's rows.
-func (w *writer) releaseListed(snap *shard.Snapshot, due []heldRow, send func(*job.Row) error) error {
+func (w *writer) releaseListed(snap *shard.Snapshot, due []heldRow, send func(*rows.Row) error) error {
 	for len(due) > 0 {
 		if closed := w.closedRun(due); closed != nil {
 			if err := w.releaseByScan(snap, closed, send); err != nil {
@@ -156,8 +156,8 @@ func (w *writer) closedRun(due []heldRow) []heldRow {
 }
 
 // releaseByScan is releaseListed in one walk. A join opens an iterator for each slice of its reach in every read.
-func (w *writer) releaseByScan(snap *shard.Snapshot, due []heldRow, send func(*job.Row) error) error {
-	return snap.Rows(w.g.StageView, outbox.SpanOf(due[0].end-1, due[len(due)-1].end), func(row *job.Row) error {
+func (w *writer) releaseByScan(snap *shard.Snapshot, due []heldRow, send func(*rows.Row) error) error {
+	return snap.Rows(w.g.StageView, outbox.SpanOf(due[0].end-1, due[len(due)-1].end), func(row *rows.Row) error {
 		if _, listed := slices.BinarySearchFunc(due, heldRow{end: row.End, key: row.Key}, compareHeld); !listed {
 			return nil
 		}

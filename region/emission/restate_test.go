@@ -11,7 +11,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/repair"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -119,7 +119,7 @@ func TestAMovedGroupGetsTheKeysThatOnlyItsOldTopicCorrects(t *testing.T) {
 	eu.inFlight = []func(){func() { eu.add(3, 9) }}
 	eu.want("for the group", "9", "1", "gone")
 	eu.wantPending(0)
-	if n := lists.Count(eu.earlier, func(row job.Row) bool { return row.ForMoved }); n != 2 {
+	if n := lists.Count(eu.earlier, func(row rows.Row) bool { return row.ForMoved }); n != 2 {
 		t.Errorf("%d rows are marked as restated, want 2", n)
 	}
 }

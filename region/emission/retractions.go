@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 )
@@ -30,7 +29,7 @@ type rowID struct {
 	key        [8]byte
 }
 
-func idOf(stage *plan.Stage, row *job.Row) rowID {
+func idOf(stage *plan.Stage, row *rows.Row) rowID {
 	return rowID{start: row.Start, end: row.End, key: hashKey(rows.NewJSON(stage).AppendKey(nil, row.KeyValues))}
 }
 

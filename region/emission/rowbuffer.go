@@ -5,13 +5,12 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/budget"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // rowBuffer holds copies of the rows for one Write.
 type rowBuffer struct {
-	rows   []job.Row
+	rows   []rows.Row
 	keys   []byte       // what rows point into
 	values []crdt.Value // the same
 	events []rows.Event // the same
@@ -33,7 +32,7 @@ func newRowBuffer(memory budget.Memory) *rowBuffer {
 }
 
 // keep adds a copy of a row.
-func (g *rowBuffer) keep(row job.Row) {
+func (g *rowBuffer) keep(row rows.Row) {
 	row.Key, row.KeyValues, row.Values = keep(&g.keys, row.Key), keep(&g.values, row.KeyValues), keep(&g.values, row.Values)
 	row.Events = keep(&g.events, row.Events)
 	g.rows = append(g.rows, row)

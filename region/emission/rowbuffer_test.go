@@ -6,14 +6,14 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/budget"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/limit"
 )
 
 func TestTheRowsOfAllOutletsShareTheNodesMemory(t *testing.T) {
 	memory := limit.New("batch_bytes", "bytes", 1<<20, 0)
-	wide := job.Row{Values: []crdt.Value{crdt.Text(strings.Repeat("x", 10_000))}}
+	wide := rows.Row{Values: []crdt.Value{crdt.Text(strings.Repeat("x", 10_000))}}
 	first, second := newRowBuffer(memory), newRowBuffer(memory)
 	for _, g := range []*rowBuffer{first, second} {
 		for !g.full() {
@@ -33,9 +33,9 @@ func TestACalendarForgetsItsLaterRowsWhenTheNodesMemoryIsTaken(t *testing.T) {
 	memory := limit.New("totals_bytes", "bytes", 1<<20, 0)
 	c := calendar{memory: budget.In(memory)}
 	c.reset()
-	const rows, first = 50_000, 1 << 40
-	for i := range int64(rows) {
-		c.add(&job.Row{Due: first + i, Key: []byte("key")}, outbox.Release{})
+	const count, first = 50_000, 1 << 40
+	for i := range int64(count) {
+		c.add(&rows.Row{Due: first + i, Key: []byte("key")}, outbox.Release{})
 	}
 	if c.bytes > 1<<20+bufferStep || int64(len(c.waiting)) != c.limit-first+1 {
 		t.Errorf("it has %d rows in %d bytes, and claims all up to row %d", len(c.waiting), c.bytes, c.limit-first)

@@ -18,8 +18,8 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/meter"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/backlog"
 	"github.com/watershed-db/watershed/region/internal/backpressure"
 	"github.com/watershed-db/watershed/region/internal/stall"
@@ -55,7 +55,7 @@ type runner struct {
 	orders       orders
 	rejected     rejections
 
-	outlet   transaction.Writer[job.Row, string]
+	outlet   transaction.Writer[rows.Row, string]
 	detector backlog.Detector
 	measured uint64             // see measuredUpTo
 	held     budget.Reservation // see charge

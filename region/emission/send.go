@@ -12,9 +12,9 @@ import (
 	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/meter"
 	"github.com/watershed-db/watershed/processor/rowid"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/repair"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -195,7 +195,7 @@ func (r *runner) recordDone(ctx context.Context) error {
 // writer is one attempt at a batch. It buffers rows, drops those that the sink already has, and writes the rest to the outlet.
 type writer struct {
 	ctx    context.Context // of one batch
-	outlet *transaction.Writer[job.Row, string]
+	outlet *transaction.Writer[rows.Row, string]
 	steps  emit.Steps
 	work   *meter.Task
 	g      *shard.OutletView
@@ -302,7 +302,7 @@ func (w *writer) windows(snap *shard.Snapshot, dirty []outbox.DirtyRow, from, fu
 	if o.Open.To > from {
 		marked := max(o.Full, o.Partial) // above it, rows that `having` no longer passes are not dirty
 		end := from
-		err := w.scan(snap, job.Span{From: from, To: o.Open.To, Hidden: o.Shown > marked || w.retractAll}, func(row *job.Row) error {
+		err := w.scan(snap, rows.Span{From: from, To: o.Open.To, Hidden: o.Shown > marked || w.retractAll}, func(row *rows.Row) error {
 			w.lastWindow++
 			if row.End != end {
 				end, w.lastWindow = row.End, 1
@@ -358,7 +358,7 @@ func byWindow(dirty []outbox.DirtyRow) iter.Seq2[int64, [][]byte] {
 // sendDirty sends a window's dirty rows as they are now, and retracts those that are gone. In windows that a scan has just sent only
 // retractions are left to do.
 func (w *writer) sendDirty(snap *shard.Snapshot, end int64, keys [][]byte, scanned bool, full int64) error {
-	return snap.RowsOfKeys(w.g.StageView, keys, job.Span{From: end - 1, To: end, Hidden: true}, func(row *job.Row) error {
+	return snap.RowsOfKeys(w.g.StageView, keys, rows.Span{From: end - 1, To: end, Hidden: true}, func(row *rows.Row) error {
 		switch {
 		case row.End != end:
 			return nil
@@ -372,13 +372,13 @@ func (w *writer) sendDirty(snap *shard.Snapshot, end int64, keys [][]byte, scann
 }
 
 // add sends a row.
-func (w *writer) add(row *job.Row) error { return w.put(*row, false) }
+func (w *writer) add(row *rows.Row) error { return w.put(*row, false) }
 
 // retract sends the retraction of a row.
-func (w *writer) retract(row *job.Row) error { return w.put(*row, true) }
+func (w *writer) retract(row *rows.Row) error { return w.put(*row, true) }
 
 // put buffers a row or its retraction, with its final revision. It skips a row that belongs to a sibling generation.
-func (w *writer) put(row job.Row, retracted bool) error {
+func (w *writer) put(row rows.Row, retracted bool) error {
 	if !w.g.Outbox.Share.ServesRow(row.End, row.Key) && !w.fills {
 		return nil
 	}
@@ -391,7 +391,7 @@ func (w *writer) put(row job.Row, retracted bool) error {
 }
 
 // gather adds a copy of a row to the next Write, unless the sinks keep what they have.
-func (w *writer) gather(row job.Row) error {
+func (w *writer) gather(row rows.Row) error {
 	if w.g.Frozen(&row) {
 		return nil
 	}

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/phrases"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -30,9 +29,9 @@ func (w *writer) sessions(snap *shard.Snapshot, dirty []outbox.DirtyRow, from, f
 	if from > o.Open.To {
 		return nil
 	}
-	span := job.Span{From: from, To: o.Open.To, Hidden: true, Lost: w.lost.add}
+	span := rows.Span{From: from, To: o.Open.To, Hidden: true, Lost: w.lost.add}
 	began, written := time.Now(), w.writing
-	err := w.scan(snap, span, func(row *job.Row) error {
+	err := w.scan(snap, span, func(row *rows.Row) error {
 		switch {
 		case row.Hidden && row.End > o.Partial && row.Start < o.Theirs:
 			return w.retract(row) // a part of it may have been sent, with bounds that nobody knows any more
@@ -71,12 +70,12 @@ func (w *writer) session(snap *shard.Snapshot, m outbox.DirtyRow, scanned bool, 
 	if !ok {
 		return fmt.Errorf("%w: corrupt job state: a row that waits to be written to the sink has the stored key %x, which does not identify a session window. The row can't be written; report this as a bug", shard.ErrInvalid, m.Key)
 	}
-	span := job.Span{Hidden: true, Lost: func(key []byte, end int64) {
+	span := rows.Span{Hidden: true, Lost: func(key []byte, end int64) {
 		if end == m.End && !scanned { // else another dirty row, or a scan, counts it
 			w.lost.add(key, end)
 		}
 	}}
-	return snap.SessionOver(w.g.StageView, key, m.End, span, func(row *job.Row) error {
+	return snap.SessionOver(w.g.StageView, key, m.End, span, func(row *rows.Row) error {
 		switch {
 		case row.Start != start || row.End != m.End:
 			row.Start, row.End = start, m.End

@@ -12,8 +12,8 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/repair"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -21,34 +21,34 @@ import (
 
 // scan calls each with the generation's rows in a span. In windows that the cursors have not passed, it first retracts what a sibling may
 // have sent and this generation does not send.
-func (w *writer) scan(snap *shard.Snapshot, span job.Span, each func(*job.Row) error) error {
+func (w *writer) scan(snap *shard.Snapshot, span rows.Span, each func(*rows.Row) error) error {
 	return w.merge(snap, span, max(span.From, w.g.Outbox.Partial), each)
 }
 
 // rescan retracts siblings' rows in the windows that the cursors have passed.
 func (w *writer) rescan(snap *shard.Snapshot) error {
-	span := job.Span{From: w.g.Outbox.Share.Skip(crdt.MinTime), To: w.g.Outbox.Partial}
+	span := rows.Span{From: w.g.Outbox.Share.Skip(crdt.MinTime), To: w.g.Outbox.Partial}
 	if w.g.Spec.Window.Kind == keyspace.Global {
 		span.To = crdt.MaxTime
 	}
 	if span.From >= span.To {
 		return nil
 	}
-	if err := w.merge(snap, span, span.From, func(*job.Row) error { return nil }); err != nil {
+	if err := w.merge(snap, span, span.From, func(*rows.Row) error { return nil }); err != nil {
 		return fmt.Errorf("retract rows that a failed owner region wrote to the sink: %w", err)
 	}
 	return nil
 }
 
 // merge walks the generation's rows in a span beside those of its siblings that end after from. Equal keys have the same shard.
-func (w *writer) merge(snap *shard.Snapshot, span job.Span, from int64, each func(*job.Row) error) (err error) {
+func (w *writer) merge(snap *shard.Snapshot, span rows.Span, from int64, each func(*rows.Row) error) (err error) {
 	siblings := w.siblingRows(snap, from, span.To)
 	if len(siblings) == 0 {
 		return snap.Rows(w.g.StageView, span, each)
 	}
 	defer func() { err = errors.Join(err, siblings.close()) }()
 	span.Hidden = true
-	err = snap.Rows(w.g.StageView, span, func(row *job.Row) error {
+	err = snap.Rows(w.g.StageView, span, func(row *rows.Row) error {
 		if err := w.retractBefore(snap, siblings, row); err != nil {
 			return err
 		}
@@ -64,14 +64,14 @@ func (w *writer) merge(snap *shard.Snapshot, span job.Span, from int64, each fun
 }
 
 // retractBefore retracts the siblings' rows that come before one of this generation, or all for nil. They have no records here.
-func (w *writer) retractBefore(snap *shard.Snapshot, siblings walks, own *job.Row) error {
+func (w *writer) retractBefore(snap *shard.Snapshot, siblings walks, own *rows.Row) error {
 	for row := siblings.first(); row != nil && (own == nil || compareRows(row, own) < 0); row = siblings.first() {
 		key := slices.Clone(row.Key)
 		values, err := w.g.Spec.DecodeKey(key)
 		if err != nil {
 			return err
 		}
-		gone := job.Row{Start: row.Start, End: row.End, Key: key, KeyValues: values}
+		gone := rows.Row{Start: row.Start, End: row.End, Key: key, KeyValues: values}
 		if err := w.retract(&gone); err != nil {
 			return err
 		}
@@ -85,12 +85,12 @@ func (w *writer) retractBefore(snap *shard.Snapshot, siblings walks, own *job.Ro
 
 // repeatWithin sends the generation's own sessions again that lie within a retracted one. The retraction removes those that were sent
 // under an earlier epoch or correction.
-func (w *writer) repeatWithin(snap *shard.Snapshot, gone *job.Row) error {
-	span := job.Span{From: gone.Start, To: min(gone.End, w.g.Outbox.Partial)}
+func (w *writer) repeatWithin(snap *shard.Snapshot, gone *rows.Row) error {
+	span := rows.Span{From: gone.Start, To: min(gone.End, w.g.Outbox.Partial)}
 	if w.g.Spec.Window.Kind != keyspace.Session || span.From >= span.To {
 		return nil
 	}
-	return snap.RowsOf(w.g.StageView, gone.Key, span, func(row *job.Row) error {
+	return snap.RowsOf(w.g.StageView, gone.Key, span, func(row *rows.Row) error {
 		if row.Start < gone.Start {
 			return nil
 		}
@@ -106,13 +106,13 @@ func (w *writer) siblingRows(snap *shard.Snapshot, from, to int64) (list walks) 
 		return nil
 	}
 	for _, g := range snap.SinkSiblings(w.g) {
-		span := job.Span{From: max(from, contested.After, w.g.Horizon), To: min(to, contested.Reach(g.Spec)), Hidden: true}
+		span := rows.Span{From: max(from, contested.After, w.g.Horizon), To: min(to, contested.Reach(g.Spec)), Hidden: true}
 		if span.From >= span.To || !retractable(g.Spec, w.g.Spec) {
 			continue
 		}
 		x := &walk{}
-		x.next, x.stop = iter.Pull(func(yield func(*job.Row) bool) {
-			x.err = snap.Rows(g.StageView, span, func(row *job.Row) error {
+		x.next, x.stop = iter.Pull(func(yield func(*rows.Row) bool) {
+			x.err = snap.Rows(g.StageView, span, func(row *rows.Row) error {
 				if row.Start < contested.UpTo && !w.spares(row) && !yield(row) {
 					return errStopped
 				}
@@ -139,14 +139,14 @@ func (s *sinkDiff) addSiblings(snap *shard.Snapshot, g *shard.OutletView, entrie
 	if s.sink.Once && !s.blind { // a row that is taken for a correction is never appended
 		flags = repair.Presumed
 	}
-	add := func(row *job.Row) error {
+	add := func(row *rows.Row) error {
 		if row.Start >= contested.UpTo {
 			return nil
 		}
 		return entries.Add(&repair.Entry{Name: nameOf(row), Kind: repair.Version, Flags: flags})
 	}
 	for _, sibling := range snap.SinkSiblings(g) {
-		span := job.Span{From: max(s.after, contested.After), To: contested.Reach(sibling.Spec), Hidden: s.blind}
+		span := rows.Span{From: max(s.after, contested.After), To: contested.Reach(sibling.Spec), Hidden: s.blind}
 		if contested.Empty() || span.From >= span.To || !retractable(sibling.Spec, g.Spec) {
 			continue
 		}
@@ -174,8 +174,8 @@ var errStopped = errors.New("stopped")
 
 // walk is a position in a generation's rows.
 type walk struct {
-	row  *job.Row // nil at the end
-	next func() (*job.Row, bool)
+	row  *rows.Row // nil at the end
+	next func() (*rows.Row, bool)
 	stop func()
 	err  error
 }
@@ -184,7 +184,7 @@ type walk struct {
 type walks []*walk
 
 // first returns the least row that is left, nil for none. It is valid until pass.
-func (ws walks) first() (least *job.Row) {
+func (ws walks) first() (least *rows.Row) {
 	for _, x := range ws {
 		if x.row != nil && (least == nil || compareRows(x.row, least) < 0) {
 			least = x.row
@@ -194,7 +194,7 @@ func (ws walks) first() (least *job.Row) {
 }
 
 // pass moves the walks on that stand at a row's window and key, and reports whether any did.
-func (ws walks) pass(row *job.Row) (found bool) {
+func (ws walks) pass(row *rows.Row) (found bool) {
 	for _, x := range ws {
 		if x.row != nil && compareRows(x.row, row) == 0 {
 			x.row, _ = x.next()
@@ -215,6 +215,6 @@ func (ws walks) close() (err error) {
 }
 
 // compareRows is the order of a scan.
-func compareRows(a, b *job.Row) int {
+func compareRows(a, b *rows.Row) int {
 	return cmp.Or(cmp.Compare(a.End, b.End), cmp.Compare(a.Start, b.Start), bytes.Compare(a.Key, b.Key))
 }

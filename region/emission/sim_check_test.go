@@ -13,8 +13,8 @@ import (
 	"github.com/watershed-db/watershed/jepsen/versions"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rowid"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
 
@@ -24,7 +24,7 @@ type simRow struct {
 	key        string
 }
 
-func idOfRow(row *job.Row) simRow {
+func idOfRow(row *rows.Row) simRow {
 	var key []byte
 	for _, v := range row.KeyValues {
 		key = v.AppendJSON(key)
@@ -220,7 +220,7 @@ func (w *simWorld) query() simTable {
 	table := simTable{}
 	for _, g := range snap.Generations() {
 		mask := rowid.NewMask(g.Result().Spec, g.Secret)
-		err := snap.Rows(g.Result(), job.Everything(), func(row *job.Row) error {
+		err := snap.Rows(g.Result(), rows.Everything(), func(row *rows.Row) error {
 			if w.owner.lineage.Timeline.At(row.End) == g.ID {
 				public := *row
 				public.KeyValues = mask.Key(row)

@@ -11,7 +11,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/repair"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -146,7 +146,7 @@ func (o *simOutlet) Cursors(context.Context) ([]string, error)      { return o.c
 func (o *simOutlet) OtherCursors(context.Context) ([]string, error) { return o.cursorsOf(o.r.other) }
 func (o *simOutlet) Close()                                         {}
 
-func (o *simOutlet) Write(_ context.Context, rows []job.Row) error {
+func (o *simOutlet) Write(_ context.Context, rows []rows.Row) error {
 	if err := o.checkEpoch(); err != nil {
 		return err
 	}
@@ -170,7 +170,7 @@ func (o *simOutlet) Write(_ context.Context, rows []job.Row) error {
 }
 
 // simSum holds what simWorld.value does.
-func simSum(spec emit.Spec, row *job.Row) uint64 {
+func simSum(spec emit.Spec, row *rows.Row) uint64 {
 	return uint64(row.Values[0].Int())<<8 | uint64(spec.Generation[15]%2)
 }
 
@@ -226,8 +226,8 @@ func (t simTarget) Scan(_ context.Context, _ int64, see func(*emit.Held) error) 
 	return err
 }
 
-func (t simTarget) Expect(_ context.Context, rows []job.Row) ([]emit.Expected, error) {
-	return lists.Map(rows, func(row job.Row) emit.Expected { return emit.Expected{Sum: simSum(t.spec, &row), Kept: true} }), nil
+func (t simTarget) Expect(_ context.Context, batch []rows.Row) ([]emit.Expected, error) {
+	return lists.Map(batch, func(row rows.Row) emit.Expected { return emit.Expected{Sum: simSum(t.spec, &row), Kept: true} }), nil
 }
 
 // later keeps a sink diff until the simulation runs it.

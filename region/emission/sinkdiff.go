@@ -14,7 +14,6 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/repair"
@@ -312,12 +311,12 @@ func holds(g *shard.OutletView, n *repair.Name) bool {
 }
 
 // belowCount reports whether a row has too few records for its trigger.
-func belowCount(stage *plan.Stage, row *job.Row) bool {
+func belowCount(stage *plan.Stage, row *rows.Row) bool {
 	return !outbox.Sweeps(stage) && row.Revision < stage.Trigger.Count
 }
 
 // addOwn adds the shard's rows, each with the sum that the target would have.
-func (s *sinkDiff) addOwn(ctx context.Context, snap *shard.Snapshot, g *shard.OutletView, span job.Span, rules *repair.Rules,
+func (s *sinkDiff) addOwn(ctx context.Context, snap *shard.Snapshot, g *shard.OutletView, span rows.Span, rules *repair.Rules,
 	entries *repair.Sorter, target emit.Target) error {
 	page := newRowBuffer(s.r.e.c.BatchMemory)
 	defer page.free()
@@ -346,7 +345,7 @@ func (s *sinkDiff) addOwn(ctx context.Context, snap *shard.Snapshot, g *shard.Ou
 	if rules.Sessions { // an open one may have swallowed some that were sent
 		span.To = crdt.MaxTime
 	}
-	err := snap.Rows(g.StageView, span, func(row *job.Row) error {
+	err := snap.Rows(g.StageView, span, func(row *rows.Row) error {
 		switch e := s.entryOf(row, rules); {
 		case ctx.Err() != nil:
 			return ctx.Err()
@@ -387,7 +386,7 @@ func (s *sinkDiff) sweeps() bool {
 }
 
 // entryOf returns a row of the shard without its sum.
-func (s *sinkDiff) entryOf(row *job.Row, rules *repair.Rules) repair.Entry {
+func (s *sinkDiff) entryOf(row *rows.Row, rules *repair.Rules) repair.Entry {
 	e := repair.Entry{Name: nameOf(row), Kind: repair.Shown, Epoch: s.epoch, Revision: rules.Revision}
 	if rules.Counts {
 		e.Revision += row.Revision
@@ -422,7 +421,7 @@ func (s *sinkDiff) notePremature(n *repair.Name) {
 	s.premature = s.premature.With(outbox.Stretch{After: end - 1, UpTo: end})
 }
 
-func nameOf(row *job.Row) repair.Name {
+func nameOf(row *rows.Row) repair.Name {
 	return repair.Name{Start: row.Start, End: row.End, Key: row.Key}
 }
 

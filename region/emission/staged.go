@@ -8,7 +8,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -34,7 +33,7 @@ func (w *writer) staged(snap *shard.Snapshot, full int64) error {
 		end := from
 		span := outbox.SpanOf(from, o.Open.To)
 		span.AnyOrder = true
-		err := snap.Rows(w.g.StageView, span, func(row *job.Row) error {
+		err := snap.Rows(w.g.StageView, span, func(row *rows.Row) error {
 			w.lastWindow++
 			if row.End != end {
 				end, w.lastWindow = row.End, 1
@@ -72,12 +71,12 @@ func (w *writer) correctStaged(snap *shard.Snapshot, from, full int64) error {
 // correct sends the rows of some keys of a window as they are now, and retracts those that are gone. keys are sorted. If a scan has just sent
 // the window, or will once it is planned as complete, only retractions are left to do.
 func (w *writer) correct(snap *shard.Snapshot, end int64, keys [][]byte, scanned bool, full int64) error {
-	gone := job.Row{Start: w.g.Spec.Window.Start(end), End: end, Hidden: true}
+	gone := rows.Row{Start: w.g.Spec.Window.Start(end), End: end, Hidden: true}
 	if w.g.Spec.Window.Kind == keyspace.Global {
 		gone.End = crdt.MaxTime
 	}
 	left := keys
-	retractBefore := func(row *job.Row) (err error) {
+	retractBefore := func(row *rows.Row) (err error) {
 		for ; len(left) > 0 && (row == nil || bytes.Compare(left[0], row.Key) < 0) && err == nil; left = left[1:] {
 			gone.Key = left[0]
 			gone.KeyValues, err = w.g.Spec.DecodeKey(gone.Key)
@@ -87,7 +86,7 @@ func (w *writer) correct(snap *shard.Snapshot, end int64, keys [][]byte, scanned
 		}
 		return err
 	}
-	err := snap.RowsOfKeys(w.g.StageView, keys, outbox.SpanOf(end-1, end), func(row *job.Row) error {
+	err := snap.RowsOfKeys(w.g.StageView, keys, outbox.SpanOf(end-1, end), func(row *rows.Row) error {
 		if err := retractBefore(row); err != nil {
 			return err
 		}
@@ -108,7 +107,7 @@ func (w *writer) revision() uint64 {
 }
 
 // putStaged is put for a later stage. A Hidden row is a retraction.
-func (w *writer) putStaged(row job.Row) error {
+func (w *writer) putStaged(row rows.Row) error {
 	if !w.g.Outbox.Share.ServesRow(row.End, row.Key) && !w.fills {
 		return nil
 	}
@@ -117,7 +116,7 @@ func (w *writer) putStaged(row job.Row) error {
 }
 
 // putAny is put or putStaged, as the stage needs.
-func (w *writer) putAny(row job.Row) error {
+func (w *writer) putAny(row rows.Row) error {
 	if w.cursor.Staged {
 		return w.putStaged(row)
 	}

@@ -15,7 +15,6 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/relay"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -45,7 +44,7 @@ emit: {from: owner, sinks: [{kafka: {topic: out}}], unreachable: {partial: 1ms}}
 }
 
 // stagedText returns the JSON of a later stage's row, and "" for any other.
-func stagedText(spec emit.Spec, row *job.Row) string {
+func stagedText(spec emit.Spec, row *rows.Row) string {
 	if !spec.Staged() {
 		return ""
 	}
@@ -81,7 +80,7 @@ func (m *machine) feed(id crdt.GenerationID) bool {
 	defer snap.Close()
 	g = snap.Generation(id).For(outlet)
 	relay, feed := relay.New(g.Plan, g.Edge(1), 0, 1), snap.NewFeed(g)
-	if err := snap.Rows(g.StageView, outbox.SpanOf(crdt.MinTime, plan.To), func(row *job.Row) error { relay.Add(row); return nil }); err != nil {
+	if err := snap.Rows(g.StageView, outbox.SpanOf(crdt.MinTime, plan.To), func(row *rows.Row) error { relay.Add(row); return nil }); err != nil {
 		m.t.Fatal(err)
 	}
 	asked, _ := m.Propose(context.Background(), &shard.Feed{Generation: id, Edge: 1})
@@ -129,7 +128,7 @@ func (o stagedOutlet) Commit(_ context.Context, cursor string) error {
 	return nil
 }
 
-func (o stagedOutlet) Write(_ context.Context, rows []job.Row) error {
+func (o stagedOutlet) Write(_ context.Context, rows []rows.Row) error {
 	for _, row := range rows {
 		text := fmt.Sprintf("%d %s", row.End, row.KeyValues[0].AppendJSON(nil))
 		switch {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/repair"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -29,7 +28,7 @@ type timedRow struct {
 	change           rows.Change
 }
 
-func timedRowOf(row *job.Row) timedRow {
+func timedRowOf(row *rows.Row) timedRow {
 	t := timedRow{end: row.End, event: rows.Event{row.Time}, key: row.Key, size: row.Size(), revision: row.Revision, intact: row.Intact, change: row.Change}
 	if len(row.Events) > 0 {
 		t.event = row.Events[0]
@@ -108,9 +107,9 @@ func (w *writer) sendTimed(snap *shard.Snapshot, run []timedRow) error {
 		keys[i] = run[i].key
 	}
 	slices.SortFunc(keys, bytes.Compare)
-	found := make(map[string]*job.Row, len(run))
+	found := make(map[string]*rows.Row, len(run))
 	end := min(run[0].end, outbox.GlobalEnd)
-	err := snap.RowsOfKeys(w.g.StageView, keys, outbox.SpanOf(end-1, end), func(row *job.Row) error {
+	err := snap.RowsOfKeys(w.g.StageView, keys, outbox.SpanOf(end-1, end), func(row *rows.Row) error {
 		found[string(row.Key)] = row.Clone()
 		return nil
 	})

@@ -8,8 +8,8 @@ import (
 	"github.com/watershed-db/watershed/internal/phrases"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/repair"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -186,7 +186,7 @@ func (r *runner) indexTopic(ctx context.Context, g *shard.OutletView, place int,
 }
 
 // isIntact reports whether no sink of an outlet is to get a row.
-func isIntact(g *shard.OutletView, row *job.Row) bool {
+func isIntact(g *shard.OutletView, row *rows.Row) bool {
 	if row.Intact == 0 {
 		return false
 	}

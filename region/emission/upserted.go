@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/sinks"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/repair"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -51,7 +51,7 @@ func (w *writer) lacksUpserts() bool {
 }
 
 // skipUpserted keeps a row from the upsert topics whose last record of its key says the same.
-func (w *writer) skipUpserted(row *job.Row) error {
+func (w *writer) skipUpserted(row *rows.Row) error {
 	for _, t := range w.upserted.topics {
 		same, err := t.endsWith(w.ctx, row)
 		if err != nil {
@@ -66,7 +66,7 @@ func (w *writer) skipUpserted(row *job.Row) error {
 
 // endsWith reports whether an upsert topic's last record of a row says the same as the row. Without any record, a row that is gone still
 // needs its tombstone: consumers may have read a record that the topic's retention has dropped.
-func (t indexedTopic) endsWith(ctx context.Context, row *job.Row) (bool, error) {
+func (t indexedTopic) endsWith(ctx context.Context, row *rows.Row) (bool, error) {
 	held, err := t.index.Find(nameOf(row), repair.Version)
 	switch {
 	case err != nil:
@@ -77,6 +77,6 @@ func (t indexedTopic) endsWith(ctx context.Context, row *job.Row) (bool, error) 
 	case row.Hidden || held == nil || held.Sum == 0 || (row.Complete && held.Flags&repair.Final == 0):
 		return false, nil
 	}
-	expected, err := t.target.Expect(ctx, []job.Row{*row})
+	expected, err := t.target.Expect(ctx, []rows.Row{*row})
 	return err == nil && held.Sum == expected[0].Sum && held.Timestamp == expected[0].Timestamp, err
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
 
@@ -51,7 +51,7 @@ func (u *upsertTopic) Scan(_ context.Context, _ int64, see func(*emit.Held) erro
 	return err
 }
 
-func (u *upsertTopic) Expect(ctx context.Context, list []job.Row) ([]emit.Expected, error) {
+func (u *upsertTopic) Expect(ctx context.Context, list []rows.Row) ([]emit.Expected, error) {
 	expected, err := u.onceTopic.Expect(ctx, list)
 	for i := range expected {
 		expected[i].Timestamp = u.stamp
@@ -162,7 +162,7 @@ func TestNoUpsertRepeatsThroughSimulatedFaults(t *testing.T) {
 			for seed := range long.Rounds(*simSeeds) {
 				u := newUpsertTopic(t, body, upsertSink+", early: true")
 				u.play(day{seed: seed, idles: seed%2 == 1, restarts: true}, func() { u.checkUpserts(seed) })
-				last := map[string]job.Row{}
+				last := map[string]rows.Row{}
 				for _, row := range u.committed {
 					before, ok := last[rowName(&row)]
 					same := ok && row.Hidden == before.Hidden && (row.Hidden || row.Values[0].Int() == before.Values[0].Int())

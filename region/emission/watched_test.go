@@ -16,13 +16,13 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // twoTopics is an outlet to two topics that keeps its cursor when they lose rows. Its extent is the number of rows in the second.
 type twoTopics struct {
 	mu     sync.Mutex
-	rows   [2][]job.Row
+	rows   [2][]rows.Row
 	cursor string
 	lost   bool
 	notify func()
@@ -42,7 +42,7 @@ func (s *twoTopics) Cursors(context.Context) (found []string, _ error) {
 	return found, nil
 }
 
-func (s *twoTopics) Write(_ context.Context, rows []job.Row) error {
+func (s *twoTopics) Write(_ context.Context, rows []rows.Row) error {
 	s.locked(func() {
 		for _, row := range rows {
 			for place := range s.rows {
@@ -87,7 +87,7 @@ func (s *twoTopics) Read(_ context.Context, spec emit.Spec) (emit.Target, error)
 	return target, nil
 }
 
-type topicCopy struct{ rows []job.Row }
+type topicCopy struct{ rows []rows.Row }
 
 func (topicCopy) History() bool { return false } // so no other region is read
 func (topicCopy) Close()        {}
@@ -99,7 +99,7 @@ func (t topicCopy) Scan(_ context.Context, _ int64, see func(*emit.Held) error) 
 	return err
 }
 
-func (topicCopy) Expect(_ context.Context, rows []job.Row) ([]emit.Expected, error) {
+func (topicCopy) Expect(_ context.Context, rows []rows.Row) ([]emit.Expected, error) {
 	return slices.Repeat([]emit.Expected{{Sum: 1, Kept: true}}, len(rows)), nil
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/fold"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/foldlog"
 )
 
@@ -62,8 +62,8 @@ func (c *cutter) take(next *foldlog.Chunk) bool {
 }
 
 // sort puts a transaction's rows into the order that the sink wants. A key's rows of one time keep theirs.
-func (c *cutter) sort(rows []job.Row) {
+func (c *cutter) sort(batch []rows.Row) {
 	if c.ordered {
-		slices.SortStableFunc(rows, func(a, b job.Row) int { return cmp.Compare(a.End, b.End) })
+		slices.SortStableFunc(batch, func(a, b rows.Row) int { return cmp.Compare(a.End, b.End) })
 	}
 }

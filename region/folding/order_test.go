@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/internal/long"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 var fileByShard = strings.Replace(file, "topic: out", "topic: out, partition_by: shard", 1)
@@ -28,7 +28,7 @@ func TestRowsByShardAreSentInTimeOrder(t *testing.T) {
 	}
 	r.pass(100_000)
 	r.expect(100_000, s)
-	if !slices.IsSortedFunc(s.taken(), func(a, b job.Row) int { return cmp.Compare(a.End, b.End) }) {
+	if !slices.IsSortedFunc(s.taken(), func(a, b rows.Row) int { return cmp.Compare(a.End, b.End) }) {
 		t.Error("a row follows a later one")
 	}
 }

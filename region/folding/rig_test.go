@@ -27,6 +27,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/operator"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/foldlog"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -301,7 +302,7 @@ func (r *rig) expect(end int, sinks ...*sink) {
 	work := step.Work()
 	r.check((&fold.Folder{Job: r.job, Functions: &chain{}}).Fold(context.Background(), work, int64(end)))
 	var got, want []string
-	name := func(row job.Row) string {
+	name := func(row rows.Row) string {
 		return fmt.Sprint(row.KeyValues[0].Text(), " ", row.End, row.Values[0].Int(), " ", row.Values[1].Text())
 	}
 	for _, w := range work {
@@ -329,17 +330,17 @@ func (r *rig) expect(end int, sinks ...*sink) {
 // sink is written in transactions by one outlet at a time. The rig's lock guards it.
 type sink struct {
 	rig     *rig
-	rows    []job.Row
+	rows    []rows.Row
 	cursors []string
 	writer  *outlet
 }
 
 type outlet struct {
 	*sink
-	open []job.Row
+	open []rows.Row
 }
 
-func (s *sink) taken() []job.Row {
+func (s *sink) taken() []rows.Row {
 	s.rig.mu.Lock()
 	defer s.rig.mu.Unlock()
 	return slices.Clone(s.rows)
@@ -358,7 +359,7 @@ func (o *outlet) Cursors(context.Context) ([]string, error) {
 	return o.cursors, nil
 }
 
-func (o *outlet) Write(_ context.Context, rows []job.Row) error {
+func (o *outlet) Write(_ context.Context, rows []rows.Row) error {
 	o.open = append(o.open, rows...)
 	return nil
 }

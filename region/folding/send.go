@@ -13,9 +13,9 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/meter"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/foldlog"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -46,7 +46,7 @@ type sender struct {
 	wake  chan struct{} // holds one when a step is confirmed
 	ended chan struct{}
 
-	outlet    transaction.Writer[job.Row, string]
+	outlet    transaction.Writer[rows.Row, string]
 	at        foldlog.Position  // of the sink
 	uncertain error             // why the sink may be ahead of at; nil if it is not
 	scannedTo election.Position // the owned log has no unsent rows up to here
@@ -159,7 +159,7 @@ func (s *sender) sendNext(ctx context.Context) (pause time.Duration, err error) 
 }
 
 // next returns the rows of the next transaction, with the position and the cursor after them.
-func (s *sender) next(confirmed election.Position) (rows []job.Row, end foldlog.Position, cursor string, err error) {
+func (s *sender) next(confirmed election.Position) (rows []rows.Row, end foldlog.Position, cursor string, err error) {
 	end = s.at
 	err = s.withSnapshot(func(snap *shard.Snapshot) error {
 		v, err := snap.Fold(s.id, confirmed)
@@ -201,13 +201,13 @@ func (s *sender) next(confirmed election.Position) (rows []job.Row, end foldlog.
 }
 
 // commit writes rows in one transaction. size is what they take when they are stored.
-func (s *sender) commit(ctx context.Context, rows []job.Row, size int, cursor string) error {
+func (s *sender) commit(ctx context.Context, batch []rows.Row, size int, cursor string) error {
 	memory := budget.In(s.c.Memory)
-	memory.Hold(size + len(rows)*int(unsafe.Sizeof(job.Row{})) + min(size, emit.BufferBytes))
+	memory.Hold(size + len(batch)*int(unsafe.Sizeof(rows.Row{})) + min(size, emit.BufferBytes))
 	defer memory.Release()
 	s.work.Set(meter.Blocked)
 	s.steps[s.name].Begin(s.at.Chunks)
-	for some := range slices.Chunk(rows, writeRows) {
+	for some := range slices.Chunk(batch, writeRows) {
 		if err := s.outlet.Write(ctx, some); err != nil {
 			return err
 		}
@@ -218,7 +218,7 @@ func (s *sender) commit(ctx context.Context, rows []job.Row, size int, cursor st
 
 // open fences all other writers, and then finds out which rows the sink has.
 func (s *sender) open(ctx context.Context) error {
-	err := s.outlet.Fence(func() (transaction.Sink[job.Row, string], error) { return s.c.Sinks.Open(ctx, s.spec) })
+	err := s.outlet.Fence(func() (transaction.Sink[rows.Row, string], error) { return s.c.Sinks.Open(ctx, s.spec) })
 	if newer := new(emit.EpochError); errors.As(err, &newer) {
 		return errors.Join(err, s.owner.Raise(ctx, election.Epoch(newer.Epoch)))
 	}

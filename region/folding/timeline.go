@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/failover/election"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -47,11 +47,11 @@ type handover struct {
 
 // awaitPredecessor fails while rows follow a switch, and the sink has yet to get the last ones before it. So a key's rows keep their order.
 // The earliest row decides. Otherwise two generations that are behind a switch and its undo would wait for each other.
-func (s *sender) awaitPredecessor(snap *shard.Snapshot, confirmed election.Position, t registry.Timeline, rows []job.Row) error {
-	if len(rows) == 0 || len(t) == 1 {
+func (s *sender) awaitPredecessor(snap *shard.Snapshot, confirmed election.Position, t registry.Timeline, batch []rows.Row) error {
+	if len(batch) == 0 || len(t) == 1 {
 		return nil
 	}
-	first := slices.MinFunc(rows, func(a, b job.Row) int { return cmp.Compare(a.End, b.End) }).End
+	first := slices.MinFunc(batch, func(a, b rows.Row) int { return cmp.Compare(a.End, b.End) }).End
 	i := slices.IndexFunc(t, func(next registry.Segment) bool { return next.After >= first })
 	if i < 0 {
 		i = len(t)

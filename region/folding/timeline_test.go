@@ -20,6 +20,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/operator"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -31,7 +32,7 @@ type pair struct {
 	lineage registry.Lineage
 
 	committing sync.Mutex
-	order      []job.Row // as the sink has taken them
+	order      []rows.Row // as the sink has taken them
 }
 
 type generation struct {
@@ -171,7 +172,7 @@ func (p *pair) expect(seconds int) {
 	alone.lead(whole)
 	alone.expect(end, whole)
 	var got, want []string
-	name := func(row job.Row, by crdt.GenerationID) string {
+	name := func(row rows.Row, by crdt.GenerationID) string {
 		return fmt.Sprintf("%s %d %s by v%d", row.KeyValues[0].Text(), row.End, row.Values[1].Text(), by[15])
 	}
 	for _, row := range whole.taken() {

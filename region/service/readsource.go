@@ -14,7 +14,7 @@ import (
 	"github.com/watershed-db/watershed/internal/pace"
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/topicscan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/access"
@@ -91,7 +91,7 @@ func (s *Server) readSource(ctx context.Context, source topicscan.Source, stream
 	scan := topicscan.Scan{
 		Topics: s.o.Topics, Region: s.o.RegionID(), Source: source, Meter: meter,
 		Warn: func(text string) { out.Warnings = append(out.Warnings, text) },
-		Row: func(r *job.Row) error {
+		Row: func(r *rows.Row) error {
 			row := answer.Row(r, 0, "")
 			out.Rows = append(out.Rows, row)
 			if size.Add(row); size.Full() || len(out.Rows) == sourceRows {

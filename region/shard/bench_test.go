@@ -10,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
 )
 
@@ -95,10 +95,10 @@ func BenchmarkRowsOf(b *testing.B) {
 		if err != nil {
 			b.Fatal(err)
 		}
-		rows := 0
-		err = snap.RowsOf(snap.Generation(id).First(), keyOf(fmt.Sprint(i%keys)), job.Everything(), func(*job.Row) error { rows++; return nil })
-		if err = errors.Join(err, snap.Close()); err != nil || rows != 100 {
-			b.Fatalf("%d rows: %v", rows, err)
+		count := 0
+		err = snap.RowsOf(snap.Generation(id).First(), keyOf(fmt.Sprint(i%keys)), rows.Everything(), func(*rows.Row) error { count++; return nil })
+		if err = errors.Join(err, snap.Close()); err != nil || count != 100 {
+			b.Fatalf("%d rows: %v", count, err)
 		}
 	}
 }

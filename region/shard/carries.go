@@ -8,7 +8,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/carry"
 )
@@ -159,10 +158,10 @@ func (s *Snapshot) Release(g *OutletView) {
 }
 
 // carriedRowsOf is storedRowsOf for a stage whose changes are carried.
-func (s *Snapshot) carriedRowsOf(side carry.Side, g *StageView, keys [][]byte, span job.Span, each func(*job.Row) error) error {
+func (s *Snapshot) carriedRowsOf(side carry.Side, g *StageView, keys [][]byte, span rows.Span, each func(*rows.Row) error) error {
 	slots, left := side.Split(keys)
 	if len(left) > 0 {
-		return s.rows(g, span, each, func(it *keyspace.Iter, from, to int64) job.Stream { return g.keyStream(it, left, from, to) }, slots)
+		return s.rows(g, span, each, func(it *keyspace.Iter, from, to int64) rows.Stream { return g.keyStream(it, left, from, to) }, slots)
 	}
 	span = s.shardSpan(g, span)
 	span.EmptyKey = g.Shards.Of(nil) == s.cfg.Shard

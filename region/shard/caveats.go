@@ -6,7 +6,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -107,7 +106,7 @@ func (s *Snapshot) NoteCaveat(g *StageView, kind rows.Caveat, end int64) {
 }
 
 // shardSpan returns a span as the shard sees it: with its horizon, and with what notes the rows' flaws.
-func (s *Snapshot) shardSpan(g *StageView, span job.Span) job.Span {
+func (s *Snapshot) shardSpan(g *StageView, span rows.Span) rows.Span {
 	span.Horizon = g.Horizon
 	if g.Spec.Prefix != "" || g.Plan.TTL > 0 { // the horizon is shared with stages that may start earlier, or knows no start
 		span.Horizon = max(span.Horizon, s.Started(g.Generation).StageAt(g.Number()).FirstHorizon())

@@ -8,7 +8,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
@@ -30,7 +29,7 @@ func (s *Snapshot) ChangedKeys(g *StageView, after uint64, n int, each func(keys
 	if err != nil {
 		return err
 	}
-	var streams []job.Stream
+	var streams []rows.Stream
 	for _, c := range g.copies() {
 		it, failed := s.view.Iter(c, crdt.MaxTime, crdt.MaxTime)
 		if failed != nil {
@@ -41,7 +40,7 @@ func (s *Snapshot) ChangedKeys(g *StageView, after uint64, n int, each func(keys
 	}
 	var keys [][]byte
 	size := 0
-	slots, suffixes := job.MergeStreams(streams...), g.Spec.Keys()
+	slots, suffixes := rows.MergeStreams(streams...), g.Spec.Keys()
 	for slots.Next() {
 		key := suffixes.UserKey(slots.Slot().Key)
 		if len(keys) > 0 && bytes.Equal(key, keys[len(keys)-1]) {
@@ -68,7 +67,7 @@ type changedSlots struct {
 	sweeps *rows.Sweeps // nil for none
 }
 
-// Next implements job.Stream.
+// Next implements rows.Stream.
 func (c changedSlots) Next() bool {
 	for c.Iter.Next() {
 		if c.Changed() > c.after || (c.sweeps != nil && c.sweeps.Concern(c.Cell())) {

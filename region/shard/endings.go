@@ -11,7 +11,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
@@ -78,7 +77,7 @@ func (c *calendar) follow(g *StageView, index uint64, change *Change) bool {
 
 // endingKeys returns sorted keys, among which are all whose sessions end in a span. It returns false if a walk over all keys is as cheap, or
 // has to find them.
-func (s *Snapshot) endingKeys(g *StageView, span job.Span) (keys [][]byte, ok bool, err error) {
+func (s *Snapshot) endingKeys(g *StageView, span rows.Span) (keys [][]byte, ok bool, err error) {
 	if span.To > g.Partial || g.Partial == crdt.MaxTime || span.From >= span.To || span.From <= span.To-g.Spec.Window.Size {
 		return nil, false, nil
 	}
@@ -113,7 +112,7 @@ func (e *endings) calendarOf(s *Snapshot, g *StageView) (*calendar, bool) {
 }
 
 // keys is endingKeys, if the calendar covers the span.
-func (e *endings) keys(c *calendar, s *Snapshot, span job.Span) (keys [][]byte, ok bool) {
+func (e *endings) keys(c *calendar, s *Snapshot, span rows.Span) (keys [][]byte, ok bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if s.Index < c.since || span.From < c.from || span.To > c.to {
@@ -148,7 +147,7 @@ func (e *endings) renew(c *calendar, next calendar, walked int) {
 
 // fill lists the stored cells, and lowers to if they are too many. It returns how many slots it has read.
 func (c *calendar) fill(s *Snapshot, g *StageView) (walked int, err error) {
-	from, to := rows.EndTimes(g.Spec.Window, job.Span{From: c.from, To: c.to, Horizon: g.Horizon})
+	from, to := rows.EndTimes(g.Spec.Window, rows.Span{From: c.from, To: c.to, Horizon: g.Horizon})
 	suffixes := g.Spec.Keys()
 	for _, stored := range g.copies() {
 		var bad error

@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // oneJob is a shard with one job, which has one source in each of two regions.
@@ -81,13 +82,13 @@ func (s *oneJob) snapshot() *Snapshot {
 // ended lists the sessions that have ended after a time. With walk they are found without a calendar.
 func (s *oneJob) ended(snap *Snapshot, from int64, walk bool) (list []string) {
 	g := snap.Generation(s.id)
-	span, each := job.Span{From: from, To: g.Partial}, func(r *job.Row) error {
+	span, each := rows.Span{From: from, To: g.Partial}, func(r *rows.Row) error {
 		list = append(list, fmt.Sprint(keyName(r.Key), r.Start, r.End, r.Revision))
 		return nil
 	}
 	var err error
 	if walk {
-		err = snap.rows(g.First(), span, each, func(it *keyspace.Iter, _, _ int64) job.Stream { return it })
+		err = snap.rows(g.First(), span, each, func(it *keyspace.Iter, _, _ int64) rows.Stream { return it })
 	} else {
 		err = snap.Rows(g.First(), span, each)
 	}

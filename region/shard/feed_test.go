@@ -148,7 +148,7 @@ func (x *fedShard) want(want string) {
 	}
 	defer s.Close()
 	var got []string
-	err = s.Rows(x.result(), job.Everything(), func(r *job.Row) error {
+	err = s.Rows(x.result(), rows.Everything(), func(r *rows.Row) error {
 		got = append(got, fmt.Sprintf("%d/%v=%v", r.End, r.KeyValues[0].Int(), r.Values[0].Int()))
 		return nil
 	})

@@ -7,7 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/foldlog"
 )
 
@@ -26,7 +26,7 @@ func (s *Snapshot) Cells(g *StageView, from, to int64, each func(slot crdt.Slot,
 	if from > to {
 		return nil
 	}
-	var streams []job.Stream
+	var streams []rows.Stream
 	for _, c := range g.copies() {
 		it, failed := s.view.Iter(c, from, to)
 		if failed != nil {
@@ -35,7 +35,7 @@ func (s *Snapshot) Cells(g *StageView, from, to int64, each func(slot crdt.Slot,
 		defer func() { err = errors.Join(err, it.Close()) }()
 		streams = append(streams, it)
 	}
-	all := job.MergeStreams(streams...)
+	all := rows.MergeStreams(streams...)
 	for all.Next() {
 		if more, err := each(all.Slot(), all.Cell()); err != nil || !more {
 			return err

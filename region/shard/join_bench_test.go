@@ -8,7 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // A benchmark's join has this many records in each second, half of them in each input.
@@ -72,16 +72,16 @@ func BenchmarkJoin(b *testing.B) {
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			snap, g := filledJoin(b, c.members, c.keyOf)
-			rows, records := 0, 0
+			count, records := 0, 0
 			for i := int64(0); b.Loop(); i++ {
 				end := 1000 * (joinSeconds - i%12)
-				if err := snap.Rows(g.First(), job.Span{From: end - 1000, To: end}, func(*job.Row) error { rows++; return nil }); err != nil {
+				if err := snap.Rows(g.First(), rows.Span{From: end - 1000, To: end}, func(*rows.Row) error { count++; return nil }); err != nil {
 					b.Fatal(err)
 				}
 				records += joinRate
 			}
 			b.ReportMetric(float64(records)/b.Elapsed().Seconds(), "records/s")
-			b.ReportMetric(float64(rows)/b.Elapsed().Seconds(), "rows/s")
+			b.ReportMetric(float64(count)/b.Elapsed().Seconds(), "rows/s")
 		})
 	}
 }
@@ -94,7 +94,7 @@ func BenchmarkGlobalJoin(b *testing.B) {
 		keys = append(keys, crdt.Int(k).AppendKey(nil))
 	}
 	for b.Loop() {
-		if err := snap.RowsOfKeys(g.First(), keys, job.Everything(), func(*job.Row) error { return nil }); err != nil {
+		if err := snap.RowsOfKeys(g.First(), keys, rows.Everything(), func(*rows.Row) error { return nil }); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -119,16 +119,16 @@ func (r *joinRig) write(i int, records ...joinRecord) {
 	}
 }
 
-func textOf(row *job.Row) (joinWindow, string) {
+func textOf(row *rows.Row) (joinWindow, string) {
 	return joinWindow{row.End, string(row.KeyValues[0].AppendKey(nil))}, fmt.Sprintf("%s %s", crdt.ListOf(row.Values...).AppendJSON(nil), row.KeyValues[1].Text())
 }
 
 // into returns what notes rows by their window and the key of their records.
-func into(rows map[joinWindow][]string) func(*job.Row) error {
-	return func(row *job.Row) error {
+func into(got map[joinWindow][]string) func(*rows.Row) error {
+	return func(row *rows.Row) error {
 		at, text := textOf(row)
-		rows[at] = append(rows[at], text)
-		slices.Sort(rows[at])
+		got[at] = append(got[at], text)
+		slices.Sort(got[at])
 		return nil
 	}
 }
@@ -136,7 +136,7 @@ func into(rows map[joinWindow][]string) func(*job.Row) error {
 // feed reads what a feeder reads: the windows that have closed since the last time, and the dirty rows. It returns how many those were.
 func (r *joinRig) feed() (dirty int) {
 	g, global := r.m.State().Generation(r.id).For(FeederOutlet(1)), r.job.First().Window.Period() == 0
-	span := job.Span{From: g.Outbox.Partial, To: max(g.Spec.Window.LastEnd(g.Partial), g.Outbox.Shown)}
+	span := rows.Span{From: g.Outbox.Partial, To: max(g.Spec.Window.LastEnd(g.Partial), g.Outbox.Shown)}
 	next := &outbox.Batch{Generation: r.id, N: g.Outbox.Last + 1, To: span.To}
 	if global {
 		next.To, span.To = outbox.GlobalEnd, crdt.MaxTime
@@ -153,7 +153,7 @@ func (r *joinRig) feed() (dirty int) {
 	past, err := snap.Sent(g)
 	r.must(err)
 	defer func() { r.must(past.Close()) }()
-	withdraw := func(row *job.Row) error {
+	withdraw := func(row *rows.Row) error {
 		at, text := textOf(row)
 		r.fed[at] = slices.DeleteFunc(r.fed[at], func(s string) bool { return s == text })
 		if len(r.fed[at]) == 0 {

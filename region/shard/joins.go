@@ -7,7 +7,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/rows/join"
@@ -16,7 +15,7 @@ import (
 
 // withReader calls read with a reader of a stage that has a join or OVER, and with the span as the shard sees it. If there are keys,
 // it reads no others.
-func (s *Snapshot) withReader(g *StageView, keys [][]byte, span job.Span, read func(rows.Reader, job.Span) error) error {
+func (s *Snapshot) withReader(g *StageView, keys [][]byte, span rows.Span, read func(rows.Reader, rows.Span) error) error {
 	span = s.shardSpan(g, span)
 	if span.LeftOut == nil {
 		span.LeftOut = func(key []byte, end int64, why error) { s.NoteLeftOut(g, key, end, why) }

@@ -38,7 +38,7 @@ func (g *StageView) endAfter(it *keyspace.Iter, keys [][]byte) bool {
 	return ends
 }
 
-// Next implements job.Stream.
+// Next implements rows.Stream.
 func (k *keyStream) Next() bool {
 	for k.step() && k.Slot().Time <= k.to {
 		at := k.Slot()

@@ -10,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func newVisitors(tb testing.TB, window string) *oneJob {
@@ -42,15 +42,15 @@ func (s *oneJob) write() {
 func (s *oneJob) visitors(keys ...[]byte) (list []string, parted int) {
 	snap := s.snapshot()
 	defer snap.Close()
-	g, each := snap.Generation(s.id), func(r *job.Row) error {
+	g, each := snap.Generation(s.id), func(r *rows.Row) error {
 		list = append(list, fmt.Sprint(keyName(r.Key), " ", r.Revision, r.Values[0].Int(), r.Values[1].Int(), r.Values[2].Int()))
 		return nil
 	}
 	var err error
 	if keys == nil {
-		err = snap.Rows(g.First(), job.Everything(), each)
+		err = snap.Rows(g.First(), rows.Everything(), each)
 	} else {
-		err = snap.RowsOfKeys(g.First(), keys, job.Everything(), each)
+		err = snap.RowsOfKeys(g.First(), keys, rows.Everything(), each)
 	}
 	for _, origin := range g.Origins() {
 		if err == nil {

@@ -8,14 +8,13 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // Rows calls each with the rows of a generation in a span, by window end, window start, key; the shard's own horizon
 // overrides the span's. Rows are complete where the watermark has passed their window. each must not keep the row; its
 // error ends the walk and is returned as it is.
-func (s *Snapshot) Rows(g *StageView, span job.Span, each func(*job.Row) error) error {
+func (s *Snapshot) Rows(g *StageView, span rows.Span, each func(*rows.Row) error) error {
 	if g.Spec.Stored != nil {
 		return s.inputRows(g, nil, span, each)
 	}
@@ -26,7 +25,7 @@ func (s *Snapshot) Rows(g *StageView, span job.Span, each func(*job.Row) error) 
 		return s.computedRows(g, nil, span, each)
 	}
 	if g.Spec.Needs().Pairs {
-		return s.withReader(g, nil, span, func(r rows.Reader, span job.Span) error { return r.Rows(span, g.setComplete(each)) })
+		return s.withReader(g, nil, span, func(r rows.Reader, span rows.Span) error { return r.Rows(span, g.setComplete(each)) })
 	}
 	if maker := rows.NewMaker(g.Spec); maker.KeepsTotals() && maker.ManySlices() {
 		if done, err := s.totalsOf(g, span, false).slicedRows(nil, each); done || err != nil {
@@ -44,16 +43,16 @@ func (s *Snapshot) Rows(g *StageView, span job.Span, each func(*job.Row) error) 
 		}
 		return s.endingSessions(g, nil, span, each)
 	}
-	return s.rows(g, span, each, func(it *keyspace.Iter, _, _ int64) job.Stream { return it })
+	return s.rows(g, span, each, func(it *keyspace.Iter, _, _ int64) rows.Stream { return it })
 }
 
 // RowsOf is Rows for a single key. It skips the slots of other keys. The key of a select may lack its last member, `row`.
-func (s *Snapshot) RowsOf(g *StageView, key []byte, span job.Span, each func(*job.Row) error) error {
+func (s *Snapshot) RowsOf(g *StageView, key []byte, span rows.Span, each func(*rows.Row) error) error {
 	return s.RowsOfKeys(g, [][]byte{key}, span, each)
 }
 
 // RowsOfKeys is RowsOf for several keys, in one walk. They must be sorted, and none may be the beginning of another.
-func (s *Snapshot) RowsOfKeys(g *StageView, keys [][]byte, span job.Span, each func(*job.Row) error) error {
+func (s *Snapshot) RowsOfKeys(g *StageView, keys [][]byte, span rows.Span, each func(*rows.Row) error) error {
 	if g.Spec.Stored != nil && len(keys) > 0 {
 		return s.inputRows(g, keys, span, each)
 	}
@@ -72,11 +71,11 @@ func (s *Snapshot) RowsOfKeys(g *StageView, keys [][]byte, span job.Span, each f
 	if !g.Spec.Needs().Pairs {
 		return s.storedRowsOf(g, keys, span, each)
 	}
-	return s.withReader(g, keys, span, func(r rows.Reader, span job.Span) error { return r.RowsOf(keys, span, g.setComplete(each)) })
+	return s.withReader(g, keys, span, func(r rows.Reader, span rows.Span) error { return r.RowsOf(keys, span, g.setComplete(each)) })
 }
 
 // inputRows reads a stage with a plan.StoredInput: some sorted keys, or all for nil.
-func (s *Snapshot) inputRows(g *StageView, keys [][]byte, span job.Span, each func(*job.Row) error) error {
+func (s *Snapshot) inputRows(g *StageView, keys [][]byte, span rows.Span, each func(*rows.Row) error) error {
 	var open []*keyspace.Iter
 	err := rows.ReadStored(g.Spec, s.joinStore(g, nil, &open), keys, s.shardSpan(g, span), g.setComplete(each))
 	if failed := closeAll(open); failed != nil {
@@ -85,16 +84,16 @@ func (s *Snapshot) inputRows(g *StageView, keys [][]byte, span job.Span, each fu
 	return err
 }
 
-func (s *Snapshot) storedRowsOf(g *StageView, keys [][]byte, span job.Span, each func(*job.Row) error) error {
+func (s *Snapshot) storedRowsOf(g *StageView, keys [][]byte, span rows.Span, each func(*rows.Row) error) error {
 	if side, ok := g.Carried.At(s.Index); ok && side.Covers(span) && len(keys) > 0 && valuesIn(keys[0]) == len(g.Spec.Key) {
 		return s.carriedRowsOf(side, g, keys, span, each)
 	}
-	return s.rows(g, span, each, func(it *keyspace.Iter, from, to int64) job.Stream { return g.keyStream(it, keys, from, to) })
+	return s.rows(g, span, each, func(it *keyspace.Iter, from, to int64) rows.Stream { return g.keyStream(it, keys, from, to) })
 }
 
 // rows makes the rows of a stream for each copy, and of further streams of other keys.
-func (s *Snapshot) rows(g *StageView, span job.Span, each func(*job.Row) error,
-	stream func(it *keyspace.Iter, from, to int64) job.Stream, streams ...job.Stream) (err error) {
+func (s *Snapshot) rows(g *StageView, span rows.Span, each func(*rows.Row) error,
+	stream func(it *keyspace.Iter, from, to int64) rows.Stream, streams ...rows.Stream) (err error) {
 	span = s.shardSpan(g, span)
 	span.EmptyKey = g.Shards.Of(nil) == s.cfg.Shard
 	from, to := rows.SlotTimes(g.Spec.Window, span)
@@ -108,7 +107,7 @@ func (s *Snapshot) rows(g *StageView, span job.Span, each func(*job.Row) error,
 		if err != nil || to < rows.VersionsTime {
 			return err
 		}
-		streams = lists.Map(sweeps, func(it *keyspace.Iter) job.Stream { return it })
+		streams = lists.Map(sweeps, func(it *keyspace.Iter) rows.Stream { return it })
 		from = rows.VersionsTime
 	}
 	for _, c := range g.copies() {
@@ -121,13 +120,13 @@ func (s *Snapshot) rows(g *StageView, span job.Span, each func(*job.Row) error,
 	}
 	if maker := rows.NewMaker(g.Spec); maker.KeepsTotals() && !maker.Window.Sliced() && len(streams) > 0 {
 		_, keyed := streams[0].(*keyStream)
-		return maker.RowsWithTotals(span, job.MergeStreams(streams...), s.totalsOf(g, span, keyed), keyed, g.setComplete(each))
+		return maker.RowsWithTotals(span, rows.MergeStreams(streams...), s.totalsOf(g, span, keyed), keyed, g.setComplete(each))
 	}
-	return rows.NewMaker(g.Spec).Rows(span, job.MergeStreams(streams...), g.setComplete(each))
+	return rows.NewMaker(g.Spec).Rows(span, rows.MergeStreams(streams...), g.setComplete(each))
 }
 
 // SessionOver calls each with the row that now contains the key's session that once ended at end; see rows.Maker.SessionOver.
-func (s *Snapshot) SessionOver(g *StageView, key []byte, end int64, span job.Span, each func(*job.Row) error) (err error) {
+func (s *Snapshot) SessionOver(g *StageView, key []byte, end int64, span rows.Span, each func(*rows.Row) error) (err error) {
 	span = s.shardSpan(g, span)
 	cells := g.finder(s.view)
 	defer func() { err = errors.Join(err, cells.close()) }()
@@ -141,9 +140,9 @@ func (s *Snapshot) sessionMaker(g *StageView) *rows.Maker {
 }
 
 // setComplete says of each row whether it is complete, and passes it on.
-func (g *StageView) setComplete(each func(*job.Row) error) func(*job.Row) error {
+func (g *StageView) setComplete(each func(*rows.Row) error) func(*rows.Row) error {
 	each = rows.Lend(each)
-	return func(r *job.Row) error {
+	return func(r *rows.Row) error {
 		r.Complete = g.isComplete(r)
 		return each(r)
 	}
@@ -188,8 +187,10 @@ func (f *finder) fold(slot crdt.Slot) (cells [][]byte, err error) {
 		}
 		f.iters = append(f.iters, it)
 	}
-	streams := lists.Map(f.iters, func(it *keyspace.Iter) job.Stream { return f.g.keyStream(it, [][]byte{slot.Key}, slot.Time, slot.Time) })
-	folded := rows.NewMaker(f.g.Spec).Cells(job.MergeStreams(streams...))
+	streams := lists.Map(f.iters, func(it *keyspace.Iter) rows.Stream {
+		return f.g.keyStream(it, [][]byte{slot.Key}, slot.Time, slot.Time)
+	})
+	folded := rows.NewMaker(f.g.Spec).Cells(rows.MergeStreams(streams...))
 	for folded.Next() {
 		cells = append(cells, bytes.Clone(folded.Cell()))
 	}

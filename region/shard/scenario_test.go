@@ -16,8 +16,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -281,14 +281,14 @@ func (sc *scenario) read(verb string, a *args) (text string) {
 		return fmt.Sprintf("floor %s\n", timeText(h))
 	case "rows":
 		g := s.Generation(a.generation())
-		each := func(r *job.Row) error {
+		each := func(r *rows.Row) error {
 			fmt.Fprintf(&b, "[%s, %s) %s = %d complete %v\n", timeText(r.Start), timeText(r.End), keyName(r.Key), r.Revision, r.Complete)
 			return nil
 		}
 		if k, ok := a.named["key"]; ok {
-			err = s.RowsOf(g.First(), keyOf(k), job.Everything(), each)
+			err = s.RowsOf(g.First(), keyOf(k), rows.Everything(), each)
 		} else {
-			err = s.Rows(g.First(), job.Everything(), each)
+			err = s.Rows(g.First(), rows.Everything(), each)
 		}
 	case "out":
 		list, complete, e := s.PeerEntriesAfter(uint64(a.int(a.next())), 100)

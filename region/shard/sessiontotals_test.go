@@ -8,13 +8,13 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
 
 // sessionsAfter lists the sessions that end after a time.
 func (s *oneJob) sessionsAfter(snap *Snapshot, from int64) (list []string) {
-	err := snap.Rows(snap.Generation(s.id).First(), job.Span{From: from, To: crdt.MaxTime}, func(r *job.Row) error {
+	err := snap.Rows(snap.Generation(s.id).First(), rows.Span{From: from, To: crdt.MaxTime}, func(r *rows.Row) error {
 		list = append(list, fmt.Sprint(keyName(r.Key), r.Start, r.End, r.Revision, r.Values))
 		return nil
 	})

@@ -10,7 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // The oracle: what a prefix of a log contributes, straight from the definitions and without what the rest uses.
@@ -161,18 +161,18 @@ func (sh *simShard) slots(s *Snapshot) map[string][]byte {
 // rows is what a read sees, without completeness. Keys read one by one must give the same.
 func (sh *simShard) rows(s *Snapshot) map[simRow]simValue {
 	out, single, keys := map[simRow]simValue{}, map[simRow]simValue{}, map[string]bool{}
-	into := func(rows map[simRow]simValue) func(r *job.Row) error {
-		return func(r *job.Row) error {
+	into := func(got map[simRow]simValue) func(r *rows.Row) error {
+		return func(r *rows.Row) error {
 			id, v := rowOf(r)
 			v.complete = false
-			rows[id], keys[string(r.Key)] = v, true
+			got[id], keys[string(r.Key)] = v, true
 			return nil
 		}
 	}
 	g := s.Generation(sh.w.gen)
-	err := s.Rows(g.First(), job.Everything(), into(out))
+	err := s.Rows(g.First(), rows.Everything(), into(out))
 	for _, key := range slices.Sorted(maps.Keys(keys)) {
-		err = errors.Join(err, s.RowsOf(g.First(), []byte(key), job.Everything(), into(single)))
+		err = errors.Join(err, s.RowsOf(g.First(), []byte(key), rows.Everything(), into(single)))
 	}
 	sh.w.need(err == nil, "rows: %v", err)
 	sh.w.need(maps.Equal(out, single), "%s: rows read by key differ:\nall %v\none %v", sh.name(), out, single)

@@ -11,8 +11,8 @@ import (
 	"github.com/watershed-db/watershed/internal/crashfs"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/internal/sinks"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -275,7 +275,7 @@ func (r *ownerRegion) gather() *sentBatch {
 	if err != nil {
 		r.w.t.Fatal(err)
 	}
-	err = s.Rows(g.StageView, job.Span{From: crdt.MinTime, To: o.Open.To, Hidden: true}, func(row *job.Row) error {
+	err = s.Rows(g.StageView, rows.Span{From: crdt.MinTime, To: o.Open.To, Hidden: true}, func(row *rows.Row) error {
 		marked := slices.ContainsFunc(b.marks, func(m outbox.DirtyRow) bool { return m.End == row.End && string(m.Key) == string(row.Key) })
 		if row.End <= o.Full && !marked || row.End > o.Full && row.Hidden && row.End > o.Shown {
 			return nil
@@ -289,7 +289,7 @@ func (r *ownerRegion) gather() *sentBatch {
 	return b
 }
 
-func versionOf(row *job.Row, e election.Epoch) sentVersion {
+func versionOf(row *rows.Row, e election.Epoch) sentVersion {
 	if row.Hidden {
 		return sentVersion{epoch: e, revision: row.Revision, retracted: true}
 	}
@@ -358,7 +358,7 @@ func (w *ownerWorld) finish() {
 	}
 	defer s.Close()
 	g := s.Generation(w.id).For(w.outlet)
-	err = s.Rows(g.StageView, job.Span{From: crdt.MinTime, To: g.Outbox.Full, Hidden: true}, func(row *job.Row) error {
+	err = s.Rows(g.StageView, rows.Span{From: crdt.MinTime, To: g.Outbox.Full, Hidden: true}, func(row *rows.Row) error {
 		id, last := simRow{row.Start, row.End, string(row.Key)}, sentVersion{retracted: true}
 		seen := map[sentVersion]bool{}
 		for _, v := range w.sent[id] {

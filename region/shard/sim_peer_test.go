@@ -5,7 +5,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/sinks"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
 
@@ -283,7 +283,7 @@ type simBatch struct {
 	marks    []outbox.DirtyRow
 }
 
-func rowOf(r *job.Row) (simRow, simValue) {
+func rowOf(r *rows.Row) (simRow, simValue) {
 	return simRow{r.Start, r.End, string(r.Key)}, simValue{r.Revision, r.Complete, string(r.Values[1].AppendJSON(nil))}
 }
 
@@ -330,7 +330,7 @@ func (sh *simShard) gather() *simBatch {
 	marks, err := s.DirtyRows(g, w.rng.IntN(5)+1)
 	w.need(err == nil, "dirty rows: %v", err)
 	b := &simBatch{n: o.Last, index: s.Index, rows: map[simRow]simValue{}, marks: marks}
-	err = s.Rows(g.StageView, job.Everything(), func(r *job.Row) error {
+	err = s.Rows(g.StageView, rows.Everything(), func(r *rows.Row) error {
 		id, v := rowOf(r)
 		if r.End > from && r.End <= o.Open.To || slices.ContainsFunc(marks, func(m outbox.DirtyRow) bool {
 			return m.End == r.End && string(m.Key) == id.key

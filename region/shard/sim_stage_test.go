@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/migrate/migratetest"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -233,14 +234,14 @@ func (w *chainWorld) read(x *chainShard, use func(*Snapshot)) {
 }
 
 func (w *chainWorld) rows(s *Snapshot, g *StageView) chainRows {
-	rows := chainRows{}
-	if err := s.Rows(g, job.Everything(), func(r *job.Row) error {
-		rows[chainRow{r.End, r.KeyValues[0].Int()}] = [2]int64{r.Values[0].Int(), r.Values[len(r.Values)-1].Int()}
+	got := chainRows{}
+	if err := s.Rows(g, rows.Everything(), func(r *rows.Row) error {
+		got[chainRow{r.End, r.KeyValues[0].Int()}] = [2]int64{r.Values[0].Int(), r.Values[len(r.Values)-1].Int()}
 		return nil
 	}); err != nil {
 		w.t.Fatal(err)
 	}
-	return rows
+	return got
 }
 
 // step does one thing in one region, while the logs have about that many records.

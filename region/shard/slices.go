@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
@@ -12,7 +11,7 @@ import (
 const sliceStep = 256 << 10
 
 // slicedRows is Rows for hopping and cumulative windows. A query reads all shards at once, so each may take only its part of the memory.
-func (s *Snapshot) slicedRows(g *StageView, span job.Span, each func(*job.Row) error) (err error) {
+func (s *Snapshot) slicedRows(g *StageView, span rows.Span, each func(*rows.Row) error) (err error) {
 	span = s.shardSpan(g, span)
 	from, to := rows.SlotTimes(g.Spec.Window, span)
 	var origins []rows.Cursor

@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/migrate/migratetest"
 	"github.com/watershed-db/watershed/processor/record"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/cut"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -109,7 +110,7 @@ func (x *steppedShard) shows(want string) {
 	if s := now.AtCut(now.Generation(x.id)); s != nil {
 		defer s.Close()
 		got = nil
-		err = s.Rows(s.Generation(x.id).Result(), job.Everything(), func(r *job.Row) error {
+		err = s.Rows(s.Generation(x.id).Result(), rows.Everything(), func(r *rows.Row) error {
 			got = append(got, fmt.Sprintf("%s=%d", r.KeyValues[0].Text(), r.Values[0].Int()))
 			return nil
 		})

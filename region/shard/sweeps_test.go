@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/processor/batcher"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -54,7 +55,7 @@ func TestASweepVoidsAnotherOriginsRowsInEveryPartOfASplit(t *testing.T) {
 	check(err)
 	left := 0
 	for _, part := range parts {
-		check(part.Rows(part.Generation(id).First(), job.Everything(), func(*job.Row) error {
+		check(part.Rows(part.Generation(id).First(), rows.Everything(), func(*rows.Row) error {
 			left++
 			return nil
 		}))

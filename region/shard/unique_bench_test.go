@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/outcome"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // BenchmarkRecordSlots takes records through a worker's feed to three replicas with stores on disk, and reads all rows from one. It leaves
@@ -94,7 +95,7 @@ func replicate(b *testing.B, file string, records []log.Record) {
 	snap, err := replicas[0].Snapshot()
 	must(err)
 	seen := 0
-	must(snap.Rows(snap.Generation(id).First(), job.Everything(), func(r *job.Row) error { seen += int(r.Revision); return nil }))
+	must(snap.Rows(snap.Generation(id).First(), rows.Everything(), func(r *rows.Row) error { seen += int(r.Revision); return nil }))
 	if must(snap.Close()); seen != len(records) {
 		b.Fatalf("the rows have %d of %d records", seen, len(records))
 	}

@@ -91,11 +91,11 @@ func (w *workedShard) shows(keys []string) (lines []string, dirty []outbox.Dirty
 	w.must(err)
 	defer func() { w.must(snap.Close()) }()
 	g := snap.Generation(w.id)
-	add := func(r *job.Row) error {
+	add := func(r *rows.Row) error {
 		lines = append(lines, string(rows.NewJSON(g.Plan.First()).AppendRow(nil, r, true)))
 		return nil
 	}
-	for _, span := range []job.Span{job.Everything(), {From: 30, To: 150}} {
+	for _, span := range []rows.Span{rows.Everything(), {From: 30, To: 150}} {
 		w.must(snap.Rows(g.First(), span, add))
 		for _, k := range keys {
 			v, _ := crdt.ParseDecimal(k)
@@ -180,7 +180,7 @@ func TestASelectsDirtyRowNamesOneRowAndItsKeyReadsAll(t *testing.T) {
 	defer func() { w.must(snap.Close()) }()
 	g := snap.Generation(w.id)
 	values := func(key []byte) (all []int64) {
-		w.must(snap.RowsOf(g.First(), key, job.Everything(), func(r *job.Row) error { all = append(all, r.Values[0].Int()); return nil }))
+		w.must(snap.RowsOf(g.First(), key, rows.Everything(), func(r *rows.Row) error { all = append(all, r.Values[0].Int()); return nil }))
 		return all
 	}
 	for _, d := range dirty {

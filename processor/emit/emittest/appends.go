@@ -6,7 +6,6 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
@@ -33,7 +32,7 @@ func onlyNewRows(c *contract) {
 	batch[2].Change, batch[3].Change, batch[4].Change = rows.Corrected, rows.Completed, rows.Restated
 	o := c.open(c.spec)
 	c.must(o.Write(c.Context(), batch))
-	c.must(o.Write(c.Context(), []job.Row{emit.NewSweep(c.spec.Stage, start, all[0].End, 7)}))
+	c.must(o.Write(c.Context(), []rows.Row{emit.NewSweep(c.spec.Stage, start, all[0].End, 7)}))
 	c.must(o.Commit(c.Context(), "1"))
 	c.want(all[0])
 }

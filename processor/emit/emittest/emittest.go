@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // Sink describes a kind of sink in one of its modes. The zero values promise what the Kafka sink does.
@@ -145,11 +146,11 @@ func retraction(window int, k string, revision uint64) Row {
 }
 
 // typed returns rows as an outlet gets them.
-func typed(rows []Row) []job.Row {
-	list := make([]job.Row, len(rows))
-	for i, r := range rows {
+func typed(given []Row) []rows.Row {
+	list := make([]rows.Row, len(given))
+	for i, r := range given {
 		k := crdt.Text(r.K)
-		list[i] = job.Row{Start: r.End - minute, End: r.End, Key: k.AppendKey(nil), KeyValues: []crdt.Value{k},
+		list[i] = rows.Row{Start: r.End - minute, End: r.End, Key: k.AppendKey(nil), KeyValues: []crdt.Value{k},
 			Values: []crdt.Value{crdt.Int(r.N), crdt.Text(r.Note)}, Revision: r.Revision, Complete: r.Complete, Hidden: r.Retracted}
 	}
 	return list

@@ -11,10 +11,11 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // ReadBack returns what a target holds of the windows that end after a time, and what it expects of some rows.
-func ReadBack(t testing.TB, opener emit.Opener, spec emit.Spec, after int64, rows ...job.Row) (held []emit.Held, _ []emit.Expected, _ error) {
+func ReadBack(t testing.TB, opener emit.Opener, spec emit.Spec, after int64, rows ...rows.Row) (held []emit.Held, _ []emit.Expected, _ error) {
 	target, err := opener.(emit.Readable).Read(t.Context(), spec)
 	if err != nil {
 		return nil, nil, err
@@ -41,13 +42,13 @@ type Verdicts struct {
 }
 
 // Compare checks how the highest versions in a target differ from some rows.
-func Compare(t testing.TB, opener emit.Opener, spec emit.Spec, want Verdicts, rows ...job.Row) {
+func Compare(t testing.TB, opener emit.Opener, spec emit.Spec, want Verdicts, wanted ...rows.Row) {
 	t.Helper()
-	held, expected, err := ReadBack(t, opener, spec, crdt.MinTime, rows...)
+	held, expected, err := ReadBack(t, opener, spec, crdt.MinTime, wanted...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	name := func(r job.Row) string { return fmt.Sprintf("%d %d %q", r.Start, r.End, r.Key) }
+	name := func(r rows.Row) string { return fmt.Sprintf("%d %d %q", r.Start, r.End, r.Key) }
 	current := map[string]emit.Held{}
 	for _, h := range held {
 		if h.Revision >= current[name(h.Row)].Revision {
@@ -56,7 +57,7 @@ func Compare(t testing.TB, opener emit.Opener, spec emit.Spec, want Verdicts, ro
 	}
 	maps.DeleteFunc(current, func(_ string, h emit.Held) bool { return h.Hidden })
 	var got Verdicts
-	for i, row := range rows {
+	for i, row := range wanted {
 		switch h, there := current[name(row)]; {
 		case (!there || h.Displaced) && expected[i].Kept:
 			got.Missing++
@@ -137,7 +138,7 @@ func (c *contract) specOf(body string) emit.Spec {
 	return spec
 }
 
-func withKey(row job.Row, key ...crdt.Value) job.Row {
+func withKey(row rows.Row, key ...crdt.Value) rows.Row {
 	row.Key, row.KeyValues = nil, key
 	for _, v := range key {
 		row.Key = v.AppendKey(row.Key)
@@ -146,7 +147,7 @@ func withKey(row job.Row, key ...crdt.Value) job.Row {
 }
 
 // fillNulls replaces the nulls in the keys of rows.
-func fillNulls(rows []job.Row, members ...crdt.Value) {
+func fillNulls(rows []rows.Row, members ...crdt.Value) {
 	for r, row := range rows {
 		for i, v := range row.KeyValues {
 			if v.IsNull() {
@@ -165,8 +166,8 @@ func readsTypes(c *contract) {
 window: {global: true, every: 1s}`)
 	null, at := crdt.Null(), crdt.Text("2024-01-01T23:50:00.120Z")
 	values := []crdt.Value{crdt.Text("7"), crdt.Float(1e21), crdt.Float(1.0 / 3), Decimal("-1.50"), at, crdt.ListOf(crdt.Text("a]"), crdt.Int(2))}
-	global := job.Row{Start: crdt.MinTime, End: crdt.MaxTime, Revision: 1, Values: values}
-	rows := []job.Row{
+	global := rows.Row{Start: crdt.MinTime, End: crdt.MaxTime, Revision: 1, Values: values}
+	rows := []rows.Row{
 		withKey(global, crdt.Int(7), Decimal("-12.50"), crdt.Float(0.1), at, crdt.Text("7"), crdt.Bool(true)),
 		withKey(global, crdt.Text("a:\"b\\,}\n日本"), Decimal("3.00"), crdt.Float(1e-9), null, crdt.Text(""), crdt.Bool(false)),
 		withKey(global, Decimal("12345678901234567890123"), null, crdt.Float(1e20), null, crdt.Text("null"), null),

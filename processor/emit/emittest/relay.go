@@ -13,7 +13,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // Relay passes connections on to a server, like a firewall that can forget them.
@@ -124,9 +124,9 @@ const hangsFor = 9 * time.Second
 
 // Hangs sends a row twice, with rising revisions, and makes the open connections silent in the middle of the second batch. That batch must
 // end by itself: with hang.ErrHangs and a retry that succeeds, or without an error if the driver retries. It ends with revision 3.
-func (r *Relay) Hangs(t *testing.T, opener emit.Opener, spec emit.Spec, row job.Row) (hung error) {
+func (r *Relay) Hangs(t *testing.T, opener emit.Opener, spec emit.Spec, row rows.Row) (hung error) {
 	t.Helper()
-	version := func(revision uint64) job.Row {
+	version := func(revision uint64) rows.Row {
 		row.Revision = revision
 		return row
 	}
@@ -138,13 +138,13 @@ func (r *Relay) Hangs(t *testing.T, opener emit.Opener, spec emit.Spec, row job.
 		t.Fatal(err)
 	}
 	defer o.Close()
-	if err := o.Write(t.Context(), []job.Row{version(2)}); err != nil {
+	if err := o.Write(t.Context(), []rows.Row{version(2)}); err != nil {
 		t.Fatal(err)
 	}
 	r.Silence(t)
 	ctx, cancel := context.WithTimeout(t.Context(), hangsFor)
 	defer cancel()
-	if hung = o.Write(ctx, []job.Row{version(3)}); hung == nil {
+	if hung = o.Write(ctx, []rows.Row{version(3)}); hung == nil {
 		hung = o.Commit(ctx, "lost")
 	}
 	if ctx.Err() != nil {

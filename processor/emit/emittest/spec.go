@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // Spec returns an outlet's description for a test of one kind of sink. members are the key and the aggregates of the job's source,
@@ -24,9 +25,9 @@ func Spec(t testing.TB, members, sink string) emit.Spec {
 }
 
 // Typed returns a complete row of the nth minute after 2024-01-01T23:50:00Z, with a key of one member.
-func Typed(window int, revision uint64, key crdt.Value, values ...crdt.Value) job.Row {
+func Typed(window int, revision uint64, key crdt.Value, values ...crdt.Value) rows.Row {
 	at := start + int64(window)*minute
-	return job.Row{Start: at, End: at + minute, Key: key.AppendKey(nil), KeyValues: []crdt.Value{key}, Values: values, Revision: revision, Complete: true}
+	return rows.Row{Start: at, End: at + minute, Key: key.AppendKey(nil), KeyValues: []crdt.Value{key}, Values: values, Revision: revision, Complete: true}
 }
 
 // Decimal returns the decimal that digits spell.
@@ -39,7 +40,7 @@ func Decimal(digits string) crdt.Value {
 }
 
 // Send writes and commits rows through a new outlet, as after a failure.
-func Send(t testing.TB, opener emit.Opener, spec emit.Spec, cursor string, rows ...job.Row) error {
+func Send(t testing.TB, opener emit.Opener, spec emit.Spec, cursor string, rows ...rows.Row) error {
 	o, err := opener.Open(t.Context(), spec)
 	if err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // stagedFile is a job with stages, whose rows have the columns of File. The verbs stand for more fields of its last stage, and for emit.
@@ -51,7 +52,7 @@ func sweeps(c *contract) {
 	c.must(c.send(c.open(neighbour), "1", kept[2]))
 	c.must(c.write(o, kept[3]))
 	sweep := Row{End: swept[1].End, Sweep: kept[0].End, Epoch: epoch, Revision: 7, Retracted: true, Shard: "3/8"}
-	c.must(o.Write(c.Context(), []job.Row{emit.NewSweep(spec.Stage, sweep.Sweep, sweep.End, sweep.Revision)}))
+	c.must(o.Write(c.Context(), []rows.Row{emit.NewSweep(spec.Stage, sweep.Sweep, sweep.End, sweep.Revision)}))
 	c.must(o.Commit(c.Context(), "2"))
 	if !c.Current {
 		kept = slices.Concat(kept, swept, []Row{sweep})

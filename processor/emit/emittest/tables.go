@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // Database is an empty SQL database, which the target db names.
@@ -73,7 +74,7 @@ func (d *tables) must(err error) {
 }
 
 // rows returns the next versions. A row is k=n, or k= for a null, and a retraction is -k.
-func (d *tables) rows(changes string) (rows []job.Row) {
+func (d *tables) rows(changes string) (rows []rows.Row) {
 	for change := range strings.FieldsSeq(changes) {
 		change, gone := strings.CutPrefix(change, "-")
 		k, n, _ := strings.Cut(change, "=")
@@ -169,7 +170,7 @@ func respelledAtOnce(d *tables) {
 	spellings := []string{"a", "A"}
 	for i := range 20 {
 		was, is := spellings[i%2], fmt.Sprint(spellings[(i+1)%2], "=", i)
-		specs, batches := []emit.Spec{d.spec("t", 0), d.spec("t", 1)}, [][]job.Row{d.rows("-" + was), d.rows(is)}
+		specs, batches := []emit.Spec{d.spec("t", 0), d.spec("t", 1)}, [][]rows.Row{d.rows("-" + was), d.rows(is)}
 		errs := lists.Concurrently([]int{0, 1}, func(i int) error { return Send(d.T, d.Opener(), specs[i], "cursor", batches[i]...) })
 		for i, err := range errs {
 			if err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 var decimal = emittest.Decimal
@@ -19,7 +19,7 @@ func TestOtherProgramsReadDecimalsListsAndTimes(t *testing.T) {
 	l := at(t, t.TempDir())
 	const members = `key: {id: "decimal(id, 0)"}, aggregates: {total: "sum(decimal(x, 2))", pair: "last(row(a, b))", seen: "max(timestamp(at))", sum: sum(x)}`
 	most := strings.Repeat("9", 38)
-	rows := []job.Row{
+	rows := []rows.Row{
 		emittest.Typed(0, 1, decimal(most), decimal("-0.30"), crdt.ListOf(crdt.Text("a"), decimal("0.30")), crdt.Text("1969-12-31T23:59:59.999Z"), decimal("0.3")),
 		emittest.Typed(0, 2, decimal("-"+most), decimal("92233720368547758.08"), crdt.Null(), crdt.Null(), decimal("7")),
 	}

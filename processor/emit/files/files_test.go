@@ -26,7 +26,7 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // lake is a target of that name.
@@ -218,7 +218,7 @@ func TestAMissingBucketRightIsReportedAndCostsNoRow(t *testing.T) {
 		o, err := node.Open(t.Context(), spec)
 		l.must(err)
 		server.Grant(t, slices.Delete(slices.Clone(all), i, i+1)...)
-		err = errors.Join(o.Write(t.Context(), []job.Row{count(0, 1)}), o.Commit(t.Context(), "1"))
+		err = errors.Join(o.Write(t.Context(), []rows.Row{count(0, 1)}), o.Commit(t.Context(), "1"))
 		o.Close()
 		if _, again := node.Open(t.Context(), spec); !errors.Is(errors.Join(err, again), objects.ErrDenied) {
 			t.Errorf("without %s: %v, then %v", missing, err, again)
@@ -227,7 +227,7 @@ func TestAMissingBucketRightIsReportedAndCostsNoRow(t *testing.T) {
 		o, err = node.Open(t.Context(), spec)
 		l.must(err)
 		if found, _ := o.Cursors(t.Context()); len(found) == 0 {
-			l.must(errors.Join(o.Write(t.Context(), []job.Row{count(0, 1)}), o.Commit(t.Context(), "1")))
+			l.must(errors.Join(o.Write(t.Context(), []rows.Row{count(0, 1)}), o.Commit(t.Context(), "1")))
 		}
 		o.Close()
 		if files := l.all(); len(l.rows(files, "parquet")) != 1 || l.listed(files) != 1 {
@@ -236,7 +236,7 @@ func TestAMissingBucketRightIsReportedAndCostsNoRow(t *testing.T) {
 	}
 }
 
-func count(window int, revision uint64) job.Row {
+func count(window int, revision uint64) rows.Row {
 	return emittest.Typed(window, revision, crdt.Text("x"), crdt.Int(int64(revision)))
 }
 
@@ -290,7 +290,7 @@ func (d *dying) Delete(ctx context.Context, keys []string) error {
 
 // A batch over two hours is cut short at each of its writes. Its successor is in the same region, or is the next owner.
 func TestACrashAtAnyWriteLosesAndRepeatsNoRow(t *testing.T) {
-	spec, batch := emittest.Spec(t, counts, sink("")), []job.Row{count(0, 1), count(10, 1)}
+	spec, batch := emittest.Spec(t, counts, sink("")), []rows.Row{count(0, 1), count(10, 1)}
 	owner := spec
 	owner.Region, owner.Epoch = "b", 2<<16|2
 	for _, next := range []emit.Spec{spec, owner} {
@@ -327,7 +327,7 @@ func (full) Upload(context.Context, string, func() ([]byte, error)) error { retu
 func TestAHeadWaitsForItsFiles(t *testing.T) {
 	l, spec := at(t, t.TempDir()), emittest.Spec(t, counts, sink(""))
 	o := newOutlet(full{folder(l.url)}, spec, l.rejects)
-	l.must(errors.Join(o.open(t.Context()), o.Write(t.Context(), []job.Row{count(0, 1)})))
+	l.must(errors.Join(o.open(t.Context()), o.Write(t.Context(), []rows.Row{count(0, 1)})))
 	if err := o.Commit(t.Context(), "1"); !errors.Is(err, errDead) {
 		t.Errorf("a commit without its files: %v", err)
 	}
@@ -353,7 +353,7 @@ func TestASlowOpenRemovesNothingOfALaterOutlet(t *testing.T) {
 	l, spec := at(t, t.TempDir()), emittest.Spec(t, counts, sink(""))
 	slow, later := &dying{store: folder(l.url), left: 100}, newOutlet(folder(l.url), spec, l.rejects)
 	slow.before = func() { // its removal of what was left
-		l.must(errors.Join(later.open(t.Context()), later.Write(t.Context(), []job.Row{count(0, 1)}), later.stage(t.Context(), false)()))
+		l.must(errors.Join(later.open(t.Context()), later.Write(t.Context(), []rows.Row{count(0, 1)}), later.stage(t.Context(), false)()))
 	}
 	l.must(newOutlet(slow, spec, l.rejects).open(t.Context()))
 	l.must(later.Commit(t.Context(), "1"))
@@ -364,7 +364,7 @@ func TestASlowOpenRemovesNothingOfALaterOutlet(t *testing.T) {
 
 func TestALargeBatchIsStagedInParts(t *testing.T) {
 	l, spec := at(t, t.TempDir()), emittest.Spec(t, "key: [k], aggregates: {note: last(string(x))}", sink(""))
-	var rows []job.Row
+	var rows []rows.Row
 	for i := range 20 {
 		rows = append(rows, emittest.Typed(0, 1, crdt.Text(fmt.Sprint(i)), crdt.Text(strings.Repeat("x", 1<<20))))
 	}
@@ -376,7 +376,7 @@ func TestALargeBatchIsStagedInParts(t *testing.T) {
 
 func TestRowsThatDoNotFitGoAside(t *testing.T) {
 	l, spec := at(t, t.TempDir()), emittest.Spec(t, "key: [k], aggregates: {n: last(x), total: sum(x)}", sink(", types: {n: int}"))
-	row := func(k string, n, total crdt.Value) job.Row { return emittest.Typed(0, 1, crdt.Text(k), n, total) }
+	row := func(k string, n, total crdt.Value) rows.Row { return emittest.Typed(0, 1, crdt.Text(k), n, total) }
 	l.must(emittest.Send(t, l.opener(), spec, "1",
 		row("fraction", crdt.Float(1.5), crdt.Int(1)), row("whole", crdt.Float(2), crdt.Int(1<<53)), row("text", crdt.Text("3"), crdt.Int(1)),
 		row("inexact", crdt.Int(4), crdt.Int(1<<53+1)), row("nul\x00", crdt.Int(5), crdt.Null()), row("big", crdt.Int(6), crdt.Big("92233720368547758070"))))

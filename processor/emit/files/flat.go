@@ -20,7 +20,6 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
 	"github.com/watershed-db/watershed/processor/encode"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
@@ -28,7 +27,7 @@ var errCorrection = errors.New("correction: a record behind the watermark, or a 
 	"The files keep the old row. To make this rarer, raise the source's `out_of_orderness` or `idle_after`")
 
 // isNew reports whether flat files get a row. It rejects the correction of one that they have.
-func (o *outlet) isNew(row *job.Row) bool {
+func (o *outlet) isNew(row *rows.Row) bool {
 	if row.Change == rows.Corrected {
 		o.reject(row, errCorrection)
 	}
@@ -51,7 +50,7 @@ func newFlatFile(l *layout) *flatFile {
 // valueBytes is the size of a parquet.Value, and of a row without its values.
 const valueBytes = 24
 
-func (f *flatFile) add(row *job.Row) (int, error) {
+func (f *flatFile) add(row *rows.Row) (int, error) {
 	values, sum, err := f.convert(row)
 	if err != nil {
 		return 0, err
@@ -61,7 +60,7 @@ func (f *flatFile) add(row *job.Row) (int, error) {
 }
 
 // convert returns a copy of a row as the file has it, and its emit.Held.Sum.
-func (f *flatFile) convert(row *job.Row) (values parquet.Row, sum uint64, err error) {
+func (f *flatFile) convert(row *rows.Row) (values parquet.Row, sum uint64, err error) {
 	values = make(parquet.Row, 0, len(f.columns))
 	f.hashed = f.hashed[:0]
 	err = f.shredder.Shred(row, func(leaf encode.Leaf) bool {
@@ -76,7 +75,7 @@ func (f *flatFile) convert(row *job.Row) (values parquet.Row, sum uint64, err er
 }
 
 // expect implements emit.Target.Expect.
-func (f *flatFile) expect(rows []job.Row) []emit.Expected {
+func (f *flatFile) expect(rows []rows.Row) []emit.Expected {
 	expected := make([]emit.Expected, len(rows))
 	for i := range rows {
 		if _, sum, err := f.convert(&rows[i]); err == nil {

@@ -18,7 +18,6 @@ import (
 	"github.com/watershed-db/watershed/jepsen/s3"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
@@ -79,7 +78,7 @@ func flatSpec(t testing.TB, typ, more string) emit.Spec {
 	return emittest.Spec(t, "key: [k], aggregates: {n: last(x)}", sink(appends+", columns: {n: "+typ+"}"+more))
 }
 
-func rowWith(key int64, v crdt.Value) job.Row { return emittest.Typed(0, 1, crdt.Int(key), v) }
+func rowWith(key int64, v crdt.Value) rows.Row { return emittest.Typed(0, 1, crdt.Int(key), v) }
 
 func TestAValueThatAFlatColumnCannotHoldIsADeadLetter(t *testing.T) {
 	for typ, c := range map[string]struct{ fits, unfit crdt.Value }{
@@ -95,7 +94,7 @@ func TestAValueThatAFlatColumnCannotHoldIsADeadLetter(t *testing.T) {
 		"{type: array, of: int}": {crdt.ListOf(crdt.Int(1), crdt.Null()), crdt.ListOf(crdt.Int(1), crdt.Text("2"))},
 	} {
 		l, spec := at(t, t.TempDir()), flatSpec(t, typ, "")
-		batch := []job.Row{rowWith(1, c.unfit), rowWith(2, c.fits)}
+		batch := []rows.Row{rowWith(1, c.unfit), rowWith(2, c.fits)}
 		l.must(emittest.Send(t, l.opener(), spec, "1", batch...))
 		emittest.Compare(t, l.opener(), spec, emittest.Verdicts{Equal: 1, Excused: 1}, batch...)
 		if len(l.letters) != 1 || string(l.letters[0].Key) != `{"k":1}` || emittest.Rejected(t, l.rejects, spec) != 1 {
@@ -106,7 +105,7 @@ func TestAValueThatAFlatColumnCannotHoldIsADeadLetter(t *testing.T) {
 
 func TestABatchWaitsForItsDeadLetters(t *testing.T) {
 	l, spec := at(t, t.TempDir()), flatSpec(t, "int", "")
-	batch := []job.Row{rowWith(1, crdt.Int(1)), rowWith(2, crdt.Int(2))}
+	batch := []rows.Row{rowWith(1, crdt.Int(1)), rowWith(2, crdt.Int(2))}
 	batch[0].Change = rows.Corrected
 	l.kafkaDown = errors.New("down")
 	if err := emittest.Send(t, l.opener(), spec, "1", batch...); !errors.Is(err, l.kafkaDown) {

@@ -15,7 +15,7 @@ import (
 	"github.com/watershed-db/watershed/internal/objects"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // freezing is a store whose process stands still in the middle of a Replace, while meanwhile runs.
@@ -36,7 +36,7 @@ func TestTheNextLeaderGoesOnWhileANodeIsFrozenInACommit(t *testing.T) {
 	l, spec := at(t, t.TempDir()), emittest.Spec(t, counts, sink(""))
 	s := &freezing{folder(l.url), func() {}}
 	frozen := newOutlet(s, spec, l.rejects)
-	l.must(errors.Join(frozen.open(t.Context()), frozen.Write(t.Context(), []job.Row{count(0, 1)})))
+	l.must(errors.Join(frozen.open(t.Context()), frozen.Write(t.Context(), []rows.Row{count(0, 1)})))
 	s.meanwhile = func() { l.must(emittest.Send(t, l.opener(), spec, "next", count(0, 1))) }
 	if err := frozen.Commit(t.Context(), "frozen"); !errors.Is(err, emit.ErrFenced) {
 		t.Errorf("the frozen node continues with %v", err)

@@ -14,8 +14,8 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // schema is what all files below a path have in common, so that they can be read as one table.
@@ -161,7 +161,7 @@ type jsonLinesFile struct {
 	text []byte
 }
 
-func (l *jsonLinesFile) add(row *job.Row) (int, error) {
+func (l *jsonLinesFile) add(row *rows.Row) (int, error) {
 	before := len(l.text)
 	l.text = append(l.spec.AppendRanked(l.text, row), '\n')
 	return len(l.text) - before, nil

@@ -9,11 +9,11 @@ import (
 	"github.com/watershed-db/watershed/internal/budget/budgettest"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // wideRows returns rows of one window that an outlet gathers in about 4.8 MiB.
-func wideRows() (rows []job.Row) {
+func wideRows() (rows []rows.Row) {
 	for i := range 500 {
 		rows = append(rows, emittest.Typed(0, 1, crdt.Text(fmt.Sprint(i, strings.Repeat("x", 10_000))), crdt.Int(1)))
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // schemaFile holds the schema of a path.
@@ -34,7 +34,7 @@ const rejectedFolder = "_rejected"
 // content gathers the rows of one file.
 type content interface {
 	// add adds a row and returns about how much memory it takes. If the row does not fit, it says why and adds nothing.
-	add(row *job.Row) (size int, err error)
+	add(row *rows.Row) (size int, err error)
 	// encode returns the file. Nothing is called after it.
 	encode() ([]byte, error)
 }
@@ -188,7 +188,7 @@ func (o *outlet) OtherCursors(context.Context) (cursors []string, _ error) {
 // noHour stands for the hour of flat rows, and of rows without a window.
 const noHour = -1
 
-func (o *outlet) hourOf(row *job.Row) int64 {
+func (o *outlet) hourOf(row *rows.Row) int64 {
 	if o.layout.Flat || row.Global() || emit.IsSweep(row) && o.spec.Stage.Window.Kind == keyspace.Global {
 		return noHour
 	}
@@ -206,7 +206,7 @@ func partition(hour int64) string {
 }
 
 // Write implements emit.Outlet.
-func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
+func (o *outlet) Write(ctx context.Context, rows []rows.Row) error {
 	var file *pendingFile
 	for i := range rows {
 		row := &rows[i]
@@ -249,7 +249,7 @@ func (o *outlet) fileOf(hour int64) *pendingFile {
 }
 
 // reject puts a row aside.
-func (o *outlet) reject(row *job.Row, why error) {
+func (o *outlet) reject(row *rows.Row, why error) {
 	if o.layout.Flat {
 		o.letters.Add(o.spec, row, why)
 		return

@@ -15,7 +15,7 @@ import (
 	"github.com/watershed-db/watershed/internal/special"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/encode"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // parquetFile is a Parquet file. It gathers plain Go values, which take far less memory than the library's.
@@ -87,7 +87,7 @@ func newParquetFile(l *layout) *parquetFile {
 	return t
 }
 
-func (t *parquetFile) add(row *job.Row) (int, error) {
+func (t *parquetFile) add(row *rows.Row) (int, error) {
 	n, before := len(t.ranks), len(t.text)
 	if n == cap(t.ranks) { // append alone grows long slices by a quarter, and copies them five times over
 		t.ranks = slices.Grow(t.ranks, max(2*n, 64))

@@ -15,8 +15,8 @@ import (
 	"github.com/watershed-db/watershed/internal/special"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // spelledKey names an entry of a file's metadata. A column of texts writes 7 and "7" alike, so the entry has a digit for each member
@@ -196,7 +196,7 @@ func appendValues(b []byte, values []parquet.Value) []byte {
 }
 
 // expectParquet converts rows as an outlet does.
-func (l *layout) expectParquet(rows []job.Row) []emit.Expected {
+func (l *layout) expectParquet(rows []rows.Row) []emit.Expected {
 	file := newParquetFile(l)
 	defer spare.Put(file)
 	var taken []int

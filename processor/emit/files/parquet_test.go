@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func ridesSpec(t testing.TB) emit.Spec {
@@ -23,13 +24,13 @@ func ridesSpec(t testing.TB) emit.Spec {
 }
 
 // ridesOf returns n rows of a minute.
-func ridesOf(minute, n int64) (rows []job.Row) {
+func ridesOf(minute, n int64) (made []rows.Row) {
 	for i := minute; i < minute+n; i++ {
-		rows = append(rows, job.Row{Start: minute * 60_000, End: (minute + 1) * 60_000, KeyValues: []crdt.Value{crdt.Text(fmt.Sprintf("d%05x", i))},
+		made = append(made, rows.Row{Start: minute * 60_000, End: (minute + 1) * 60_000, KeyValues: []crdt.Value{crdt.Text(fmt.Sprintf("d%05x", i))},
 			Values:   []crdt.Value{crdt.Int(1 + i%97), crdt.Int(1 + i%13), crdt.Float(float64(i*7919%10007) / 7)},
 			Revision: uint64(1 + i%97), Complete: true, Hidden: i%1000 == 0})
 	}
-	return rows
+	return made
 }
 
 // BenchmarkParquet commits batches of 10,000 rows to a folder.

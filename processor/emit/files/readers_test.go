@@ -14,7 +14,7 @@ import (
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // python runs a program in a folder and checks what it prints. WATERSHED_PYTHON names the interpreter that has the readers.
@@ -36,7 +36,7 @@ func python(t *testing.T, dir, program, want string) {
 func TestOtherProgramsReadEveryType(t *testing.T) {
 	l := at(t, t.TempDir())
 	const members = `key: [a.b], aggregates: {n: count(), mean: avg(x), any: last(x), flag: "last(x > 1)"}`
-	rows := []job.Row{
+	rows := []rows.Row{
 		emittest.Typed(0, 1, crdt.Text("é\x00\"\n"), crdt.Int(1<<62), crdt.Float(0.5), crdt.Text("t"), crdt.Bool(true)),
 		emittest.Typed(10, 2, crdt.Int(7), crdt.Int(-1), crdt.Int(2), crdt.Float(1.5), crdt.Null()),
 		emittest.Typed(0, 3, crdt.Null()),
@@ -86,7 +86,7 @@ func TestTheManualsExamplesReadTheFiles(t *testing.T) {
 	l.must(emittest.Send(t, l.opener(), spec, "2", count(0, 2), gone))
 	python(t, dir, "import duckdb\nprint(duckdb.sql('''"+current+"''').select('rides').fetchall())", "[(2,)]")
 	staged := emittest.Staged(t, "", "sinks: [{files: {target: lake, path: top}}]")
-	row := func(key string, revision uint64) job.Row {
+	row := func(key string, revision uint64) rows.Row {
 		return emittest.Typed(0, revision, crdt.Text(key), crdt.Int(1), crdt.Text(key))
 	}
 	l.must(emittest.Send(t, l.opener(), staged, "1", row("stale", 6), row("new", 7)))

@@ -15,7 +15,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // receiptsFolder has a folder for each hour, with the receipts whose last window ends in it.
@@ -41,7 +41,7 @@ func newReceipt(spec emit.Spec, columns []sinks.FlatColumn) receipt {
 }
 
 // add lists a row, and returns how many bytes that takes.
-func (r *receipt) add(row *job.Row, sum uint64) int {
+func (r *receipt) add(row *rows.Row, sum uint64) int {
 	before := len(r.body)
 	r.body = binary.AppendVarint(binary.AppendVarint(r.body, row.Start), row.End)
 	r.name = r.namer.Append(r.name[:0], row)
@@ -57,7 +57,7 @@ func (r *receipt) encode() ([]byte, error) {
 
 // receiptFolder returns that of a window end. Later ends have names that sort no earlier.
 func receiptFolder(end int64) string {
-	_, at := (&job.Row{End: max(end, 0)}).Bounds()
+	_, at := (&rows.Row{End: max(end, 0)}).Bounds()
 	return receiptsFolder + at.UTC().Format(time.DateOnly+"T15")
 }
 
@@ -76,7 +76,7 @@ func readReceipt(namer *emit.Namer, generation string, body []byte, see func(*em
 	}
 	h := emit.Held{Epoch: r.Uvarint()}
 	for len(r.B) > 0 && !r.Failed() {
-		h.Row = job.Row{Start: r.Varint(), End: r.Varint(), Key: r.Bytes(end), Revision: r.Uvarint()}
+		h.Row = rows.Row{Start: r.Varint(), End: r.Varint(), Key: r.Bytes(end), Revision: r.Uvarint()}
 		h.Sum, h.Complete = r.Uvarint(), r.Bool()
 		if !namer.Read(&h.Row, h.Key) || r.Failed() { // an earlier generation may have had another key
 			continue

@@ -18,8 +18,8 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // maxFile bounds a file that is read back. No outlet writes one that comes near it.
@@ -166,7 +166,7 @@ func (t *target) readRows(key string, body []byte, see func(*emit.Held) error) e
 }
 
 // Expect implements emit.Target.
-func (t *target) Expect(_ context.Context, rows []job.Row) ([]emit.Expected, error) {
+func (t *target) Expect(_ context.Context, rows []rows.Row) ([]emit.Expected, error) {
 	if t.Flat {
 		return newFlatFile(t.layout).expect(rows), nil
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func (l *lake) backup() (restore func()) {
@@ -28,7 +28,7 @@ func (l *lake) backup() (restore func()) {
 func TestAScanFindsStagedFilesAndNamesADamagedOne(t *testing.T) {
 	l := at(t, t.TempDir())
 	spec := emittest.Spec(t, "key: [k], aggregates: {n: sum(x)}", "{files: {target: lake, path: out, format: parquet}}")
-	rows := []job.Row{
+	rows := []rows.Row{
 		emittest.Typed(0, 1, crdt.Int(7), crdt.Int(1)), emittest.Typed(0, 1, crdt.Text("8"), crdt.Int(1)),
 		emittest.Typed(0, 1, crdt.Text("no float"), crdt.Int(1<<53+1)),
 	}

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func TestAChangeReplacesOnlyALowerVersionOfItsKey(t *testing.T) {
@@ -26,7 +26,7 @@ func TestAChangeReplacesOnlyALowerVersionOfItsKey(t *testing.T) {
 		"another key":              {func(c *change) { c.key = "007" }, "rejected"},
 		"another generation's key": {func(c *change) { c.key, c.writer = "007", "h" }, "written"},
 	} {
-		next := &change{version: held, row: new(job.Row)}
+		next := &change{version: held, row: new(rows.Row)}
 		c.edit(next)
 		got := lists.Map(decide([]version{held}, []*change{next}, false), func(s *slot) string {
 			if s.after == nil {

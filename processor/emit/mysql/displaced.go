@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/deferred"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // A row is displaced while its transaction has a lock that the rival's delete needs: on the rival's row, or on the version of both. So
@@ -80,7 +80,7 @@ func (o *outlet) inherit(ctx context.Context) error {
 			if !ok {
 				continue
 			}
-			heir := o.changesOf([]job.Row{*row})
+			heir := o.changesOf([]rows.Row{*row})
 			heir[0].epoch, heir[0].shard = e.Epoch, e.Shard
 			for _, batch := range batches(heir) {
 				if err := o.apply(ctx, batch); err != nil {

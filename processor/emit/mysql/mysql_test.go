@@ -20,6 +20,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -147,11 +148,11 @@ func (d *database) open(spec emit.Spec) *outlet {
 	return o.(*outlet)
 }
 
-func (d *database) send(spec emit.Spec, rows ...job.Row) error {
+func (d *database) send(spec emit.Spec, rows ...rows.Row) error {
 	return emittest.Send(d.T, d.opener(), spec, "cursor", rows...)
 }
 
-func (d *database) compare(spec emit.Spec, want emittest.Verdicts, rows ...job.Row) {
+func (d *database) compare(spec emit.Spec, want emittest.Verdicts, rows ...rows.Row) {
 	d.Helper()
 	emittest.Compare(d.T, d.opener(), spec, want, rows...)
 }
@@ -238,15 +239,15 @@ func (d *database) windowed(window, aggregates string) emit.Spec {
 
 const counts = "n: count()"
 
-func globalRow(k string, revision uint64, values ...crdt.Value) job.Row {
+func globalRow(k string, revision uint64, values ...crdt.Value) rows.Row {
 	row := emittest.Typed(0, revision, crdt.Text(k), values...)
 	row.Start, row.End = crdt.MinTime, crdt.MaxTime
 	return row
 }
 
-func count(k string, n int64) job.Row { return globalRow(k, uint64(n), crdt.Int(n)) }
+func count(k string, n int64) rows.Row { return globalRow(k, uint64(n), crdt.Int(n)) }
 
-func retracted(row job.Row) job.Row {
+func retracted(row rows.Row) rows.Row {
 	row.Hidden = true
 	return row
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/deferred"
 	"github.com/watershed-db/watershed/processor/emit/internal/fence"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // briefly bounds the cleanup after a failure.
@@ -95,7 +95,7 @@ func (o *outlet) begin(ctx context.Context, forRows bool) (err error) {
 }
 
 // Write implements emit.Outlet.
-func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
+func (o *outlet) Write(ctx context.Context, rows []rows.Row) error {
 	err := o.begin(ctx, true)
 	switch {
 	case err != nil:

@@ -10,7 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // The bounds of one statement.
@@ -24,7 +24,7 @@ const (
 // change is a row or a retraction, in the table's types.
 type change struct {
 	version
-	row              *job.Row
+	row              *rows.Row
 	keyCells, values []cell // no keyCells: the table can't have a row with this key
 	tuple            string // all cells, in SQL
 	misfit           error  // why the table can't hold the row
@@ -37,7 +37,7 @@ func placesOf(changes []*change) []place {
 }
 
 // changesOf converts rows.
-func (t *table) changesOf(rows []job.Row) []*change {
+func (t *table) changesOf(rows []rows.Row) []*change {
 	own := emit.Spec{Generation: t.spec.Generation, Tag: t.spec.Tag}
 	v := version{generation: t.spec.GenerationName(), writer: own.GenerationName(), epoch: t.spec.Epoch}
 	if t.spec.Staged() {
@@ -84,7 +84,7 @@ func (t *table) tupleOf(c *change) string {
 	return "(" + strings.Join(constants, ", ") + ")"
 }
 
-func cellsOf(columns []*column, row *job.Row) (cells []cell, err error) {
+func cellsOf(columns []*column, row *rows.Row) (cells []cell, err error) {
 	cells = make([]cell, len(columns))
 	for i, c := range columns {
 		if cells[i], err = c.convert(c.member(row)); err != nil {

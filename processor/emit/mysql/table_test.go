@@ -13,7 +13,7 @@ import (
 	server "github.com/watershed-db/watershed/jepsen/mysql"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func exactValues(d *database) {
@@ -52,7 +52,7 @@ func exactValues(d *database) {
 	} {
 		d.Log(c.column)
 		d.query("DROP TABLE IF EXISTS t, watershed_versions; CREATE TABLE t (k CHAR(1) PRIMARY KEY, n " + c.column + ")")
-		var rows []job.Row
+		var rows []rows.Row
 		var keys []string
 		for i, v := range slices.Concat(c.fit, c.misfits) {
 			keys = append(keys, strconv.Itoa(i))
@@ -93,7 +93,7 @@ func keysOfBytes(d *database) {
 	spec := d.global(counts)
 	spec.Sinks[0].(sinks.MySQLSink).Flat.Key[0].Type = "bytes"
 	spec.Sinks[0].(sinks.MySQLSink).Flat.Columns[0].Type = "bytes"
-	rows := []job.Row{count(`\xff`, 1), count(`\xfe`, 2), count(`\xff00`, 3)}
+	rows := []rows.Row{count(`\xff`, 1), count(`\xfe`, 2), count(`\xff00`, 3)}
 	d.must(d.send(spec, rows...))
 	d.compare(spec, emittest.Verdicts{Equal: 3}, rows...)
 	d.must(d.send(spec, retracted(count(`\xff`, 4))))
@@ -104,26 +104,26 @@ func rejectedRows(d *database) {
 	spec := d.global(counts)
 	d.query("CREATE TABLE t (k VARCHAR(2) PRIMARY KEY, n TINYINT, CHECK (n <> 7))")
 	d.must(d.send(spec, count("a", 1), count("b", 1), count("c", 1)))
-	rows := []job.Row{count("a", 7), count("b", 300), count("c", 2), count("long", 1)}
+	made := []rows.Row{count("a", 7), count("b", 300), count("c", 2), count("long", 1)}
 
 	d.topic.down = errors.New("no broker")
-	d.refused(d.send(spec, rows...), "create topic watershed-rejected")
+	d.refused(d.send(spec, made...), "create topic watershed-rejected")
 	d.wantRows("a|1 b|1 c|1")
 
 	d.topic.down = nil
-	d.must(d.send(spec, append(rows, retracted(count("longer", 1)))...))
+	d.must(d.send(spec, append(made, retracted(count("longer", 1)))...))
 	d.wantRows("c|2")
 	d.wantLetters("a", "b", "long")
 	if n := emittest.Rejected(d.T, d.rejects, spec); n != 3 {
 		d.Errorf("%d rows are counted as rejected, want 3", n)
 	}
-	d.compare(spec, emittest.Verdicts{Equal: 1, Missing: 1, Excused: 2}, rows...)
+	d.compare(spec, emittest.Verdicts{Equal: 1, Missing: 1, Excused: 2}, made...)
 	d.query("ALTER TABLE t MODIFY k VARCHAR(9), MODIFY n INT")
-	d.compare(spec, emittest.Verdicts{Equal: 1, Missing: 3}, rows...)
+	d.compare(spec, emittest.Verdicts{Equal: 1, Missing: 3}, made...)
 
 	d.query("DROP TABLE t; SET GLOBAL max_allowed_packet = 4194304")
 	defer d.query("SET GLOBAL max_allowed_packet = DEFAULT")
-	large := func(k string, size int) job.Row { return globalRow(k, 9, crdt.Text(strings.Repeat("x", size))) }
+	large := func(k string, size int) rows.Row { return globalRow(k, 9, crdt.Text(strings.Repeat("x", size))) }
 	d.must(d.send(d.global("n: last(string(x))"), large("a", 3<<20), large("b", 3<<20), large("c", 4<<20)))
 	d.want("SELECT k, LENGTH(n) >> 20 FROM t ORDER BY k", "a|3 b|3")
 	d.wantLetters("c")
@@ -134,7 +134,7 @@ func collatedKeys(d *database) {
 	neighbour := spec
 	neighbour.Shard++
 	d.query("CREATE TABLE t (k VARCHAR(9) COLLATE latin1_swedish_ci PRIMARY KEY, n INT); INSERT INTO t VALUES ('Z', 90)")
-	rows := []job.Row{count("e", 1), count("E", 2), count("z", 1), count("é", 3), count("e ", 4)}
+	rows := []rows.Row{count("e", 1), count("E", 2), count("z", 1), count("é", 3), count("e ", 4)}
 	d.must(d.send(spec, rows[:3]...))
 	d.must(d.send(neighbour, rows[3], rows[4], retracted(count("E", 5))))
 	d.wantRows("e|1 z|1")
@@ -196,7 +196,7 @@ func unfitTables(d *database) {
 func alteredTable(d *database) {
 	o := d.open(d.global(`n: "sum(decimal(x, 2))"`))
 	d.query("INSERT INTO t VALUES ('b', 0); ALTER TABLE t MODIFY n DECIMAL(9,1)")
-	d.must(o.Write(d.Context(), []job.Row{globalRow("a", 1, emittest.Decimal("123456789.00")), globalRow("b", 1, emittest.Decimal("1.24"))}))
+	d.must(o.Write(d.Context(), []rows.Row{globalRow("a", 1, emittest.Decimal("123456789.00")), globalRow("b", 1, emittest.Decimal("1.24"))}))
 	d.must(o.Commit(d.Context(), "1"))
 	d.wantRows("b|1.2")
 	d.wantLetters("a")
@@ -231,7 +231,7 @@ func quotedTexts(d *database) {
 
 func sweptRivals(d *database) {
 	spec := emittest.Staged(d.T, "window: {global: true}", "sinks: ["+toTable+"]")
-	row := func(k string, revision uint64) job.Row { return globalRow(k, revision, crdt.Int(1), crdt.Null()) }
+	row := func(k string, revision uint64) rows.Row { return globalRow(k, revision, crdt.Int(1), crdt.Null()) }
 	d.query("CREATE TABLE t (k CHAR(1) COLLATE utf8mb4_general_ci PRIMARY KEY, n INT, note TEXT)")
 	d.must(d.send(spec, row("a", 6), row("b", 6), row("A", 6), row("B", 7)))
 	d.must(d.send(spec, emit.NewSweep(spec.Stage, crdt.MinTime, crdt.MaxTime, 7)))
@@ -264,7 +264,7 @@ func changesByHand(d *database) {
 	spec := d.global(counts)
 	d.query(`CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, K CHAR(1) UNIQUE, N INT, note CHAR(4) NOT NULL DEFAULT '');
 		INSERT INTO t VALUES (1, 'a', 90, 'mine'), (2, 'z', 90, '')`)
-	rows := []job.Row{count("a", 5), count("b", 5), count("c", 5)}
+	rows := []rows.Row{count("a", 5), count("b", 5), count("c", 5)}
 	d.must(d.send(spec, append(rows, retracted(count("z", 1)))...))
 	d.query("DELETE FROM t WHERE k = 'b'; UPDATE t SET n = 9 WHERE k = 'c'")
 	d.compare(spec, emittest.Verdicts{Equal: 1, Different: 2}, rows...)
@@ -275,7 +275,7 @@ func changesByHand(d *database) {
 
 func mergedSessions(d *database) {
 	spec := d.windowed("session: 1m", counts)
-	session := func(k string, n, start, end int64) job.Row {
+	session := func(k string, n, start, end int64) rows.Row {
 		row := count(k, n)
 		row.Start, row.End = start, end
 		return row
@@ -287,7 +287,7 @@ func mergedSessions(d *database) {
 
 func longSweep(d *database) {
 	spec := emittest.Staged(d.T, "window: {global: true}", "sinks: ["+toTable+"]")
-	rows := []job.Row{globalRow("new", 7, crdt.Int(1), crdt.Null())}
+	rows := []rows.Row{globalRow("new", 7, crdt.Int(1), crdt.Null())}
 	for i := range 2 * statementRows {
 		rows = append(rows, globalRow(strconv.Itoa(i), 6, crdt.Int(1), crdt.Null()))
 	}
@@ -321,7 +321,7 @@ func noScans(d *database) {
 		}
 		return sum
 	}
-	var rows []job.Row
+	var rows []rows.Row
 	for i := range filled {
 		rows = append(rows, emittest.Typed(0, 1, crdt.Text(fmt.Sprint("é'", i)), crdt.Int(1)))
 	}
@@ -340,7 +340,7 @@ func noScans(d *database) {
 // floatsInJSON would find differences that no repair mends if the server parsed a float differently.
 func floatsInJSON(d *database) {
 	spec := d.global("n: last(x)")
-	var rows []job.Row
+	var rows []rows.Row
 	for i := range 200 {
 		rows = append(rows, globalRow(strconv.Itoa(i), 1, crdt.ListOf(crdt.Float(float64(i)/7))))
 	}

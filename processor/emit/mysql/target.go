@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // target reads a table back.
@@ -113,7 +113,7 @@ func (t *target) sum(values []cell) uint64 {
 }
 
 // Expect implements emit.Target. A row that only a constraint rejects counts as missing.
-func (t *target) Expect(ctx context.Context, rows []job.Row) ([]emit.Expected, error) {
+func (t *target) Expect(ctx context.Context, rows []rows.Row) ([]emit.Expected, error) {
 	if !t.exists {
 		return stored.ExpectJSON(t.spec.Stage, rows), nil // there is nothing to compare with
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // versionsColumns defines the table that has the name and the rank of each row that a sink has written. It depends on no type of the
@@ -140,7 +140,7 @@ func (p *pager) next(ctx context.Context, c *conn, first ...statement) (page []v
 
 // held returns what a version says of its row.
 func (t *table) held(v version) (*emit.Held, error) {
-	h := &emit.Held{Row: job.Row{Start: v.start, End: v.end, Revision: v.revision, Complete: v.complete}, Epoch: v.epoch, Shard: v.shard}
+	h := &emit.Held{Row: rows.Row{Start: v.start, End: v.end, Revision: v.revision, Complete: v.complete}, Epoch: v.epoch, Shard: v.shard}
 	if !stored.ReadKey(h, []byte(v.key), t.spec.Stage.Key) {
 		return nil, fmt.Errorf("table %s has the row_key %.100q, which is no key of the job: delete that row", t.versions(), v.key)
 	}

@@ -10,11 +10,11 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // write adds rows to the transaction, and rejects those that the table can't hold.
-func (o *outlet) write(ctx context.Context, rows []job.Row) error {
+func (o *outlet) write(ctx context.Context, rows []rows.Row) error {
 	changes := o.changesOf(rows)
 	for _, batch := range batches(changes) {
 		if err := o.apply(ctx, batch); err != nil {
@@ -30,7 +30,7 @@ func (o *outlet) write(ctx context.Context, rows []job.Row) error {
 }
 
 // sweep retracts each version that a sweep voids at its own rank, which spares one that another generation has replaced meanwhile.
-func (o *outlet) sweep(ctx context.Context, sweep *job.Row) error {
+func (o *outlet) sweep(ctx context.Context, sweep *rows.Row) error {
 	voided := fmt.Sprintf("shard = %s AND (epoch, revision) < (%d, %d)", literal(o.spec.ShardName()), o.spec.Epoch, sweep.Revision)
 	if o.spec.Stage.Window.Kind != keyspace.Global {
 		voided += fmt.Sprintf(" AND window_end > %d AND window_end <= %d", sweep.Sweep, sweep.End)
@@ -111,7 +111,7 @@ func (o *outlet) vacate(ctx context.Context, slots ...*slot) error {
 	var last []cell
 	for _, s := range slots {
 		deletes = append(deletes, o.deleteVersion(s.place))
-		key, misfit := cellsOf(o.key, &job.Row{Start: s.start, End: s.end, KeyValues: s.by.row.KeyValues})
+		key, misfit := cellsOf(o.key, &rows.Row{Start: s.start, End: s.end, KeyValues: s.by.row.KeyValues})
 		if s.before != nil && misfit == nil {
 			deletes, last = append(deletes, o.deleteRow(key)), key
 		}

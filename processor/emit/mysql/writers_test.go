@@ -14,7 +14,7 @@ import (
 	server "github.com/watershed-db/watershed/jepsen/mysql"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // racedCreation has several rounds, since only some races end in a deadlock.
@@ -38,7 +38,7 @@ func concurrentShards(d *database) {
 		spec := spec
 		spec.Shard = shard
 		for n := int64(1); n <= 10 && err == nil; n++ {
-			var rows []job.Row
+			var rows []rows.Row
 			for k := range int64(30) {
 				rows = append(rows, count(fmt.Sprint(k, "-", shard), n))
 				rows[k].Hidden = (k+n)%3 == 0
@@ -55,7 +55,7 @@ func silentWriter(d *database) {
 		spec := d.global(counts)
 		spec.Shard = shard
 		o := d.open(spec)
-		d.must(o.Write(d.Context(), []job.Row{count(key, 1)}))
+		d.must(o.Write(d.Context(), []rows.Row{count(key, 1)}))
 		return o
 	}
 	slow, silent := write(0, "x"), write(1, "y")
@@ -70,12 +70,12 @@ func silentWriter(d *database) {
 
 func oldOwner(d *database) {
 	old := d.global(counts)
-	d.must(d.open(old).Write(d.Context(), []job.Row{count("a", 9)}))
+	d.must(d.open(old).Write(d.Context(), []rows.Row{count("a", 9)}))
 	spec := old
 	spec.Region = "b"
 	spec.Epoch++
 	o := d.open(spec)
-	d.must(o.Write(d.Context(), []job.Row{count("a", 1)}))
+	d.must(o.Write(d.Context(), []rows.Row{count("a", 1)}))
 	for _, old.Region = range []string{"b", "a"} {
 		if err := d.send(old); !errors.As(err, new(*emit.EpochError)) {
 			d.Errorf("an old owner in %s: %v", old.Region, err)
@@ -90,7 +90,7 @@ func oldOwner(d *database) {
 // replacedWriter keeps its transaction alive, so only a KILL ends it.
 func replacedWriter(d *database) {
 	spec := d.global(counts)
-	d.must(d.open(spec).Write(d.Context(), []job.Row{count("a", 9)}))
+	d.must(d.open(spec).Write(d.Context(), []rows.Row{count("a", 9)}))
 	d.must(d.send(spec, count("a", 1)))
 	d.wantRows("a|1")
 }
@@ -109,7 +109,7 @@ func demotedPrimary(d *database) {
 	}
 	d.query("SET GLOBAL read_only = ON")
 	defer d.query("SET GLOBAL read_only = OFF")
-	d.refused(o.Write(d.Context(), []job.Row{count("a", 1)}), "name the primary")
+	d.refused(o.Write(d.Context(), []rows.Row{count("a", 1)}), "name the primary")
 	if n := o.pool.db.Stats().OpenConnections; n > 0 {
 		d.Errorf("%d connections stay with the server", n)
 	}
@@ -142,7 +142,7 @@ func fewPrivileges(d *database) {
 	d.query("GRANT CREATE ON db.* TO app")
 	d.must(try())
 	d.want("SHOW TABLES", "")
-	d.must(d.open(spec).Write(d.Context(), []job.Row{count("fenced", 1)}))
+	d.must(d.open(spec).Write(d.Context(), []rows.Row{count("fenced", 1)}))
 	d.query("REVOKE CREATE ON db.* FROM app")
 	d.must(d.send(spec, count("a", 1)))
 	for _, privilege := range []string{"SELECT", "INSERT", "UPDATE", "DELETE"} {
@@ -162,7 +162,7 @@ func restartWithTLS(d *database) {
 	spec := d.global(counts)
 	d.must(d.send(spec, count("committed", 1)))
 	o := d.open(spec)
-	d.must(o.Write(d.Context(), []job.Row{count("open", 1)}))
+	d.must(o.Write(d.Context(), []rows.Row{count("open", 1)}))
 	d.server.Kill()
 
 	web := httptest.NewTLSServer(nil) // for its certificate, which names 127.0.0.1

@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // SQLSTATEs that a row's values can cause, beside the class of data exceptions.
@@ -36,7 +36,7 @@ const longRow = 1000
 
 // blame returns nil if a row's own values have caused a suspicious error. The same errors come from a sequence that is used up, a default or
 // a trigger, and would then put every row aside. So a row is blamed only on evidence.
-func (o *outlet) blame(ctx context.Context, row *job.Row, e *pgconn.PgError) error {
+func (o *outlet) blame(ctx context.Context, row *rows.Row, e *pgconn.PgError) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	var guilty bool
@@ -79,7 +79,7 @@ func (o *outlet) checksValues(ctx context.Context, e *pgconn.PgError) (reads boo
 }
 
 // misfits reports whether one of a row's values is no value of its column's type.
-func (o *outlet) misfits(ctx context.Context, row *job.Row) (bool, error) {
+func (o *outlet) misfits(ctx context.Context, row *rows.Row) (bool, error) {
 	var a arrays
 	a.addRow(o.table, row)
 	for i, c := range o.table.columns[:o.table.identity+o.table.values] {

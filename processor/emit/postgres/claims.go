@@ -17,8 +17,8 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // claims is a table that says which of the job's keys has each row of the sink's table. A column's type can make two keys equal, such as
@@ -87,7 +87,7 @@ func spellsScalar(s string) bool {
 }
 
 // ambiguous reports whether a row needs a claim.
-func (t *table) ambiguous(row *job.Row) bool {
+func (t *table) ambiguous(row *rows.Row) bool {
 	for i, v := range row.KeyValues {
 		if t.columns[2+i].ambiguous(v) {
 			return true
@@ -122,7 +122,7 @@ const maxClaimed = 100 * 365 * 24 * time.Hour
 
 // prepareClaims makes sure that rows can claim their places. It removes up to twice as many claims as they add, of windows that the job
 // holds no longer. Another shard may lag behind this one, so these must also be older than the retention and a day by the clock.
-func (o *outlet) prepareClaims(ctx context.Context, rows []*job.Row) error {
+func (o *outlet) prepareClaims(ctx context.Context, rows []*rows.Row) error {
 	i := slices.IndexFunc(rows, o.table.ambiguous)
 	if i < 0 {
 		return nil
@@ -146,7 +146,7 @@ func (o *outlet) prepareClaims(ctx context.Context, rows []*job.Row) error {
 }
 
 // queueClaims adds the statement that claims the rows' places to a batch.
-func (o *outlet) queueClaims(b *pgx.Batch, rows []*job.Row) {
+func (o *outlet) queueClaims(b *pgx.Batch, rows []*rows.Row) {
 	if o.claims == nil || !o.claims.usable {
 		return
 	}
@@ -174,14 +174,14 @@ func claimant(spec emit.Spec) string {
 }
 
 // queueDisplaced adds the queries for the rows whose places other keys have claimed to a batch. Running it fills the set.
-func (t *target) queueDisplaced(b *pgx.Batch, rows []*job.Row) map[*job.Row]bool {
+func (t *target) queueDisplaced(b *pgx.Batch, changed []*rows.Row) map[*rows.Row]bool {
 	if t.claims == "" {
 		return nil
 	}
-	displaced := map[*job.Row]bool{}
+	displaced := map[*rows.Row]bool{}
 	columns := t.table.claimColumns()
 	numbered := selectFromArrays(append(columns, holderColumn, column{name: "number", storedType: storedType{Type: "integer"}}))
-	for nulls, alike := range byNulls(lists.Filter(rows, t.table.ambiguous)) {
+	for nulls, alike := range byNulls(lists.Filter(changed, t.table.ambiguous)) {
 		var a arrays
 		for i, row := range alike {
 			a.addIdentity(t.table, row)
@@ -210,7 +210,7 @@ func (t *target) queueDisplaced(b *pgx.Batch, rows []*job.Row) map[*job.Row]bool
 
 // retractsAnothers reports whether a row takes back one that only another generation has. It needs no claim, since it ranks below every
 // row of its correction, and it must not keep one of those out.
-func retractsAnothers(row *job.Row) bool {
+func retractsAnothers(row *rows.Row) bool {
 	return row.Hidden && row.Revision >= emit.Correction && row.Revision%emit.Correction == 0
 }
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/emit/internal/deferred"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // deferredColumns defines the table that package deferred describes. The last two constraints are there for their indexes.
@@ -38,15 +38,15 @@ func (o *outlet) openDeferred(ctx context.Context, tx session) (err error) {
 // queueImmediate makes a foreign key refuse a statement, and not the commit.
 func queueImmediate(b *pgx.Batch) { b.Queue("SET CONSTRAINTS ALL IMMEDIATE") }
 
-func (o *outlet) entryOf(row *job.Row) *deferred.Entry {
+func (o *outlet) entryOf(row *rows.Row) *deferred.Entry {
 	return deferred.Of(o.spec, o.table.name, o.table.shard, row)
 }
 
 // queueEntryLocks waits for whoever retries one of the rows. The statements that follow then see what that outlet has written.
-func (o *outlet) queueEntryLocks(b *pgx.Batch, rows []*job.Row) {
+func (o *outlet) queueEntryLocks(b *pgx.Batch, changed []*rows.Row) {
 	if o.table.defers && o.table.postpones() {
 		b.Queue("SELECT FROM "+o.table.deferred()+" WHERE name = ANY ($1::text[]) FOR UPDATE",
-			lists.Map(rows, func(row *job.Row) string { return o.entryOf(row).Name }))
+			lists.Map(changed, func(row *rows.Row) string { return o.entryOf(row).Name }))
 	}
 }
 
@@ -90,7 +90,7 @@ type pending struct {
 }
 
 // postpone writes or deletes a row's version, and defers the statement on the user's table.
-func (o *outlet) postpone(ctx context.Context, row *job.Row, refusal *pgconn.PgError) error {
+func (o *outlet) postpone(ctx context.Context, row *rows.Row, refusal *pgconn.PgError) error {
 	t := o.table
 	if !t.postpones() {
 		return refusal
@@ -101,7 +101,7 @@ func (o *outlet) postpone(ctx context.Context, row *job.Row, refusal *pgconn.PgE
 	}
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	rows := []*job.Row{row}
+	rows := []*rows.Row{row}
 	var keys []deferred.ForeignKey
 	var after, before []deferred.Cell
 	var b pgx.Batch
@@ -154,8 +154,8 @@ func (t *table) pendingOf(members []deferred.Cell, reset []string) pending {
 }
 
 // queueVersion writes or deletes the version of a flat table's row alone.
-func (o *outlet) queueVersion(b *pgx.Batch, row *job.Row) *pgx.QueuedQuery {
-	t, rows := o.table, []*job.Row{row}
+func (o *outlet) queueVersion(b *pgx.Batch, row *rows.Row) *pgx.QueuedQuery {
+	t, rows := o.table, []*rows.Row{row}
 	if row.Hidden {
 		using, condition := t.retracted(nullsOf(row))
 		return b.Queue(fmt.Sprintf("DELETE FROM %s AS t USING %s WHERE %s", t.versions(), using[0], condition), o.retractionArguments(rows)...)
@@ -165,12 +165,12 @@ func (o *outlet) queueVersion(b *pgx.Batch, row *job.Row) *pgx.QueuedQuery {
 }
 
 // queueCells has the server print a row's members, and the columns of the table's row with its key, if there is one.
-func (o *outlet) queueCells(b *pgx.Batch, row *job.Row, after, before *[]deferred.Cell) {
+func (o *outlet) queueCells(b *pgx.Batch, row *rows.Row, after, before *[]deferred.Cell) {
 	t := o.table
 	read := func(into *[]deferred.Cell, alias string, names []string, join string) {
 		printed := lists.Map(names, func(name string) string { return alias + "." + quote(name) + "::text" })
 		sql := fmt.Sprintf("SELECT %s FROM (%s) AS v %s", strings.Join(printed, ", "), t.selectRows(), join)
-		b.Queue(sql, o.argumentsOf([]*job.Row{row})...).Query(func(found pgx.Rows) error {
+		b.Queue(sql, o.argumentsOf([]*rows.Row{row})...).Query(func(found pgx.Rows) error {
 			if !found.Next() {
 				return found.Err()
 			}

@@ -12,7 +12,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/deferred"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // A claim outlives its row, until another key finds that out. A row is displaced while its transaction has a lock on the rival's version.
@@ -35,7 +35,7 @@ func (t *table) versionOfClaim(nulls string) string {
 }
 
 // contest takes a place from a key whose row is gone, or else displaces the row.
-func (o *outlet) contest(ctx context.Context, row *job.Row, reason *pgconn.PgError) error {
+func (o *outlet) contest(ctx context.Context, row *rows.Row, reason *pgconn.PgError) error {
 	if row.Hidden || !o.table.releases() {
 		return o.record(ctx, row, reason)
 	}
@@ -44,7 +44,7 @@ func (o *outlet) contest(ctx context.Context, row *job.Row, reason *pgconn.PgErr
 		return err
 	}
 	if rival == "" {
-		return o.write(ctx, []*job.Row{row})
+		return o.write(ctx, []*rows.Row{row})
 	}
 	if !o.inherits { // else it was recorded before
 		if err := o.record(ctx, row, reason); err != nil {
@@ -63,7 +63,7 @@ func (o *outlet) contest(ctx context.Context, row *job.Row, reason *pgconn.PgErr
 }
 
 // rivalOf returns the key that has a row's place. If that key has no row, it removes its claim, and returns "".
-func (o *outlet) rivalOf(ctx context.Context, row *job.Row) (rival string, err error) {
+func (o *outlet) rivalOf(ctx context.Context, row *rows.Row) (rival string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	var a arrays
@@ -93,12 +93,12 @@ func (o *outlet) rivalOf(ctx context.Context, row *job.Row) (rival string, err e
 }
 
 // displaces reports whether a row may be displaced, or displace another.
-func (o *outlet) displaces(row *job.Row) bool {
+func (o *outlet) displaces(row *rows.Row) bool {
 	return o.table.defers && o.table.releases() && o.table.ambiguous(row)
 }
 
 // forget removes the entries of the displaced rows that some rows replace.
-func (o *outlet) forget(ctx context.Context, rows []*job.Row) error {
+func (o *outlet) forget(ctx context.Context, rows []*rows.Row) error {
 	var a arrays
 	for _, row := range lists.Filter(rows, o.displaces) {
 		e := o.entryOf(row)
@@ -119,7 +119,7 @@ func (o *outlet) forget(ctx context.Context, rows []*job.Row) error {
 }
 
 // noteVacated remembers a row that may have been deleted.
-func (o *outlet) noteVacated(row *job.Row) {
+func (o *outlet) noteVacated(row *rows.Row) {
 	if o.displaces(row) {
 		o.vacated = append(o.vacated, o.entryOf(row).Name)
 	}
@@ -162,7 +162,7 @@ func (o *outlet) writeHeir(ctx context.Context, e *deferred.Entry) error {
 	epoch, shard := o.spec.Epoch, o.table.shard
 	defer func() { o.spec.Epoch, o.table.shard, o.inherits = epoch, shard, false }()
 	o.spec.Epoch, o.table.shard, o.inherits = e.Epoch, e.Shard, true
-	return o.writeExact(ctx, []*job.Row{row})
+	return o.writeExact(ctx, []*rows.Row{row})
 }
 
 // eachDisplaced calls see with the pages of the table's displaced rows that meet a condition, whose argument is $1.
@@ -182,7 +182,7 @@ func (t *table) eachDisplaced(ctx context.Context, tx session, condition string,
 }
 
 // queueEntrySweep removes the entries that a sweep voids, except for deletes.
-func (o *outlet) queueEntrySweep(b *pgx.Batch, sweep *job.Row, global bool) {
+func (o *outlet) queueEntrySweep(b *pgx.Batch, sweep *rows.Row, global bool) {
 	b.Queue("DELETE FROM "+o.table.deferred()+` WHERE table_name = $1 AND kind <> $2 AND generation = $3 AND shard = $4
 		AND (epoch, revision) < ($5::bigint, $6::bigint) AND ($7 OR window_end > $8 AND window_end <= $9)`,
 		o.table.name, string(deferred.Delete), o.spec.GenerationName(), o.table.shard, o.spec.Epoch, sweep.Revision, global, sweep.Sweep, sweep.End)

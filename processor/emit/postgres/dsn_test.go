@@ -18,7 +18,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	server "github.com/watershed-db/watershed/jepsen/postgres"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // Nodes share one connection to the server, and get it anew for each transaction.
@@ -30,7 +30,7 @@ func TestRowsAreWrittenThroughPgBouncerInTransactionMode(t *testing.T) {
 		o, err := d.opener().Open(t.Context(), spec)
 		d.must(err)
 		defer o.Close()
-		rows := []job.Row{count(fmt.Sprint(`NULL {"a\,`, node), 1), count("NULL", 1), keyed(crdt.Int(int64(node)), 1), count("\x00", 1)}
+		rows := []rows.Row{count(fmt.Sprint(`NULL {"a\,`, node), 1), count("NULL", 1), keyed(crdt.Int(int64(node)), 1), count("\x00", 1)}
 		d.must(errors.Join(o.Write(t.Context(), rows), o.Commit(t.Context(), "1")))
 	}
 	d.want(`SELECT string_agg(k, '|' ORDER BY k), (SELECT count(*) FROM watershed_rejected) FROM out`, `0|1|2|NULL|NULL {"a\,0|NULL {"a\,1|NULL {"a\,2|3`)

@@ -10,6 +10,7 @@ import (
 	server "github.com/watershed-db/watershed/jepsen/postgres"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // create makes the table out anew, with the columns k and n and what else is given, and removes Watershed's own.
@@ -35,7 +36,7 @@ func TestNoRowIsLostOrChangedInSilence(t *testing.T) {
 	}
 }
 
-func keyed(key crdt.Value, n int64) job.Row { return emittest.Typed(0, uint64(n), key, crdt.Int(n)) }
+func keyed(key crdt.Value, n int64) rows.Row { return emittest.Typed(0, uint64(n), key, crdt.Int(n)) }
 
 func equalKeys(d *database) {
 	const id = "5d1e0c7a-92b4-4f3e-b1aa-0e6f7c8d9abc"
@@ -88,7 +89,7 @@ func equalKeysAtOnce(d *database) {
 	o, err := d.opener().Open(d.Context(), spec)
 	d.must(err)
 	defer o.Close()
-	d.must(o.Write(d.Context(), []job.Row{keyed(crdt.Int(42), 1)}))
+	d.must(o.Write(d.Context(), []rows.Row{keyed(crdt.Int(42), 1)}))
 	sent := make(chan error, 1)
 	go func() { sent <- d.send(other, keyed(crdt.Text("42"), 2)) }()
 	for d.query("SELECT count(*) FROM pg_locks WHERE NOT granted") == "0" && len(sent) == 0 {
@@ -103,7 +104,7 @@ func oldClaims(d *database) {
 	d.must(err)
 	spec.Stage = expiring.Last()
 	const week = 7 * 24 * 60
-	at := func(minute int) job.Row { return emittest.Typed(minute, 1, crdt.Int(1), crdt.Int(1)) }
+	at := func(minute int) rows.Row { return emittest.Typed(minute, 1, crdt.Int(1), crdt.Int(1)) }
 	d.must(d.send(spec, at(0), at(10)))
 	claims := d.query("SELECT tablename FROM pg_tables WHERE tablename LIKE 'watershed_keys_%'")
 	d.must(d.send(spec, at(week+5)))
@@ -154,7 +155,7 @@ func (d *database) roundsOnlyValues(typ string, fits, not crdt.Value, want, code
 	d.Helper()
 	d.create("k text, n " + typ)
 	spec := emittest.Spec(d, "key: [k], aggregates: {n: last(x)}", out)
-	rows := []job.Row{emittest.Typed(0, 1, crdt.Text("a"), fits), emittest.Typed(0, 1, crdt.Text("b"), not)}
+	rows := []rows.Row{emittest.Typed(0, 1, crdt.Text("a"), fits), emittest.Typed(0, 1, crdt.Text("b"), not)}
 	d.must(d.send(spec, rows...))
 	d.want(outcome+" -- values of "+typ, want+"|")
 	emittest.Compare(d.T, d.opener(), spec, emittest.Verdicts{Equal: 2}, rows...)
@@ -179,7 +180,7 @@ func narrowedMeanwhile(d *database) {
 	d.must(err)
 	defer o.Close()
 	d.query("ALTER TABLE out ALTER n TYPE real")
-	d.refused(o.Write(d.Context(), []job.Row{count("a", 123456789)}), "was altered")
+	d.refused(o.Write(d.Context(), []rows.Row{count("a", 123456789)}), "was altered")
 }
 
 const divides = `; CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM 1/0; RETURN NEW; END $$; ` +

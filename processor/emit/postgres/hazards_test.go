@@ -9,7 +9,7 @@ import (
 	server "github.com/watershed-db/watershed/jepsen/postgres"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // layout is a kind of table of current rows, which a role writes that does not own it.
@@ -33,9 +33,9 @@ func (l layout) reset(change string) {
 		"; GRANT ALL ON ALL TABLES IN SCHEMA public TO tenant")
 }
 
-func versionOf(k string, n int64) job.Row { return keyed(crdt.Text(k), n) }
+func versionOf(k string, n int64) rows.Row { return keyed(crdt.Text(k), n) }
 
-func retractionOf(k string, revision int64) job.Row {
+func retractionOf(k string, revision int64) rows.Row {
 	row := versionOf(k, revision)
 	row.Hidden = true
 	return row
@@ -93,8 +93,8 @@ func refusedTables(l layout) {
 
 // changes insert, update and delete a row each, after the first rows.
 var (
-	firstRows = []job.Row{versionOf("a", 1), versionOf("b", 1)}
-	changes   = []job.Row{versionOf("c", 1), versionOf("a", 2), retractionOf("b", 2)}
+	firstRows = []rows.Row{versionOf("a", 1), versionOf("b", 1)}
+	changes   = []rows.Row{versionOf("c", 1), versionOf("a", 2), retractionOf("b", 2)}
 )
 
 func harmlessProperties(l layout) {
@@ -106,7 +106,7 @@ func harmlessProperties(l layout) {
 		published + "DROP TABLE out",
 	} {
 		l.reset(change)
-		for _, rows := range [][]job.Row{firstRows, changes, changes, firstRows[:1]} {
+		for _, rows := range [][]rows.Row{firstRows, changes, changes, firstRows[:1]} {
 			l.must(l.send(l.spec, rows...))
 		}
 		l.want(keysAndNs+" -- "+strings.Join(strings.Fields(change), " "), "a2 c1")
@@ -214,7 +214,7 @@ func unloggedTable(l layout) {
 
 func displacedKeys(l layout) {
 	l.reset(caseless + "ALTER TABLE out ALTER k TYPE text COLLATE caseless")
-	rows := []job.Row{versionOf("a", 1), versionOf("A", 2)}
+	rows := []rows.Row{versionOf("a", 1), versionOf("A", 2)}
 	l.must(l.send(l.spec, rows...))
 	emittest.Compare(l, l.opener(), l.spec, emittest.Verdicts{Equal: 1, Excused: 1}, rows...)
 }
@@ -232,7 +232,7 @@ func TestASinkFindsATableThatOthersHaveCreated(t *testing.T) {
 		d.must(d.send(folding, versionOf("a", 1)))
 		d.want(`SELECT "zoneId" FROM "ZoneTrips"`, "a")
 		d.query("CREATE TABLE ZoneTrips" + columns)
-		rows := []job.Row{versionOf("b", 1), keyed(crdt.Null(), 1)}
+		rows := []rows.Row{versionOf("b", 1), keyed(crdt.Null(), 1)}
 		d.must(d.send(folding, rows...))
 		d.must(d.send(spec("table: ZoneTrips"), versionOf("c", 1)))
 		d.want("SELECT zoneId, (SELECT count(*) FROM watershed_rejected), (SELECT count(cursor) FROM watershed_cursors) FROM ZoneTrips", "b|1|2")

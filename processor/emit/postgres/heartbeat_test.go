@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/internal/long"
 	server "github.com/watershed-db/watershed/jepsen/postgres"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func TestASilentWriterLosesItsLocksAndASlowOneKeepsThem(t *testing.T) {
@@ -24,7 +24,7 @@ func TestASilentWriterLosesItsLocksAndASlowOneKeepsThem(t *testing.T) {
 		// The wait is shorter than any other timeout.
 		ctx, cancel := context.WithTimeout(t.Context(), stepTimeout/2)
 		defer cancel()
-		d.must(o.Write(ctx, []job.Row{count(key, 1)}))
+		d.must(o.Write(ctx, []rows.Row{count(key, 1)}))
 		return o.(*outlet)
 	}
 	slow := write("a", "x")

@@ -14,8 +14,8 @@ import (
 	"github.com/watershed-db/watershed/internal/special"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/rounding"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // narrowing returns why a column would change a value, or nil. The server makes such changes without an error. A text that is no value
@@ -125,7 +125,7 @@ func (s storedType) capacity() rounding.Capacity {
 }
 
 // narrowed returns, for each row, why the table would change one of its values, or nil.
-func (t *table) narrowed(rows []*job.Row) []*pgconn.PgError {
+func (t *table) narrowed(rows []*rows.Row) []*pgconn.PgError {
 	reasons := make([]*pgconn.PgError, len(rows))
 	if !slices.ContainsFunc(t.columns, func(c column) bool { return c.narrows != nil }) {
 		return reasons
@@ -145,7 +145,7 @@ func (t *table) narrowed(rows []*job.Row) []*pgconn.PgError {
 }
 
 // valueAt returns the member of a row's key or the value that a column holds, and null for the other columns.
-func (t *table) valueAt(row *job.Row, column int) crdt.Value {
+func (t *table) valueAt(row *rows.Row, column int) crdt.Value {
 	switch {
 	case column >= 2 && column < t.identity:
 		return row.KeyValues[column-2]

@@ -15,7 +15,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/fence"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // rejectedTable holds the rows that a table rejects, as JSON. The column is text, since jsonb refuses \u0000.
@@ -113,7 +113,7 @@ func (o *outlet) begin(ctx context.Context) (err error) {
 }
 
 // Write implements emit.Outlet.
-func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
+func (o *outlet) Write(ctx context.Context, rows []rows.Row) error {
 	err := o.begin(ctx)
 	sweeps := len(rows) == 1 && emit.IsSweep(&rows[0])
 	switch {
@@ -136,7 +136,7 @@ func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
 }
 
 // writeExact writes the rows that the table would not change, and rejects the others.
-func (o *outlet) writeExact(ctx context.Context, rows []*job.Row) error {
+func (o *outlet) writeExact(ctx context.Context, rows []*rows.Row) error {
 	if err := o.prepareClaims(ctx, rows); err != nil {
 		return err
 	}
@@ -157,10 +157,10 @@ func (o *outlet) writeExact(ctx context.Context, rows []*job.Row) error {
 	return o.write(ctx, exact)
 }
 
-func isHidden(row *job.Row) bool { return row.Hidden }
+func isHidden(row *rows.Row) bool { return row.Hidden }
 
 // write adds rows to the transaction. If the table refuses their values, it bisects them to find the offending rows.
-func (o *outlet) write(ctx context.Context, rows []*job.Row) error {
+func (o *outlet) write(ctx context.Context, rows []*rows.Row) error {
 	refusal, err := attempt(ctx, o.tx, func(b *pgx.Batch) {
 		o.queueEntryLocks(b, rows)
 		o.queueClaims(b, rows)
@@ -198,7 +198,7 @@ func (o *outlet) write(ctx context.Context, rows []*job.Row) error {
 const maxReason = 300
 
 // reject puts a row aside in the same transaction, and withdraws its earlier version.
-func (o *outlet) reject(ctx context.Context, row *job.Row, refusal *pgconn.PgError) error {
+func (o *outlet) reject(ctx context.Context, row *rows.Row, refusal *pgconn.PgError) error {
 	if err := o.record(ctx, row, refusal); err != nil {
 		return err
 	}
@@ -206,7 +206,7 @@ func (o *outlet) reject(ctx context.Context, row *job.Row, refusal *pgconn.PgErr
 }
 
 // record adds a row to rejectedTable.
-func (o *outlet) record(ctx context.Context, row *job.Row, refusal *pgconn.PgError) error {
+func (o *outlet) record(ctx context.Context, row *rows.Row, refusal *pgconn.PgError) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	o.rejected, o.reason = o.rejected+1, fmt.Sprintf("%.*s (SQLSTATE %s)", maxReason, refusal.Message, refusal.Code)
@@ -216,9 +216,9 @@ func (o *outlet) record(ctx context.Context, row *job.Row, refusal *pgconn.PgErr
 }
 
 // withdraw deletes the version that a rejected row would have replaced, since readers would take it for the current one.
-func (o *outlet) withdraw(ctx context.Context, row job.Row) error {
+func (o *outlet) withdraw(ctx context.Context, row rows.Row) error {
 	row.Hidden = true
-	rows := []*job.Row{&row}
+	rows := []*rows.Row{&row}
 	if o.table.appends || o.table.narrowed(rows)[0] != nil { // a rounded key would name another's row
 		return nil
 	}

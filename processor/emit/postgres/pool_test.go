@@ -15,7 +15,7 @@ import (
 	server "github.com/watershed-db/watershed/jepsen/postgres"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // manyTables closes a window of more tables than the node has connections, beside a locked table with as many shards.
@@ -39,7 +39,7 @@ func manyTables(d *database) {
 		all := new(errgroup.Group)
 		for i, o := range outlets {
 			all.Go(func() error {
-				if err := o.Write(d.Context(), []job.Row{count(fmt.Sprint("k", i), 1)}); err != nil {
+				if err := o.Write(d.Context(), []rows.Row{count(fmt.Sprint("k", i), 1)}); err != nil {
 					return err
 				}
 				return o.Commit(d.Context(), "1")
@@ -84,7 +84,7 @@ func TestATrialPassesWhileWritersHoldAllConnections(t *testing.T) {
 	o, err := node.Open(t.Context(), spec)
 	d.must(err)
 	defer o.Close()
-	d.must(o.Write(t.Context(), []job.Row{count("x", 1)}))
+	d.must(o.Write(t.Context(), []rows.Row{count("x", 1)}))
 	ctx, cancel := context.WithTimeout(t.Context(), stepTimeout/2)
 	defer cancel()
 	d.must(node.(emit.Trier).Try(ctx, spec))

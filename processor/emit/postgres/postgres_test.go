@@ -26,6 +26,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -80,7 +81,7 @@ func (d *database) set(name, value string) {
 	}
 }
 
-func (d *database) send(spec emit.Spec, rows ...job.Row) error {
+func (d *database) send(spec emit.Spec, rows ...rows.Row) error {
 	return emittest.Send(d.T, d.opener(), spec, "cursor", rows...)
 }
 
@@ -126,7 +127,7 @@ const (
 	own = "window_start timestamptz, window_end timestamptz, revision bigint, complete boolean, epoch bigint, generation text"
 )
 
-func count(k string, n int64) job.Row { return emittest.Typed(0, 1, crdt.Text(k), crdt.Int(n)) }
+func count(k string, n int64) rows.Row { return emittest.Typed(0, 1, crdt.Text(k), crdt.Int(n)) }
 
 func TestTheSinkCopesWithOddRowsWrongTablesAndServerRefusals(t *testing.T) {
 	s := server.Serve(t)
@@ -157,7 +158,7 @@ func namesAndValues(d *database) {
 
 func nullKeys(d *database) {
 	spec := emittest.Spec(d, counts, out)
-	rows := []job.Row{emittest.Typed(0, 1, crdt.Null(), crdt.Int(1)), count("", 1), count("global", 1), count("stays", 1)}
+	rows := []rows.Row{emittest.Typed(0, 1, crdt.Null(), crdt.Int(1)), count("", 1), count("global", 1), count("stays", 1)}
 	rows[2].Start, rows[2].End = crdt.MinTime, crdt.MaxTime
 	for range 2 {
 		d.must(d.send(spec, rows...))
@@ -197,16 +198,16 @@ func misfits(d *database) {
 	for noise.Len() < 10_000 {
 		fmt.Fprintf(&noise, "%x", rand.Uint64())
 	}
-	rows := []job.Row{count("nul\x00", 1), count("overflow", 1<<15), count("check", 13), count(noise.String(), 1), count(strings.Repeat("x", 20001), 1),
+	made := []rows.Row{count("nul\x00", 1), count("overflow", 1<<15), count("check", 13), count(noise.String(), 1), count(strings.Repeat("x", 20001), 1),
 		emittest.Typed(0, 1, crdt.Null(), crdt.Int(1))}
 	for i := range 100 {
-		rows = append(rows, count(fmt.Sprint(i), 1))
+		made = append(made, count(fmt.Sprint(i), 1))
 	}
-	rand.Shuffle(len(rows), func(i, j int) { rows[i], rows[j] = rows[j], rows[i] })
+	rand.Shuffle(len(made), func(i, j int) { made[i], made[j] = made[j], made[i] })
 	o, err := d.opener().Open(d.Context(), spec)
 	d.must(err)
 	defer o.Close()
-	d.must(errors.Join(o.Write(d.Context(), rows), o.Commit(d.Context(), "1")))
+	d.must(errors.Join(o.Write(d.Context(), made), o.Commit(d.Context(), "1")))
 	d.want("SELECT count(*) FROM out", "100")
 	d.want("SELECT string_agg(right(reason, 6), '' ORDER BY right(reason, 6)) FROM watershed_rejected", "22001)22003)22021)23502)23514)54000)")
 	d.want(`SELECT job, sink, substr(content, 76, 34) FROM watershed_rejected WHERE reason LIKE '%22021)'`, `test|db/out|"key":{"k":"nul\u0000"},"n":1,"rev`)
@@ -214,7 +215,7 @@ func misfits(d *database) {
 		d.Errorf("%d rows are counted as rejected", n)
 	}
 	d.query("ALTER TABLE out ALTER n TYPE bigint")
-	d.refused(o.Write(d.Context(), []job.Row{count("wide", 1<<15)}), "was altered")
+	d.refused(o.Write(d.Context(), []rows.Row{count("wide", 1<<15)}), "was altered")
 	d.must(d.send(spec, count("wide", 1<<15)))
 	d.want("SELECT n, (SELECT count(*) FROM watershed_rejected) FROM out WHERE k = 'wide'", "32768|6")
 }
@@ -316,7 +317,7 @@ func sessions(d *database) {
 	var err error
 	sessions, err := job.LoadJob("sessions.yaml", []byte(strings.Replace(string(spec.Stage.Plan.File), "tumbling", "session", 1)))
 	d.must(err)
-	session := func(k string, from, to int, revision uint64, retracted bool) job.Row {
+	session := func(k string, from, to int, revision uint64, retracted bool) rows.Row {
 		row := emittest.Typed(from, revision, crdt.Text(k), crdt.Int(int64(revision)))
 		spec.Stage = sessions.Last()
 		row.End, row.Hidden = row.Start+int64(to-from)*60_000, retracted
@@ -357,7 +358,7 @@ func TestCommittedRowsSurviveAKilledServer(t *testing.T) {
 	o, err := node.Open(t.Context(), spec)
 	d.must(err)
 	defer o.Close()
-	d.must(errors.Join(o.Write(t.Context(), []job.Row{count("x", 1)}), o.Commit(t.Context(), "1"), o.Write(t.Context(), []job.Row{count("y", 1)})))
+	d.must(errors.Join(o.Write(t.Context(), []rows.Row{count("x", 1)}), o.Commit(t.Context(), "1"), o.Write(t.Context(), []rows.Row{count("y", 1)})))
 	d.server.Kill()
 	if err := o.Commit(t.Context(), "2"); err == nil {
 		t.Fatal("a commit succeeds without a server")
@@ -389,7 +390,7 @@ func TestAfterAFailoverSendingResumesFromTheStandbysCursor(t *testing.T) {
 	o, err := node.Open(t.Context(), spec)
 	d.must(err)
 	defer o.Close()
-	d.must(errors.Join(o.Write(t.Context(), []job.Row{count("x", 1)}), o.Commit(t.Context(), "1"), o.Write(t.Context(), []job.Row{count("y", 1)})))
+	d.must(errors.Join(o.Write(t.Context(), []rows.Row{count("x", 1)}), o.Commit(t.Context(), "1"), o.Write(t.Context(), []rows.Row{count("y", 1)})))
 	primary.Kill()
 	if err := o.Commit(t.Context(), "2"); err == nil {
 		t.Fatal("a commit succeeds without a primary")
@@ -405,7 +406,7 @@ func TestAfterAFailoverSendingResumesFromTheStandbysCursor(t *testing.T) {
 	if found, err := o.Cursors(t.Context()); err != nil || !slices.Equal(found, []string{"1"}) {
 		t.Fatalf("the cursors are %q, %v", found, err)
 	}
-	d.must(errors.Join(o.Write(t.Context(), []job.Row{count("y", 1)}), o.Commit(t.Context(), "2")))
+	d.must(errors.Join(o.Write(t.Context(), []rows.Row{count("y", 1)}), o.Commit(t.Context(), "2")))
 	d.want("SELECT k FROM out ORDER BY k", "x\ny")
 }
 

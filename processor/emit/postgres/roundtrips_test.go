@@ -14,7 +14,7 @@ import (
 	server "github.com/watershed-db/watershed/jepsen/postgres"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // countRoundTrips makes nodes connect through a proxy, and returns its count.
@@ -95,7 +95,7 @@ func TestATakeoverOfManyShardsTakesFewRoundTrips(t *testing.T) {
 	})
 	onAllShards("commit a cursor", 2*shards, func(id int) error { return outlets[id].Commit(t.Context(), "0") })
 	onAllShards("commit rows", 3*shards, func(id int) error {
-		return errors.Join(outlets[id].Write(t.Context(), []job.Row{count(fmt.Sprint(id), 2)}), outlets[id].Commit(t.Context(), "1"))
+		return errors.Join(outlets[id].Write(t.Context(), []rows.Row{count(fmt.Sprint(id), 2)}), outlets[id].Commit(t.Context(), "1"))
 	})
 	d.want("SELECT count(*), min(n) FROM out", "32|2")
 }
@@ -123,7 +123,7 @@ func TestAnOldOwnerThatOpensLeavesTheNewOnesTransactionAlone(t *testing.T) {
 	o, err := d.opener().Open(t.Context(), spec)
 	d.must(err)
 	defer o.Close()
-	d.must(o.Write(t.Context(), []job.Row{count("a", 1)}))
+	d.must(o.Write(t.Context(), []rows.Row{count("a", 1)}))
 	for _, old.Region = range []string{spec.Region, "b"} {
 		if err := d.send(old); !errors.As(err, new(*emit.EpochError)) {
 			t.Errorf("an old owner in %s: %v", old.Region, err)

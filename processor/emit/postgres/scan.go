@@ -15,8 +15,8 @@ import (
 	"github.com/watershed-db/watershed/internal/special"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 const (
@@ -77,7 +77,7 @@ func (t *target) declare(ctx context.Context, tx pgx.Tx, after int64) error {
 		name := "t." + quote(c.name)
 		selected = append(selected, ifThere(c.instant(), fmt.Sprintf(microsOrText, name), name+"::text"))
 	}
-	_, end := (&job.Row{End: after}).Bounds()
+	_, end := (&rows.Row{End: after}).Bounds()
 	var b pgx.Batch
 	b.Queue("SET LOCAL enable_nestloop = off") // without statistics, the planner would compare each row with all claims
 	b.Queue(fmt.Sprintf(`DECLARE held NO SCROLL CURSOR FOR SELECT %s FROM %s AS t %s

@@ -8,8 +8,8 @@ import (
 	server "github.com/watershed-db/watershed/jepsen/postgres"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func TestGenerationsWithOtherColumnsShareATable(t *testing.T) {
@@ -35,7 +35,7 @@ func (d *database) misfit(spec emit.Spec, words ...string) {
 	}
 }
 
-func gone(k string, revision uint64) job.Row {
+func gone(k string, revision uint64) rows.Row {
 	row := emittest.Typed(0, revision, crdt.Text(k))
 	row.Hidden = true
 	return row
@@ -50,7 +50,7 @@ func otherColumns(d *database) {
 	d.must(err)
 	defer old.Close()
 	send := func(revision uint64) {
-		rows := []job.Row{emittest.Typed(0, revision, crdt.Text("x"), crdt.Int(5), crdt.Int(6)), emittest.Typed(0, revision, crdt.Text("y"), crdt.Int(7), crdt.Int(8))}
+		rows := []rows.Row{emittest.Typed(0, revision, crdt.Text("x"), crdt.Int(5), crdt.Int(6)), emittest.Typed(0, revision, crdt.Text("y"), crdt.Int(7), crdt.Int(8))}
 		d.must(errors.Join(old.Write(d.Context(), rows), old.Commit(d.Context(), "cursor")))
 	}
 	send(5)
@@ -109,7 +109,7 @@ func respelled(d *database) {
 	second := d.successor(first, counts, out)
 	d.query("CREATE TABLE out (" + own + ", k integer, n bigint, PRIMARY KEY (window_start, window_end, k))")
 	d.must(d.send(first, count("007", 1), count("008", 1)))
-	corrected := func(k string) job.Row { return emittest.Typed(0, emit.Correction+2, crdt.Text(k), crdt.Int(2)) }
+	corrected := func(k string) rows.Row { return emittest.Typed(0, emit.Correction+2, crdt.Text(k), crdt.Int(2)) }
 	d.must(d.send(second, gone("007", emit.Correction), corrected("8")))
 	d.must(d.send(second, corrected("7"), gone("008", emit.Correction)))
 	d.want("SELECT k, n FROM out ORDER BY k", "7|2\n8|2")

@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // Every statement here takes the epoch as $1 and the generation as $2, then one array of texts for each other column.
@@ -152,7 +152,7 @@ func (a *arrays) add(cell pgtype.Text) {
 func text(s string) pgtype.Text { return pgtype.Text{String: s, Valid: true} }
 
 // addIdentity begins a row with its window and key.
-func (a *arrays) addIdentity(t *table, row *job.Row) {
+func (a *arrays) addIdentity(t *table, row *rows.Row) {
 	if a.columns == nil || row.Start != a.start || row.End != a.end {
 		a.start, a.end, a.bounds = row.Start, row.End, [2]pgtype.Text{}
 		if start, end := row.Bounds(); !row.Global() {
@@ -168,7 +168,7 @@ func (a *arrays) addIdentity(t *table, row *job.Row) {
 }
 
 // addRow adds a row with all its columns. A retraction has no values.
-func (a *arrays) addRow(t *table, row *job.Row) {
+func (a *arrays) addRow(t *table, row *rows.Row) {
 	a.addIdentity(t, row)
 	for i := range t.values {
 		if row.Hidden {
@@ -191,7 +191,7 @@ func (a *arrays) addRow(t *table, row *job.Row) {
 }
 
 // nullsOf says which columns of a row's identity are null.
-func nullsOf(row *job.Row) string {
+func nullsOf(row *rows.Row) string {
 	nulls := []byte("--")
 	if row.Global() {
 		nulls = []byte("nn")
@@ -205,9 +205,9 @@ func nullsOf(row *job.Row) string {
 }
 
 // byNulls groups rows by their nullsOf.
-func byNulls(rows []*job.Row) map[string][]*job.Row {
-	groups := map[string][]*job.Row{}
-	for _, row := range rows {
+func byNulls(batch []*rows.Row) map[string][]*rows.Row {
+	groups := map[string][]*rows.Row{}
+	for _, row := range batch {
 		nulls := nullsOf(row)
 		groups[nulls] = append(groups[nulls], row)
 	}
@@ -215,19 +215,19 @@ func byNulls(rows []*job.Row) map[string][]*job.Row {
 }
 
 // queue adds the statements for rows to a batch.
-func (o *outlet) queue(b *pgx.Batch, rows []*job.Row) {
+func (o *outlet) queue(b *pgx.Batch, changed []*rows.Row) {
 	t := o.table
-	adds := func(row *job.Row) bool { return !row.Hidden || t.appends }
-	removes := func(row *job.Row) bool { return !adds(row) || t.sessions }
-	o.queueInsert(b, lists.Filter(rows, adds))
-	for nulls, alike := range byNulls(lists.Filter(rows, removes)) {
+	adds := func(row *rows.Row) bool { return !row.Hidden || t.appends }
+	removes := func(row *rows.Row) bool { return !adds(row) || t.sessions }
+	o.queueInsert(b, lists.Filter(changed, adds))
+	for nulls, alike := range byNulls(lists.Filter(changed, removes)) {
 		using, condition := t.retracted(nulls)
 		t.queueDelete(b, using, condition, o.retractionArguments(alike)...)
 	}
 }
 
 // retractionArguments returns the arguments of retracted.
-func (o *outlet) retractionArguments(rows []*job.Row) []any {
+func (o *outlet) retractionArguments(rows []*rows.Row) []any {
 	var a arrays
 	for _, row := range rows {
 		a.addIdentity(o.table, row)
@@ -238,7 +238,7 @@ func (o *outlet) retractionArguments(rows []*job.Row) []any {
 }
 
 // argumentsOf returns the arguments of selectRows.
-func (o *outlet) argumentsOf(rows []*job.Row) []any {
+func (o *outlet) argumentsOf(rows []*rows.Row) []any {
 	var a arrays
 	for _, row := range rows {
 		a.addRow(o.table, row)
@@ -261,15 +261,15 @@ type identity struct {
 	key        string
 }
 
-func identityOf(row *job.Row) identity { return identity{row.Start, row.End, string(row.Key)} }
+func identityOf(row *rows.Row) identity { return identity{row.Start, row.End, string(row.Key)} }
 
 // latest returns rows in their order. For a table of current rows it leaves out those whose identity occurs again later,
 // since one statement can't change a row twice.
-func (t *table) latest(rows []job.Row) []*job.Row {
-	out := make([]*job.Row, 0, len(rows))
-	places := make(map[identity]int, len(rows))
-	for i := range rows {
-		row := &rows[i]
+func (t *table) latest(batch []rows.Row) []*rows.Row {
+	out := make([]*rows.Row, 0, len(batch))
+	places := make(map[identity]int, len(batch))
+	for i := range batch {
+		row := &batch[i]
 		if !t.appends {
 			id := identityOf(row)
 			if at, again := places[id]; again {

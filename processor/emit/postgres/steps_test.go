@@ -8,7 +8,7 @@ import (
 
 	server "github.com/watershed-db/watershed/jepsen/postgres"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 type steps struct{ atomic.Int64 }
@@ -25,10 +25,10 @@ func TestAWriteThatFailsIsNoProgress(t *testing.T) {
 	o, err := d.opener().Open(t.Context(), spec)
 	d.must(err)
 	defer o.Close()
-	d.must(o.Write(t.Context(), []job.Row{count("a", 1)}))
+	d.must(o.Write(t.Context(), []rows.Row{count("a", 1)}))
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
-	if err := o.Write(ctx, []job.Row{count("b", 2)}); err == nil || made.Load() != 1 {
+	if err := o.Write(ctx, []rows.Row{count("b", 2)}); err == nil || made.Load() != 1 {
 		t.Errorf("a write and one that hangs count as %d steps: %v", made.Load(), err)
 	}
 }

@@ -12,16 +12,16 @@ import (
 
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // sweep deletes what a sweep voids, or appends it. It is never put aside, since stale rows would then stay unnoticed.
-func (o *outlet) sweep(ctx context.Context, sweep *job.Row) error {
+func (o *outlet) sweep(ctx context.Context, sweep *rows.Row) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	var b pgx.Batch
 	if o.table.appends {
-		o.queue(&b, []*job.Row{sweep})
+		o.queue(&b, []*rows.Row{sweep})
 	} else {
 		if o.table.defers {
 			o.queueEntrySweep(&b, sweep, o.spec.Stage.Window.Kind == keyspace.Global)
@@ -43,12 +43,12 @@ func (o *outlet) sweep(ctx context.Context, sweep *job.Row) error {
 
 // sweptWindows returns the condition for a sweep's windows, with its arguments from $5 on. It bounds their starts too, since the index
 // begins with those. Other generations of a shared table may have had longer windows.
-func (o *outlet) sweptWindows(sweep *job.Row) (string, []any) {
+func (o *outlet) sweptWindows(sweep *rows.Row) (string, []any) {
 	w := o.spec.Stage.Window
 	if w.Kind == keyspace.Global {
 		return "window_start IS NULL AND window_end IS NULL", nil
 	}
-	first := job.Row{Start: job.Everything().From, End: sweep.End}
+	first := rows.Row{Start: rows.Everything().From, End: sweep.End}
 	if !o.spec.Shared() {
 		first.Start = w.Start(w.NextEnd(sweep.Sweep))
 	}
@@ -58,7 +58,7 @@ func (o *outlet) sweptWindows(sweep *job.Row) (string, []any) {
 }
 
 // sweepCell returns the column sweep of a row.
-func sweepCell(row *job.Row) pgtype.Text {
+func sweepCell(row *rows.Row) pgtype.Text {
 	if !emit.IsSweep(row) {
 		return pgtype.Text{}
 	}

@@ -7,12 +7,12 @@ import (
 	server "github.com/watershed-db/watershed/jepsen/postgres"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func TestASweepReachesAGlobalWindowAndIsNeverPutAside(t *testing.T) {
 	d := empty(t, server.Serve(t))
-	global := func(key string, revision uint64) job.Row {
+	global := func(key string, revision uint64) rows.Row {
 		row := emittest.Typed(0, revision, crdt.Text(key), crdt.Int(1), crdt.Text(key))
 		row.Start, row.End = crdt.MinTime, crdt.MaxTime
 		return row

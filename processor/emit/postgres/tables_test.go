@@ -8,7 +8,7 @@ import (
 	server "github.com/watershed-db/watershed/jepsen/postgres"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func TestRealTablesDoNotDefeatASink(t *testing.T) {
@@ -65,7 +65,7 @@ func numberedVersions(d *database) {
 
 func sweptRivals(d *database) {
 	spec := emittest.Staged(d.T, "window: {tumbling: 1m}", "sinks: ["+out+"]")
-	row := func(k string, revision uint64) job.Row {
+	row := func(k string, revision uint64) rows.Row {
 		return emittest.Typed(0, revision, crdt.Text(k), crdt.Int(1), crdt.Null())
 	}
 	d.create("k citext, n bigint, note text, shard text")

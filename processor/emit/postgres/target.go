@@ -15,7 +15,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // beginReading begins a transaction that prints all digits of a float, and that ends if its node falls silent.
@@ -108,18 +108,18 @@ func (t *table) printed(value func(i int, c column) string) string {
 }
 
 // Expect implements emit.Target. A row that only a constraint rejects counts as missing.
-func (t *target) Expect(ctx context.Context, rows []job.Row) ([]emit.Expected, error) {
-	if t.table == nil || len(rows) == 0 {
-		return stored.ExpectJSON(t.spec.Stage, rows), nil // there is nothing to compare with
+func (t *target) Expect(ctx context.Context, batch []rows.Row) ([]emit.Expected, error) {
+	if t.table == nil || len(batch) == 0 {
+		return stored.ExpectJSON(t.spec.Stage, batch), nil // there is nothing to compare with
 	}
-	list := make([]*job.Row, len(rows))
-	for i := range rows {
-		list[i] = &rows[i]
+	list := make([]*rows.Row, len(batch))
+	for i := range batch {
+		list[i] = &batch[i]
 	}
-	expected := make([]emit.Expected, len(rows))
+	expected := make([]emit.Expected, len(batch))
 	err := t.read(ctx, func(tx pgx.Tx) error { return t.cast(ctx, tx, list, expected) })
 	for i, reason := range t.table.narrowed(list) {
-		if reason != nil || (t.table.flat != nil && slices.ContainsFunc(rows[i].KeyValues, crdt.Value.IsNull)) {
+		if reason != nil || (t.table.flat != nil && slices.ContainsFunc(batch[i].KeyValues, crdt.Value.IsNull)) {
 			expected[i] = emit.Expected{}
 		}
 	}
@@ -127,7 +127,7 @@ func (t *target) Expect(ctx context.Context, rows []job.Row) ([]emit.Expected, e
 }
 
 // cast has the server convert the values of rows. It bisects them to leave out those that their types refuse.
-func (t *target) cast(ctx context.Context, tx pgx.Tx, rows []*job.Row, expected []emit.Expected) error {
+func (t *target) cast(ctx context.Context, tx pgx.Tx, rows []*rows.Row, expected []emit.Expected) error {
 	var a arrays
 	for _, row := range rows {
 		a.addRow(t.table, row)

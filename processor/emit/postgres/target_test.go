@@ -7,7 +7,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func (d *database) backup() (restore func()) {
@@ -20,10 +20,10 @@ func comparedInTheTablesTypes(d *database) {
 	d.query("CREATE TABLE out (" + own + ", k integer, mean numeric(10,2), id uuid, code varchar(2), PRIMARY KEY (window_start, window_end, k))")
 	d.query("INSERT INTO out (window_start, window_end, k) VALUES (now(), now(), 1)") // somebody else's
 	const id = "A0EEBC999C0B4EF8BB6D6BB9BD380A11"
-	row := func(k string, mean float64, id, code string) job.Row {
+	row := func(k string, mean float64, id, code string) rows.Row {
 		return emittest.Typed(0, 1, crdt.Text(k), crdt.Float(mean), crdt.Text(id), crdt.Text(code))
 	}
-	rows := []job.Row{row("007", 10.0/3, id, "de"), row("8", 1, "no id", "de"), row("9", 1, id, "de")}
+	rows := []rows.Row{row("007", 10.0/3, id, "de"), row("8", 1, "no id", "de"), row("9", 1, id, "de")}
 	d.must(d.send(spec, rows...))
 	emittest.Compare(d, d.opener(), spec, emittest.Verdicts{Equal: 2, Excused: 1}, rows...)
 	emittest.Compare(d, d.opener(), spec, emittest.Verdicts{Equal: 1, Different: 1}, row("007", 3.331, id, "de"), row("9", 1, id, "deu"))

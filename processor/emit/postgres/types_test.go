@@ -9,7 +9,7 @@ import (
 	server "github.com/watershed-db/watershed/jepsen/postgres"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func TestDecimalsListsAndTimesHaveTypedColumns(t *testing.T) {
@@ -62,7 +62,7 @@ func typedKeys(d *database) {
 
 func noKey(d *database) {
 	spec := emittest.Spec(d, "aggregates: {n: count()}", out)
-	row := func(window int, n int64) job.Row {
+	row := func(window int, n int64) rows.Row {
 		r := emittest.Typed(window, uint64(n), crdt.Null(), crdt.Int(n))
 		r.Key, r.KeyValues = nil, nil
 		return r

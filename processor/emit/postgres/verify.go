@@ -6,7 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // A trigger, a rule or row security can skip a row without an error. So in a table that has one, each write is checked by a query
@@ -32,7 +32,7 @@ func (t *table) checkMissed(command string, missed int64) error {
 }
 
 // queueInsert adds the statements that write rows to a batch.
-func (o *outlet) queueInsert(b *pgx.Batch, rows []*job.Row) {
+func (o *outlet) queueInsert(b *pgx.Batch, rows []*rows.Row) {
 	if len(rows) == 0 {
 		return
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	realpulsar "github.com/watershed-db/watershed/jepsen/pulsar"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // The broker's connections to itself go silent too, so no reader could check a topic. Its index counts the messages.
@@ -63,7 +63,7 @@ func TestAHangingWriteIsRetriedOnANewConnectionAndStoredOnce(t *testing.T) {
 		if c.rows == 0 {
 			err = relay.Hangs(t, node, specOf(t), row)
 		} else {
-			want, err = int64(2+c.rows), hangsWithin(t, relay, node, slices.Repeat([]job.Row{row}, c.rows))
+			want, err = int64(2+c.rows), hangsWithin(t, relay, node, slices.Repeat([]rows.Row{row}, c.rows))
 		}
 		if err != nil {
 			t.Errorf("%s: the batch ends with %v", c.name, err)
@@ -75,7 +75,7 @@ func TestAHangingWriteIsRetriedOnANewConnectionAndStoredOnce(t *testing.T) {
 }
 
 // hangsWithin commits the first of some rows, silences the connection, and commits them all.
-func hangsWithin(t *testing.T, relay *emittest.Relay, node *Opener, rows []job.Row) error {
+func hangsWithin(t *testing.T, relay *emittest.Relay, node *Opener, rows []rows.Row) error {
 	out, err := node.Open(t.Context(), specOf(t))
 	if err != nil {
 		return err

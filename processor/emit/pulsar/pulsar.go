@@ -20,7 +20,7 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/pulsar"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // Opener opens the outlets of a node. It is safe for concurrent use.
@@ -164,14 +164,14 @@ const (
 func (*outlet) Cursors(context.Context) ([]string, error) { return []string{""}, nil }
 
 // Write implements emit.Outlet. The key chooses a row's partition, and a sweep goes to all of them.
-func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
+func (o *outlet) Write(ctx context.Context, rows []rows.Row) error {
 	left := unwritten{rows: rows}
 	return o.resuming(ctx, false, func(ctx context.Context) error { return o.write(ctx, &left) })
 }
 
 // unwritten is what is left of a Write.
 type unwritten struct {
-	rows   []job.Row
+	rows   []rows.Row
 	copies int32 // the messages of the first row that are written
 }
 

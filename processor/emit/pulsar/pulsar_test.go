@@ -22,6 +22,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func TestMain(m *testing.M) {
@@ -86,7 +87,7 @@ func sendKeyed(t *testing.T, o *Opener, key, note string) error {
 	}
 	defer out.Close()
 	k := crdt.Text(key)
-	if err := out.Write(t.Context(), []job.Row{{End: 60_000, Key: k.AppendKey(nil), KeyValues: []crdt.Value{k},
+	if err := out.Write(t.Context(), []rows.Row{{End: 60_000, Key: k.AppendKey(nil), KeyValues: []crdt.Value{k},
 		Values: []crdt.Value{crdt.Int(1), crdt.Text(note)}, Complete: true}}); err != nil {
 		return err
 	}
@@ -134,7 +135,7 @@ func TestUnconfirmedMessagesCountAsMemoryAndAreFlushedWithoutRoom(t *testing.T) 
 	namespace := b.Namespace(t)
 	b.Do(t, http.MethodPut, "persistent/"+namespace+"/rows", "")
 	o := opener(t, sinks.Target{"url": secret(t, b.URL()+"/"+namespace)})
-	rows := slices.Repeat([]job.Row{emittest.Typed(0, 1, crdt.Text("k"), crdt.Int(1), crdt.Text(strings.Repeat("x", 100_000)))}, 25)
+	rows := slices.Repeat([]rows.Row{emittest.Typed(0, 1, crdt.Text("k"), crdt.Int(1), crdt.Text(strings.Repeat("x", 100_000)))}, 25)
 	for limit, want := range map[int64]int64{64 << 20: 2 << 20, 1 << 20: 0} {
 		spec, memory := specOf(t), &budgettest.Memory{Limit: limit}
 		spec.Memory = memory

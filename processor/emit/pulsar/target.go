@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // target reads a topic back.
@@ -51,6 +51,6 @@ func (t *target) Scan(ctx context.Context, after int64, see func(*emit.Held) err
 }
 
 // Expect implements emit.Target.
-func (t *target) Expect(_ context.Context, rows []job.Row) ([]emit.Expected, error) {
+func (t *target) Expect(_ context.Context, rows []rows.Row) ([]emit.Expected, error) {
 	return stored.ExpectJSON(t.spec.Stage, rows), nil
 }

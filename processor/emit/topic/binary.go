@@ -14,7 +14,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
 	"github.com/watershed-db/watershed/processor/encode"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // The fields that are read back of a row in Avro or Protobuf.
@@ -121,7 +121,7 @@ func lookUp(ctx context.Context, registry *catalog.Catalog, id int32) error {
 }
 
 // expect is safe for concurrent use.
-func (b *binaryRows) expect(rows []job.Row) []emit.Expected {
+func (b *binaryRows) expect(rows []rows.Row) []emit.Expected {
 	expected := make([]emit.Expected, len(rows))
 	var body []byte
 	for i := range rows {

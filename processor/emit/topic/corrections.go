@@ -4,7 +4,6 @@ import (
 	"errors"
 
 	"github.com/watershed-db/watershed/internal/sinks"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
@@ -18,7 +17,7 @@ const (
 )
 
 // fateOf decides that by how the version differs from the one that the topic has.
-func fateOf(s sinks.KafkaSink, row *job.Row) fate {
+func fateOf(s sinks.KafkaSink, row *rows.Row) fate {
 	switch {
 	case s.Flat.Upsert && row.Change == rows.Unchanged:
 		return skipped
@@ -36,7 +35,7 @@ var (
 	errRetraction = errors.New("correction: a record behind the watermark has removed a row that was appended before. The sink's topic is append-only, so its consumers keep the row. To make this rarer, raise the source's `out_of_orderness` or `idle_after`")
 )
 
-func whyCorrected(row *job.Row) error {
+func whyCorrected(row *rows.Row) error {
 	if row.Hidden {
 		return errRetraction
 	}

@@ -12,11 +12,10 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
-func changed(row job.Row, change rows.Change) job.Row {
+func changed(row rows.Row, change rows.Change) rows.Row {
 	row.Change = change
 	return row
 }
@@ -50,7 +49,7 @@ func TestATopicThatAppendsEachRowOnceRejectsItsCorrections(t *testing.T) {
 func TestAppendsThatRetentionHasRemovedAreNotMissing(t *testing.T) {
 	k, addrs := newKafka(t)
 	s := flat(t, "form: append, partitioner: first, "+endAndCount)
-	all := []job.Row{counted(0, "x"), counted(1, "x"), counted(2, "x")}
+	all := []rows.Row{counted(0, "x"), counted(1, "x"), counted(2, "x")}
 	succeeds(t, emittest.Send(t, k, s, "1", all[:2]...))
 	client, err := kgo.NewClient(kgo.SeedBrokers(addrs...))
 	succeeds(t, err)

@@ -12,10 +12,11 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/processor/rowheader"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func TestARowIsADuplicateOutsideItsHomeRegion(t *testing.T) {
-	var rows []job.Row
+	var rows []rows.Row
 	for _, origin := range []crdt.RegionID{"east", "west", "removed"} {
 		name := record.AppendPlace(record.AppendHead(nil, 0, 5), &crdt.Source{Region: origin}, 7)
 		rows = append(rows, emittest.Typed(0, 1, record.Text(name), crdt.Int(1)))

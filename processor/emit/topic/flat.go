@@ -16,8 +16,8 @@ import (
 	"github.com/watershed-db/watershed/processor/deadletter"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/encode"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rowheader"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // The headers that flat records have beside those of every row. nameHeader has the row's window, and its name as an
@@ -154,7 +154,7 @@ func (a *arena) keep(b []byte) []byte {
 }
 
 // of returns a row's key or value.
-func (p *flatPart) of(row *job.Row, a *arena) ([]byte, error) {
+func (p *flatPart) of(row *rows.Row, a *arena) ([]byte, error) {
 	if p.Flat == nil || p.IsNull(row) {
 		return nil, nil
 	}
@@ -167,7 +167,7 @@ func (p *flatPart) of(row *job.Row, a *arena) ([]byte, error) {
 
 // appendFlat makes the records of rows for a flat topic. A retraction is a tombstone, or nothing where rows are appended.
 // A row that does not fit is put aside and retracted, so that nobody takes its earlier version for the current one.
-func (o *outlet) appendFlat(ctx context.Context, messages []log.Message, f *flatRows, rows []job.Row) []log.Message {
+func (o *outlet) appendFlat(ctx context.Context, messages []log.Message, f *flatRows, rows []rows.Row) []log.Message {
 	var a arena
 	common := append(o.headers(), f.headers...)
 	if f.sink.Flat.Upsert && o.spec.Series != nil {
@@ -234,7 +234,7 @@ func (f *flatRows) route(m *log.Message) {
 }
 
 // appendIfFits appends a row's record. If that is too large for its topic, it puts the row aside and retracts it.
-func (o *outlet) appendIfFits(ctx context.Context, messages []log.Message, f *flatRows, row *job.Row, m log.Message) []log.Message {
+func (o *outlet) appendIfFits(ctx context.Context, messages []log.Message, f *flatRows, row *rows.Row, m log.Message) []log.Message {
 	why := deadletter.CheckSize(ctx, o.opener.cluster, m)
 	if why == nil {
 		return append(messages, m)
@@ -256,7 +256,7 @@ func (o *outlet) warnOfRetraction(s sinks.KafkaSink) {
 }
 
 // appendName appends the value of nameHeader.
-func (f *flatRows) appendName(b []byte, row *job.Row) []byte {
+func (f *flatRows) appendName(b []byte, row *rows.Row) []byte {
 	var space [192]byte
 	bounds := binary.AppendVarint(binary.AppendVarint(space[:0], row.Start), row.End)
 	return base64.RawURLEncoding.AppendEncode(b, f.namer.Append(bounds, row))

@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit/emittest"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // flat returns the spec of counts by k, whose topic has some more fields.
@@ -31,11 +32,11 @@ func flat(t testing.TB, fields string) emit.Spec {
 
 const endAndCount = "columns: {until: {from: window_end, type: timestamp(3)}, k: text not null, n: int}"
 
-func version(k string, n int64) job.Row {
+func version(k string, n int64) rows.Row {
 	return emittest.Typed(0, uint64(n), crdt.Text(k), crdt.Int(n))
 }
 
-func retracted(row job.Row) job.Row {
+func retracted(row rows.Row) rows.Row {
 	row.Hidden = true
 	row.Values = nil
 	return row
@@ -105,7 +106,7 @@ func TestAColumnCanBeTheTimestampOfItsRecord(t *testing.T) {
 		held = h.Timestamp
 		return nil
 	}))
-	expected, err := target.Expect(t.Context(), []job.Row{row})
+	expected, err := target.Expect(t.Context(), []rows.Row{row})
 	succeeds(t, err)
 	if held != row.End || expected[0].Timestamp != row.End {
 		t.Errorf("the timestamp is read back as %d and expected as %d, want %d", held, expected[0].Timestamp, row.End)
@@ -124,7 +125,7 @@ func TestNoTimestampIsExpectedOfAnUpsertTopicWhoseBrokerReplacesIt(t *testing.T)
 	target, err := k.Read(t.Context(), s)
 	succeeds(t, err)
 	defer target.Close()
-	expected, err := target.Expect(t.Context(), []job.Row{version("x", 2)})
+	expected, err := target.Expect(t.Context(), []rows.Row{version("x", 2)})
 	succeeds(t, err)
 	if expected[0].Sum == 0 || expected[0].Timestamp != 0 {
 		t.Errorf("it expects %+v, want a sum and no timestamp", expected[0])
@@ -137,7 +138,7 @@ func TestARepairOfUpsertsGoesByTheLastRecordOfEachKey(t *testing.T) {
 		withRegistry(t, k)
 		fields := "form: upsert, key_format: json, format: " + format + ", " + endAndCount
 		s := flat(t, fields)
-		rows := []job.Row{version("equal", 5), version("set back", 5), version("deleted", 5), version("overwritten", 5)}
+		rows := []rows.Row{version("equal", 5), version("set back", 5), version("deleted", 5), version("overwritten", 5)}
 		succeeds(t, emittest.Send(t, k, s, "1", rows...))
 		emittest.Compare(t, k, s, emittest.Verdicts{Equal: 4}, rows...)
 		emittest.Compare(t, k, flat(t, strings.Replace(fields, "n: int", "m: {from: n, type: int}", 1)), emittest.Verdicts{Different: 4}, rows...)
@@ -155,7 +156,7 @@ func TestARepairOfUpsertsGoesByTheLastRecordOfEachKey(t *testing.T) {
 
 func TestTheLastRecordsAreFoundWithFewKeysInMemory(t *testing.T) {
 	k, _ := newKafka(t)
-	var rows []job.Row
+	var rows []rows.Row
 	for i := range 60 {
 		rows = append(rows, version(fmt.Sprint(i%20), int64(i/20)))
 	}
@@ -178,7 +179,7 @@ func TestARowThatItsColumnsCantHoldIsPutAside(t *testing.T) {
 		k, _ := newKafka(t)
 		withRegistry(t, k)
 		s := flat(t, "form: "+form+", format: avro, "+endAndCount)
-		rows := []job.Row{version("x", 1<<31), emittest.Typed(0, 1, crdt.Null(), crdt.Int(1)), version("y", 1)}
+		rows := []rows.Row{version("x", 1<<31), emittest.Typed(0, 1, crdt.Null(), crdt.Int(1)), version("y", 1)}
 		succeeds(t, emittest.Send(t, k, s, "1", version("x", 1)))
 		succeeds(t, emittest.Send(t, k, s, "2", rows...))
 		emittest.Compare(t, k, s, want, rows...)
@@ -204,7 +205,7 @@ func TestARowThatCantBePutAsideStopsTheTopic(t *testing.T) {
 	withRegistry(t, k)
 	s := flat(t, "form: upsert, format: avro, "+endAndCount)
 	keyless := emittest.Typed(0, 1, crdt.Null(), crdt.Int(1))
-	for want, row := range map[string]job.Row{"n int can't hold 2147483648": version("x", 1<<31), "k text not null can't hold null": keyless} {
+	for want, row := range map[string]rows.Row{"n int can't hold 2147483648": version("x", 1<<31), "k text not null can't hold null": keyless} {
 		if err := emittest.Send(t, k, s, "1", row); !errors.Is(err, emit.ErrShape) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %s", err, want)
 		}
@@ -217,7 +218,7 @@ func FuzzTheNameOfAFlatRow(f *testing.F) {
 	appendName := target.rows.appendName
 	f.Add(appendName(nil, new(version("x", 1))))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		var row, again job.Row
+		var row, again rows.Row
 		if !target.readName(text, &row) {
 			return
 		}

@@ -15,7 +15,7 @@ import (
 	"github.com/watershed-db/watershed/processor/deadletter"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // maxLastKeys bounds the keys of a partition whose last records are looked for at once: about 40 MB.
@@ -118,7 +118,7 @@ func (t *flatTarget) scanUpserts(ctx context.Context, see func(*emit.Held) error
 	defer finder.memory.Release()
 	var h emit.Held
 	err := t.LastRecords(ctx, maxLastKeys, func(partition int32, r *log.Record) error {
-		var row *job.Row
+		var row *rows.Row
 		ours, err := t.read(ctx, r, &h)
 		if ours {
 			row = &h.Row
@@ -171,7 +171,7 @@ func (t *flatTarget) read(ctx context.Context, r *log.Record, h *emit.Held) (boo
 // readHeaders sets all of a version but its Sum, and reports whether the record is one of the job's.
 func (t *flatTarget) readHeaders(r *log.Record, h *emit.Held) bool {
 	epoch, ours := t.epochOf(r)
-	*h = emit.Held{Epoch: epoch, Row: job.Row{Hidden: r.Value == nil}}
+	*h = emit.Held{Epoch: epoch, Row: rows.Row{Hidden: r.Value == nil}}
 	var named, ranked bool
 	for _, header := range r.Headers {
 		switch header.Key {
@@ -191,7 +191,7 @@ func (t *flatTarget) readHeaders(r *log.Record, h *emit.Held) bool {
 var errName = errors.New("malformed row identifier in a record of the sink's topic, so the record can't be matched to a row of the job: check whether another producer writes to the topic")
 
 // readName reads what appendName writes, and reports whether it is a window and a key of the job.
-func (t *flatTarget) readName(text []byte, row *job.Row) bool {
+func (t *flatTarget) readName(text []byte, row *rows.Row) bool {
 	name, err := base64.RawURLEncoding.AppendDecode(nil, text)
 	r := wire.Reader{B: name, Base: errName}
 	row.Start = r.Varint()
@@ -231,7 +231,7 @@ func combined(key, value uint64) uint64 {
 }
 
 // Expect implements emit.Target. A row that can't be written equals nothing, and the topic is right to lack it.
-func (t *flatTarget) Expect(ctx context.Context, rows []job.Row) ([]emit.Expected, error) {
+func (t *flatTarget) Expect(ctx context.Context, rows []rows.Row) ([]emit.Expected, error) {
 	expected := make([]emit.Expected, len(rows))
 	var a arena
 	for i := range rows {

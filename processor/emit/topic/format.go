@@ -15,8 +15,8 @@ import (
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/encode"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // formatHeader is on rows that are not JSON. A sink's format may change while its job runs, so each row states its own.
@@ -77,7 +77,7 @@ func misfitIfIncompatible(err error) error {
 }
 
 // message makes the record of a row for sink number i. It fails for a value that the schema can't hold.
-func (f *formats) message(i int, to sinks.KafkaSink, key []byte, row *job.Row, headers []crdt.Header) (log.Message, error) {
+func (f *formats) message(i int, to sinks.KafkaSink, key []byte, row *rows.Row, headers []crdt.Header) (log.Message, error) {
 	value, err := f.rows[i].Append(append(make([]byte, 0, 128), f.headers[i]...), row)
 	if err != nil {
 		return log.Message{}, err

@@ -16,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // Nothing is written until the registry has taken the schema, and rows are read back whatever format the sink had then.
@@ -85,7 +86,7 @@ func TestARowThatItsSchemaCanNotHoldIsPutAside(t *testing.T) {
   window: {tumbling: 1m}, emit: {from: owner, sinks: [{kafka: {topic: out, format: `+format+`}}]}}`))
 		succeeds(t, err)
 		s := emit.Spec{Deployment: "test", Stage: j.Last(), Epoch: 3, Sinks: j.Emit.Sinks}
-		row := func(at string) job.Row { return emittest.Typed(0, 1, crdt.Text(at), crdt.Text(at)) }
+		row := func(at string) rows.Row { return emittest.Typed(0, 1, crdt.Text(at), crdt.Text(at)) }
 		succeeds(t, emittest.Send(t, k, s, "1", row("+5874897-12-31T00:00:00.000Z"), row("infinity"), row("2026-03-05T09:00:00.000Z")))
 		if got := emittest.Rejected(t, k.Rejects, s); int(got) != want {
 			t.Errorf("in %s, %d rows are rejected, want %d", format, got, want)

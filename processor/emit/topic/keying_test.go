@@ -19,6 +19,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // takeover is a compacted topic of several partitions, which other writers have used.
@@ -65,7 +66,7 @@ func (t takeover) writeOld(partition func(key string) int32, keys ...string) {
 	succeeds(t.T, w.Commit(t.Context(), log.Cursor{Topic: "taken"}))
 }
 
-func (t takeover) send(s emit.Spec, rows ...job.Row) {
+func (t takeover) send(s emit.Spec, rows ...rows.Row) {
 	t.Helper()
 	succeeds(t.T, emittest.Send(t, t.k, s, "1", rows...))
 }
@@ -96,7 +97,7 @@ func (t takeover) leaves(want left) {
 
 func jsonKey(k string) string { return `{"until":"2024-01-01T23:51:00","k":` + k + `}` }
 
-func rowOf(k crdt.Value) job.Row { return emittest.Typed(0, 1, k, crdt.Int(1)) }
+func rowOf(k crdt.Value) rows.Row { return emittest.Typed(0, 1, k, crdt.Int(1)) }
 
 const (
 	// otherKeySchema has another name, order and union than the sink's own, and otherKey is x by it, with the id 1.
@@ -160,7 +161,7 @@ func TestARepairDeletesAKeyWithOtherBytes(t *testing.T) {
 }
 
 // movingKeys returns rows that the two partitioners place differently, and their keys.
-func movingKeys(n int) (rows []job.Row, keys []string) {
+func movingKeys(n int) (rows []rows.Row, keys []string) {
 	for k := "x"; len(rows) < n; k += "x" {
 		if key := jsonKey(`"` + k + `"`); partitionOf(sinks.Murmur2, []byte(key), takeoverPartitions) != asLibrdkafka(key) {
 			rows = append(rows, version(k, 1))
@@ -246,7 +247,7 @@ func TestAnEmptyTopicGetsWhatTheSinksFieldsSay(t *testing.T) {
 }
 
 func TestARepairAppendsNoRowThatCompactionHasReplaced(t *testing.T) {
-	inWindow := func(n int64, k string) job.Row {
+	inWindow := func(n int64, k string) rows.Row {
 		row := version(k, 1)
 		row.Start += n * 60_000
 		row.End += n * 60_000

@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit/emittest"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func TestARowThatIsTooLargeForItsTopicIsPutAside(t *testing.T) {
@@ -40,8 +41,8 @@ func TestARowThatIsTooLargeForItsTopicIsPutAside(t *testing.T) {
 			noise.WriteString(rand.Text())
 		}
 		s := emit.Spec{Deployment: "test", Stage: j.Last(), Epoch: 3, Sinks: j.Emit.Sinks}
-		row := func(key, text string) job.Row { return emittest.Typed(0, 1, crdt.Text(key), crdt.Text(text)) }
-		rows := []job.Row{row("a", noise.String()), row("b", strings.Repeat("x", 2*c.limit)), row("c", "small")}
+		row := func(key, text string) rows.Row { return emittest.Typed(0, 1, crdt.Text(key), crdt.Text(text)) }
+		rows := []rows.Row{row("a", noise.String()), row("b", strings.Repeat("x", 2*c.limit)), row("c", "small")}
 		for range c.narrow { // only a refusal tells of a small limit
 			if c.limit == 20_000 && emittest.Send(t, k, s, "1", rows...) == nil {
 				t.Fatal("the broker has refused nothing")

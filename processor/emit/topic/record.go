@@ -17,8 +17,8 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/deadletter"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rowheader"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // messageBuffer is the memory of one Write.
@@ -29,7 +29,7 @@ type messageBuffer struct {
 
 // messages makes a record of each row for each topic that is not flat. Its key is the JSON of the row's key; see keyMembers. That or the shard chooses
 // the partition, so the rows of one identity keep their order. Its value is the row, its headers are job, generation (hexadecimal) and epoch.
-func (o *outlet) messages(ctx context.Context, in *messageBuffer, rows []job.Row) []log.Message {
+func (o *outlet) messages(ctx context.Context, in *messageBuffer, rows []rows.Row) []log.Message {
 	messages := in.messages[:0]
 	if o.ranked == nil {
 		return messages
@@ -112,9 +112,9 @@ func (o *outlet) partition(to sinks.KafkaSink) int32 {
 
 // writeSweep writes a sweep to every partition that may have rows of the shard, so that the reader of any one sees it. Its key names
 // its windows: compaction keeps it until a higher sweep of the same ones comes. A flat topic gets none.
-func (o *outlet) writeSweep(ctx context.Context, sweep job.Row) error {
+func (o *outlet) writeSweep(ctx context.Context, sweep rows.Row) error {
 	var messages []log.Message
-	for k, m := range o.messages(ctx, new(messageBuffer), []job.Row{sweep}) {
+	for k, m := range o.messages(ctx, new(messageBuffer), []rows.Row{sweep}) {
 		_, end := sweep.Bounds()
 		m.Key = fmt.Appendf(nil, `{"shard":%q,"sweep":%q,"window_end":%q}`, o.spec.ShardName(), emit.SweepTime(&sweep), end.Format(time.RFC3339Nano))
 		if o.ranked[k].ByShard() {

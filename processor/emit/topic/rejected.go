@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/deadletter"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // rejectedTopic gets the rows that their topics can't hold, in the transaction that leaves them out.
@@ -22,7 +22,7 @@ type rejections struct {
 }
 
 // reject returns the record that puts a row aside.
-func (o *outlet) reject(topic string, row *job.Row, why error) log.Message {
+func (o *outlet) reject(topic string, row *rows.Row, why error) log.Message {
 	key := o.spec.AppendKey(nil, row.KeyValues)
 	o.rejected.rows++
 	o.rejected.reason = fmt.Sprintf("topic %s, the row %.200s: %v", topic, key, why)
@@ -53,7 +53,7 @@ func (o *outlet) prepareAside(ctx context.Context, messages []log.Message) error
 }
 
 // named adds the header by which a consumer finds the appended record that a rejected correction is about.
-func (f *flatRows) named(m log.Message, row *job.Row) log.Message {
+func (f *flatRows) named(m log.Message, row *rows.Row) log.Message {
 	m.Headers = append(m.Headers, crdt.Header{Key: nameHeader, Value: f.appendName(nil, row)})
 	return m
 }

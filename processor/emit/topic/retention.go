@@ -5,9 +5,9 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // removedRows tells which of the rows that a topic of appends lacks it may have had, until its retention removed them. Consumers have
@@ -43,7 +43,7 @@ func (x *removedRows) empty(now time.Time, topic log.Topic) {
 }
 
 // judge reports whether a missing row was likely removed, and whether it may have been.
-func (x *removedRows) judge(stage *plan.Stage, row *job.Row) (likely, maybe bool) {
+func (x *removedRows) judge(stage *plan.Stage, row *rows.Row) (likely, maybe bool) {
 	if !x.any || row.End > x.lastEnd {
 		return false, false
 	}
@@ -53,7 +53,7 @@ func (x *removedRows) judge(stage *plan.Stage, row *job.Row) (likely, maybe bool
 }
 
 // eventTimeOf returns a time before which a row can't have been appended. The pairs of a global join have it only in their names.
-func eventTimeOf(stage *plan.Stage, row *job.Row) (at int64, known bool) {
+func eventTimeOf(stage *plan.Stage, row *rows.Row) (at int64, known bool) {
 	if row.Time < crdt.MaxTime-1 {
 		return row.Time, true
 	}

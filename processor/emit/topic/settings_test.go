@@ -13,7 +13,7 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // newWithoutSettings returns a cluster that denies DescribeConfigs.
@@ -29,7 +29,7 @@ func newWithoutSettings(t *testing.T) *lossy {
 }
 
 // expect reads the topic back, and returns what it says of some rows.
-func (l *lossy) expect(s emit.Spec, rows ...job.Row) []emit.Expected {
+func (l *lossy) expect(s emit.Spec, rows ...rows.Row) []emit.Expected {
 	target, err := l.node.Read(l.Context(), s)
 	succeeds(l.T, err)
 	defer target.Close()

@@ -62,8 +62,8 @@ func TestARecordsKeyHasRowOnlyIfItHasNothingElse(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		row := job.Row{End: 1000, KeyValues: []crdt.Value{crdt.Text("x"), crdt.Text("r")}[2-len(j.Last().Key):], Values: []crdt.Value{crdt.Int(1)}}
-		m := o.(*outlet).messages(t.Context(), new(messageBuffer), []job.Row{row})[0]
+		row := rows.Row{End: 1000, KeyValues: []crdt.Value{crdt.Text("x"), crdt.Text("r")}[2-len(j.Last().Key):], Values: []crdt.Value{crdt.Int(1)}}
+		m := o.(*outlet).messages(t.Context(), new(messageBuffer), []rows.Row{row})[0]
 		if o.Close(); string(m.Key) != want || string(m.Value) != string(rows.NewJSON(j.Last()).AppendSent(nil, &row)) {
 			t.Errorf("with %q the record is %s %s, want the key %s and the whole row", key, m.Key, m.Value, want)
 		}

@@ -15,7 +15,7 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/catalog"
 	"github.com/watershed-db/watershed/processor/encode"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // movedHeader marks the tombstone of a stray. It deletes no row: that follows in the same transaction, with its present key.
@@ -124,7 +124,7 @@ func newStrayFinder(rows *flatRows, registry *catalog.Catalog, memory budget.Mem
 }
 
 // add takes a record that is no tombstone. row has its name if the job has written it, and is nil otherwise.
-func (s *strayFinder) add(ctx context.Context, partition int32, r *log.Record, row *job.Row) error {
+func (s *strayFinder) add(ctx context.Context, partition int32, r *log.Record, row *rows.Row) error {
 	key, ok, err := s.presentKey(ctx, r.Key, row)
 	if !ok || (bytes.Equal(key, r.Key) && partitionOf(s.rows.keying.partitioner, key, s.rows.topic.Partitions) == partition) {
 		return err
@@ -138,7 +138,7 @@ func (s *strayFinder) add(ctx context.Context, partition int32, r *log.Record, r
 }
 
 // presentKey returns the key that a record's row gets now, and whether there can be such a row.
-func (s *strayFinder) presentKey(ctx context.Context, written []byte, row *job.Row) (_ []byte, ok bool, err error) {
+func (s *strayFinder) presentKey(ctx context.Context, written []byte, row *rows.Row) (_ []byte, ok bool, err error) {
 	part := &s.rows.key
 	var key encode.Key
 	switch {

@@ -9,8 +9,8 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rowheader"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // target reads a topic back. A row that retention has removed counts as missing, since nothing tells it from one that was never sent.
@@ -112,7 +112,7 @@ func (t *ours) epochOf(r *log.Record) (epoch uint64, ours bool) {
 }
 
 // Expect implements emit.Target.
-func (t *target) Expect(_ context.Context, rows []job.Row) (expected []emit.Expected, err error) {
+func (t *target) Expect(_ context.Context, rows []rows.Row) (expected []emit.Expected, err error) {
 	if t.sink.HasSchema() {
 		expected = t.binary.expect(rows)
 	} else {

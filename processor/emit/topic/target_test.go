@@ -18,7 +18,7 @@ import (
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func succeeds(t *testing.T, err error) {
@@ -28,7 +28,7 @@ func succeeds(t *testing.T, err error) {
 	}
 }
 
-func counted(window int, k string) job.Row {
+func counted(window int, k string) rows.Row {
 	return emittest.Typed(window, 1, crdt.Text(k), crdt.Int(1))
 }
 
@@ -75,7 +75,7 @@ func TestAScanWaitsForTransactionsAndSkipsWhatIsGoneOrForeign(t *testing.T) {
 	defer other.Close()
 	mine, theirs := counting(t, "json", "n"), counting(t, "json", "n")
 	theirs.Stage.Plan.Name = "theirs"
-	rows := []job.Row{counted(0, "x"), counted(1, "x")}
+	rows := []rows.Row{counted(0, "x"), counted(1, "x")}
 	succeeds(t, emittest.Send(t, k, mine, "1", rows[0]))
 	succeeds(t, emittest.Send(t, k, theirs, "1", counted(0, "y")))
 	succeeds(t, other.BeginTransaction())

@@ -16,7 +16,7 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/catalog"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // Opener opens outlets to topics of the region's cluster. No other region writes there, so it keeps no epoch beside the cursor.
@@ -138,7 +138,7 @@ func (o *outlet) Cursors(ctx context.Context) ([]string, error) {
 var spareMessages = sync.Pool{New: func() any { return new(messageBuffer) }}
 
 // Write implements emit.Outlet.
-func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
+func (o *outlet) Write(ctx context.Context, rows []rows.Row) error {
 	if err := o.watch.begin(); err != nil {
 		return err
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -67,8 +68,8 @@ func open(t *testing.T, k *Opener, s emit.Spec) emit.Outlet {
 	return o
 }
 
-func row(k int) []job.Row {
-	return []job.Row{{End: 1000, KeyValues: []crdt.Value{crdt.Int(int64(k))}, Values: []crdt.Value{crdt.Int(2)}, Revision: 2, Complete: true}}
+func row(k int) []rows.Row {
+	return []rows.Row{{End: 1000, KeyValues: []crdt.Value{crdt.Int(int64(k))}, Values: []crdt.Value{crdt.Int(2)}, Revision: 2, Complete: true}}
 }
 
 // Consumers and brokers outlive an upgrade.

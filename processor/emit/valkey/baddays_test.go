@@ -16,7 +16,7 @@ import (
 	"github.com/watershed-db/watershed/jepsen/valkey"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func open(t *testing.T, opener *Opener, spec emit.Spec) emit.Outlet {
@@ -27,7 +27,7 @@ func open(t *testing.T, opener *Opener, spec emit.Spec) emit.Outlet {
 	return o
 }
 
-func send(t *testing.T, o emit.Outlet, cursor string, rows ...job.Row) error {
+func send(t *testing.T, o emit.Outlet, cursor string, rows ...rows.Row) error {
 	if err := o.Write(t.Context(), rows); err != nil {
 		return err
 	}

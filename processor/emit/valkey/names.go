@@ -13,9 +13,9 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // The keys of a sink. Readers rely on the first two, and running jobs on all of them.
@@ -104,7 +104,7 @@ func (l *layout) swept() string {
 }
 
 // enter prepares for the rows of a window.
-func (l *layout) enter(row *job.Row) {
+func (l *layout) enter(row *rows.Row) {
 	if l.before != nil && row.Start == l.start && row.End == l.end {
 		return
 	}
@@ -127,7 +127,7 @@ func (l *layout) enter(row *job.Row) {
 }
 
 // appendName appends the name of a row's hash, and nothing for a retraction that goes by its alias.
-func (l *layout) appendName(b []byte, row *job.Row) []byte {
+func (l *layout) appendName(b []byte, row *rows.Row) []byte {
 	if l.aliased && row.Hidden {
 		return b
 	}
@@ -136,7 +136,7 @@ func (l *layout) appendName(b []byte, row *job.Row) []byte {
 }
 
 // appendKey appends the members of a row's name, each after a colon.
-func (l *layout) appendKey(b []byte, row *job.Row) []byte {
+func (l *layout) appendKey(b []byte, row *rows.Row) []byte {
 	keys := len(row.KeyValues)
 	for _, m := range l.members {
 		b = append(b, ':')
@@ -153,7 +153,7 @@ func (l *layout) appendKey(b []byte, row *job.Row) []byte {
 }
 
 // appendAlias appends the name of the hash that has the row's name, if rows have one.
-func (l *layout) appendAlias(b []byte, row *job.Row) []byte {
+func (l *layout) appendAlias(b []byte, row *rows.Row) []byte {
 	if !l.aliased {
 		return b
 	}
@@ -204,7 +204,7 @@ func spellsJSON(text string) bool {
 // appendRank appends a text that sorts as versions rank: a checksum of the generation (10 digits), the window's end (15), the epoch (20),
 // the revision (20), whether the row is final (1), the window's start (15), and whether the row has no ttl (1).
 // Lua compares texts by the server's locale, so it has only digits.
-func (l *layout) appendRank(b []byte, row *job.Row) []byte {
+func (l *layout) appendRank(b []byte, row *rows.Row) []byte {
 	l.enter(row)
 	final := byte('0')
 	if row.Complete || row.Hidden {
@@ -214,7 +214,7 @@ func (l *layout) appendRank(b []byte, row *job.Row) []byte {
 }
 
 // appendRow appends what readers get, and nothing for a retraction.
-func (l *layout) appendRow(b []byte, row *job.Row) []byte {
+func (l *layout) appendRow(b []byte, row *rows.Row) []byte {
 	if row.Hidden {
 		return b
 	}

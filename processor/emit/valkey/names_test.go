@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 const (
@@ -71,7 +72,7 @@ func TestOnlyQuotesAndBackslashesAreEscapedInNewSinks(t *testing.T) {
 }
 
 // place returns a row of the job places.
-func place(window, rank int, revision uint64) job.Row {
+func place(window, rank int, revision uint64) rows.Row {
 	name := record.AppendRank(record.AppendOfWindow(nil, int64(window), 0, nil), rank)
 	return emittest.Typed(window, revision, record.Text(name), crdt.Text("rome"), crdt.Int(1))
 }
@@ -106,7 +107,7 @@ func TestASwitchMovesAPlaceToAShardWithALowerEpoch(t *testing.T) {
 	former := heir
 	former.Shard++
 	former.Epoch++
-	first := func(name int, revision uint64, hidden bool) job.Row {
+	first := func(name int, revision uint64, hidden bool) rows.Row {
 		row := place(name, 1, revision)
 		row.Start, row.End, row.Hidden = crdt.MinTime, crdt.MaxTime, hidden
 		return row

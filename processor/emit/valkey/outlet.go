@@ -12,7 +12,7 @@ import (
 	"github.com/valkey-io/valkey-go"
 
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 var (
@@ -131,7 +131,7 @@ func (o *outlet) OtherCursors(ctx context.Context) (cursors []string, err error)
 }
 
 // Write implements emit.Outlet.
-func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
+func (o *outlet) Write(ctx context.Context, rows []rows.Row) error {
 	for i := range rows {
 		row := &rows[i]
 		if emit.IsSweep(row) {
@@ -155,7 +155,7 @@ func (o *outlet) part(text []byte) { o.text, o.ends = text, append(o.ends, len(t
 // sweepStep is what a call has to sweep: the rows below a rank, in the windows after a time, after the name of one that stays.
 type sweepStep struct{ rank, after, bookmark string }
 
-func (o *outlet) sweep(ctx context.Context, row *job.Row) error {
+func (o *outlet) sweep(ctx context.Context, row *rows.Row) error {
 	step := sweepStep{rank: string(o.appendRank(nil, row)), after: string(appendTime(nil, time.UnixMilli(row.Sweep)))}
 	for {
 		answer, err := o.call(ctx, "", step)

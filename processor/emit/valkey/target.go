@@ -11,7 +11,7 @@ import (
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // pageKeys is about how many keys one step of a scan looks at.
@@ -193,7 +193,7 @@ func (t *target) readPairs(ctx context.Context, pairs []paired, twins []string, 
 }
 
 // namesOf returns the name of a row that was read from a text, and that of its key's latest row.
-func (l *layout) namesOf(row job.Row, text []byte) (own, shown string) {
+func (l *layout) namesOf(row rows.Row, text []byte) (own, shown string) {
 	for _, m := range l.members {
 		if i := m.index - len(row.KeyValues); i >= 0 {
 			row.Values = append(row.Values, make([]crdt.Value, max(i+1-len(row.Values), 0))...)
@@ -204,12 +204,12 @@ func (l *layout) namesOf(row job.Row, text []byte) (own, shown string) {
 }
 
 // shownName returns the name under which readers find the latest row of a key.
-func (l *layout) shownName(row *job.Row) string {
+func (l *layout) shownName(row *rows.Row) string {
 	return string(l.appendKey([]byte(l.sink.Prefix), row))
 }
 
 // Expect implements emit.Target. A global row that has expired counts as missing, since nothing tells it from a lost one.
-func (t *target) Expect(ctx context.Context, rows []job.Row) ([]emit.Expected, error) {
+func (t *target) Expect(ctx context.Context, rows []rows.Row) ([]emit.Expected, error) {
 	expected := stored.ExpectJSON(t.spec.Stage, rows)
 	if t.global {
 		return expected, nil
@@ -224,7 +224,7 @@ func (t *target) Expect(ctx context.Context, rows []job.Row) ([]emit.Expected, e
 }
 
 // displaced reports for each row whether the server keeps later windows of its key instead.
-func (t *target) displaced(ctx context.Context, rows []job.Row) ([]bool, error) {
+func (t *target) displaced(ctx context.Context, rows []rows.Row) ([]bool, error) {
 	displaced := make([]bool, len(rows))
 	if t.sink.Windows {
 		return displaced, nil

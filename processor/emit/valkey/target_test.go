@@ -8,25 +8,25 @@ import (
 	"github.com/watershed-db/watershed/jepsen/valkey"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func TestAScanAllowsForKeepAndTTL(t *testing.T) {
 	s := valkey.Serve(t)
 	opener := openerOf(t, limitedURL(t, s, "p"))
-	var rows, ranked []job.Row
+	var counts, ranked []rows.Row
 	for window := range 20 {
-		rows = append(rows, row(window, "x", 1))
+		counts = append(counts, row(window, "x", 1))
 		ranked = append(ranked, place(window, 1, 1))
 	}
 	for _, c := range []struct {
 		spec          emit.Spec
-		rows          []job.Row
+		rows          []rows.Row
 		sent, deleted emittest.Verdicts // after the rows were sent, and after the latest was deleted by hand
 	}{
-		{specOf(t, minutes, ""), rows, emittest.Verdicts{Equal: 1, Excused: 19}, emittest.Verdicts{Missing: 20}},
-		{specOf(t, minutes, "ttl: 1h"), rows, emittest.Verdicts{Excused: 20}, emittest.Verdicts{Excused: 20}},
-		{specOf(t, minutes+", having: n > 0", ""), rows, emittest.Verdicts{Equal: 16, Excused: 4}, emittest.Verdicts{Different: 16, Excused: 4}},
+		{specOf(t, minutes, ""), counts, emittest.Verdicts{Equal: 1, Excused: 19}, emittest.Verdicts{Missing: 20}},
+		{specOf(t, minutes, "ttl: 1h"), counts, emittest.Verdicts{Excused: 20}, emittest.Verdicts{Excused: 20}},
+		{specOf(t, minutes+", having: n > 0", ""), counts, emittest.Verdicts{Equal: 16, Excused: 4}, emittest.Verdicts{Different: 16, Excused: 4}},
 		{storedSpec(t, addressed, places), ranked, emittest.Verdicts{Equal: 16, Excused: 4}, emittest.Verdicts{Different: 16, Excused: 4}},
 	} {
 		s.Do(t, "FLUSHALL")

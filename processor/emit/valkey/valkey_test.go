@@ -19,6 +19,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func must(t testing.TB, err error) {
@@ -51,11 +52,11 @@ func specOf(t testing.TB, more, fields string) emit.Spec {
 const minutes = "window: {tumbling: 1m}"
 
 // row returns a version whose value is its revision.
-func row(window int, k string, revision uint64) job.Row {
+func row(window int, k string, revision uint64) rows.Row {
 	return emittest.Typed(window, revision, crdt.Text(k), crdt.Int(int64(revision)))
 }
 
-func retraction(window int, k string, revision uint64) job.Row {
+func retraction(window int, k string, revision uint64) rows.Row {
 	r := row(window, k, revision)
 	r.Hidden = true
 	return r
@@ -132,7 +133,7 @@ func TestAKeyHoldsItsNewestWindowThatStands(t *testing.T) {
 		spec, random := specOf(t, more, "keep: latest"), rand.New(rand.NewPCG(1, 2))
 		stands, revision := map[string]map[int]uint64{"x": {}, "y": {}, "z": {}}, uint64(1)
 		for range 60 {
-			var batch []job.Row
+			var batch []rows.Row
 			for range 4 {
 				k, window := string("xyz"[random.IntN(3)]), random.IntN(6)
 				switch revision++; {
@@ -160,7 +161,7 @@ func TestAKeyHoldsItsNewestWindowThatStands(t *testing.T) {
 
 func TestOnlySoManyEarlierWindowsAreKept(t *testing.T) {
 	s := valkey.Serve(t)
-	var rows []job.Row
+	var rows []rows.Row
 	for window := range 3 * keptWindows {
 		rows = append(rows, row(window, "x", uint64(window+1)))
 	}
@@ -175,7 +176,7 @@ func TestOnlySoManyEarlierWindowsAreKept(t *testing.T) {
 func TestASessionReplacesThoseThatItOverlaps(t *testing.T) {
 	s := valkey.Serve(t)
 	opener := openerOf(t, limitedURL(t, s, "p"))
-	session := func(from, to int, r job.Row) job.Row {
+	session := func(from, to int, r rows.Row) rows.Row {
 		r.Start, r.End = row(from, "", 0).Start, row(to, "", 0).Start
 		return r
 	}
@@ -184,7 +185,7 @@ func TestASessionReplacesThoseThatItOverlaps(t *testing.T) {
 		"latest":  {"p:x=1", "p:x=1", "p:x=3", "p:x=1"},
 	} {
 		s.Do(t, "FLUSHALL")
-		for i, batch := range [][]job.Row{
+		for i, batch := range [][]rows.Row{
 			{session(0, 1, row(0, "x", 1)), session(2, 3, row(0, "x", 1)), session(4, 5, row(0, "x", 1)), session(6, 7, row(0, "x", 1))},
 			{session(1, 5, row(0, "x", 3))},
 			{session(4, 8, retraction(0, "x", 4))},
@@ -206,7 +207,7 @@ func TestASweepReachesLatestRowsAndGlobalOnesInSeveralCalls(t *testing.T) {
 			more, after, upTo = "window: {global: true, every: 1s}", crdt.MinTime, crdt.MaxTime
 		}
 		spec := emittest.Staged(t, more, "sinks: [{valkey: {target: cache, prefix: p}}]")
-		var rows []job.Row
+		var rows []rows.Row
 		wanted := map[string]uint64{}
 		for i := range 1800 {
 			k, revision := strconv.Itoa(i), uint64(5+2*(i%2))

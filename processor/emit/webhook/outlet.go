@@ -21,7 +21,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 const (
@@ -112,12 +112,12 @@ func (o *outlet) name() string { return o.spec.ID() + " " + o.sink.Target() }
 func (o *outlet) Cursors(context.Context) ([]string, error) { return []string{""}, nil }
 
 // Write implements emit.Outlet. It returns when each row is delivered or a dead letter, or when one has failed.
-func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
+func (o *outlet) Write(ctx context.Context, batch []rows.Row) error {
 	o.wrote = true
-	var queues [senders][]*job.Row
-	for i := range rows {
-		sender := crc32.ChecksumIEEE(rows[i].Key) % senders
-		queues[sender] = append(queues[sender], &rows[i])
+	var queues [senders][]*rows.Row
+	for i := range batch {
+		sender := crc32.ChecksumIEEE(batch[i].Key) % senders
+		queues[sender] = append(queues[sender], &batch[i])
 	}
 	var wg sync.WaitGroup
 	var errs [senders]error
@@ -150,7 +150,7 @@ func (o *outlet) post(ctx context.Context, id idempotencyKey, body []byte) error
 	return err
 }
 
-func (o *outlet) deliver(ctx context.Context, row *job.Row) error {
+func (o *outlet) deliver(ctx context.Context, row *rows.Row) error {
 	body := o.spec.AppendRanked(nil, row)
 	id := keyOf(o.spec.Stage.Plan.Name, body)
 	for redialed := false; !o.isDone(id); {
@@ -193,7 +193,7 @@ func backoff(first time.Duration, failures int) time.Duration {
 }
 
 // deadLetter writes a row to the dead-letter topic.
-func (o *outlet) deadLetter(ctx context.Context, row *job.Row, id idempotencyKey, body []byte, tries int, why error) error {
+func (o *outlet) deadLetter(ctx context.Context, row *rows.Row, id idempotencyKey, body []byte, tries int, why error) error {
 	header := func(key, value string) crdt.Header { return crdt.Header{Key: key, Value: []byte(value)} }
 	err := o.opener.letters.Send(ctx, log.Message{Topic: o.sink.DeadLetters, Partition: log.AnyPartition,
 		Key: o.spec.AppendKey(nil, row.KeyValues), Value: body,

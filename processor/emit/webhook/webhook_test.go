@@ -24,6 +24,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 type request struct {
@@ -114,7 +115,7 @@ func (r *receiver) try(node emit.Opener, spec emit.Spec, keys ...string) error {
 		return err
 	}
 	defer o.Close()
-	var rows []job.Row
+	var rows []rows.Row
 	for _, k := range keys {
 		rows = append(rows, emittest.Typed(0, 1, crdt.Text(k), crdt.Int(1)))
 	}
@@ -222,7 +223,7 @@ func TestEachRowOfAFoldHasItsOwnIdempotencyKey(t *testing.T) {
 		fold: {call: a.b, version: 1, gives: {alert: text}}, emit: {sinks: [{webhook: {target: hook}}]}}`))
 	r.want(err, "")
 	s.Stage = folds.Last()
-	row := func(number int64) job.Row {
+	row := func(number int64) rows.Row {
 		return emittest.Typed(0, 0, crdt.Text("x"), crdt.Int(number), crdt.Text("hot"))
 	}
 	r.want(emittest.Send(t, r.opener(), s, "1", row(0), row(1)), "")

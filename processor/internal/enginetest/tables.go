@@ -13,7 +13,6 @@ import (
 	"github.com/watershed-db/watershed/processor/batcher"
 	"github.com/watershed-db/watershed/processor/encode"
 	"github.com/watershed-db/watershed/processor/input"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/outcome"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
@@ -152,10 +151,10 @@ func (v *Versions) Rewind() {
 func (v *Versions) Want(want string, told ...string) {
 	v.T.Helper()
 	for _, hidden := range []bool{true, false} {
-		span, got := job.Everything(), []string(nil)
+		span, got := rows.Everything(), []string(nil)
 		span.Hidden = hidden
 		v.Rewind()
-		v.Check(rows.NewMaker(v.Job.First()).Rows(span, v, func(r *job.Row) error {
+		v.Check(rows.NewMaker(v.Job.First()).Rows(span, v, func(r *rows.Row) error {
 			var b []byte
 			for _, member := range r.KeyValues[:len(r.KeyValues)-1] {
 				b = member.AppendJSON(b)

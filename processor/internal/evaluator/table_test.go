@@ -115,7 +115,7 @@ func TestAGlobalJoinPairsTheCurrentRowsOfTwoTables(t *testing.T) {
 	v.Rewind()
 	var got []byte
 	reader := join.NewReader(v.Job.First(), func() ([]rows.Cursor, error) { return []rows.Cursor{new(*v)}, nil }, nil)
-	v.Check(reader.Rows(job.Everything(), func(r *job.Row) error { got = crdt.ListOf(r.Values...).AppendJSON(got); return nil }))
+	v.Check(reader.Rows(rows.Everything(), func(r *rows.Row) error { got = crdt.ListOf(r.Values...).AppendJSON(got); return nil }))
 	if want := "[1,10][2,null][null,30]"; string(got) != want {
 		t.Errorf("%s, want %s", got, want)
 	}
@@ -163,7 +163,7 @@ func TestAnotherJobsRowsAreReadInAvroAndProtobufToo(t *testing.T) {
 		v.Check(err)
 		v.Schemas = enginetest.Numbered{w.Schema}
 		row := func(end, n int64, retracted bool) log.Record {
-			value, err := w.Append(schema.AppendHeader(nil, format, 1, []int{0}), &job.Row{Start: end - 1000, End: end,
+			value, err := w.Append(schema.AppendHeader(nil, format, 1, []int{0}), &rows.Row{Start: end - 1000, End: end,
 				KeyValues: []crdt.Value{crdt.Int(7)}, Values: []crdt.Value{crdt.Int(n)}, Revision: uint64(n), Hidden: retracted})
 			v.Check(err)
 			return log.Record{Key: []byte(`{"zone":7}`), Value: value}

@@ -53,10 +53,10 @@ func TestAnUnchangedValueStaysInEveryType(t *testing.T) {
 
 // lacksValue reports whether the only row of a table is withheld, because it has a value that is not known.
 func lacksValue(v *enginetest.Versions) bool {
-	span, lacks, shown := job.Everything(), false, false
+	span, lacks, shown := rows.Everything(), false, false
 	span.Withheld = func(w rows.Withheld) { lacks = w.Limit == rows.UnknownValue }
 	v.Rewind()
-	v.Check(rows.NewMaker(v.Job.Last()).Rows(span, v, func(*job.Row) error { shown = true; return nil }))
+	v.Check(rows.NewMaker(v.Job.Last()).Rows(span, v, func(*rows.Row) error { shown = true; return nil }))
 	return lacks && !shown
 }
 
@@ -103,7 +103,7 @@ func TestARowIsWithheldWhileAnExpressionFailsForIt(t *testing.T) {
 		source := "{topic: t, table: true, format: json, envelope: debezium, key: [id], where: '" + c.where + "'}"
 		v := &enginetest.Versions{T: t, Job: enginetest.ParseJob(t, "{name: t, nulls: sql, sources: ["+source+"], select: {v: '"+c.selected+"'}}")}
 		v.Read("a", updates(c.updates...)...)
-		span, got := job.Everything(), ""
+		span, got := rows.Everything(), ""
 		span.Withheld = func(w rows.Withheld) {
 			got = map[rows.Caveat]string{rows.FailedExpression: failing, rows.UnknownValue: unknown}[w.Limit]
 		}
@@ -113,7 +113,7 @@ func TestARowIsWithheldWhileAnExpressionFailsForIt(t *testing.T) {
 			}
 		}
 		v.Rewind()
-		v.Check(rows.NewMaker(v.Job.Last()).Rows(span, v, func(row *job.Row) error { got += "1=" + string(row.Values[0].AppendJSON(nil)); return nil }))
+		v.Check(rows.NewMaker(v.Job.Last()).Rows(span, v, func(row *rows.Row) error { got += "1=" + string(row.Values[0].AppendJSON(nil)); return nil }))
 		if got != c.want {
 			t.Errorf("%+v: got %s", c, got)
 		}
@@ -210,9 +210,9 @@ func rowsOver(t *testing.T, j *plan.Plan, logs [2][]log.Record, horizon int64) (
 		}
 		origins = append(origins, left)
 	}
-	span := job.Everything()
+	span := rows.Everything()
 	span.Horizon = horizon
-	each := func(r *job.Row) error {
+	each := func(r *rows.Row) error {
 		got = append(got, string(crdt.ListOf(r.Values...).AppendJSON(nil)))
 		return nil
 	}

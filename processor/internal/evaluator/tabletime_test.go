@@ -38,7 +38,7 @@ func lookedUp(t *testing.T, inForce uint32, table string, records ...log.Record)
 	v.Read("a", records...).Rewind()
 	var got []string
 	reader := join.NewReader(j.First(), func() ([]rows.Cursor, error) { return []rows.Cursor{new(*v)}, nil }, nil)
-	v.Check(reader.Rows(job.Everything(), func(r *job.Row) error {
+	v.Check(reader.Rows(rows.Everything(), func(r *rows.Row) error {
 		got = append(got, string(r.Values[0].AppendJSON(nil)))
 		return nil
 	}))

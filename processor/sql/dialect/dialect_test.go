@@ -96,7 +96,7 @@ func run(t *testing.T, dir string, f *sqljob.File, j *plan.Plan) (printed []stri
 	if stats, err := r.Read(t.Context()); err != nil || stats.Invalid > 0 {
 		leftOut = fmt.Sprintf("%v, %+v", err, r.LeftOut())
 	}
-	if err := r.Rows(func(row *job.Row) error {
+	if err := r.Rows(func(row *rows.Row) error {
 		var members map[string]json.RawMessage
 		err := json.Unmarshal(rows.NewJSON(j.Last()).AppendRow(nil, row, false), &members)
 		err = cmp.Or(err, json.Unmarshal(members["key"], &members))

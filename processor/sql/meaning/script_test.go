@@ -75,7 +75,7 @@ func run(t *testing.T, script, file string) (printed []map[string]any, _ error) 
 	must(t, err)
 	_, err = r.Read(t.Context())
 	must(t, err)
-	err = r.Rows(func(row *job.Row) error {
+	err = r.Rows(func(row *rows.Row) error {
 		var flat map[string]any
 		decoder := json.NewDecoder(bytes.NewReader(rows.NewJSON(j.Last()).AppendRow(nil, row, false)))
 		decoder.UseNumber()

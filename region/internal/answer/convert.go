@@ -9,8 +9,8 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/apivalue"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/shard"
@@ -38,7 +38,7 @@ func KeyValue(v *watershedv1.Value) (crdt.Value, error) {
 }
 
 // Row converts a row of the shard id.
-func Row(r *job.Row, id uint32, generation string) *watershedv1.Row {
+func Row(r *rows.Row, id uint32, generation string) *watershedv1.Row {
 	out := &watershedv1.Row{
 		Key: lists.Map(r.KeyValues, apivalue.Of), Values: lists.Map(r.Values, apivalue.Of),
 		Revision: r.Revision, Complete: r.Complete, Shard: id, Generation: generation,

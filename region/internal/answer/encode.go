@@ -5,7 +5,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/apivalue"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -25,7 +25,7 @@ const (
 
 // AppendRow appends the encoding of what Row returns. Scans use it because a message is a dozen objects, and collecting those
 // of many scans takes the cores from writers.
-func AppendRow(b []byte, r *job.Row, id uint32, generation string) (_ []byte, err error) {
+func AppendRow(b []byte, r *rows.Row, id uint32, generation string) (_ []byte, err error) {
 	if !r.Global() {
 		b = appendNumber(b, startField, protowire.EncodeZigZag(r.Start))
 		b = appendNumber(b, endField, protowire.EncodeZigZag(r.End))

@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -20,7 +20,7 @@ func TestEncodedRowsArriveAsTheirMessages(t *testing.T) {
 	}
 	var batch Batch
 	var got, want watershedv1.Rows
-	for generation, row := range map[string]*job.Row{
+	for generation, row := range map[string]*rows.Row{
 		"":       {Start: crdt.MinTime, End: crdt.MaxTime},
 		"job-v2": {Start: -1000, End: 0, KeyValues: values[:3], Values: values, Revision: 300, Complete: true},
 	} {
@@ -44,7 +44,7 @@ func TestEncodedRowsArriveAsTheirMessages(t *testing.T) {
 }
 
 func TestAUsualRowIsEncodedWithoutAllocating(t *testing.T) {
-	row := &job.Row{End: 1000, KeyValues: []crdt.Value{crdt.Text("k")}, Values: []crdt.Value{crdt.Int(1), crdt.Float(0.5), crdt.Null()}}
+	row := &rows.Row{End: 1000, KeyValues: []crdt.Value{crdt.Text("k")}, Values: []crdt.Value{crdt.Int(1), crdt.Float(0.5), crdt.Null()}}
 	room := make([]byte, 0, 100)
 	if n := testing.AllocsPerRun(10, func() { _, _ = AppendRow(room, row, 1, "") }); n > 0 {
 		t.Errorf("%v allocations", n)

@@ -21,7 +21,6 @@ import (
 	"github.com/watershed-db/watershed/log/file"
 	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/decode"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/shard"
@@ -325,7 +324,7 @@ func (w *graphWorld) install(id keyspace.ShardID, a *crdt.Advance) {
 func (w *graphWorld) look(id keyspace.ShardID, upTo int64) {
 	w.view(id, len(w.job.Stages)-1, func(snap *shard.Snapshot, g *shard.StageView) error {
 		s := shown{shard: id, after: g.Horizon, upTo: upTo}
-		err := snap.Rows(g, job.Span{From: crdt.MinTime, To: upTo}, func(row *job.Row) error {
+		err := snap.Rows(g, rows.Span{From: crdt.MinTime, To: upTo}, func(row *rows.Row) error {
 			s.rows = append(s.rows, w.text(row))
 			return nil
 		})
@@ -334,14 +333,14 @@ func (w *graphWorld) look(id keyspace.ShardID, upTo int64) {
 	})
 }
 
-func (w *graphWorld) text(row *job.Row) string {
+func (w *graphWorld) text(row *rows.Row) string {
 	return string(rows.NewJSON(w.job.Last()).AppendRow(nil, row, false))
 }
 
 func (w *graphWorld) compare() {
 	truth, keys, compared := w.run(), w.job.Last().Keys(), 0
 	for _, s := range w.final {
-		want := lists.Map(lists.Filter(truth, func(row *job.Row) bool {
+		want := lists.Map(lists.Filter(truth, func(row *rows.Row) bool {
 			return row.End > s.after && row.End <= s.upTo && keyspace.ShardOf(keys.ShardKeyOfUser(row.Key), len(w.machines)) == s.shard
 		}), w.text)
 		if !slices.Equal(s.rows, want) {
@@ -355,7 +354,7 @@ func (w *graphWorld) compare() {
 }
 
 // run returns the rows that the logs give.
-func (w *graphWorld) run() (all []*job.Row) {
+func (w *graphWorld) run() (all []*rows.Row) {
 	cfg := bounded.Config{Job: w.job, RecordTime: log.NoTimestamp}
 	for topic := range w.logs {
 		cfg.Inputs = append(cfg.Inputs, bounded.Input{Region: "a", Topic: topic})
@@ -366,7 +365,7 @@ func (w *graphWorld) run() (all []*job.Row) {
 	defer run.Close()
 	_, err = run.Read(w.t.Context())
 	w.must(err)
-	w.must(run.Rows(func(row *job.Row) error {
+	w.must(run.Rows(func(row *rows.Row) error {
 		all = append(all, row.Clone())
 		return nil
 	}))

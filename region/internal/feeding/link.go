@@ -3,8 +3,8 @@ package feeding
 import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // link says which slots of the next stage the rows of a window can feed.
@@ -78,7 +78,7 @@ func (l link) before(slotTime int64) int64 {
 }
 
 // frontier returns a place before which neither a row nor any that is read after it feeds a slot.
-func (l link) frontier(row *job.Row) crdt.Slot {
+func (l link) frontier(row *rows.Row) crdt.Slot {
 	place := crdt.Slot{Time: l.firstFed(row.End)}
 	for _, member := range row.KeyValues[:l.sorted] {
 		place.Key = member.AppendKey(place.Key)

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -27,15 +27,15 @@ func TestSurpassedRowsAreFedOnlyOnceThePeakHasFallen(t *testing.T) {
 	for _, step := range []struct{ add, best int }{{5, 1}, {-5, keys}, {1, 1}} {
 		r.put(0, 100_000, 0, 0, step.add)
 		r.pass(time.Minute)
-		rows := 0
+		got := 0
 		r.view(0, len(r.job.Stages)-1, func(snap *shard.Snapshot, g *shard.StageView) error {
-			return snap.Rows(g, job.Span{To: 104_000}, func(*job.Row) error {
-				rows++
+			return snap.Rows(g, rows.Span{To: 104_000}, func(*rows.Row) error {
+				got++
 				return nil
 			})
 		})
-		if stored := len(r.held(intoJoin)); rows != windows*step.best || stored != rows {
-			t.Errorf("after adding %d the join stores %d rows and gives %d, want %d", step.add, stored, rows, windows*step.best)
+		if stored := len(r.held(intoJoin)); got != windows*step.best || stored != got {
+			t.Errorf("after adding %d the join stores %d rows and gives %d, want %d", step.add, stored, got, windows*step.best)
 		}
 	}
 }

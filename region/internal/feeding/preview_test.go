@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -78,7 +79,7 @@ func (w *graphWorld) sorted(stage *plan.Stage, final bool) (all []string) {
 			if !g.Fed() {
 				return fmt.Errorf("stage %d of shard %d is not fed", stage.Number, id)
 			}
-			return snap.Rows(g, job.Everything(), func(row *job.Row) error {
+			return snap.Rows(g, rows.Everything(), func(row *rows.Row) error {
 				if !final || row.Complete || row.Global() {
 					all = append(all, w.text(row))
 				}

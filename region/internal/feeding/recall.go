@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -80,7 +80,7 @@ func (r *round) fill(spans []span) (err error) {
 	defer r.discard()
 	r.relay.Wants = func(_ keyspace.ShardID, slot crdt.Slot) bool { return covers(spans, slot) }
 	windows, last := outbox.SpanOf(r.link.before(spans[0].from.Time), r.feed.Cursor.To), spans[len(spans)-1].to.Time
-	add := func(row *job.Row) error {
+	add := func(row *rows.Row) error {
 		if (!r.link.byKey && r.link.firstFed(row.End) > last) || len(r.parts.held) == 0 {
 			return errPast
 		}

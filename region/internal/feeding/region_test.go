@@ -22,6 +22,7 @@ import (
 	"github.com/watershed-db/watershed/processor/outcome"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/relay"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/backpressure"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -374,8 +375,8 @@ func (r *region) held(edge int) slots {
 }
 
 // fedSpan returns the windows that an edge passes on from a stage. Single rows go at once, and open windows when a round has come.
-func fedSpan(g *shard.StageView, edge int) job.Span {
-	span, flow := job.Everything(), g.Plan.FlowOf(edge)
+func fedSpan(g *shard.StageView, edge int) rows.Span {
+	span, flow := rows.Everything(), g.Plan.FlowOf(edge)
 	switch {
 	case g.Spec.Window.Kind == keyspace.Global:
 	case flow.Exact: // later slices have only the records that may still get a partner
@@ -396,7 +397,7 @@ func (r *region) due(edge int) slots {
 		relay := relay.New(whole.Plan, whole.Edge(edge), from, len(shards))
 		r.view(from, whole.Edge(edge).From, func(snap *shard.Snapshot, g *shard.StageView) error {
 			relay.MaxSession = g.Plan.MaxSession
-			return snap.Rows(g, fedSpan(g, edge), func(row *job.Row) error {
+			return snap.Rows(g, fedSpan(g, edge), func(row *rows.Row) error {
 				relay.Add(row)
 				return nil
 			})

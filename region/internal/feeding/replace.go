@@ -6,7 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
 
@@ -61,7 +61,7 @@ func (p *pass) run() error {
 			first = min(first, c.replace[0].from.Time)
 		}
 	}
-	err := p.snap.Rows(p.g.StageView, outbox.SpanOf(p.link.before(first), p.feed.Cursor.To), func(row *job.Row) error {
+	err := p.snap.Rows(p.g.StageView, outbox.SpanOf(p.link.before(first), p.feed.Cursor.To), func(row *rows.Row) error {
 		full := p.relay.Size() >= p.limits.flush
 		if row.End != end || full {
 			end = row.End

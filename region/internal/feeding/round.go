@@ -14,7 +14,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/stack"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/meter"
 	"github.com/watershed-db/watershed/processor/relay"
 	"github.com/watershed-db/watershed/processor/rows"
@@ -165,7 +164,7 @@ func (r *round) bring(held shard.FeedCursor) (err error) {
 func (r *round) newRelay() *relay.Relay {
 	relay := relay.New(r.g.Plan, r.g.Edge(r.edge), r.feed.From, len(r.targets))
 	relay.MaxSession = r.g.Plan.MaxSession
-	relay.LeftOut = func(row *job.Row, why string) { r.snap.NoteLeftOut(r.g.StageView, row.Key, row.End, errors.New(why)) }
+	relay.LeftOut = func(row *rows.Row, why string) { r.snap.NoteLeftOut(r.g.StageView, row.Key, row.End, errors.New(why)) }
 	relay.Withheld = func(row rows.Withheld) { r.snap.NoteWithheld(r.g.StageView, row) }
 	return relay
 }
@@ -194,7 +193,7 @@ func (r *round) addWindows(from, to int64) error {
 		return nil
 	}
 	began := r.workTime()
-	err := r.snap.Rows(r.g.StageView, outbox.SpanOf(from, to), func(row *job.Row) error {
+	err := r.snap.Rows(r.g.StageView, outbox.SpanOf(from, to), func(row *rows.Row) error {
 		if err := r.add(row); err != nil {
 			return err
 		}
@@ -207,7 +206,7 @@ func (r *round) addWindows(from, to int64) error {
 }
 
 // add gives a row of the round's view to the relay.
-func (r *round) add(row *job.Row) error {
+func (r *round) add(row *rows.Row) error {
 	r.relay.Add(row)
 	r.rows++
 	return r.progress()

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -78,7 +78,7 @@ func (r *region) valuesByKey() map[int]int {
 	values := map[int]int{}
 	for _, id := range keyspace.Shards(len(r.machines)) {
 		r.view(id, 1, func(snap *shard.Snapshot, g *shard.StageView) error {
-			return snap.Rows(g, job.Everything(), func(row *job.Row) error {
+			return snap.Rows(g, rows.Everything(), func(row *rows.Row) error {
 				values[int(row.KeyValues[0].Int())] = int(row.Values[1].Int())
 				return nil
 			})

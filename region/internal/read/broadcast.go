@@ -17,7 +17,6 @@ import (
 	"github.com/watershed-db/watershed/internal/pace"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/flush"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rowid"
 	"github.com/watershed-db/watershed/processor/rows"
@@ -393,16 +392,16 @@ func (f *broadcast) changedRows(ctx context.Context) (t *changes, err error) {
 	}
 	c := f.newCollector(ctx, snap, g)
 	c.deletes = len(emptied) > 0 && f.dropsDeletes()
-	add := func(r *job.Row, gone bool) error {
+	add := func(r *rows.Row, gone bool) error {
 		revise(r, snap, g)
 		return c.add(r, gone)
 	}
-	err = f.changed(snap, g, dirty, closed, func(r *job.Row) error {
+	err = f.changed(snap, g, dirty, closed, func(r *rows.Row) error {
 		delete(emptied, keyOf(r))
 		return add(r.Clone(), false)
 	})
 	if err == nil {
-		err = vanished(g, emptied, func(r *job.Row) error { return add(r, true) })
+		err = vanished(g, emptied, func(r *rows.Row) error { return add(r, true) })
 	}
 	return c.part, err
 }
@@ -428,8 +427,8 @@ func (f *broadcast) endOutdated(st *shard.State, g *shard.StageView) {
 }
 
 // changed calls add with the rows of changed keys, and those that became complete, including hidden ones.
-func (f *broadcast) changed(snap *shard.Snapshot, g *shard.StageView, dirty map[string]ends, closed int64, add func(*job.Row) error) error {
-	span := job.Everything()
+func (f *broadcast) changed(snap *shard.Snapshot, g *shard.StageView, dirty map[string]ends, closed int64, add func(*rows.Row) error) error {
+	span := rows.Everything()
 	span.Hidden = true
 	for key, x := range dirty {
 		part := span
@@ -443,7 +442,7 @@ func (f *broadcast) changed(snap *shard.Snapshot, g *shard.StageView, dirty map[
 	}
 	part := span
 	part.From, part.To = max(span.From, closed), min(span.To, g.Watermark)
-	return snap.Rows(g, part, func(r *job.Row) error {
+	return snap.Rows(g, part, func(r *rows.Row) error {
 		if x, ok := dirty[string(r.Key)]; ok && x.from <= r.End && r.End <= x.to || r.Hidden {
 			return nil
 		}

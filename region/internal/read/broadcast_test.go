@@ -12,8 +12,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/pace"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/internal/redact"
@@ -44,7 +44,7 @@ func testBroadcast(ws ...*watch) *broadcast {
 func TestAChangeGoesOnlyToTheWatchersOfItsKey(t *testing.T) {
 	x, y, all := watcher("x"), watcher("y", "z"), watcher()
 	f := testBroadcast(x, y, all)
-	f.tell(t.Context(), &changes{rows: []*job.Row{{Key: []byte("x")}, {Key: []byte("q")}, {Key: []byte("x"), End: 1}}})
+	f.tell(t.Context(), &changes{rows: []*rows.Row{{Key: []byte("x")}, {Key: []byte("q")}, {Key: []byte("x"), End: 1}}})
 	if len(x.mu.queue) != 1 || x.mu.rows != 2 || len(y.mu.queue) != 0 || all.mu.rows != 3 {
 		t.Errorf("x has %d, y %d, all %d", x.mu.rows, y.mu.rows, all.mu.rows)
 	}
@@ -56,12 +56,12 @@ func TestAChangeGoesOnlyToTheWatchersOfItsKey(t *testing.T) {
 // However many watchers there are, a node serves them no faster than its pace. Neither a broadcast with thousands of watchers nor
 // one with a long message holds up another.
 func TestWatchersAreToldAtAPace(t *testing.T) {
-	for name, rows := range map[string]int{"many": 1, "long": 10_000} {
+	for name, many := range map[string]int{"many": 1, "long": 10_000} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				busy, quiet := testBroadcast(), testBroadcast()
 				quiet.pace = busy.pace
-				for range 10_000 / rows * 2 {
+				for range 10_000 / many * 2 {
 					busy.add(watcher("x"))
 				}
 				for range 20 {
@@ -69,18 +69,18 @@ func TestWatchersAreToldAtAPace(t *testing.T) {
 				}
 				begun, took := time.Now(), make(chan time.Duration)
 				go func() {
-					busy.tell(t.Context(), &changes{rows: slices.Repeat([]*job.Row{{Key: []byte("x")}}, rows)})
+					busy.tell(t.Context(), &changes{rows: slices.Repeat([]*rows.Row{{Key: []byte("x")}}, many)})
 					took <- time.Since(begun)
 				}()
 				for range 10 {
 					<-time.After(10 * time.Millisecond)
 					asked := time.Now()
-					quiet.tell(t.Context(), &changes{rows: []*job.Row{{Key: []byte("y")}}})
+					quiet.tell(t.Context(), &changes{rows: []*rows.Row{{Key: []byte("y")}}})
 					if d, most := time.Since(asked), 20*(perMessage+perRow)*3; d > most {
 						t.Errorf("20 watchers of a quiet broadcast are told within %v, want %v", d, most)
 					}
 				}
-				all := time.Duration(10_000/rows*2)*(perMessage+time.Duration(rows)*perRow) + 200*(perMessage+perRow)
+				all := time.Duration(10_000/many*2)*(perMessage+time.Duration(many)*perRow) + 200*(perMessage+perRow)
 				if d := <-took; d < all-atOnce-turn || d > all+turn {
 					t.Errorf("all are told within %v, want %v", d, all)
 				}
@@ -101,15 +101,15 @@ func TestWatchersShareAMessage(t *testing.T) {
 		ws[i].send = func(m any) error { sent[i] = m; return nil }
 	}
 	f := testBroadcast(ws...)
-	say := func(r *job.Row) {
-		f.tell(t.Context(), &changes{g: emptyStage(), state: &watershedv1.ShardState{Shard: 3}, rows: []*job.Row{r}})
+	say := func(r *rows.Row) {
+		f.tell(t.Context(), &changes{g: emptyStage(), state: &watershedv1.ShardState{Shard: 3}, rows: []*rows.Row{r}})
 		for _, w := range ws {
 			if err := w.flush(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 		}
 	}
-	say(&job.Row{Key: []byte("x"), Revision: 7})
+	say(&rows.Row{Key: []byte("x"), Revision: 7})
 	first, ok := sent[0].(*encoded)
 	if !ok {
 		t.Fatalf("a %T is sent", sent[0])
@@ -122,7 +122,7 @@ func TestWatchersShareAMessage(t *testing.T) {
 	if m := decodeSent(t, first); len(m.GetRows()) != 1 || m.GetRows()[0].GetRevision() != 7 || m.GetRows()[0].GetShard() != 3 {
 		t.Errorf("sent: %v", m)
 	}
-	say(&job.Row{Key: []byte("x"), Revision: 8, Hidden: true})
+	say(&rows.Row{Key: []byte("x"), Revision: 8, Hidden: true})
 	if gone, _ := sent[0].(*watershedv1.WatchResponse); len(gone.GetRows()) != 1 || !gone.GetRows()[0].GetRetracted() {
 		t.Errorf("sent of a row that is gone: %v", sent[0])
 	}
@@ -130,7 +130,7 @@ func TestWatchersShareAMessage(t *testing.T) {
 
 func TestWatchersWithOneClearanceShareARedactedMessage(t *testing.T) {
 	state := &watershedv1.ShardState{Points: []*watershedv1.SourcePoint{{Offset: 5, Chain: []byte("hash")}}}
-	whole, err := (&changes{state: state, rows: []*job.Row{{Key: []byte("x"), Revision: 7}}}).message(false)
+	whole, err := (&changes{state: state, rows: []*rows.Row{{Key: []byte("x"), Revision: 7}}}).message(false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -179,12 +179,12 @@ func TestWatchersHearOfAStateFromElsewhere(t *testing.T) {
 func TestAWatcherThatFallsBehindHoldsABound(t *testing.T) {
 	w := watcher()
 	f := testBroadcast(w)
-	rows := make([]*job.Row, 1000)
-	for i := range rows {
-		rows[i] = &job.Row{Key: fmt.Append(nil, i)}
+	many := make([]*rows.Row, 1000)
+	for i := range many {
+		many[i] = &rows.Row{Key: fmt.Append(nil, i)}
 	}
 	for i := range 100 {
-		f.tell(t.Context(), &changes{rows: rows})
+		f.tell(t.Context(), &changes{rows: many})
 		if w.mu.rows > maxQueued {
 			t.Fatalf("%d rows wait after %d changes", w.mu.rows, i+1)
 		}
@@ -201,7 +201,7 @@ func TestWatchersOfOtherKeysCostNothing(t *testing.T) {
 		f.add(watcher(fmt.Sprint(i)))
 	}
 	n := 0
-	for _, a := range f.audiences(&changes{rows: []*job.Row{{Key: []byte("5")}}}) {
+	for _, a := range f.audiences(&changes{rows: []*rows.Row{{Key: []byte("5")}}}) {
 		n += len(a.of)
 	}
 	if n != 1 {
@@ -221,12 +221,12 @@ func BenchmarkTellingAWatcher(b *testing.B) {
 				_, err := Codec().Marshal(m)
 				return err
 			}
-			row := &job.Row{Key: []byte("x"), KeyValues: []crdt.Value{crdt.Text("x")}, Values: []crdt.Value{crdt.Int(7), crdt.Text("note")}}
+			row := &rows.Row{Key: []byte("x"), KeyValues: []crdt.Value{crdt.Text("x")}, Values: []crdt.Value{crdt.Int(7), crdt.Text("note")}}
 			state := &watershedv1.ShardState{Shard: 3}
 			for p := range int32(8) { // partitions: points are most of a message
 				state.Points = append(state.Points, answer.Point(crdt.Source{Topic: "rides", Region: "us-east", Partition: p}, crdt.Point{Offset: 1 << 20}))
 			}
-			t := &changes{g: emptyStage(), state: state, rows: []*job.Row{row}}
+			t := &changes{g: emptyStage(), state: state, rows: []*rows.Row{row}}
 			b.ReportAllocs()
 			for b.Loop() {
 				if apart {

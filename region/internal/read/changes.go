@@ -6,7 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/shard"
@@ -18,7 +18,7 @@ type changes struct {
 	name    string // of the generation, as rows have it
 	state   *watershedv1.ShardState
 	bare    *watershedv1.ShardState // the same without points
-	rows    []*job.Row
+	rows    []*rows.Row
 	vanish  bool // some of the rows have no slots any more
 	partial bool // further rows of the state follow
 	crowded bool // the node's queues were full when it was told
@@ -83,7 +83,7 @@ func (t *changes) reflects(omitPoints bool) *watershedv1.ShardState {
 // shown returns the rows as they are sent. Nobody may modify them.
 func (t *changes) shown() []*watershedv1.Row {
 	t.converting.Do(func() {
-		t.as = lists.Map(t.rows, func(r *job.Row) *watershedv1.Row { return answer.Row(r, t.state.GetShard(), t.name) })
+		t.as = lists.Map(t.rows, func(r *rows.Row) *watershedv1.Row { return answer.Row(r, t.state.GetShard(), t.name) })
 	})
 	return t.as
 }

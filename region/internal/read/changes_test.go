@@ -11,8 +11,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/budget/budgettest"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/limit"
 )
@@ -39,7 +39,7 @@ func TestQueuedRowsCountAsMemoryOnceUntilTheLastWatcherIsDoneWithThem(t *testing
 	f := chargedBroadcast(sent, ws...)
 	f.queued = share{budget.Open(queued), math.MaxInt}
 	tell := func() {
-		f.tell(t.Context(), &changes{g: emptyStage(), state: &watershedv1.ShardState{}, rows: []*job.Row{{Key: make([]byte, size), End: crdt.MaxTime}}})
+		f.tell(t.Context(), &changes{g: emptyStage(), state: &watershedv1.ShardState{}, rows: []*rows.Row{{Key: make([]byte, size), End: crdt.MaxTime}}})
 	}
 	tell()
 	reading, failed, behind, gone := ws[0], ws[1], ws[2], ws[3]
@@ -68,13 +68,13 @@ func TestQueuedRowsCountAsMemoryOnceUntilTheLastWatcherIsDoneWithThem(t *testing
 func TestManySmallWatchesCountAsLittleMemory(t *testing.T) {
 	const watches = 200
 	var ws []*watch
-	var rows []*job.Row
+	var changed []*rows.Row
 	for i := range watches {
 		key := strconv.Itoa(i)
-		ws, rows = append(ws, watcher(key)), append(rows, &job.Row{Key: []byte(key), End: crdt.MaxTime})
+		ws, changed = append(ws, watcher(key)), append(changed, &rows.Row{Key: []byte(key), End: crdt.MaxTime})
 	}
 	memory := new(budgettest.Memory)
-	chargedBroadcast(memory, ws...).tell(t.Context(), &changes{g: emptyStage(), state: &watershedv1.ShardState{}, rows: rows})
+	chargedBroadcast(memory, ws...).tell(t.Context(), &changes{g: emptyStage(), state: &watershedv1.ShardState{}, rows: changed})
 	if used := memory.Used(); used == 0 || used > watches*1024 {
 		t.Errorf("the queues of %d watches of one row hold %d bytes", watches, used)
 	}
@@ -99,7 +99,7 @@ func TestAWatchOfFewRowsForgetsThoseThatHaveExpired(t *testing.T) {
 	for end := int64(1); end <= 10*retained; end++ {
 		g := emptyStage()
 		g.Horizon = end - retained
-		f.tell(t.Context(), &changes{g: g, state: &watershedv1.ShardState{}, rows: []*job.Row{{Key: make([]byte, keyBytes), End: end}}})
+		f.tell(t.Context(), &changes{g: g, state: &watershedv1.ShardState{}, rows: []*rows.Row{{Key: make([]byte, keyBytes), End: end}}})
 		if err := w.flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}

@@ -21,6 +21,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/emission"
 	"github.com/watershed-db/watershed/region/internal/feeding"
 	"github.com/watershed-db/watershed/region/internal/read"
@@ -238,7 +239,7 @@ func (s *sink) Open(context.Context, emit.Spec) (emit.Outlet, error) { return s,
 func (s *sink) Cursors(context.Context) ([]string, error)            { return s.cursors, nil }
 func (s *sink) Close()                                               {}
 
-func (s *sink) Write(_ context.Context, rows []job.Row) error {
+func (s *sink) Write(_ context.Context, rows []rows.Row) error {
 	s.rows.Add(int64(len(rows)))
 	return nil
 }

@@ -7,8 +7,8 @@ import (
 	"iter"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -29,7 +29,7 @@ func (v view) rangesOf(g *shard.Generation) *recordRanges {
 	return &recordRanges{a, g.ID, g.Plan.Provenance(), a.Limit(g.ID)}
 }
 
-func (r *recordRanges) has(row *job.Row) bool {
+func (r *recordRanges) has(row *rows.Row) bool {
 	return r == nil || r.OfRow(r.names, row.End, row.Key) == r.of
 }
 
@@ -72,19 +72,19 @@ var errAbandoned = errors.New("scan stopped early (not a failure)")
 
 // segmentWalk is a position in the rows of a segment.
 type segmentWalk struct {
-	name string   // of its generation
-	row  *job.Row // nil at the end
-	next func() (*job.Row, bool)
+	name string    // of its generation
+	row  *rows.Row // nil at the end
+	next func() (*rows.Row, bool)
 	err  error
 }
 
 // interleave is eachRow for segments that overlap.
-func (q *query) interleave(snap *shard.Snapshot, each func(row *job.Row, generation string) error) error {
+func (q *query) interleave(snap *shard.Snapshot, each func(row *rows.Row, generation string) error) error {
 	var walks []*segmentWalk
 	for _, x := range q.segments {
 		w := &segmentWalk{name: generationName(snap.State, x.in(snap.State))}
-		next, stop := iter.Pull(func(yield func(*job.Row) bool) {
-			w.err = q.rowsOf(x, snap, func(row *job.Row) error {
+		next, stop := iter.Pull(func(yield func(*rows.Row) bool) {
+			w.err = q.rowsOf(x, snap, func(row *rows.Row) error {
 				if !yield(row) {
 					return errAbandoned
 				}
@@ -121,6 +121,6 @@ func leastWalk(walks []*segmentWalk) (least *segmentWalk, _ error) {
 	return least, nil
 }
 
-func precedes(a, b *job.Row) bool {
+func precedes(a, b *rows.Row) bool {
 	return cmp.Or(cmp.Compare(a.End, b.End), cmp.Compare(a.Start, b.Start), bytes.Compare(a.Key, b.Key)) < 0
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func TestTheEdgesOfASpanTakeABoundedNumberOfRows(t *testing.T) {
@@ -16,25 +16,25 @@ func TestTheEdgesOfASpanTakeABoundedNumberOfRows(t *testing.T) {
 		times := rapid.Int64Range(crdt.MinTime, crdt.MaxTime)
 		ends := rapid.SliceOfN(rapid.OneOf(times, rapid.Int64Range(0, 300)), 0, 500).Draw(t, "ends")
 		slices.Sort(ends)
-		span := job.Everything()
+		span := rows.Everything()
 		if rapid.Bool().Draw(t, "bounded") {
 			span.From, span.To = times.Draw(t, "from"), times.Draw(t, "to")
 		}
-		within := func(span job.Span) []int64 {
+		within := func(span rows.Span) []int64 {
 			return lists.Filter(ends, func(end int64) bool { return span.From < end && end <= span.To })
 		}
 		var got, want []int64
 		steps := 0
-		err := edgesOf(span, func(span job.Span, each func(*job.Row) error) error {
+		err := edgesOf(span, func(span rows.Span, each func(*rows.Row) error) error {
 			steps++
 			for _, end := range within(span) {
 				steps++
-				if err := each(&job.Row{End: end}); err != nil {
+				if err := each(&rows.Row{End: end}); err != nil {
 					return err
 				}
 			}
 			return nil
-		}, func(r *job.Row) error {
+		}, func(r *rows.Row) error {
 			got = append(got, r.End)
 			return nil
 		})

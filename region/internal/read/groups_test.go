@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/sqljob"
 	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/internal/read"
@@ -49,12 +49,12 @@ func readsOf(t *testing.T, j *plan.Plan, stage string) (lines []string) {
 		g, err := read.StageNamed(snap.State, l.id, stage)
 		l.must(err)
 		lines = append(lines, fmt.Sprint(answer.Columns(g.Spec), l.rows.Load()))
-		note := func(r *job.Row) error {
+		note := func(r *rows.Row) error {
 			lines = append(lines, answer.Row(r, 0, "").String())
 			return nil
 		}
-		l.must(snap.Rows(g, job.Everything(), note))
-		l.must(snap.Rows(g, job.Span{From: epoch + 1000, To: epoch + 2500}, func(r *job.Row) error { return snap.RowsOf(g, r.Key, job.Everything(), note) }))
+		l.must(snap.Rows(g, rows.Everything(), note))
+		l.must(snap.Rows(g, rows.Span{From: epoch + 1000, To: epoch + 2500}, func(r *rows.Row) error { return snap.RowsOf(g, r.Key, rows.Everything(), note) }))
 	})
 	return lines
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/processor/rowid"
+	"github.com/watershed-db/watershed/processor/rows"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -41,7 +42,7 @@ func TestARowThatMovesForItsOrderReachesTheWatchersOfItsKey(t *testing.T) {
 	f.spec = groupedByBuyer(t)
 	f.slots = f.spec.Keys()
 	key := record.Close(record.AppendGroup(record.Open(shop), []crdt.Value{crdt.Text("ann")}, f.spec.Order.By))
-	f.tell(t.Context(), &changes{rows: []*job.Row{{Key: key}}})
+	f.tell(t.Context(), &changes{rows: []*rows.Row{{Key: key}}})
 	if w.mu.rows != 1 {
 		t.Errorf("the watcher has %d rows, want 1", w.mu.rows)
 	}
@@ -64,7 +65,7 @@ func TestAggregatesThatSomeMembersPlaceAreFoundByTheirKey(t *testing.T) {
 	w := watcher(string(s.keys[0]))
 	f := testBroadcast(w)
 	f.spec, f.slots = j.Last(), j.Last().Keys()
-	if f.tell(t.Context(), &changes{rows: []*job.Row{{Key: s.keys[0]}}}); w.mu.rows != 1 {
+	if f.tell(t.Context(), &changes{rows: []*rows.Row{{Key: s.keys[0]}}}); w.mu.rows != 1 {
 		t.Errorf("the watcher has %d rows, want 1", w.mu.rows)
 	}
 }

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/budget"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rowid"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // One command may change any number of rows. So a broadcast reads them in parts, and only as fast as its watchers take them.
@@ -41,7 +41,7 @@ type collector struct {
 }
 
 // add takes a row, and gives it its public key. Nobody may modify it afterwards. gone says that it has no slots any more.
-func (c *collector) add(r *job.Row, gone bool) error {
+func (c *collector) add(r *rows.Row, gone bool) error {
 	if c.bytes >= partBytes || c.bytes >= smallPart && c.f.queued.full() {
 		full := c.part
 		c.part, c.bytes, full.partial = full.like(), 0, true

@@ -11,9 +11,9 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/budget/budgettest"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rowid"
+	"github.com/watershed-db/watershed/processor/rows"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -50,7 +50,7 @@ func tellWideRows(t *testing.T, queueBytes int, readers ...*reader) (peak int) {
 	c := &collector{f: f, ctx: t.Context(), mask: rowid.NewMask(new(plan.Stage), rowid.Secret{}), part: &changes{g: emptyStage(), state: &watershedv1.ShardState{}}}
 	wide := []crdt.Value{crdt.Text(string(make([]byte, wideBytes)))}
 	for i := range wideRows {
-		if err := c.add(&job.Row{Key: fmt.Append(nil, i), End: crdt.MaxTime, Values: wide}, false); err != nil {
+		if err := c.add(&rows.Row{Key: fmt.Append(nil, i), End: crdt.MaxTime, Values: wide}, false); err != nil {
 			t.Fatal(err)
 		}
 		peak = max(peak, f.queued.Bytes())
@@ -97,7 +97,7 @@ func TestASubscriberThatPausesBrieflyIsNotCutOffForAFasterOne(t *testing.T) {
 }
 
 func TestAWatcherOfFewWideRowsThatFallsBehindReadsAllRows(t *testing.T) {
-	w, wide := watcher(), []*job.Row{{Key: make([]byte, 1<<20)}}
+	w, wide := watcher(), []*rows.Row{{Key: make([]byte, 1<<20)}}
 	f := testBroadcast(w)
 	for range maxBehind>>20/rowForms + 2 {
 		f.tell(t.Context(), &changes{rows: wide})

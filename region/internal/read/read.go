@@ -15,7 +15,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/timing"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/group"
@@ -195,16 +195,16 @@ func (s *Server) passRows(ctx context.Context, id keyspace.ShardID, snap *shard.
 	snap.Interrupt(meter.Check)
 	most := min(max(scanRows/len(q.shards), leastBatchRows), BatchRows)
 	mostBytes := max(answer.PageBytes/len(q.shards), leastBatchBytes)
-	var rows []sortedRow
+	var found []sortedRow
 	size := 0
 	add := func(e sortedRow) error {
-		rows = append(rows, e)
+		found = append(found, e)
 		size += len(e.row)
-		if len(rows) < most && size < mostBytes {
+		if len(found) < most && size < mostBytes {
 			return ctx.Err()
 		}
-		full := rows
-		rows = make([]sortedRow, 0, len(full))
+		full := found
+		found = make([]sortedRow, 0, len(full))
 		size = 0
 		meter.Stop()
 		if err := out(part{rows: full}); err != nil {
@@ -216,7 +216,7 @@ func (s *Server) passRows(ctx context.Context, id keyspace.ShardID, snap *shard.
 	defer held.release()
 	each, done := q.rank(held, add)
 	encoder := encoder{query: q, shard: id}
-	err := q.eachRow(snap, func(row *job.Row, generation string) error {
+	err := q.eachRow(snap, func(row *rows.Row, generation string) error {
 		e, err := encoder.encode(row, generation)
 		if err != nil {
 			return err
@@ -226,27 +226,27 @@ func (s *Server) passRows(ctx context.Context, id keyspace.ShardID, snap *shard.
 	if err != nil {
 		return err
 	}
-	if err := done(); err != nil || len(rows) == 0 {
+	if err := done(); err != nil || len(found) == 0 {
 		return err
 	}
-	return out(part{rows: rows})
+	return out(part{rows: found})
 }
 
 // eachRow calls each with a snapshot's selected rows in order, and with the names of their generations.
-func (q *query) eachRow(snap *shard.Snapshot, each func(row *job.Row, generation string) error) error {
+func (q *query) eachRow(snap *shard.Snapshot, each func(row *rows.Row, generation string) error) error {
 	if len(q.segments) > 1 && q.segments[0].records != nil {
 		return q.interleave(snap, each)
 	}
 	for _, x := range q.segments {
 		name := generationName(snap.State, x.in(snap.State))
-		if err := q.rowsOf(x, snap, func(row *job.Row) error { return each(row, name) }); err != nil {
+		if err := q.rowsOf(x, snap, func(row *rows.Row) error { return each(row, name) }); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (q *query) rowsOf(x *segment, snap *shard.Snapshot, each func(*job.Row) error) error {
+func (q *query) rowsOf(x *segment, snap *shard.Snapshot, each func(*rows.Row) error) error {
 	if q.wantsEdges() {
 		return x.edges(snap, x.in(snap.State), each)
 	}

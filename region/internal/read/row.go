@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/apivalue"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/answer"
 )
@@ -41,7 +41,7 @@ type encoder struct {
 	block   []byte
 }
 
-func (c *encoder) encode(r *job.Row, generation string) (e sortedRow, err error) {
+func (c *encoder) encode(r *rows.Row, generation string) (e sortedRow, err error) {
 	c.scratch, err = answer.AppendRow(c.scratch[:0], r, uint32(c.shard), generation)
 	if err != nil {
 		return e, err

@@ -11,7 +11,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/flush"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rowid"
 	"github.com/watershed-db/watershed/processor/rows"
@@ -66,20 +65,20 @@ func (v view) stretches() (list []*segment) {
 }
 
 // span returns the window ends to read in a shard.
-func (x *segment) span(g *shard.StageView) job.Span {
+func (x *segment) span(g *shard.StageView) rows.Span {
 	span := x.selection.span(g)
 	span.From, span.To = max(span.From, x.after), min(span.To, x.upTo)
 	return span
 }
 
 // rows calls each with a shard's selected rows in order, in the answer's columns. each must not keep the row.
-func (x *segment) rows(snap *shard.Snapshot, g *shard.StageView, each func(*job.Row) error) error {
+func (x *segment) rows(snap *shard.Snapshot, g *shard.StageView, each func(*rows.Row) error) error {
 	return x.rowsIn(snap, g, x.span(g), each)
 }
 
 // rowsIn is rows for a part of the segment's span.
-func (x *segment) rowsIn(snap *shard.Snapshot, g *shard.StageView, span job.Span, each func(*job.Row) error) error {
-	return x.read(snap, g, span, func(r *job.Row) error {
+func (x *segment) rowsIn(snap *shard.Snapshot, g *shard.StageView, span rows.Span, each func(*rows.Row) error) error {
+	return x.read(snap, g, span, func(r *rows.Row) error {
 		if r = x.shape.of(r); !x.wants(r) || !x.records.has(r) {
 			return nil
 		}
@@ -89,11 +88,11 @@ func (x *segment) rowsIn(snap *shard.Snapshot, g *shard.StageView, span job.Span
 
 // read calls each with a shard's rows in a span, which have their public keys. If the selection names its keys, it reads no others.
 // It fails at a withheld row.
-func (x *segment) read(snap *shard.Snapshot, g *shard.StageView, span job.Span, each func(*job.Row) error) error {
+func (x *segment) read(snap *shard.Snapshot, g *shard.StageView, span rows.Span, each func(*rows.Row) error) error {
 	var withheld error
 	view := *g
 	view.Withholds = func(row rows.Withheld) { withheld = cmp.Or(withheld, x.checkRow(g, row)) }
-	err := x.readAll(snap, &view, span, func(r *job.Row) error {
+	err := x.readAll(snap, &view, span, func(r *rows.Row) error {
 		if withheld != nil {
 			return withheld
 		}
@@ -102,7 +101,7 @@ func (x *segment) read(snap *shard.Snapshot, g *shard.StageView, span job.Span, 
 	return cmp.Or(err, withheld)
 }
 
-func (x *segment) readAll(snap *shard.Snapshot, g *shard.StageView, span job.Span, each func(*job.Row) error) error {
+func (x *segment) readAll(snap *shard.Snapshot, g *shard.StageView, span rows.Span, each func(*rows.Row) error) error {
 	each = masking(g, each)
 	if x.keys == nil {
 		return snap.Rows(g, span, each)
@@ -111,12 +110,12 @@ func (x *segment) readAll(snap *shard.Snapshot, g *shard.StageView, span job.Spa
 }
 
 // masking returns what calls each with a row under its public key.
-func masking(g *shard.StageView, each func(*job.Row) error) func(*job.Row) error {
+func masking(g *shard.StageView, each func(*rows.Row) error) func(*rows.Row) error {
 	if !g.Spec.Opaque {
 		return each
 	}
-	mask, public := rowid.NewMask(g.Spec, g.Secret), new(job.Row)
-	return func(r *job.Row) error {
+	mask, public := rowid.NewMask(g.Spec, g.Secret), new(rows.Row)
+	return func(r *rows.Row) error {
 		*public = *r // the maker uses the values of its row again
 		public.KeyValues = mask.Key(r)
 		return each(public)

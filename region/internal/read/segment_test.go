@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rowid"
+	"github.com/watershed-db/watershed/processor/rows"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/router"
@@ -66,7 +67,7 @@ func TestAKeyThatSpellsANumberReadsNoOtherKeys(t *testing.T) {
 	sel, err := newSelection(j.Last(), rowid.Secret{}, &watershedv1.Selection{Key: []*watershedv1.KeyFilter{keyPart("zone", crdt.Text("7"))}})
 	must(err)
 	var read []byte
-	must((&segment{selection: *sel}).read(snap, snap.Generation(id).First(), job.Everything(), func(r *job.Row) error {
+	must((&segment{selection: *sel}).read(snap, snap.Generation(id).First(), rows.Everything(), func(r *rows.Row) error {
 		read = append(r.KeyValues[0].AppendJSON(read), ' ')
 		return nil
 	}))
@@ -79,7 +80,7 @@ func TestAnEarlierRowGetsTheServingColumnsByName(t *testing.T) {
 	old := parseRides(t, "window: {tumbling: 1m}", `key: [zone, city, kind], aggregates: {n: count(), fare: sum(f), tip: sum(t), at: last(x), gone: count()}`)
 	next := parseRides(t, "window: {tumbling: 1m}", `columns: {zone: text}, key: [city, zone, car],
   aggregates: {fare: "sum(decimal(f, 2))", n: count(), tip: count(), at: "max(timestamp(x))", added: count()}`)
-	r := newShape(old.Last(), next.Last()).of(&job.Row{
+	r := newShape(old.Last(), next.Last()).of(&rows.Row{
 		KeyValues: []crdt.Value{crdt.Int(7), crdt.Text("Basel"), crdt.Text("van")},
 		Values:    []crdt.Value{crdt.Int(3), crdt.Float(1.5), crdt.Float(0.5), crdt.Text("noon"), crdt.Int(3)},
 	})

@@ -11,9 +11,9 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/apivalue"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rowid"
+	"github.com/watershed-db/watershed/processor/rows"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/shard"
@@ -191,8 +191,8 @@ func (s *selection) homeOf(key []byte) []byte {
 }
 
 // span returns the window ends to read in a shard.
-func (s *selection) span(g *shard.StageView) job.Span {
-	span := job.Everything()
+func (s *selection) span(g *shard.StageView) rows.Span {
+	span := rows.Everything()
 	switch w := s.spec.Window; w.Kind {
 	case keyspace.Tumbling, keyspace.Hopping, keyspace.Cumulative:
 		span.From, span.To = lastBefore(w, s.from), lastBefore(w, s.to)
@@ -217,14 +217,14 @@ func lastBefore(w keyspace.Window, t int64) int64 {
 }
 
 // wants reports whether a row inside the selection's span matches the selection.
-func (s *selection) wants(r *job.Row) bool {
+func (s *selection) wants(r *rows.Row) bool {
 	if !r.Global() && (r.Start < s.from || r.Start >= s.to && s.to != crdt.MaxTime) {
 		return false
 	}
 	return s.wantsKey(r)
 }
 
-func (s *selection) wantsKey(r *job.Row) bool {
+func (s *selection) wantsKey(r *rows.Row) bool {
 	for i, values := range s.allowed {
 		if values != nil && !slices.ContainsFunc(values, func(v crdt.Value) bool { return crdt.Compare(v, r.KeyValues[i]) == 0 }) {
 			return false

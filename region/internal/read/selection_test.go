@@ -18,6 +18,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rowid"
+	"github.com/watershed-db/watershed/processor/rows"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/shard"
@@ -64,7 +65,7 @@ func TestATextSelectsWhatItSpells(t *testing.T) {
 			zone.Exact = exact
 			s := mustSelect(t, &watershedv1.Selection{Key: []*watershedv1.KeyFilter{zone}})
 			wants := func(v crdt.Value) bool {
-				return s.wants(&job.Row{End: 60_000, KeyValues: []crdt.Value{crdt.Text("Basel"), v}})
+				return s.wants(&rows.Row{End: 60_000, KeyValues: []crdt.Value{crdt.Text("Basel"), v}})
 			}
 			if !wants(crdt.Text(text)) || wants(spelled) == exact || wants(crdt.Text("other")) {
 				t.Errorf("%q, exact %t: selects the text %t, its value %t, another text %t", text, exact, wants(crdt.Text(text)), wants(spelled), wants(crdt.Text("other")))
@@ -90,7 +91,7 @@ func TestADecimalSelectsItsKeyByAllDigits(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			wants := func(v crdt.Value) bool { return s.wants(&job.Row{End: 60_000, KeyValues: []crdt.Value{v}}) }
+			wants := func(v crdt.Value) bool { return s.wants(&rows.Row{End: 60_000, KeyValues: []crdt.Value{v}}) }
 			read := slices.ContainsFunc(s.keys, func(k []byte) bool { return slices.Equal(k, key.AppendKey(nil)) })
 			if !wants(key) || wants(other) || !read {
 				t.Errorf("%v selects %s: %t, and %s: %t; its key is read: %t", filter, digits, wants(key), next, wants(other), read)
@@ -129,7 +130,7 @@ func TestTheSpanHoldsTheWindowsThatStartInTheBounds(t *testing.T) {
 		span := s.span(g.First())
 		var read []int64
 		for start := int64(-180_000); start < 360_000; start += 60_000 {
-			row := &job.Row{Start: start, End: start + 60_000}
+			row := &rows.Row{Start: start, End: start + 60_000}
 			if row.End <= span.From || row.End > span.To {
 				continue
 			}

@@ -7,8 +7,8 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/special"
 	"github.com/watershed-db/watershed/processor/decimal"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // shape gives the rows of an earlier generation the columns of the serving one, by name. A nil shape changes nothing.
@@ -37,7 +37,7 @@ func membersOf(from, to []plan.RowColumn) []member {
 }
 
 // of returns a row in the answer's columns. Its encoded key stays its generation's, and so does its place in the order.
-func (s *shape) of(r *job.Row) *job.Row {
+func (s *shape) of(r *rows.Row) *rows.Row {
 	if s == nil {
 		return r
 	}

@@ -67,8 +67,8 @@ func TestAStageIsRefusedUntilEveryShardHasFedIt(t *testing.T) {
 func TestAWatchThatFallsBehindEndsOnlyIfItMissesARetraction(t *testing.T) {
 	for _, vanish := range []bool{false, true} {
 		w := watcher()
-		w.enqueue(&changes{rows: make([]*job.Row, 1), vanish: vanish})
-		w.enqueue(&changes{rows: make([]*job.Row, maxQueued)})
+		w.enqueue(&changes{rows: make([]*rows.Row, 1), vanish: vanish})
+		w.enqueue(&changes{rows: make([]*rows.Row, maxQueued)})
 		if !w.mu.all || errors.Is(w.mu.err, errMissedRetractions) != vanish {
 			t.Errorf("with vanished rows %t: %v", vanish, w.mu.err)
 		}

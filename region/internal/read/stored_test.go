@@ -9,7 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/sqljob"
 	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/internal/read"
@@ -47,18 +47,18 @@ func (l *leader) storedRows(name string) string {
 		return err.Error()
 	}
 	members := len(g.Spec.Key) - 1
-	into := func(rows *[]string) func(*job.Row) error {
-		return func(r *job.Row) error {
+	into := func(got *[]string) func(*rows.Row) error {
+		return func(r *rows.Row) error {
 			text := crdt.ListOf(slices.Concat(r.KeyValues[:members], r.Values)...).AppendJSON(nil)
-			*rows = append(*rows, strings.NewReplacer(`"2008-01-10T21:20:0`, "", `.000Z"`, "s").Replace(string(text)))
-			slices.Sort(*rows)
+			*got = append(*got, strings.NewReplacer(`"2008-01-10T21:20:0`, "", `.000Z"`, "s").Replace(string(text)))
+			slices.Sort(*got)
 			return nil
 		}
 	}
 	var all, byKey []string
-	l.must(snap.Rows(g, job.Everything(), into(&all)))
+	l.must(snap.Rows(g, rows.Everything(), into(&all)))
 	for k := range int64(10) {
-		l.must(snap.RowsOf(g, crdt.Int(k).AppendKey(nil), job.Everything(), into(&byKey)))
+		l.must(snap.RowsOf(g, crdt.Int(k).AppendKey(nil), rows.Everything(), into(&byKey)))
 	}
 	if members == 1 && g.Spec.Key[0] == "k" && !slices.Equal(all, byKey) {
 		l.t.Errorf("%s has %s, and by key %s", name, all, byKey)

@@ -13,8 +13,8 @@ import (
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/budget/budgettest"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -74,7 +74,7 @@ func cutsOffTheSlow(t *testing.T, queued *budget.Account) {
 		if i == 0 { // no reader is slow for one large change
 			size *= 8
 		}
-		f.tell(t.Context(), &changes{g: emptyStage(), state: &watershedv1.ShardState{}, rows: []*job.Row{{Key: make([]byte, size), End: crdt.MaxTime}}})
+		f.tell(t.Context(), &changes{g: emptyStage(), state: &watershedv1.ShardState{}, rows: []*rows.Row{{Key: make([]byte, size), End: crdt.MaxTime}}})
 		if err := fast.flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}

@@ -15,7 +15,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/shard"
@@ -409,7 +409,7 @@ func (w *watch) sendAllRows(ctx context.Context) (err error) {
 	defer b.meter.Stop()
 	span := w.segment.span(g)
 	span.Hidden = !first
-	err = w.segment.read(snap, g, span, func(r *job.Row) error {
+	err = w.segment.read(snap, g, span, func(r *rows.Row) error {
 		if err := b.meter.Check(); err != nil {
 			return err
 		}
@@ -435,4 +435,4 @@ func (s *Server) watchedState(r *replica.Replica, st *shard.State, g *shard.Stag
 	return state
 }
 
-func keyOf(r *job.Row) sentKey { return sentKey{r.End, string(r.Key)} }
+func keyOf(r *rows.Row) sentKey { return sentKey{r.End, string(r.Key)} }

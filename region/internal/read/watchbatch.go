@@ -5,7 +5,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/pace"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/answer"
 )
@@ -24,12 +24,12 @@ type watchBatch struct {
 }
 
 // add adds a row that only this watcher gets.
-func (b *watchBatch) add(r *job.Row) error {
+func (b *watchBatch) add(r *rows.Row) error {
 	return b.put(b.segment.shape.of(r), nil)
 }
 
 // put adds r, which has the answer's columns. row is nil, or the message of r's generation that watchers share: nobody may modify it.
-func (b *watchBatch) put(r *job.Row, row *watershedv1.Row) error {
+func (b *watchBatch) put(r *rows.Row, row *watershedv1.Row) error {
 	if b.retractParts(r) || !b.segment.wants(r) || !b.segment.records.has(r) {
 		return b.ctx.Err()
 	}

@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -53,7 +53,7 @@ func (f *broadcast) tappedRows(ctx context.Context) (t *changes, err error) {
 	f.failWithheld(g)
 	defer f.lend(news.Snapshot)
 	c := f.newCollector(ctx, news.Snapshot, g)
-	err = news.Changed(g, f.watermark, func(r *job.Row) error {
+	err = news.Changed(g, f.watermark, func(r *rows.Row) error {
 		r = r.Clone()
 		revise(r, news.Snapshot, g)
 		return c.add(r, r.Hidden)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/answer"
 )
 
@@ -18,7 +18,7 @@ type sentSession struct{ start, end int64 }
 type sentSessions map[string][]sentSession
 
 // overlapping returns the range of a key's list that a row overlaps, or its place there.
-func overlapping(list []sentSession, r *job.Row) (from, to int) {
+func overlapping(list []sentSession, r *rows.Row) (from, to int) {
 	from, _ = slices.BinarySearchFunc(list, r.Start+1, func(s sentSession, t int64) int { return cmp.Compare(s.end, t) })
 	for to = from; to < len(list) && list[to].start < r.End; {
 		to++
@@ -27,7 +27,7 @@ func overlapping(list []sentSession, r *job.Row) (from, to int) {
 }
 
 // add records that a session was sent. Other bounds that it overlaps must have been retracted.
-func (s sentSessions) add(r *job.Row) {
+func (s sentSessions) add(r *rows.Row) {
 	list := s[string(r.Key)]
 	from, to := overlapping(list, r)
 	s[string(r.Key)] = slices.Replace(list, from, to, sentSession{r.Start, r.End})
@@ -58,7 +58,7 @@ func lastLostStart(w keyspace.Window, horizon int64) int64 {
 
 // retractOutgrown retracts a session that is beyond the selected windows, if a subscriber may have parts of it that the watch has
 // forgotten. The subscriber removes all that it overlaps.
-func (b *watchBatch) retractOutgrown(r *job.Row, span job.Span) {
+func (b *watchBatch) retractOutgrown(r *rows.Row, span rows.Span) {
 	x := b.segment
 	if b.subscription == nil || b.sent != nil || x.spec.Window.Kind != keyspace.Session || r.End <= span.From || !x.wantsKey(r) {
 		return
@@ -69,8 +69,8 @@ func (b *watchBatch) retractOutgrown(r *job.Row, span job.Span) {
 }
 
 // retract adds the retraction of a session with the key and the revision of r.
-func (b *watchBatch) retract(s sentSession, r *job.Row) {
-	row := answer.Row(&job.Row{Start: s.start, End: s.end, KeyValues: r.KeyValues, Revision: r.Revision}, b.state.GetShard(), b.name)
+func (b *watchBatch) retract(s sentSession, r *rows.Row) {
+	row := answer.Row(&rows.Row{Start: s.start, End: s.end, KeyValues: r.KeyValues, Revision: r.Revision}, b.state.GetShard(), b.name)
 	row.Retracted = true
 	b.push(row)
 	b.own = true
@@ -78,7 +78,7 @@ func (b *watchBatch) retract(s sentSession, r *job.Row) {
 
 // retractParts retracts the sent sessions that have grown or merged into r, each by its own bounds and with r's revision. stale says
 // that r itself is a part of a session that was sent: a read of all rows has overtaken it.
-func (b *watchBatch) retractParts(r *job.Row) (stale bool) {
+func (b *watchBatch) retractParts(r *rows.Row) (stale bool) {
 	list := b.sessions[string(r.Key)]
 	from, to := overlapping(list, r)
 	if from == to {

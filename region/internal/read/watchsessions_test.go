@@ -9,8 +9,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/limit"
 )
@@ -49,8 +49,8 @@ func TestAWatchRetractsSessionsThatGrowOrMerge(t *testing.T) {
 		{start: 2, end: 110, closed: true, want: []string{"2-50 11 true"}},
 	} {
 		got, w.segment.closed = nil, c.closed
-		row := &job.Row{Start: c.start, End: c.end, Key: []byte("x"), Revision: uint64(i + 1), Hidden: c.hidden}
-		f.tell(t.Context(), &changes{g: g, state: &watershedv1.ShardState{}, rows: []*job.Row{row}})
+		row := &rows.Row{Start: c.start, End: c.end, Key: []byte("x"), Revision: uint64(i + 1), Hidden: c.hidden}
+		f.tell(t.Context(), &changes{g: g, state: &watershedv1.ShardState{}, rows: []*rows.Row{row}})
 		if err := w.flush(t.Context()); err != nil || !slices.Equal(got, c.want) {
 			t.Errorf("change %d: sent are %q (%v), want %q", i+1, got, err, c.want)
 		}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/answer"
@@ -67,7 +66,7 @@ func (f *broadcast) noteEmptied(key []byte, from, to int64, mostBytes int) {
 }
 
 // vanished calls each with a hidden row for each of the emptied ones.
-func vanished(g *shard.StageView, emptied map[sentKey]struct{}, each func(*job.Row) error) error {
+func vanished(g *shard.StageView, emptied map[sentKey]struct{}, each func(*rows.Row) error) error {
 	if len(emptied) == 0 {
 		return nil
 	}
@@ -77,7 +76,7 @@ func vanished(g *shard.StageView, emptied map[sentKey]struct{}, each func(*job.R
 		if err != nil {
 			return err
 		}
-		gone := &job.Row{Start: g.Spec.Window.Start(k.end), End: k.end, Key: []byte(k.key), KeyValues: key, Values: nulls, Hidden: true,
+		gone := &rows.Row{Start: g.Spec.Window.Start(k.end), End: k.end, Key: []byte(k.key), KeyValues: key, Values: nulls, Hidden: true,
 			Complete: k.end <= g.Watermark}
 		if err := each(gone); err != nil {
 			return err
@@ -91,7 +90,7 @@ func compareSent(a, b sentKey) int {
 }
 
 // revise gives a row of a later stage the revision that it has in watches: the applied index, since the number of its rows may fall.
-func revise(r *job.Row, snap *shard.Snapshot, g *shard.StageView) {
+func revise(r *rows.Row, snap *shard.Snapshot, g *shard.StageView) {
 	if g.Number() > 0 || g.Plan.Expires() {
 		r.Revision = snap.Index
 	}

@@ -67,7 +67,7 @@ type Entry struct {
 	Kind            Kind
 	Flags           Flags
 	Timestamp       int64  // see emit.Held and emit.Expected. A Spool keeps it, but it does not cross regions
-	Intact          uint64 // of a difference: a bit for each sink that does not need the row, as in job.Row. It does not cross regions either
+	Intact          uint64 // of a difference: a bit for each sink that does not need the row, as in rows.Row. It does not cross regions either
 	Record          []byte // see emit.Held
 }
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // masked is a target that is asked about a shard's rows. Its driver gets them with their public keys.
@@ -16,7 +16,7 @@ type masked struct {
 }
 
 // Expect implements emit.Target.
-func (t masked) Expect(ctx context.Context, rows []job.Row) ([]emit.Expected, error) {
+func (t masked) Expect(ctx context.Context, rows []rows.Row) ([]emit.Expected, error) {
 	if t.spec.Stage.Opaque {
 		rows = slices.Clone(rows)
 		t.spec.Mask().Apply(rows)

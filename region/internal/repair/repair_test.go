@@ -20,6 +20,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func must(t testing.TB, err error) {
@@ -165,7 +166,7 @@ func (h *hundredKeys) Close()                                               { h.
 func (h *hundredKeys) Scan(_ context.Context, _ int64, see func(*emit.Held) error) (err error) {
 	h.scans.Add(1)
 	for i := int64(0); i < 100 && err == nil; i++ {
-		err = see(&emit.Held{Row: job.Row{End: 10, Key: crdt.Int(i).AppendKey(nil)}})
+		err = see(&emit.Held{Row: rows.Row{End: 10, Key: crdt.Int(i).AppendKey(nil)}})
 	}
 	return err
 }

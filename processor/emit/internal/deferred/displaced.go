@@ -9,14 +9,14 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // A source that respells a key deletes one row and inserts another. Those may be in different shards, which write in any order.
 
 // Of returns an entry with the name and the rank of a row that an outlet writes to a table.
-func Of(spec emit.Spec, table, shard string, row *job.Row) *Entry {
+func Of(spec emit.Spec, table, shard string, row *rows.Row) *Entry {
 	e := &Entry{Table: table, Start: row.Start, End: row.End, Key: string(spec.AppendKey(nil, row.KeyValues)),
 		Generation: spec.GenerationName(), Shard: shard, Epoch: spec.Epoch, Revision: row.Revision, Complete: row.Complete || row.Hidden}
 	e.Name = NameOf(table, e.Start, e.End, e.Key)
@@ -30,7 +30,7 @@ func (e *Entry) Outranks(other *Entry) bool {
 }
 
 // Displace makes the entry of a row wait until a rival, which is a key in JSON, is deleted.
-func (e *Entry) Displace(spec emit.Spec, row *job.Row, rival string) {
+func (e *Entry) Displace(spec emit.Spec, row *rows.Row, rival string) {
 	e.Kind, e.Place, e.RetryAt = Displaced, NameOf(e.Table, e.Start, e.End, rival), Never
 	e.Content = layoutOf(spec)
 	for _, v := range row.Values { // each follows its kind, since the encoding has no raw texts and no big integers
@@ -49,12 +49,12 @@ func layoutOf(spec emit.Spec) []byte {
 
 // held returns what a scan shows of a displaced row, unless its key is none of the job's.
 func (e *Entry) held(spec emit.Spec) (_ *emit.Held, ok bool) {
-	h := &emit.Held{Row: job.Row{Start: e.Start, End: e.End, Revision: e.Revision, Complete: e.Complete}, Epoch: e.Epoch, Shard: e.Shard, Displaced: true}
+	h := &emit.Held{Row: rows.Row{Start: e.Start, End: e.End, Revision: e.Revision, Complete: e.Complete}, Epoch: e.Epoch, Shard: e.Shard, Displaced: true}
 	return h, e.Generation == spec.GenerationName() && stored.ReadKey(h, []byte(e.Key), spec.Stage.Key)
 }
 
 // Row returns a displaced row, unless it is none that the spec's job could have written.
-func (e *Entry) Row(spec emit.Spec) (_ *job.Row, ok bool) {
+func (e *Entry) Row(spec emit.Spec) (_ *rows.Row, ok bool) {
 	h, ok := e.held(spec)
 	encoded, sameLayout := bytes.CutPrefix(e.Content, layoutOf(spec))
 	pairs, err := crdt.DecodeValues(nil, encoded)

@@ -7,7 +7,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 )
@@ -103,7 +102,7 @@ func Member(row []byte, name string) (v crdt.Value) {
 func appendName(b []byte, name string) []byte { return append(append(append(b, 0), name...), 0) }
 
 // ExpectJSON implements emit.Target.Expect for a target that keeps the JSON of every row.
-func ExpectJSON(stage *plan.Stage, all []job.Row) []emit.Expected {
+func ExpectJSON(stage *plan.Stage, all []rows.Row) []emit.Expected {
 	columns, printer := stage.ValueColumns(), rows.NewJSON(stage)
 	expected := make([]emit.Expected, len(all))
 	var values []byte

@@ -8,7 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // Sum hashes a row's values as a target has them. It is never 0.
@@ -19,7 +19,7 @@ func Unreadable(err error, advice string) error {
 	return fmt.Errorf("%w: %w: %s", emit.ErrUnreadable, err, advice)
 }
 
-var firstBound, lastBound = (&job.Row{Start: crdt.MinTime, End: crdt.MaxTime}).Bounds()
+var firstBound, lastBound = (&rows.Row{Start: crdt.MinTime, End: crdt.MaxTime}).Bounds()
 
 // After returns a function that passes the versions of the windows that end after a time on to see. It leaves out a window whose
 // bounds were cut to the years 1 to 9999: it would seem to be one that the job lacks.
@@ -35,5 +35,5 @@ func After(after int64, see func(*emit.Held) error) func(*emit.Held) error {
 
 // Reset empties a version, and keeps its memory. It is then of the global window.
 func Reset(h *emit.Held) {
-	*h = emit.Held{Row: job.Row{Start: crdt.MinTime, End: crdt.MaxTime, Key: h.Key[:0], KeyValues: h.KeyValues[:0]}}
+	*h = emit.Held{Row: rows.Row{Start: crdt.MinTime, End: crdt.MaxTime, Key: h.Key[:0], KeyValues: h.KeyValues[:0]}}
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // The values have the names of members that other rows end with.
@@ -24,7 +24,7 @@ func TestEveryKeyComesBackFromItsJSON(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		row := emittest.Typed(0, 3, value.Draw(t, "key").Canonical(), value.Draw(t, "a"), value.Draw(t, "b"))
 		text := spec.AppendRanked(nil, &row)
-		if !r.ReadRanked(text) || !bytes.Equal(r.Key, row.Key) || r.Sum != ExpectJSON(spec.Stage, []job.Row{row})[0].Sum ||
+		if !r.ReadRanked(text) || !bytes.Equal(r.Key, row.Key) || r.Sum != ExpectJSON(spec.Stage, []rows.Row{row})[0].Sum ||
 			r.Epoch != spec.Epoch || r.Shard != "" {
 			t.Fatalf("%s is read as %+v", text, r.Held)
 		}

@@ -6,7 +6,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 )
@@ -43,7 +42,7 @@ const startSize = 8
 const MaxDirtyKey = keyspace.MaxUserKey + startSize
 
 // DirtyRowOf returns the dirty row of a job's row, with a copy of its Key.
-func DirtyRowOf(stage *plan.Stage, row *job.Row) DirtyRow {
+func DirtyRowOf(stage *plan.Stage, row *rows.Row) DirtyRow {
 	if stage.Window.Kind == keyspace.Session {
 		return DirtyRow{End: row.End, Key: sessionKey(row.Key, row.Start)}
 	}

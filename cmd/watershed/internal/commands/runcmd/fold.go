@@ -5,15 +5,15 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/processor/bounded"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/remote"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/sqljob"
 )
 
 // runResult is a run's result once its inputs are read.
 type runResult struct {
-	rows func(emit func(*job.Row) error) error
+	rows func(emit func(*rows.Row) error) error
 	flat []sqljob.Column // nil, unless only these are printed
 	// Besides those of the run:
 	left     []bounded.LeftOut
@@ -35,7 +35,7 @@ func checkFold(ctx context.Context, j *plan.Plan, started remote.Set) error {
 // counts those that are refused. A fold is called once: it may answer differently the second time.
 func resultOf(ctx context.Context, r *bounded.Run, j *plan.Plan, started remote.Set, stats *bounded.Stats) (runResult, error) {
 	if j.Needs().Queries {
-		return runResult{rows: func(emit func(*job.Row) error) error { return r.RowsContext(ctx, emit) }}, nil
+		return runResult{rows: func(emit func(*rows.Row) error) error { return r.RowsContext(ctx, emit) }}, nil
 	}
 	folded, err := r.Fold(ctx, started)
 	if err != nil {

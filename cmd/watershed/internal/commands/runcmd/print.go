@@ -13,7 +13,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/encode"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/output"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
@@ -29,7 +28,7 @@ func printRows(ctx context.Context, stage *plan.Stage, r runResult, stdout io.Wr
 		printer = columnPrinter
 	}
 	add, end := printer(stage, stdout, f)
-	err = r.rows(func(row *job.Row) error {
+	err = r.rows(func(row *rows.Row) error {
 		if count++; count%1024 == 0 && ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -45,7 +44,7 @@ func printRows(ctx context.Context, stage *plan.Stage, r runResult, stdout io.Wr
 }
 
 // jsonPrinter prints rows as objects: one on each line, or in an array.
-func jsonPrinter(stage *plan.Stage, stdout io.Writer, f output.Format) (add func(*job.Row) error, end func() error) {
+func jsonPrinter(stage *plan.Stage, stdout io.Writer, f output.Format) (add func(*rows.Row) error, end func() error) {
 	w := bufio.NewWriterSize(stdout, 1<<16)
 	begin, between, last := "", "\n", "\n"
 	if f == output.JSON {
@@ -54,7 +53,7 @@ func jsonPrinter(stage *plan.Stage, stdout io.Writer, f output.Format) (add func
 	line, empty := []byte(begin), true
 	key := shownKeyOf(stage)
 	printer := rows.NewJSON(stage.Public()).WithoutDocuments()
-	add = func(row *job.Row) error {
+	add = func(row *rows.Row) error {
 		if !empty {
 			line = append(line, between...)
 		}
@@ -72,11 +71,11 @@ func jsonPrinter(stage *plan.Stage, stdout io.Writer, f output.Format) (add func
 }
 
 // flatPrinter prints rows as the records of a pipe, or with the columns that a view declares.
-func (r runResult) flatPrinter(stage *plan.Stage, stdout io.Writer, f output.Format) (add func(*job.Row) error, end func() error) {
+func (r runResult) flatPrinter(stage *plan.Stage, stdout io.Writer, f output.Format) (add func(*rows.Row) error, end func() error) {
 	p := output.NewValues(stdout, f, lists.Map(r.flat, func(c sqljob.Column) string { return c.Name }))
 	members := lists.Map(r.flat, func(c sqljob.Column) encode.Member { return encode.MemberOf(stage, c.Member) })
 	values := make([]crdt.Value, len(members))
-	return func(row *job.Row) error {
+	return func(row *rows.Row) error {
 		for i, member := range members {
 			values[i] = member(row)
 			if r.flat[i].Date && !values[i].IsNull() {
@@ -89,7 +88,7 @@ func (r runResult) flatPrinter(stage *plan.Stage, stdout io.Writer, f output.For
 }
 
 // columnPrinter prints rows as a table or as CSV. The row of a fold has one time instead of a window.
-func columnPrinter(stage *plan.Stage, stdout io.Writer, f output.Format) (add func(*job.Row) error, end func() error) {
+func columnPrinter(stage *plan.Stage, stdout io.Writer, f output.Format) (add func(*rows.Row) error, end func() error) {
 	names := []string{"time"}
 	if stage.Needs().Queries {
 		names = []string{"window_start", "window_end"}
@@ -104,7 +103,7 @@ func columnPrinter(stage *plan.Stage, stdout io.Writer, f output.Format) (add fu
 	}
 	p := output.NewValues(stdout, f, names)
 	var values []crdt.Value
-	return func(row *job.Row) error {
+	return func(row *rows.Row) error {
 		var bounds [2]crdt.Value
 		if !row.Global() {
 			bounds = [2]crdt.Value{output.Bound(row.Start), output.Bound(row.End)}
@@ -118,7 +117,7 @@ func columnPrinter(stage *plan.Stage, stdout io.Writer, f output.Format) (add fu
 type shownKey struct {
 	stage   *plan.Stage
 	columns []plan.RowColumn
-	row     job.Row
+	row     rows.Row
 }
 
 func shownKeyOf(stage *plan.Stage) *shownKey {
@@ -130,7 +129,7 @@ func shownKeyOf(stage *plan.Stage) *shownKey {
 }
 
 // of returns a row with that key. It is valid until the next call.
-func (k *shownKey) of(row *job.Row) *job.Row {
+func (k *shownKey) of(row *rows.Row) *rows.Row {
 	if !k.stage.Opaque {
 		return row
 	}
