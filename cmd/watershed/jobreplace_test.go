@@ -81,7 +81,7 @@ func (n *replayingNode) Replay(_ context.Context, in *watershedv1.ReplayRequest)
 		n.asked = append(n.asked, in.GetFileName())
 	}
 	n.mu.Unlock()
-	if strings.Contains(string(in.GetFile()), "name: tips\n") {
+	if strings.Contains(string(in.GetFile()), "name: tips\n") || in.GetName() == "tips" {
 		tips := &watershedv1.Lineage{Job: "tips", Generations: []*watershedv1.Generation{{Name: "tips-v2", Id: []byte{2}}}}
 		return &watershedv1.ReplayResponse{Lineage: tips, Generation: "tips-v2"}, nil
 	}
@@ -187,5 +187,21 @@ func TestReplaceSwitchesTheJobsOfAFileBackIfOneIsRefused(t *testing.T) {
 	_, stderr, _ := watershed(t, "job", "apply", "two.sql", "--replace", "--endpoint", n.serve(t))
 	if fmt.Sprint(n.switches) != "[tips undo=false tips undo=true]" || !strings.Contains(stderr, "replaced: none; still reprocessing their input: surge-v3.") {
 		t.Errorf("%v: %s", n.switches, stderr)
+	}
+}
+
+func TestReplaySwitchesOnlyIfAsked(t *testing.T) {
+	for command, want := range map[string]string{
+		"tips":                        "0 []",
+		"tips --switch --at earliest": "0 [tips undo=false]",
+		"surge --switch":              "1 []", // the node refuses
+		"tips --at earliest":          "2 []",
+		"tips --switch --at soon":     "2 []",
+	} {
+		n := &replayingNode{fakeNode: &fakeNode{}, caughtUp: true}
+		_, stderr, status := watershed(t, append(strings.Fields("job replay "+command), "--endpoint", n.serve(t))...)
+		if got := fmt.Sprint(status, " ", n.switches); got != want {
+			t.Errorf("%s: %s, want %s: %s", command, got, want, stderr)
+		}
 	}
 }

@@ -3216,7 +3216,7 @@ type JobAssignment struct {
 	Generation      []byte                 `protobuf:"bytes,1,opt,name=generation,proto3" json:"generation,omitempty"`
 	File            []byte                 `protobuf:"bytes,2,opt,name=file,proto3" json:"file,omitempty"`
 	Sources         []*AssignedSource      `protobuf:"bytes,3,rep,name=sources,proto3" json:"sources,omitempty"`
-	Pinned          []*PinnedVersion       `protobuf:"bytes,4,rep,name=pinned,proto3" json:"pinned,omitempty"`                                           // of the job's built-ins; those not listed have version 1
+	Pinned          []*PinnedVersion       `protobuf:"bytes,4,rep,name=pinned,proto3" json:"pinned,omitempty"`                                           // what the catalog stores beside the file
 	Suffix          string                 `protobuf:"bytes,5,opt,name=suffix,proto3" json:"suffix,omitempty"`                                           // appended to the generation or job name in the names of the job's transactions and consumer groups
 	StartMs         *int64                 `protobuf:"zigzag64,6,opt,name=start_ms,json=startMs,proto3,oneof" json:"start_ms,omitempty"`                 // windows that begin earlier have no rows; unset: it takes all events
 	NamesGeneration bool                   `protobuf:"varint,7,opt,name=names_generation,json=namesGeneration,proto3" json:"names_generation,omitempty"` // records of side outputs get the header generation
