@@ -128,9 +128,9 @@ func (r *region) start(name, file string) *region {
 	r.offsets = map[crdt.Source]int64{}
 	r.logs = map[string][]log.Record{}
 	var err error
-	r.job, err = job.Parse("job.yaml", []byte(file))
+	r.job, err = job.LoadJob("job.yaml", []byte(file))
 	if inForce < format.Newest {
-		r.job, err = job.ParsePinned("job.yaml", []byte(file), migratetest.PinsAt(inForce))
+		r.job, err = job.Load("job.yaml", []byte(file), migratetest.PinsAt(inForce))
 	}
 	r.must(err)
 	r.worker, r.feeders = batcher.New(r.job, r.id, "a", shards), make([][]*feeder, shards)
