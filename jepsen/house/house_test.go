@@ -70,7 +70,7 @@ var may = map[string][]string{
 	"processor":                     {"crdt", "internal/schema", "log", "processor/plan", "processor/sheet"},
 	"processor/outcome":             {"crdt", "processor/decode", "processor/expr"},
 	"processor/money":               {"crdt", "processor/expr", "processor/plan"},
-	"processor/input":               {"crdt", "internal/zone", "processor/plan", "processor/times", "internal/recordformat", "processor/decode"},
+	"processor/input":               {"internal/zone", "processor/plan", "processor/times", "internal/recordformat", "processor/decode"},
 	"processor/internal/column":     {"crdt", "internal/recordformat", "processor/decimal", "processor/decode", "processor/input", "processor/plan", "processor/sourcemap", "processor/expr", "processor/times"},
 	"processor/internal/view":       {"crdt", "internal/recordformat", "processor/decode", "processor/expr", "processor/input", "processor/plan", "processor/times", "log", "processor/internal/column", "internal/schema"},
 	"processor/internal/evaluator":  {"crdt", "processor/decode", "processor/outcome", "processor/sheet", "processor/expr", "processor/plan", "log", "processor/internal/column", "processor/internal/view", "processor/record", "internal/recordformat", "processor/rowheader", "keyspace", "processor/input", "processor/times", "processor", "processor/rows", "internal/sinks"},

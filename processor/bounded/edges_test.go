@@ -202,7 +202,7 @@ func TestAnUpdateWhoseExpressionFailsStillReplacesItsRow(t *testing.T) {
 	if got := valuesOf(t, cfg); got != `[1]["new",null]` {
 		t.Errorf("without nulls: sql, the row is %q", got)
 	}
-	if r := finished(t, cfg, func(*job.Row) {}); r.Lacks() == "" || len(r.Warnings()) != 1 {
+	if r := finished(t, cfg, func(*rows.Row) {}); r.Lacks() == "" || len(r.Warnings()) != 1 {
 		t.Errorf("without nulls: sql, the run lacks %q, and warns of %q", r.Lacks(), r.Warnings())
 	}
 }

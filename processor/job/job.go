@@ -16,15 +16,14 @@ import (
 
 // Bounds of a job file.
 const (
-	MaxFileBytes       = 1 << 20
-	MaxExpressionBytes = expr.MaxBytes
-	MaxSources         = 64
-	MaxKeyParts        = 16
-	MaxAggregates      = crdt.MaxColumns
-	MaxDerived         = 256
-	MaxFields          = 1024 // of one source
-	MaxColumns         = 4096 // of one source
-	MaxSinks           = 16
+	MaxFileBytes  = 1 << 20
+	MaxSources    = 64
+	MaxKeyParts   = 16
+	MaxAggregates = crdt.MaxColumns
+	MaxDerived    = 256
+	MaxFields     = 1024 // of one source
+	MaxColumns    = 4096 // of one source
+	MaxSinks      = 16
 )
 
 // draft is what the parser has read of a file so far. Durations are milliseconds.

@@ -21,9 +21,9 @@ func TestNamesThatATargetCannotTakeAreRefusedAndStillParse(t *testing.T) {
 		{"k", "{kafka: {topic: __consumer_offsets}}", "only Kafka itself"},
 		{"k", "{kafka: {topic: a.b}}, {webhook: {target: hook, dead_letters: {topic: a_b}}}", "colliding with a.b"},
 	} {
-		j, err := LoadJob("j.yaml", withSink(c[0], c[1]))
+		j, err := LoadJob("f.yaml", withSink(c[0], c[1]))
 		if err == nil {
-			j, err = Load("j.yaml", j.File, PinsOf(j))
+			j, err = Load("f.yaml", j.File, PinsOf(j))
 		}
 		if err != nil {
 			t.Fatal(err)

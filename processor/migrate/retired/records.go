@@ -110,7 +110,7 @@ func usesQuotient(s *plan.Stage) bool {
 		if in.Process != nil {
 			takes = append(takes, in.Process.Takes...)
 		}
-		if s.Plan.Fold != nil {
+		if s.Needs().Processor {
 			takes = append(takes, s.Plan.Fold.Events[i].Takes...)
 		}
 	}
