@@ -376,6 +376,7 @@ func TestAStateJoinRepeatsNothingThatWasSettled(t *testing.T) {
 	m.advance("a", "x", 15, 25)
 	m.advance("b", "y", 16, 25)
 	await(t, "all is sent", func() bool { return m.settled(20) })
+	m.findUnreadable()
 	m.join("b", 45)
 	m.advance("a", "x", 35, 45)
 	await(t, "it goes on", func() bool { return m.settled(40) })

@@ -21,6 +21,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -293,7 +294,14 @@ func await(t *testing.T, what string, ok func() bool) {
 // settled says that nothing is left to send up to a window end.
 func (m *machine) settled(end int64) bool {
 	o := m.generation().Outbox
-	return o.Open == nil && o.Pending == 0 && o.Full == end
+	return o.Open == nil && o.Pending == 0 && o.Full == end && !o.PassDue()
+}
+
+// findUnreadable has the running leader find out that the sink can't be read back. From then on it guesses, and does not compare.
+func (m *machine) findUnreadable() {
+	m.t.Helper()
+	m.must(&outbox.Repair{Generation: m.id, Epoch: m.State().Epoch(), Step: outbox.RepairAsk, Causes: outbox.Flipped})
+	await(m.t, "the sink to be unreadable", func() bool { return m.generation().Outbox.Unreadable })
 }
 
 func check(t *testing.T, s *sink, want ...string) {

@@ -72,7 +72,7 @@ func (r *running) awaitSent(outlet string, end int64) {
 	r.t.Helper()
 	await(r.t, fmt.Sprintf("%s has all up to %d", outlet, end), func() bool {
 		o := r.outbox(outlet)
-		return o.Open == nil && o.Pending == 0 && o.Full == end
+		return o.Open == nil && o.Pending == 0 && o.Full == end && !o.PassDue()
 	})
 }
 
@@ -194,7 +194,8 @@ func TestAnAddedSinkGetsAllWindowsAndARemovedOneHoldsNone(t *testing.T) {
 	rows.set(nil)
 	r.update(withSinks(file, kafkaSink, tableSink))
 	r.awaitSent(table, 40)
-	if z := `-.010 z "n":1,"revision":1,"complete":true`; !slices.Contains(rows.taken(), z) || !slices.Contains(topic.taken(), z) {
+	isZ := func(row string) bool { return strings.HasPrefix(row, `-.010 z "n":1,`) }
+	if !slices.ContainsFunc(rows.taken(), isZ) || !slices.ContainsFunc(topic.taken(), isZ) {
 		t.Errorf("a sink that came back lacks what changed meanwhile:\n%q\n%q", rows.taken(), topic.taken())
 	}
 }

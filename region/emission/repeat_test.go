@@ -89,6 +89,7 @@ func TestARetractionIsSentOnceInAnEpoch(t *testing.T) {
 				m.advance("a", "y", 5, 30) // n = 2: having hides it
 				m.advance("b", "z", 35, 30)
 				await(t, "the window is sent", func() bool { return m.settled(30) })
+				m.findUnreadable()
 				m.advance("a", "x", 5, 30)
 				await(t, "the row is retracted", func() bool { return m.settled(30) && len(s.taken()) == 2 })
 				if replaced {

@@ -65,6 +65,7 @@ func TestManyRowsAreTakenBack(t *testing.T) {
 	m.advance("b", "y", 6, 15)
 	await(t, "the window is sent", func() bool { return m.settled(10) })
 
+	m.findUnreadable()
 	others.shown.Store(10)
 	m.must(&shard.Reach{}) // any command has it look
 	await(t, "all are taken back", func() bool { return m.settled(10) && m.generation().Outbox.Theirs == 10 })

@@ -292,6 +292,7 @@ func TestATakeoverRetractsAHiddenSessionOverItsParts(t *testing.T) {
 	p.now = 130
 	p.record(b, "y", 500)
 	p.world.Await("the session has ended", func() bool { return p.generation(b).For(sinks.KafkaKind).Outbox.Partial == 130 })
+	p.world.Await("the repair", func() bool { return len(p.sinks["b"].taken()) > 0 })
 	check(t, p.sinks["a"], `.105-.115 x "n":1,"revision":1,"complete":true`)
 	check(t, p.sinks["b"], `.105-.124 x "revision":2,"retracted":true`)
 }

@@ -27,6 +27,7 @@ func (s simScript) work(r *simRegion) {
 		for _, v := range s.versions {
 			r.send(v)
 		}
+		r.sinkDiff()
 	}
 }
 
@@ -61,7 +62,13 @@ var simScripts = map[string]func(s simScript){
 	"an undo cancels a batch": func(s simScript) {
 		s.read(s.v2)
 		s.correct(s.a, s.v2)
-		for s.a.flying[s.v2.id] == nil && s.a.send(s.v2) {
+		for steps := 0; s.a.flying[s.v2.id] == nil; steps++ {
+			if steps == 200 {
+				s.t.Fatalf("no batch is under way:\n%s", s.a.outboxes())
+			}
+			s.a.send(s.v1)
+			s.a.sinkDiff()
+			s.a.send(s.v2)
 		}
 		s.correct(s.a, s.v1)
 		for range 20 {

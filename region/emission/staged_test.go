@@ -103,7 +103,14 @@ type stagedBench struct {
 	revision uint64 // of the last row
 }
 
-func newStagedBench(t *testing.T, file string) *stagedBench { return benchOf(newMachineOf(t, file)) }
+func newStagedBench(t *testing.T, file string) *stagedBench {
+	b := benchOf(newMachineOf(t, file))
+	b.runner.e.beside = func(ctx context.Context, diff func(context.Context)) func() {
+		diff(context.WithoutCancel(ctx))
+		return func() {}
+	}
+	return b
+}
 
 func benchOf(m *machine) *stagedBench {
 	b := &stagedBench{machine: m, shown: crdt.MinTime}

@@ -29,8 +29,8 @@ func TestARegionNumbersNoWritesBeforeReachablePeersHaveReported(t *testing.T) {
 	})
 	forgotten := newSession(1).op(table.Increment, "")
 	c := write(ra, table.TypeUpDown, "k", forgotten)
-	w.Await("region a's beginning to arrive", func() bool { return rb.Replica.State().Tables().Tips[1].Position == 1 })
-	rb.Must(&tables.Forward{Actor: 1, Tip: table.Tip{Position: 2}, Op: &tables.Op{Table: c.Table, Type: c.Type, Key: c.Key, Op: c.Op}})
+	w.Await("region a's beginning to arrive", func() bool { return rb.Replica.State().Tables().Tips[c.Actor].Position == 1 })
+	rb.Must(&tables.Forward{Actor: c.Actor, Tip: table.Tip{Position: 2}, Op: &tables.Op{Table: c.Table, Type: c.Type, Key: c.Key, Op: c.Op}})
 	rb.Shard.Vouch(time.Now(), 2*time.Hour)
 	w.Await("what was forgotten to be back", func() bool { return ra.Shard.CheckRecovered(silence) == nil })
 	if n := total(t, ra, "k"); n != "1" {

@@ -28,6 +28,7 @@ func beginTables(t *testing.T, w *peertest.World) {
 		c.Live = append(c.Live, tables.Live{ID: testTable(of), Def: tabledef.Def{Name: of.String(), Type: tabledef.Type(of), MaxBytes: 1 << 16}})
 	}
 	for _, r := range w.Regions {
+		w.Await("an actor", func() bool { return r.Shard.Actor() != 0 })
 		r.Must(c, &tables.Begin{Actor: r.Shard.Actor()})
 	}
 }

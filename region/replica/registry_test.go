@@ -173,10 +173,14 @@ func exampleOf(t *testing.T, k registry.CommandKind, epoch uint64) example {
 	return example{}
 }
 
-// copiedKinds lists the commands of a registry that is Copied. The others need a deletion or a fork in one that is not, and are tested
+// copiedKinds lists the commands of a registry that is Copied, except JobApply, which Prepare replaces. The others
+// need a deletion or a fork in one that is not, and are tested
 // with those in package registry.
 func copiedKinds() []registry.CommandKind {
-	return lists.Filter(registry.Commands, func(k registry.CommandKind) bool { return k.Format < format.Previous })
+	return lists.Filter(registry.Commands, func(k registry.CommandKind) bool {
+		_, untagged := k.New().(*registry.JobApply)
+		return k.Format < format.Previous && !untagged
+	})
 }
 
 func TestEveryRegistryCommandKeepsTheContract(t *testing.T) {

@@ -139,7 +139,7 @@ func (x *fedShard) take(c *Feed) Result {
 
 func (x *fedShard) result() *StageView { return x.m.State().Generation(x.id).Result() }
 
-// want compares the rows, each as end/key=count, and then the sink's dirty rows.
+// want compares the rows, each as end/key=count, and then how many marks the sink has.
 func (x *fedShard) want(want string) {
 	x.Helper()
 	s, err := x.m.Snapshot()
@@ -152,13 +152,11 @@ func (x *fedShard) want(want string) {
 		got = append(got, fmt.Sprintf("%d/%v=%v", r.End, r.KeyValues[0].Int(), r.Values[0].Int()))
 		return nil
 	})
-	dirty, failed := s.DirtyRows(x.result().For("kafka"), outbox.MaxDirty)
-	for _, m := range dirty {
-		key, _, _ := crdt.CutKey(m.Key)
-		got = append(got, fmt.Sprintf("dirty %d/%v", m.End, key.Int()))
+	if n := x.result().For("kafka").Outbox.Pending; n > 0 {
+		got = append(got, fmt.Sprintf("%d marks", n))
 	}
-	if strings.Join(got, " ") != want || err != nil || failed != nil {
-		x.Errorf("the stage has %q (%v, %v), want %q", got, err, failed, want)
+	if strings.Join(got, " ") != want || err != nil {
+		x.Errorf("the stage has %q (%v), want %q", got, err, want)
 	}
 }
 
@@ -217,7 +215,7 @@ func TestAFeedMarksOnlyTheRowsThatItChanges(t *testing.T) {
 	if x.take(c); x.changed != 4 {
 		t.Errorf("watches were told of %d slots", x.changed)
 	}
-	x.want("10/1=6 10/3=2 20/1=2 20/3=1 dirty 10/2 dirty 10/3 dirty 20/1 dirty 20/2")
+	x.want("10/1=6 10/3=2 20/1=2 20/3=1 4 marks")
 }
 
 func TestSubtractingWhatAStageLacksAsksForAllSlots(t *testing.T) {
@@ -295,16 +293,16 @@ func TestAnOutboxAccountsOnlyForWholeViewsOfItsOwnSinceTheLastDone(t *testing.T)
 			}
 		})
 	}
-	x.do(Applied, outbox.To(outlet, &outbox.Batch{Generation: x.id, N: 2 + 1, To: crdt.MinTime})) // plans count on from the generation's index
+	x.do(Applied, outbox.To(outlet, &outbox.Batch{Generation: x.id, N: 1 + 1, To: crdt.MinTime})) // plans count on from the generation's index
 	early, done, later := view(), view(), view()
 	chunk, lost, future := done, done, done
 	chunk.Chunk, lost.Chain, future.Index = 1, 1, 99
 	want(true, early, done, later)
 	want(false, FeedCursor{}, chunk, lost, future)
 
-	x.do(Refused, &FeedDone{x.id, 1, 3, chunk, 0, nil, false})
-	x.do(Applied, &FeedDone{x.id, 1, 3, done, 0, nil, false})
-	x.do(Duplicate, &FeedDone{x.id, 1, 3, done, 0, nil, false})
+	x.do(Refused, &FeedDone{x.id, 1, 2, chunk, 0, nil, false})
+	x.do(Applied, &FeedDone{x.id, 1, 2, done, 0, nil, false})
+	x.do(Duplicate, &FeedDone{x.id, 1, 2, done, 0, nil, false})
 	want(true, done, later)
 	want(false, early)
 

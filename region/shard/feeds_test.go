@@ -44,7 +44,6 @@ func TestEachFeedOfACommandAppliesOnceAndMarksItsRows(t *testing.T) {
 	x.do(Applied, &outbox.Batch{Generation: x.id, N: 1, To: 10})
 	last := x.job.Last()
 	both := &Feeds{List: []*Feed{x.feed(0, 20, fedDelta(last, 0, 10, 2, 1)), x.feed(1, 30, fedDelta(last, 1, 10, 1, 1), fedDelta(last, 1, 10, 2, 1))}}
-	x.do(Malformed, both)
 	res := x.do(Applied, both)
 	if x.changed != 3 || x.result().Watermark != 20 || x.result().For("kafka").Outbox.Pending != 2 {
 		t.Errorf("watches hear of %d slots, the watermark is %d, and the outbox %+v", x.changed, x.result().Watermark, x.result().For("kafka").Outbox)

@@ -2,11 +2,15 @@ package shard
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -14,6 +18,34 @@ func unfounded() Config {
 	cfg := twoRegions()
 	cfg.Format = Unfounded
 	return cfg
+}
+
+// foundingLog is how the previous release begins a log. It has the same commands in every format on the way.
+func foundingLog() (list []Command) {
+	for n := range uint64(19) {
+		promise := election.Command{Kind: election.Promise, Epoch: election.EpochOf(n+2, 2)}
+		list = append(list, &Raise{Format: uint32(n + 1)}, &Note{Name: "placement", Revision: n, Value: []byte{byte(n)}},
+			&ownedlog.Change{Revision: n, Command: promise}, &Reach{Unreachable: []crdt.RegionID{"b"}[:n%2]}, &Hide{}, &Check{})
+	}
+	return list
+}
+
+func TestAReplicaThatReplaysAFoundingHasTheHashChainOfThePreviousRelease(t *testing.T) {
+	const released = "ec9b952813a4224f0c4f5f8e869cfb8e" // by release 0.7.0
+	for _, restarts := range []bool{false, true} {
+		fs := vfs.NewMem()
+		m := openMachine(t, unfounded(), fs)
+		for i, c := range foundingLog() {
+			if m.Apply(uint64(i+1), Encode(c)); restarts && i%20 == 0 {
+				closeMachine(t, m)
+				m = openMachine(t, unfounded(), fs)
+			}
+		}
+		if st := m.State(); fmt.Sprintf("%x", st.Chain) != released || st.Format != format.Previous {
+			t.Errorf("with restarts: %t: the chain is %x in format %d, want %s", restarts, st.Chain, st.Format, released)
+		}
+		closeMachine(t, m)
+	}
 }
 
 func TestAJobIsNeitherProposedNorAppliedBeforeAShardIsFounded(t *testing.T) {

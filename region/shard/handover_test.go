@@ -12,6 +12,7 @@ import (
 // accountCommand reads the line of a command on what other regions have sent; nil for another one:
 //
 //	inherit G cursors|marks|end|nothing|shown [since=i] [full=t] [partial=t] [shown=t] [at=origin/partition:point,...] end/key...
+//	repair G   as a new owner that has found no cursor in the sink
 //	unsent G n
 func (sc *scenario) accountCommand(verb string, a *args) Command {
 	switch verb {
@@ -25,6 +26,9 @@ func (sc *scenario) accountCommand(verb string, a *args) Command {
 			c.Dirty = append(c.Dirty, outbox.DirtyRow{End: a.int(end), Key: keyOf(key)})
 		}
 		return c
+	case "repair":
+		return &outbox.Repair{Generation: a.generation(), Epoch: sc.m.State().Epoch(), Step: outbox.RepairAsk, Causes: outbox.NewOwner,
+			UpTo: crdt.MinTime, Shown: crdt.MinTime}
 	case "unsent":
 		return &outbox.Unsent{Generation: a.generation(), N: uint64(a.int(a.next()))}
 	}

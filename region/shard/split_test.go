@@ -198,7 +198,7 @@ func TestTheStatesOfAllScenariosSplitIntoPartsThatAddUp(t *testing.T) {
 
 func TestASplitRefusesWhatItHasNoRuleFor(t *testing.T) {
 	staged := `{name: top, stages: {totals: {sources: [{topic: events, format: json, time: {field: ts, unit: ms}, key: {k: k}, aggregates: {n: count()}}],
-  window: {tumbling: 1s}}}, sources: [{stage: totals, key: [], aggregates: {most: max(n)}}], emit: {from: owner, sinks: [{kafka: {topic: out}}]}}`
+  window: {tumbling: 1s}}}, sources: [{stage: totals, key: [], aggregates: {most: max(n)}}], emit: {from: owner, sinks: [{webhook: {target: hook}}]}}`
 	owned := string(ownedlog.Key()[1:])
 	for name, x := range map[string]struct {
 		job, value string

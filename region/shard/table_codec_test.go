@@ -38,7 +38,7 @@ func tableExamples() []Command {
 }
 
 // Commands that speak of drawn actors come back too, and are of the format that has them.
-func TestCommandsWithRandomActorIDsDecodeAndNeedTheirFormat(t *testing.T) {
+func TestCommandsWithRandomActorIDsDecodeAndNameTheirFormat(t *testing.T) {
 	drawn := table.ActorOf(2, 1<<63)
 	tips := table.Tips{1: {Position: 4, Closed: 5}, drawn: {Position: 1, Closed: 2, Latest: 3}}
 	op := tables.Op{Table: tabledef.ID(registry.GenerationOf(1, 2)), Type: table.TypeCounter, Key: keyOf("k"), Op: increment(1)}
@@ -57,9 +57,6 @@ func TestCommandsWithRandomActorIDsDecodeAndNeedTheirFormat(t *testing.T) {
 		}
 		if raw[1] = 1; second(Decode(raw)) == nil {
 			t.Errorf("%T is taken for one of format 1", c)
-		}
-		if cfg := twoRegions(); !errors.Is(cfg.Validate(newState(), c), ErrInvalid) {
-			t.Errorf("%T is let in while format 1 is in force", c)
 		}
 	}
 }

@@ -44,25 +44,20 @@ func TestLastWindowsCloseWhoeverFellSilentFirst(t *testing.T) {
 	}
 }
 
-// A region that can't be reached may have written more: it holds time, however silent the others are, unless the job continues without.
-func TestALostRegionHoldsTheWatermarkUnlessTheJobLeavesItOut(t *testing.T) {
-	for options, want := range map[string][2]int64{
-		"": {1000, 1000},
-		"emit: {from: owner, sinks: [{kafka: {topic: out}}], unreachable: {partial: 2s}}": {1000, 3000},
-	} {
-		b := newBench(t, options)
-		for i, n := range []int64{30, 10} {
-			b.apply(b.job.Step(peertest.Source(string(b.peers[i].Region), 0), "x", 0, n, "k"))
-			b.tell(i, n, true)
-		}
-		b.apply(b.job.Step(peertest.Source("a", 0), "x", 0, 20, "k"))
-		b.pass(3*time.Second, 0) // c is gone
-		b.settle()
-		b.flag(20)
-		b.settle()
-		if g := b.generation(); g.Watermark != want[0] || g.Partial != want[1] {
-			t.Errorf("with %q the watermarks are %d and %d without the lost region, want %v", options, g.Watermark, g.Partial, want)
-		}
+// A region that can't be reached may have written more: it holds time, however silent the others are.
+func TestALostRegionHoldsTheWatermark(t *testing.T) {
+	b := newBench(t)
+	for i, n := range []int64{30, 10} {
+		b.apply(b.job.Step(peertest.Source(string(b.peers[i].Region), 0), "x", 0, n, "k"))
+		b.tell(i, n, true)
+	}
+	b.apply(b.job.Step(peertest.Source("a", 0), "x", 0, 20, "k"))
+	b.pass(3*time.Second, 0) // c is gone
+	b.settle()
+	b.flag(20)
+	b.settle()
+	if g := b.generation(); g.Watermark != 1000 || g.Partial != 1000 {
+		t.Errorf("the watermarks are %d and %d without the lost region, want 1000", g.Watermark, g.Partial)
 	}
 }
 

@@ -18,6 +18,9 @@ func (b *bench) setRate(position uint64, rate int64) {
 // Records come to all logs during a pause. The first source that is read again must not close windows over the others.
 func TestAPauseWithIdlePartitionsClosesNoWindowOverUnreadOnes(t *testing.T) {
 	b := newBench(t)
+	for i := range b.peers {
+		b.peers[i].Told[b.job.ID].Watermark = crdt.MinTime
+	}
 	b.flag(0)
 	b.tell(0, 0, true)
 	b.tell(1, 0, true)

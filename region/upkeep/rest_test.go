@@ -132,7 +132,7 @@ func TestNothingIsDecidedBeforeItIsDue(t *testing.T) {
 	}
 	b.now = time.UnixMilli(SessionLife.Milliseconds())
 	decide := func() []shard.Command {
-		return b.d.Decide(&Observation{Now: b.now, Wall: b.now, State: b.State(), Peers: b.peers, Actor: 1, Floors: map[crdt.GenerationID]int64{b.job.ID: b.floor}})
+		return b.d.Decide(&Observation{Now: b.now, Wall: b.now, State: b.State(), Peers: b.peers, Actor: 1, Begins: true, Floors: map[crdt.GenerationID]int64{b.job.ID: b.floor}})
 	}
 	settle := func() {
 		for list := decide(); len(list) > 0; list = decide() {

@@ -14,7 +14,7 @@ import (
 // tablesOf decides as member 1, with what is to be merged, and returns what of it is about tables.
 func (b *bench) tablesOf() (list []shard.Command) {
 	b.t.Helper()
-	s := &Observation{Now: b.now.Add(72 * time.Hour), Wall: b.now, State: b.machine.State(), Peers: b.peers, Joining: b.joining, Actor: 1}
+	s := &Observation{Now: b.now.Add(72 * time.Hour), Wall: b.now, State: b.machine.State(), Peers: b.peers, Joining: b.joining, Actor: 1, Begins: true}
 	var err error
 	s.Merge, err = nextMerge(b)
 	if err != nil {

@@ -68,7 +68,7 @@ func playChanges(r *region, seed uint64, then func()) {
 
 // follow gives the first shard a follower, whose caches have no room at all.
 func (r *region) follow() *machine {
-	m, starved := r.machines[0], &region{t: r.t, limits: r.limits}
+	m, starved := r.machines[0], &region{t: r.t, limits: r.limits, config: r.config}
 	starved.totals.most = 1
 	_, err := m.Checkpoint("follower")
 	r.must(err)
