@@ -300,8 +300,14 @@ func (m *machine) settled(end int64) bool {
 // findUnreadable has the running leader find out that the sink can't be read back. From then on it guesses, and does not compare.
 func (m *machine) findUnreadable() {
 	m.t.Helper()
-	m.must(&outbox.Repair{Generation: m.id, Epoch: m.State().Epoch(), Step: outbox.RepairAsk, Causes: outbox.Flipped})
+	m.askToCompare(m.id)
 	await(m.t, "the sink to be unreadable", func() bool { return m.generation().Outbox.Unreadable })
+}
+
+// askToCompare requests a repair that writes nothing if the sink can't be read.
+func (m *machine) askToCompare(id crdt.GenerationID) {
+	m.t.Helper()
+	m.must(&outbox.Repair{Generation: id, Epoch: m.State().Epoch(), Step: outbox.RepairAsk, Causes: outbox.Flipped})
 }
 
 func check(t *testing.T, s *sink, want ...string) {

@@ -350,6 +350,8 @@ func TestHiddenRowsOfADeposedOwnerAreRetractedWithoutARepair(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newScript(t, "having", writeOnlyTopics)
+			s.a.askToCompare(s.v1.id) // which shows that the topic can't be read
+			s.drain(s.a, nil)
 			s.takeOver()
 			s.drain(s.b, nil)
 			for s.a.take(s.v1, s.a) {

@@ -109,6 +109,8 @@ func TestWhatIsTakenBackIsNotForgotten(t *testing.T) {
 			await(t, "all is sent", func() bool { return m.settled(110) })
 			check(t, s, `.090-.100 y "n":1,"revision":1,"complete":true`)
 
+			m.findUnreadable()
+			await(t, "the repair has ended", func() bool { return m.settled(110) })
 			s.set(errors.New("broker down"))
 			others.shown.Store(10)
 			m.must(&shard.Reach{}) // any command has it look

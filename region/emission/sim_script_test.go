@@ -27,7 +27,6 @@ func (s simScript) work(r *simRegion) {
 		for _, v := range s.versions {
 			r.send(v)
 		}
-		r.sinkDiff()
 	}
 }
 
@@ -66,9 +65,10 @@ var simScripts = map[string]func(s simScript){
 			if steps == 200 {
 				s.t.Fatalf("no batch is under way:\n%s", s.a.outboxes())
 			}
-			s.a.send(s.v1)
 			s.a.sinkDiff()
-			s.a.send(s.v2)
+			for _, v := range s.versions {
+				s.a.send(v)
+			}
 		}
 		s.correct(s.a, s.v1)
 		for range 20 {

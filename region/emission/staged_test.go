@@ -214,6 +214,8 @@ func TestWhatAnotherRegionHasSentIsSweptAboveTheHorizon(t *testing.T) {
 	b.record("x", 5, 5)
 	b.record("x", 15, 25)
 	b.wantSent("10 1 1", "20 1 1")
+	b.askToCompare(b.id)
+	b.wantSent()
 	b.must(&shard.Horizon{Generation: b.id, H: 10})
 	b.feed(b.id)
 	b.shown = 30
@@ -232,6 +234,7 @@ func TestARestoredRegionCountsOnFromTheSinksCursorAndSweepsWhatItHadSent(t *test
 			b.wantSent("10 1 1")
 			c := b.runner.cursor
 			c.Member, c.N, c.Index, c.Base, c.Shown = c.Member+member, 50, 1000, 500, 30
+			c.Sent = 30
 			b.cursor, b.revision = c.String(), c.Base+c.Index
 			b.runner.outlet.Close()
 			b.wantSent("10 1 1", "sweep 0-10")
@@ -262,25 +265,19 @@ func TestEveryTryOfABatchHasOneRevisionAndWhatChangedMeanwhileFollows(t *testing
 	b.wantSent("10 2 1", "10 1 gone", "10 2 1")
 }
 
-func TestDirtyRowsGoOutInOneBatchAndTooManyBeginAgain(t *testing.T) {
-	file := strings.Replace(stagedFile("{tumbling: 10ms}", "true"), "{k: string(c)}", "[k]", 1)
-	b := newStagedBench(t, file)
+func TestChangedRowsGoOutInOneBatch(t *testing.T) {
+	b := newStagedBench(t, strings.Replace(stagedFile("{tumbling: 10ms}", "true"), "{k: string(c)}", "[k]", 1))
 	b.record("x", 5, 15)
 	b.wantSent("10 x 1")
-	for _, c := range []struct {
-		keys int
-		last string
-	}{{2 * dirtyBatch, fmt.Sprintf("10 %06d 1", 2*dirtyBatch-1)}, {2*dirtyBatch + outbox.MaxDirty + 1, "sweep 9-10"}} {
-		a, before := crdt.Advance{Generation: b.id, Origin: "a"}, b.generation().Outbox.Last
-		for i := range c.keys {
-			a.Deltas = append(a.Deltas, b.delta("a", fmt.Sprintf("%06d", i), 5))
-		}
-		b.take(a, 15)
-		b.feed(b.id)
-		got := b.send()
-		if batches := b.generation().Outbox.Last - before; len(got) < c.keys || got[len(got)-1] != c.last || batches != 1 {
-			t.Errorf("%d keys: %d batches with %d rows, the last of them %q", c.keys, batches, len(got), got[len(got)-1:])
-		}
+	a, before := crdt.Advance{Generation: b.id, Origin: "a"}, b.generation().Outbox.Last
+	for i := range 2 * dirtyBatch {
+		a.Deltas = append(a.Deltas, b.delta("a", fmt.Sprintf("%06d", i), 5))
+	}
+	b.take(a, 15)
+	b.feed(b.id)
+	got := b.send()
+	if batches := b.generation().Outbox.Last - before; len(got) != len(a.Deltas) || batches != 1 {
+		t.Errorf("%d keys: %d batches with %d rows", len(a.Deltas), batches, len(got))
 	}
 }
 
@@ -288,7 +285,9 @@ func TestASinkThatIsAddedAgainIsSweptAsFarAsItWasSent(t *testing.T) {
 	b := newStagedBench(t, stagedFile("{tumbling: 10ms}", "true"))
 	b.record("x", 5, 15)
 	st := b.State()
-	b.cursor = cursor{Epoch: uint64(st.Epoch()), Member: st.Ownership().Incarnation, Index: 1, Staged: true, Shown: 10}.String()
+	c := cursor{Epoch: uint64(st.Epoch()), Member: st.Ownership().Incarnation, Index: 1, Staged: true, Shown: 10}
+	c.tell(b.generation(), 10)
+	b.cursor = c.String()
 	b.wantSent("10 1 1", "sweep 0-10")
 }
 

@@ -2,6 +2,7 @@ package emission
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -84,6 +85,20 @@ func (r *replayed) floor(v *simVersion) int64 {
 	return floor + v.job.Retention
 }
 
+// checkDistinct is check without the repeats of a version. A repair that can't read the sink does not know what batches have retracted.
+func checkDistinct(t *testing.T, s *sink, want ...string) {
+	t.Helper()
+	var got []string
+	for _, row := range s.taken() {
+		if !slices.Contains(got, row) {
+			got = append(got, row)
+		}
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("the sink holds\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+	}
+}
+
 func TestASwitchSendsEachWindowFromOneGenerationAndAnUndoCorrectsThem(t *testing.T) {
 	t.Parallel()
 	r := newReplayed(t, file)
@@ -138,7 +153,7 @@ func TestASessionOutlivesTheRetractionOfASiblingAroundIt(t *testing.T) {
 	r.switchTo(r.v2, 113)
 	r.count(r.v2, "y", 125, 125)
 	r.awaitSent(r.v2, 125)
-	check(t, r.new, `.102-.112 x "n":1,"revision":1000000000001,"complete":true`, `.101-.119 x "revision":3000000000000,"retracted":true`,
+	checkDistinct(t, r.new, `.102-.112 x "n":1,"revision":1000000000001,"complete":true`, `.101-.119 x "revision":3000000000000,"retracted":true`,
 		`.102-.112 x "n":1,"revision":3000000000001,"complete":true`)
 }
 
@@ -154,7 +169,7 @@ func TestAGenerationThatComesAfterItsSwitchCorrectsTheSink(t *testing.T) {
 	r.add(r.v2)
 	r.count(r.v2, "x", 5, 15)
 	r.awaitSent(r.v2, 10)
-	check(t, r.new, `-.010 x "n":1,"revision":1000000000001,"complete":true`, `-.010 y "revision":1000000000000,"retracted":true`)
+	checkDistinct(t, r.new, `-.010 x "n":1,"revision":1000000000001,"complete":true`, `-.010 y "revision":1000000000000,"retracted":true`)
 }
 
 // A restored shard hears of a generation only when the one before it is deleted. Nothing says any more what that had sent.
@@ -256,8 +271,11 @@ func TestACorrectionGoesOnUnderTheNextOwner(t *testing.T) {
 	a.Must(&registry.TellLineages{At: l.At, Lineages: []registry.Lineage{l}})
 	p.claim(b)()
 	b.Must(&registry.TellLineages{At: l.At, Lineages: []registry.Lineage{l}})
-	p.world.Await("the successor has sent the correction", func() bool { return box(b).Full == 10 })
-	check(t, outlets["b"][v2.id], `-.010 x "revision":1000000000000,"retracted":true`,
+	p.world.Await("the successor has sent the correction", func() bool {
+		o := box(b)
+		return o.Full == 10 && o.Open == nil && !o.PassDue() && !o.Away
+	})
+	checkDistinct(t, outlets["b"][v2.id], `-.010 x "revision":1000000000000,"retracted":true`,
 		`-.010 y "n":1,"revision":1000000000001,"complete":true`, `-.010 z "n":1,"revision":1000000000001,"complete":true`)
 	if o := box(b); o.Doubt != 0 {
 		t.Errorf("the successor has had no handover: %+v", o)
