@@ -16,7 +16,7 @@ func TestOnlyTheEditionOfTheDefaultsIsAccepted(t *testing.T) {
 		"edition: 2027":          "<nil>",
 		"edition: '2027'":        "<nil>",
 		"edition: none":          "kafka.form = 'rows'",
-		"compatibility: 0000000": "expected no such setting",
+		"compatibility: release": "expected no such setting",
 	} {
 		if _, err := Parse("node.yaml", []byte(string(example)+line+"\n")); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: %v, want %s", line, err, want)
