@@ -93,12 +93,13 @@ func (t *toldSummary) shortStanding(s *Summary, now, later time.Time) *peerv1.St
 	t.due = time.Time{}
 	for n := range s.Points.points {
 		p, was, at := s.Points.points[n], t.Points.points[n], &t.wholeAt[n]
+		hashesAreDue := hasBit(idle, n) && !later.IsZero() || p == was && !now.Before(*at)
 		switch {
 		case p == was && at.IsZero():
-		case p != was && p.Offset <= was.Offset:
+		case p != was && p.Offset <= was.Offset,
+			hashesAreDue && p.Cutover != crdt.Cutover{}: // a mark has no cutover, and a point without one would supersede this one
 			whole[s.Points.sources[n]], *at = p, time.Time{}
-		case hasBit(idle, n) && !later.IsZero(),
-			p == was && !now.Before(*at):
+		case hashesAreDue:
 			moves = registry.AppendSourceMark(binary.AppendVarint(wire.AppendNumbers(moves, n-next, 0), p.Watermark-watermark), p.Mark())
 			next, watermark, *at = n+1, p.Watermark, time.Time{}
 		case p != was:

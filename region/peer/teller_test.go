@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 )
 
@@ -38,6 +39,9 @@ func changed(t *rapid.T, old *Summary) *Summary {
 		case rapid.IntRange(0, 9).Draw(t, "end") == 9:
 			points[src] = p.End()
 		default:
+			if rapid.IntRange(0, 9).Draw(t, "cutover") == 9 {
+				p.Follow(format.Newest)
+			}
 			points[src] = p.After(p.Offset+rapid.Int64Range(0, 300).Draw(t, "gap"), p.Chain, rapid.Int64().Draw(t, "watermark"), crdt.Counted)
 		}
 	}
@@ -71,7 +75,8 @@ func TestShortSummariesTellOffsetsAtOnceAndHashesSoon(t *testing.T) {
 			got := to.told[s.Generation]
 			for src, want := range s.Points.All() {
 				mayBeShort := from.short && now.Sub(moved[src]) < from.wholeAfter && !slices.Contains(s.Idle, src)
-				if p, _ := got.Points.Point(src); p.Offset != want.Offset || p.Watermark != want.Watermark || p.Mark() != want.Mark() && !(mayBeShort && isShort(p)) {
+				if p, _ := got.Points.Point(src); p.Offset != want.Offset || p.Watermark != want.Watermark ||
+					(p.Mark() != want.Mark() || p.Cutover != want.Cutover) && !(mayBeShort && isShort(p)) {
 					t.Fatalf("%v is told as %+v, want %+v", src, p, want)
 				}
 			}
