@@ -54,13 +54,13 @@ func OpenReseeder(cfg Config) (*Reseeder, error) {
 	}
 	stable, err := store.OpenStableStore(filepath.Join(cfg.Dir, stableFile), dog)
 	if err != nil {
-		return nil, errors.Join(err, logs.Close())
+		return nil, errors.Join(err, logs.Release())
 	}
 	return &Reseeder{dir: cfg.Dir, logs: logs, stable: stable}, nil
 }
 
 // Close closes the stores.
-func (r *Reseeder) Close() error { return errors.Join(r.stable.Close(), r.logs.Close()) }
+func (r *Reseeder) Close() error { return errors.Join(r.stable.Close(), r.logs.Release()) }
 
 // Reseed gives a group a snapshot with a copy of the checkpoint in dir, as a leader would: the log keeps only the entries that
 // continue from it. The snapshot must be committed, and not older than the group's own. After a crash it is to be repeated.

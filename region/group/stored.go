@@ -40,7 +40,7 @@ func ReadStored(fsys vfs.FS, dir string) (*Stored, error) {
 }
 
 // Close releases the files.
-func (s *Stored) Close() error { return s.logs.Close() }
+func (s *Stored) Close() error { return s.logs.Release() }
 
 // Position names an entry of a log.
 type Position struct{ Term, Index uint64 }

@@ -30,7 +30,6 @@ type LogStore struct {
 	watchdog *Watchdog
 	syncs    prometheus.Histogram
 	rounds   rounds
-	readOnly bool
 
 	mu struct {
 		sync.Mutex
@@ -108,7 +107,7 @@ func OpenLogStore(dir string, fs vfs.FS, memory int64, logger hclog.Logger, dog 
 	return s, nil
 }
 
-// ReadLogStore opens the log store in dir for reading.
+// ReadLogStore opens the log store in dir for reading. Release closes it.
 func ReadLogStore(dir string, fs vfs.FS, dog *Watchdog) (*LogStore, error) {
 	logger := hclog.NewNullLogger()
 	db, err := pebble.Open(dir, &pebble.Options{FS: fs, ReadOnly: true, Logger: pebbleLogger{logger: logger, watchdog: dog}, EventListener: logEvents(logger, dog)})
@@ -121,7 +120,7 @@ func ReadLogStore(dir string, fs vfs.FS, dog *Watchdog) (*LogStore, error) {
 	if err := checkLogStore(db); err != nil && !errors.Is(err, pebble.ErrReadOnly) {
 		return nil, errors.Join(fmt.Errorf("read the Raft log store: %w", err), db.Close())
 	}
-	s := &LogStore{db: db, fs: fs, dir: dir, splits: new(logSplits), watchdog: dog, readOnly: true}
+	s := &LogStore{db: db, fs: fs, dir: dir, splits: new(logSplits), watchdog: dog}
 	s.mu.shards = make(map[uint32]*ShardLog)
 	return s, nil
 }
@@ -161,11 +160,19 @@ func (s *LogStore) Close() error {
 	if err := s.watchdog.err(); err != nil {
 		return nil // a write may still hang in there; the process is on its way out
 	}
-	var err error
-	if !s.readOnly { // what is in tables has checksums; at the end of a WAL damage and a torn write look alike
-		err = dbOf(s).Flush()
+	// What is in tables has checksums; at the end of a WAL damage and a torn write look alike.
+	if err := dbOf(s).Flush(); err != nil {
+		return errors.Join(fmt.Errorf("close the Raft log store: %w", err), s.Release())
 	}
-	err = errors.Join(err, dbOf(s).Close())
+	return s.Release()
+}
+
+// Release is Close without the flush, so it writes nothing. On a full disk the database panics in a flush.
+func (s *LogStore) Release() error {
+	if err := s.watchdog.err(); err != nil {
+		return nil
+	}
+	err := dbOf(s).Close()
 	for _, l := range s.logs() {
 		err = errors.Join(err, l.segments.close())
 	}
