@@ -72,7 +72,7 @@ func (j *draft) readsDigits() bool {
 
 // unwrap reads envelope and explode, before anything names a field.
 func (p *parser) unwrap(m map[string]strict.Pair, what string, in *plan.Input, s *scope) {
-	s.input, s.owns = in, true
+	s.input, s.owns = in, !p.job.terms.stored.ValueFields
 	for _, name := range []string{"envelope", "explode"} {
 		if m[name].Given() && in.Format == recordformat.CSV && !isComputed(m[name].Value) && !(name == "envelope" && isPlainTable(m)) {
 			p.Fail(m[name].Key, name+" with "+p.sourceMap.Say("format: json")+", avro or protobuf only", "%s.%s is not supported for a csv source", what, name)

@@ -126,6 +126,24 @@ func TestAFieldNamedNullStaysAField(t *testing.T) {
 	}
 }
 
+func TestAFieldNamedLikeTheRecordsKeyStaysInTheValue(t *testing.T) {
+	const file = "{name: j, window: {global: true}, sources: [{topic: t, format: json, time: ts, key: [$key], aggregates: {n: count()}}]}"
+	for format, want := range map[uint32]plan.Own{1: 0, 6: plan.OwnKey} {
+		pins := migratetest.PinsAt(format)
+		if format == 1 {
+			pins = append(pins, job.Pinned{Name: "expression", Version: 1})
+		}
+		p, err := job.Load("j", []byte(file), pins)
+		if err != nil {
+			t.Fatal(err)
+		}
+		in := p.Sources()[0]
+		if got := in.Fields[in.KeyFields[0]].Own; got != want || slices.Contains(retired.Kept(p), "value_fields") != (want == 0) {
+			t.Errorf("a job of format %d reads %v, want %v, and keeps %q", format, got, want, retired.Kept(p))
+		}
+	}
+}
+
 // Values of different kinds compare by their kinds, so a number would never replace a stored text in max.
 func TestAMaximumThatHoldsTextsGoesOnWithTexts(t *testing.T) {
 	for _, c := range []struct {

@@ -46,6 +46,7 @@ var ofState = []kept{
 	{"text_extremes", "min and max compare numbers in CSV columns without a type as texts", hasSpelledExtreme(hasUntypedCSV)},
 	{"text_decimals", "min and max compare the decimals that Debezium writes as texts as such",
 		hasSpelledExtreme(func(in *plan.Input) bool { return plan.HasImages(in.Envelope) })},
+	{"value_fields", "", anySource(readsMetadata)},
 }
 
 // keptState returns those of ofState that a job has, and that concern it.
@@ -75,4 +76,8 @@ func hasSpelledExtreme(matches func(*plan.Input) bool) func(*plan.Stage) bool {
 
 func isRoomy(a plan.Aggregate) bool {
 	return a.Op.Spec().Parameter == aggregate.LengthTies && a.Param&aggregate.Roomy != 0
+}
+
+func readsMetadata(in *plan.Input) bool {
+	return slices.ContainsFunc(in.Fields, func(f plan.Field) bool { return f.Own != 0 })
 }

@@ -18,7 +18,6 @@ var ofRecords = []row{
 	{Rule{"format.csv", false, "a whole number that CSV writes as 5.0 was invalid"}, 3, anySource(hasCSVIntegers)},
 	{Rule{"format.avro", false, "32-bit floats and some logical types of Avro had other values"}, 2, anySource(isOf(recordformat.Avro))},
 	{Rule{"format.protobuf", false, "32-bit floats and some known types of Protobuf had other values"}, 2, anySource(isOf(recordformat.Protobuf))},
-	{Rule{"record", false, "fields such as $key were looked up only in a record's value"}, 1, anySource(readsMetadata)},
 	{Rule{"envelope", true, "a decimal that Debezium writes as a text was compared as one"}, 2, anySource(hasEnvelope)},
 	{Rule{"explode", false, "every record was invalid, since no expression reads its elements"}, 2, anySource(onlyCountsItems)},
 	{Rule{"row_order", false, "first and last took the least and the greatest value among a record's rows"}, 1,
@@ -67,10 +66,6 @@ func hasCSVIntegers(in *plan.Input) bool {
 
 func hasTimeInDigits(in *plan.Input) bool {
 	return in.Time.Layout != "" && strings.Trim(in.Time.Layout, "0123456789") == ""
-}
-
-func readsMetadata(in *plan.Input) bool {
-	return slices.ContainsFunc(in.Fields, func(f plan.Field) bool { return f.Own != 0 })
 }
 
 func hasEnvelope(in *plan.Input) bool { return in.Envelope != plan.NoEnvelope }
