@@ -242,5 +242,6 @@ func BenchmarkTellingAWatcher(b *testing.B) {
 }
 
 func emptyStage() *shard.StageView {
-	return (&shard.Generation{Plan: new(plan.Plan)}).First()
+	empty := plan.New(plan.Plan{Stages: []*plan.Stage{{Body: &plan.Windows{}}}})
+	return (&shard.Generation{Plan: empty}).First()
 }
