@@ -114,7 +114,8 @@ func TestOnlyAWholeKeySparesShards(t *testing.T) {
 
 // A request bounds the starts of windows, and the store is read by their ends. Both must select the same windows.
 func TestTheSpanHoldsTheWindowsThatStartInTheBounds(t *testing.T) {
-	g := &shard.Generation{Plan: (&plan.Plan{Emit: plan.Emit{Partial: true}}), Partial: 180_000}
+	partial := plan.New(plan.Plan{Emit: plan.Emit{Partial: true}, Stages: []*plan.Stage{{Body: &plan.Windows{}}}})
+	g := &shard.Generation{Plan: partial, Partial: 180_000}
 	for _, c := range []struct {
 		from, to int64
 		closed   bool
