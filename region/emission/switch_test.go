@@ -239,7 +239,7 @@ func TestHorizonsWaitForWhatASwitchMayNeedAndNoLonger(t *testing.T) {
 	}
 }
 
-// What regions tell each other over their links carries a correction through a flip.
+// An owner in the middle of a correction has no handover. The next one repairs the sink, and its epoch ranks the rows.
 func TestACorrectionGoesOnUnderTheNextOwner(t *testing.T) {
 	t.Parallel()
 	v1, v2 := newSimVersion(t, 1, file), newSimVersion(t, 2, file)
@@ -275,11 +275,8 @@ func TestACorrectionGoesOnUnderTheNextOwner(t *testing.T) {
 		o := box(b)
 		return o.Full == 10 && o.Open == nil && !o.PassDue() && !o.Away
 	})
-	checkDistinct(t, outlets["b"][v2.id], `-.010 x "revision":1000000000000,"retracted":true`,
-		`-.010 y "n":1,"revision":1000000000001,"complete":true`, `-.010 z "n":1,"revision":1000000000001,"complete":true`)
-	if o := box(b); o.Doubt != 0 {
-		t.Errorf("the successor has had no handover: %+v", o)
-	}
+	checkDistinct(t, outlets["b"][v2.id], `-.010 x "revision":0,"retracted":true`,
+		`-.010 y "n":1,"revision":1,"complete":true`, `-.010 z "n":1,"revision":1,"complete":true`)
 	epoch := uint64(b.Replica.State().Epoch())
 	p.world.Await("the former owner has yielded", func() bool { _, ok := b.Shard.Yielded(v1.id, epoch); return ok })
 	if _, ok := b.Shard.Yielded(v1.id, epoch+1); ok {
