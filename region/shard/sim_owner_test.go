@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -66,9 +67,10 @@ type ownerRegion struct {
 	out   []*Advance // of its own source
 	taken int        // of the other's
 
-	batch       *sentBatch
-	first, last *Handover
-	begun       uint64
+	batch        *sentBatch
+	first, last  *Handover
+	begun        uint64
+	unanswerable bool // the former owner will never know what it has sent
 }
 
 // sentVersion is a version of a row in a sink; sentBatch is one on its way.
@@ -241,6 +243,8 @@ func (r *ownerRegion) emit(other *ownerRegion) bool {
 		r.batch = nil
 	case o.From != "":
 		return r.inherit(other)
+	case o.Open == nil && o.PendingRepair.Lacks():
+		r.sendAllAgain()
 	case o.Open == nil:
 		if to := g.Watermark / 10 * 10; g.Watermark > crdt.MinTime && (to > o.Full || o.Pending > 0) {
 			r.must(&outbox.Batch{Generation: r.w.id, N: o.Last + 1, To: max(to, o.Full)})
@@ -260,6 +264,19 @@ func (r *ownerRegion) emit(other *ownerRegion) bool {
 		r.batch = nil
 	}
 	return true
+}
+
+// sendAllAgain is the repair of a new owner without a handover, which can't read the sink.
+func (r *ownerRegion) sendAllAgain() {
+	repair := func(c outbox.Repair) {
+		c.Generation, c.Epoch = r.w.id, r.m.State().Epoch()
+		r.must(outbox.To(r.w.outlet, &c))
+	}
+	repair(outbox.Repair{Step: outbox.RepairAsk, Causes: outbox.NewOwner, UpTo: crdt.MinTime, Shown: crdt.MinTime})
+	o := r.generation().Outbox
+	repair(outbox.Repair{Step: outbox.RepairReplace, Asked: o.PendingRepair.Asked, Unreadable: true})
+	repair(outbox.Repair{Step: outbox.RepairEnd, Asked: o.PendingRepair.Asked, Full: o.Full, Partial: o.Partial, UpTo: crdt.MinTime, Unreadable: true})
+	r.batch = nil
 }
 
 // gather makes the rows of the open plan and of all marks from one view.
@@ -306,6 +323,7 @@ func (r *ownerRegion) inherit(from *ownerRegion) bool {
 		}
 		defer s.Close()
 		a, err := s.Handover(r.w.id, r.w.outlet, uint64(st.Epoch()), at)
+		r.unanswerable = r.w.takeovers && errors.Is(err, ErrNoHandover)
 		if err != nil {
 			return nil
 		}
@@ -313,16 +331,17 @@ func (r *ownerRegion) inherit(from *ownerRegion) bool {
 	}
 	c := &outbox.Inherit{Generation: r.w.id, Epoch: st.Epoch()}
 	switch {
-	case r.w.claimed != nil:
+	case r.w.claimed != nil || r.unanswerable:
+		r.unanswerable = false
 		c.Step, c.Shown = outbox.InheritNothing, crdt.MinTime
 		r.must(c)
 		r.first, r.last, r.begun = nil, nil, 0
 	case r.first == nil:
 		r.first = ask(nil)
-		return r.first != nil
+		return r.first != nil || r.unanswerable
 	case r.last == nil && r.begun <= r.generation().Outbox.Since && r.begun > 0:
 		r.last = ask(r.generation().Points())
-		return r.last != nil
+		return r.last != nil || r.unanswerable
 	case r.last == nil && r.generation().Reached(r.first.Points):
 		c.Step, c.Full, c.Partial, c.Shown, c.At = outbox.InheritCursors, r.first.Full, r.first.Partial, r.first.Shown, sortedPoints(r.first.Points)
 		r.begun = r.must(c).Index
