@@ -66,7 +66,7 @@ func TestOnlyQuotesAndBackslashesAreEscapedInNewSinks(t *testing.T) {
 	const text = "\t:\u00a0\U0001fae9" // the last character is newer than Unicode 15.0
 	for under, name := range map[plan.Stored]string{rowInNames: `"\t:\u00a0\U0001fae9\"\\"`, addressed: `"` + text + `\"\\"`} {
 		if got := newLayout(storedSpec(t, under, accounts)).appendMember(nil, crdt.Text(text+`"\`), true); string(got) != name {
-			t.Errorf("under format %d the member is %s, want %s", under, got, name)
+			t.Errorf("under %+v the member is %s, want %s", under, got, name)
 		}
 	}
 }
