@@ -181,7 +181,8 @@ func TestDeletesWaitForAnIdlePartitionWhileTheyAreFew(t *testing.T) {
 		x.Await("the horizon in b", func() bool { return x.horizon("b") == horizon })
 		for _, r := range x.Regions {
 			round := upkeep.NewExpirer(r.Replica)
-			x.must(errors.Join(round(t.Context()), round(t.Context())))
+			// So many deletes may take longer than their proposer waits. A node then tries again too.
+			x.Await("two rounds of expiry", func() bool { return errors.Join(round(t.Context()), round(t.Context())) == nil })
 		}
 	}
 	overdue := func(want uint64) {
