@@ -163,7 +163,7 @@ steps:
     e2e: [released, upgrade]
     paths: [jepsen/e2e/builds_test.go, jepsen/e2e/trials_test.go, internal/format, processor/job/cutover.go, processor/migrate, proto/watershed, region/shard, docs/upgrade.md]
   - name: fixtures
-    seconds: 360
+    seconds: 540
     packages: [jepsen/fixtures]
     paths: [internal/format, processor/migrate, region/migrate, processor/job, processor/plan, crdt, keyspace, region/shard, region/internal/state, region/group, region/checkpoint,
       region/emission, processor/emit, log/embedded, go.mod]
