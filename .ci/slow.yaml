@@ -12,19 +12,19 @@ limit: 1680 # two minutes short of half an hour, for estimates that are too low
 steps:
   - name: nodes
     seconds: 130
-    packages: [region, region/coordinator, region/placement, region/upkeep, region/checkpoint, region/internal/console, internal/objects]
-    paths: [region/service, region/workflow, region/access, region/internal/read]
+    packages: [region, region/jobs/coordinator, region/raft/placement, region/wan/upkeep, region/raft/checkpoint, region/api/console, internal/objects]
+    paths: [region/api/service, region/jobs/workflow, region/api/access, region/api/read]
   - name: shards
     seconds: 80
-    packages: [region/shard, region/group, region/group/internal/store, region/internal/state/verdict, region/migrate, keyspace, crdt, internal/long]
-    paths: [region/group, region/internal/state, region/replica]
+    packages: [region/shard, region/raft/group, region/raft/group/internal/store, region/shard/verdict, region/node/migrate, keyspace, crdt, internal/long]
+    paths: [region/raft/group, region/shard, region/raft/replica]
   - name: exchange
     seconds: 70
-    packages: [region/peer, failover/election, failover/ownedtable, log/mirror, log/archive]
+    packages: [region/wan/peer, failover/election, failover/ownedtable, log/mirror, log/archive]
   - name: emission
     seconds: 140
-    packages: [region/emission, region/folding, region/internal/feeding, processor/emit/files, processor/emit/postgres, processor/emit/valkey, processor/emit/webhook]
-    paths: [internal/hang, processor/emit, region/internal/repair, region/internal/state/outbox]
+    packages: [region/flow/emission, region/flow/folding, region/flow/feeding, processor/emit/files, processor/emit/postgres, processor/emit/valkey, processor/emit/webhook]
+    paths: [internal/hang, processor/emit, region/flow/repair, region/shard/outbox]
   - name: mysql
     seconds: 90
     packages: [processor/emit/mysql]
@@ -36,12 +36,12 @@ steps:
       processor/encode, docs/reference/types.md]
   - name: cliffs
     seconds: 480
-    packages: [region/internal/read]
-    paths: [processor/rows, processor/frame, region/shard, region/internal/totals, region/internal/feeding, region/emission]
+    packages: [region/api/read]
+    paths: [processor/rows, processor/frame, region/shard, region/shard/totals, region/flow/feeding, region/flow/emission]
   - name: engine
     seconds: 130
     packages: [processor/worker, processor/bounded, processor/job, processor/remote, processor/rows, processor/rows/join, processor/rows/over,
-      processor/sql/meaning, processor/sql/query, processor/sql/scalar, processor/sqljob, region/internal/pgwire, jepsen/cases]
+      processor/sql/transpile, processor/sql/query, processor/sql/scalar, processor/sqljob, region/api/pgwire, jepsen/cases]
     paths: [processor/expr, processor/plan, processor/decode]
   - name: commands
     seconds: 80
@@ -62,29 +62,29 @@ steps:
   - name: parity
     seconds: 50
     packages: [jepsen/internal/parity]
-    paths: [jepsen/internal/scenario, processor/sql/dialect, processor/sql/bind, processor/sqljob, processor/plan, processor/rows, region/emission, region/internal/feeding,
-      region/internal/state/outbox]
+    paths: [jepsen/internal/scenario, processor/sql/dialect, processor/sql/bind, processor/sqljob, processor/plan, processor/rows, region/flow/emission, region/flow/feeding,
+      region/shard/outbox]
   - name: edits
     seconds: 300
     packages: [jepsen/internal/edits]
-    paths: [processor/inherit, processor/batcher/cutover.go, processor/sqljob, region/internal/ways, region/internal/switching, region/peer/copy.go, region/service]
+    paths: [processor/inherit, processor/batcher/cutover.go, processor/sqljob, region/jobs/backfill, region/jobs/switching, region/wan/peer/copy.go, region/api/service]
 
   - name: e2e-sql
     seconds: 160
     e2e: [aggregates, differential, nested, numbers, ordinary, quiettopic, randomframes, run, run_bad, sqlport, sqlstored, subscribe, tpch, tpchmemory]
-    paths: [processor/sql, processor/sqljob, processor/rows, region/internal/pgwire]
+    paths: [processor/sql, processor/sqljob, processor/rows, region/api/pgwire]
   - name: e2e-rescale
     seconds: 120
     e2e: [rescalestate]
-    paths: [processor/worker, region/internal/switching, region/peer/copy.go, region/workflow]
+    paths: [processor/worker, region/jobs/switching, region/wan/peer/copy.go, region/jobs/workflow]
   - name: e2e-jobs
     seconds: 160
     e2e: [compacted, devjobs, expired, graph, history, invalidchange, largecopy, marketplace, now, psql, readers, renamedfield, replace, residency, someregions, stall, start, widerfilter, windows]
-    paths: [processor/inherit, region/internal/ways, processor/sqljob/project, processor/topicscan, region/internal/ddl, examples/marketplace, processor/job, processor/plan, processor/worker, region/coordinator, region/internal/switching, region/internal/feeding, region/upkeep]
+    paths: [processor/inherit, region/jobs/backfill, processor/sqljob/project, processor/topicscan, region/api/ddl, examples/marketplace, processor/job, processor/plan, processor/worker, region/jobs/coordinator, region/jobs/switching, region/flow/feeding, region/wan/upkeep]
   - name: e2e-sinks
     seconds: 200
     e2e: [chained, compaction, cutover, flat, future, health, jointtl, once, openwindows, outage, restated, selected, sharedsinks, sinktargets, sinkwriters, stagedsinks, targets, valkey]
-    paths: [internal/sinks, processor/emit, processor/encode, region/emission, region/internal/repair, region/internal/absence, region/internal/stepdown, region/internal/autoflip, region/internal/freshness]
+    paths: [internal/sinks, processor/emit, processor/encode, region/flow/emission, region/flow/repair, region/wan/absence, region/wan/stepdown, region/wan/autoflip, region/wan/freshness]
   - name: e2e-mysql
     seconds: 120
     e2e: [mysql]
@@ -92,39 +92,39 @@ steps:
   - name: e2e-handoff
     seconds: 200
     e2e: [handoff]
-    paths: [region/emission/handoff.go, region/shard/handoff.go, region/internal/state/outbox/handoff.go, region/internal/switching/rescale.go]
+    paths: [region/flow/emission/handoff.go, region/shard/handoff.go, region/shard/outbox/handoff.go, region/jobs/switching/rescale.go]
   - name: e2e-functions
     seconds: 100
     e2e: [faultyprocessor, folds, functions, pipes, recorded, reload]
-    paths: [processor/fold, processor/pipe, processor/remote, region/folding]
+    paths: [processor/fold, processor/pipe, processor/remote, region/flow/folding]
   - name: e2e-failover
     seconds: 210
     e2e: [autopartial, drill, forced, ledger, ownedtables, owner, pausedowner, staledisk, takeover, witness]
-    paths: [failover, region/owner]
+    paths: [failover, region/wan/owner]
   - name: e2e-catalog
     seconds: 100
     e2e: [catalog]
-    paths: [jepsen/e2e/orders_test.go, region/internal/state/registry, region/internal/state/ownedlog, region/coordinator, region/owner, region/workflow]
+    paths: [jepsen/e2e/orders_test.go, region/shard/catalog, region/shard/ownedlog, region/jobs/coordinator, region/wan/owner, region/jobs/workflow]
   - name: e2e-regions
     seconds: 280
     e2e: [addregion, longabsence, lostregion, real, regions, removeregion, tables]
-    paths: [region/peer, region/link, region/workflow, region/shard]
+    paths: [region/wan/peer, region/jobs/link, region/jobs/workflow, region/shard]
   - name: e2e-restore
     seconds: 120
     e2e: [archive, checkpoint, lostall, manual, mirror, mirroracls, procedure, rejectedacls, runbook, split]
-    paths: [log/archive, log/mirror, region/backup, region/checkpoint, docs/operations, docs/runbook.md]
+    paths: [log/archive, log/mirror, region/node/backup, region/raft/checkpoint, docs/operations, docs/runbook.md]
   - name: e2e-groups
     seconds: 340
     e2e: [groups]
-    paths: [log/mirror/groups, region/internal/barrier, region/service/barrier.go, cmd/watershed/internal/setup/acls.go, docs/guides/consumer-failover.md]
+    paths: [log/mirror/groups, region/flow/barrier, region/api/service/barrier.go, cmd/watershed/internal/setup/acls.go, docs/guides/consumer-failover.md]
   - name: e2e-nodes
     seconds: 90
     e2e: [badconditions, cut, devnodes, diskcorruption, diskfull, diskhang, elastic, grow, node, nodereplacement, placement]
-    paths: [region/group, region/placement, region/carrier, region/replica, region/router, region/internal/admission, region/internal/datadir]
+    paths: [region/raft/group, region/raft/placement, region/raft/reassignment, region/raft/replica, region/raft/router, region/node/admission, region/base/datadir]
   - name: e2e-soak
     seconds: 100
     e2e: [soak]
-    paths: [region/internal/read, region/group/tidy.go, region/group/retention.go, keyspace/reclaim.go, keyspace/losses.go, region/config/memory.go]
+    paths: [region/api/read, region/raft/group/tidy.go, region/raft/group/retention.go, keyspace/reclaim.go, keyspace/losses.go, region/base/config/memory.go]
   - name: e2e-manual
     seconds: 210
     e2e: [apipage, formats, httppage, install, pulsar, readme, reference, tutorial]
@@ -132,15 +132,15 @@ steps:
   - name: e2e-console
     seconds: 160
     e2e: [console, consolejob, cost, demo, monitoring, traces]
-    paths: [region/internal/console, region/internal/summary, region/metrics, region/trace, cmd/watershed/internal/demo]
+    paths: [region/api/console, region/api/summary, region/api/metrics, region/base/trace, cmd/watershed/internal/demo]
   - name: e2e-teams
     seconds: 60
     e2e: [marked, teams]
-    paths: [region/access, region/service, region/internal/redact, proto/watershed/v1, docs/operations/teams.md, docs/runbook.md]
+    paths: [region/api/access, region/api/service, region/api/redact, proto/watershed/v1, docs/operations/teams.md, docs/runbook.md]
   - name: e2e-kubernetes
     seconds: 130
     e2e: [helm, kubernetes, machines, production]
-    paths: [deploy, cmd/watershed/internal/setup, region/config, jepsen/kube, docs/operations]
+    paths: [deploy, cmd/watershed/internal/setup, region/base/config, jepsen/kube, docs/operations]
   - name: cluster
     seconds: 380
     e2e: [kubelet]
@@ -148,11 +148,11 @@ steps:
   - name: e2e-billing
     seconds: 340
     e2e: [billing]
-    paths: [examples/billing, jepsen/e2e/billingshop_test.go, region/coordinator, region/internal/switching, region/service/replayplan.go, region/peer/copy.go]
+    paths: [examples/billing, jepsen/e2e/billingshop_test.go, region/jobs/coordinator, region/jobs/switching, region/api/service/replayplan.go, region/wan/peer/copy.go]
   - name: e2e-alerts
     seconds: 200
     e2e: [alerts]
-    paths: [jepsen/e2e/alertsconnector_test.go, region/internal/stepping, region/internal/state/cut, region/shard/step.go, region/shard/cuts.go, processor/job/transactions.go]
+    paths: [jepsen/e2e/alertsconnector_test.go, region/flow/consistency, region/shard/cut, region/shard/step.go, region/shard/cuts.go, processor/job/transactions.go]
   - name: e2e-debezium
     seconds: 200
     e2e: [debezium]
@@ -165,19 +165,19 @@ steps:
   - name: fixtures
     seconds: 540
     packages: [jepsen/fixtures]
-    paths: [internal/format, processor/migrate, region/migrate, processor/job, processor/plan, crdt, keyspace, region/shard, region/internal/state, region/group, region/checkpoint,
-      region/emission, processor/emit, log/embedded, go.mod]
+    paths: [internal/format, processor/migrate, region/node/migrate, processor/job, processor/plan, crdt, keyspace, region/shard, region/raft/group, region/raft/checkpoint,
+      region/flow/emission, processor/emit, log/embedded, go.mod]
 
   - {name: demo, seconds: 70, paths: [cmd/watershed/internal/demo]}
   - {name: elections, seconds: 60, paths: [failover/election]}
   - {name: spin, seconds: 60, paths: [failover/spin]}
   - {name: arm64, seconds: 60, paths: [crdt, processor/expr/internal/elementary]}
-  - {name: minio, seconds: 60, paths: [internal/objects, region/checkpoint]}
+  - {name: minio, seconds: 60, paths: [internal/objects, region/raft/checkpoint]}
   - {name: pulsar, seconds: 120, paths: [log/pulsar, processor/emit/pulsar, jepsen/pulsar]}
   - {name: iceberg, seconds: 200, paths: [cmd/watershed-iceberg, processor/emit/files, log/archive]}
-  - {name: schedules, seconds: 240, paths: [jepsen/internal, region/shard, region/peer, region/owner, region/emission]}
-  - {name: simulation, seconds: 600, paths: [jepsen/internal, jepsen/found, jepsen/recordings, jepsen/simulations.sh, failover/election, region/owner, region/internal/absence, region/internal/liveness]}
-  - {name: database, seconds: 100, paths: [jepsen/internal/workload/database, processor/emit/postgres, processor/emit/internal/deferred, processor/emit/internal/fence, region/emission]}
+  - {name: schedules, seconds: 240, paths: [jepsen/internal, region/shard, region/wan/peer, region/wan/owner, region/flow/emission]}
+  - {name: simulation, seconds: 600, paths: [jepsen/internal, jepsen/found, jepsen/recordings, jepsen/simulations.sh, failover/election, region/wan/owner, region/wan/absence, region/wan/liveness]}
+  - {name: database, seconds: 100, paths: [jepsen/internal/workload/database, processor/emit/postgres, processor/emit/internal/deferred, processor/emit/internal/fence, region/flow/emission]}
   - {name: sinks, seconds: 120, paths: [processor/emit, internal/transaction, log/kafka]}
   - {name: sdks, seconds: 120, paths: [processor/sdk, processor/conformance, proto/watershed/processor]}
   - {name: client, seconds: 60, paths: [proto/python, proto/watershed/v1]}

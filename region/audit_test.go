@@ -24,8 +24,8 @@ import (
 	"github.com/watershed-db/watershed/proto/client"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/internal/datadir"
-	"github.com/watershed-db/watershed/region/workflow"
+	"github.com/watershed-db/watershed/region/base/datadir"
+	"github.com/watershed-db/watershed/region/jobs/workflow"
 )
 
 func (c *cluster) auditClient() *client.Client {

@@ -10,8 +10,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/config"
-	"github.com/watershed-db/watershed/region/internal/autoscale"
+	"github.com/watershed-db/watershed/region/base/config"
+	"github.com/watershed-db/watershed/region/jobs/autoscale"
 )
 
 // awaitJob returns a job once a condition holds for it.

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/base/config"
 )
 
 // balancer stands before some addresses as a load balancer does: each connection goes to the next one.

@@ -13,11 +13,11 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/sql/query"
-	"github.com/watershed-db/watershed/region/group"
-	"github.com/watershed-db/watershed/region/internal/feeding"
-	"github.com/watershed-db/watershed/region/limit"
-	"github.com/watershed-db/watershed/region/peer"
-	"github.com/watershed-db/watershed/region/replica"
+	"github.com/watershed-db/watershed/region/base/limit"
+	"github.com/watershed-db/watershed/region/flow/feeding"
+	"github.com/watershed-db/watershed/region/raft/group"
+	"github.com/watershed-db/watershed/region/raft/replica"
+	"github.com/watershed-db/watershed/region/wan/peer"
 )
 
 // connectionWait is the retry delay for a refused connection. It shows only in /metrics, because an excess connection is

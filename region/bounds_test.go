@@ -20,9 +20,9 @@ import (
 	"github.com/watershed-db/watershed/internal/budget"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/config"
-	"github.com/watershed-db/watershed/region/limit"
-	"github.com/watershed-db/watershed/region/metrics"
+	"github.com/watershed-db/watershed/region/api/metrics"
+	"github.com/watershed-db/watershed/region/base/config"
+	"github.com/watershed-db/watershed/region/base/limit"
 	"github.com/watershed-db/watershed/region/shard"
 )
 

@@ -6,11 +6,11 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/timing"
-	"github.com/watershed-db/watershed/region/coordinator"
-	"github.com/watershed-db/watershed/region/internal/registrar"
-	"github.com/watershed-db/watershed/region/owner"
-	"github.com/watershed-db/watershed/region/replica"
+	"github.com/watershed-db/watershed/region/jobs/coordinator"
+	"github.com/watershed-db/watershed/region/raft/replica"
 	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/wan/catalogsync"
+	"github.com/watershed-db/watershed/region/wan/owner"
 )
 
 // leadCatalog gives the leader of shard 0 the tasks that begin and complete changes of the catalog.
@@ -28,7 +28,7 @@ func (n *Node) leadCatalog(first *replica.Replica, leads *coordinator.Coordinato
 
 // keepRegistry connects the registry with the owned log of shard 0.
 func (n *Node) keepRegistry(first *replica.Replica, log *owner.Shard) {
-	r := registrar.New(registrar.Options{Replica: first, Log: log, Submit: n.server.Workflows.Submit, Logger: n.o.Logger})
+	r := catalogsync.New(catalogsync.Options{Replica: first, Log: log, Submit: n.server.Workflows.Submit, Logger: n.o.Logger})
 	first.SetRegistrar(r)
 	first.Lead(r.Run)
 	first.Lead(r.Offer)

@@ -3,12 +3,12 @@ package region
 import (
 	"path/filepath"
 
-	"github.com/watershed-db/watershed/region/backup"
-	"github.com/watershed-db/watershed/region/checkpoint"
-	"github.com/watershed-db/watershed/region/group"
-	"github.com/watershed-db/watershed/region/internal/datadir"
-	"github.com/watershed-db/watershed/region/replica"
-	"github.com/watershed-db/watershed/region/service"
+	"github.com/watershed-db/watershed/region/api/service"
+	"github.com/watershed-db/watershed/region/base/datadir"
+	"github.com/watershed-db/watershed/region/node/backup"
+	"github.com/watershed-db/watershed/region/raft/checkpoint"
+	"github.com/watershed-db/watershed/region/raft/group"
+	"github.com/watershed-db/watershed/region/raft/replica"
 )
 
 // uploadFolder holds checkpoints on their way to the object store. It is in the data folder.

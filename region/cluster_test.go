@@ -28,8 +28,8 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/config"
-	"github.com/watershed-db/watershed/region/router"
+	"github.com/watershed-db/watershed/region/base/config"
+	"github.com/watershed-db/watershed/region/raft/router"
 )
 
 // cluster is a region of a few nodes in this process.

@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // These regions have no workers, so the new generation has only what it copies, and what the test sends it.
@@ -47,7 +47,7 @@ func convertsAgain(t *testing.T, copier crdt.RegionID) {
 	first := regions[0].apply(0, toyJob).GetJob().GetGeneration()
 	b := regions[1].feed(first, 0)
 	b.send(0, 500, "x", "y")
-	lostAt := registry.Offsets{{Log: b.source, Offset: b.next.Offset}}
+	lostAt := catalog.Offsets{{Log: b.source, Offset: b.next.Offset}}
 	b.send(0, 600, "x", "y", "z")
 	want := []string{"1000 x n=2 s=4 r=2 false", "1000 y n=2 s=4 r=2 false", "1000 z n=1 s=2 r=1 false"}
 	regions[0].expect(0, &watershedv1.ScanRequest{Selection: &watershedv1.Selection{Job: "toy"}}, want)
@@ -59,12 +59,12 @@ func convertsAgain(t *testing.T, copier crdt.RegionID) {
 	}
 	owner := regions[0].nodes[0].node
 	until(t, "the change", func(ctx context.Context) error {
-		_, err := owner.server.Workflows.SwapLineage(ctx, "toy", func(l *registry.Lineage, _ *registry.Generation) (registry.Command, error) {
-			l.Generations = append(l.Generations, registry.Generation{Number: 2, Name: "toy-v2", Start: crdt.MinTime, Rate: registry.Unlimited, CopyOf: b.id})
-			l.Inheritances = []registry.Inheritance{{Inputs: []registry.InheritedInput{{Converted: true}}, Cutover: lostAt,
-				Copiers: []registry.Copier{{Origin: "a", By: "a"}, {Origin: "b", By: copier, Done: true}}}}
-			begin := &registry.JobBegin{Lineage: *l}
-			begin.JobApply = registry.JobApply{Name: "toy-v2", File: changed.File, Meaning: changed.Meaning(), Pinned: job.PinsOf(changed)}
+		_, err := owner.server.Workflows.SwapLineage(ctx, "toy", func(l *catalog.Lineage, _ *catalog.Generation) (catalog.Command, error) {
+			l.Generations = append(l.Generations, catalog.Generation{Number: 2, Name: "toy-v2", Start: crdt.MinTime, Rate: catalog.Unlimited, CopyOf: b.id})
+			l.Inheritances = []catalog.Inheritance{{Inputs: []catalog.InheritedInput{{Converted: true}}, Cutover: lostAt,
+				Copiers: []catalog.Copier{{Origin: "a", By: "a"}, {Origin: "b", By: copier, Done: true}}}}
+			begin := &catalog.JobBegin{Lineage: *l}
+			begin.JobApply = catalog.JobApply{Name: "toy-v2", File: changed.File, Meaning: changed.Meaning(), Pinned: job.PinsOf(changed)}
 			return begin, nil
 		})
 		return err

@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/internal/datadir"
-	"github.com/watershed-db/watershed/region/replica"
+	"github.com/watershed-db/watershed/region/base/datadir"
+	"github.com/watershed-db/watershed/region/raft/replica"
 )
 
 func unpaced(context.Context, int) error { return nil }

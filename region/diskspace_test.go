@@ -14,8 +14,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
-	"github.com/watershed-db/watershed/region/config"
-	"github.com/watershed-db/watershed/region/limit"
+	"github.com/watershed-db/watershed/region/base/config"
+	"github.com/watershed-db/watershed/region/base/limit"
 )
 
 // writer moves a point on at whoever leads shard 0.

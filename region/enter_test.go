@@ -15,11 +15,11 @@ import (
 
 	"github.com/watershed-db/watershed/keyspace"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
-	"github.com/watershed-db/watershed/region/carrier"
-	"github.com/watershed-db/watershed/region/config"
-	"github.com/watershed-db/watershed/region/internal/admission"
-	"github.com/watershed-db/watershed/region/internal/datadir"
-	"github.com/watershed-db/watershed/region/router"
+	"github.com/watershed-db/watershed/region/base/config"
+	"github.com/watershed-db/watershed/region/base/datadir"
+	"github.com/watershed-db/watershed/region/node/admission"
+	"github.com/watershed-db/watershed/region/raft/reassignment"
+	"github.com/watershed-db/watershed/region/raft/router"
 )
 
 // wipe has a node that is down lose its data folder.
@@ -130,7 +130,7 @@ func TestANewFolderRestartedEarlyIsNotTakenForAnOldCopy(t *testing.T) {
 	}
 	until(t, "hear the region's number", func(ctx context.Context) error {
 		for _, x := range c.config.Nodes {
-			if said, _ := carrier.AskStartCount(ctx, c.conns, o.Deployment, "n1", router.Node{ID: x.ID, GRPC: x.GRPC}); said > 0 {
+			if said, _ := reassignment.AskStartCount(ctx, c.conns, o.Deployment, "n1", router.Node{ID: x.ID, GRPC: x.GRPC}); said > 0 {
 				return nil
 			}
 		}
@@ -213,7 +213,7 @@ func TestANodeKilledBeforeFoundingFoundsItsShareOnRestart(t *testing.T) {
 	c := wipedPair(t)
 	c.start(1, Listeners{})
 	until(t, "hear that n0 holds nothing", func(ctx context.Context) error {
-		_, err := carrier.ReportEmpty(ctx, c.conns, c.config.Deployment, "n0", router.Node{ID: "n1", GRPC: c.config.Nodes[1].GRPC}, nil)
+		_, err := reassignment.ReportEmpty(ctx, c.conns, c.config.Deployment, "n0", router.Node{ID: "n1", GRPC: c.config.Nodes[1].GRPC}, nil)
 		return err
 	})
 	c.stop(1)

@@ -7,11 +7,11 @@ import (
 	"github.com/watershed-db/watershed/internal/beat"
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/processor/meter"
-	"github.com/watershed-db/watershed/region/access"
-	"github.com/watershed-db/watershed/region/config"
-	"github.com/watershed-db/watershed/region/limit"
-	"github.com/watershed-db/watershed/region/router"
-	"github.com/watershed-db/watershed/region/trace"
+	"github.com/watershed-db/watershed/region/api/access"
+	"github.com/watershed-db/watershed/region/base/config"
+	"github.com/watershed-db/watershed/region/base/limit"
+	"github.com/watershed-db/watershed/region/base/trace"
+	"github.com/watershed-db/watershed/region/raft/router"
 )
 
 // Env is what a part of a node works with. The parts share it and change nothing in it.

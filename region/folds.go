@@ -6,9 +6,9 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/plan"
-	"github.com/watershed-db/watershed/region/folding"
-	"github.com/watershed-db/watershed/region/peer"
-	"github.com/watershed-db/watershed/region/replica"
+	"github.com/watershed-db/watershed/region/flow/folding"
+	"github.com/watershed-db/watershed/region/raft/replica"
+	"github.com/watershed-db/watershed/region/wan/peer"
 )
 
 // Folds calls users' folds.

@@ -16,9 +16,9 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/migrate/migratetest"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/config"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/base/config"
 	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // inPreviousFormat founds a region as the previous release has left it: it stays in that format until it is raised.
@@ -83,7 +83,7 @@ func (c *cluster) enterAsThePreviousRelease(name, file string) {
 	}
 	until(c.t, "the previous release's job", func(ctx context.Context) error {
 		r := c.nodes[0].node.env.Router
-		apply := &registry.JobApply{Epoch: uint64(r.State(0).Epoch()), Name: name, File: j.File, Meaning: j.Meaning(), Pinned: job.PinsOf(j)}
+		apply := &catalog.JobApply{Epoch: uint64(r.State(0).Epoch()), Name: name, File: j.File, Meaning: j.Meaning(), Pinned: job.PinsOf(j)}
 		result, err := r.Propose(ctx, 0, apply)
 		if err == nil && !result.Code.Accepted() {
 			err = fmt.Errorf("%v: %s", result.Code, result.Reason)
@@ -120,7 +120,7 @@ func TestUntilTheRaiseNoJobFileIsWritten(t *testing.T) {
 	refused(apply(toyJob, third))
 	refused(apply(summingViews(1)))
 	refused(lifecycle.Replay(ctx, &watershedv1.ReplayRequest{Name: "toy"}))
-	refused(c.nodes[0].node.server.Workflows.Submit(ctx, &registry.JobApply{Name: "third", File: []byte(third)})) // as the previous release sends it
+	refused(c.nodes[0].node.server.Workflows.Submit(ctx, &catalog.JobApply{Name: "third", File: []byte(third)})) // as the previous release sends it
 	if out, err := jobs.Validate(ctx, &watershedv1.ValidateJobRequest{File: []byte(third)}); !strings.Contains(out.GetFindings().GetRefusal(), command) {
 		t.Errorf("the validation gives %v, %v", out, err)
 	}
@@ -129,7 +129,7 @@ func TestUntilTheRaiseNoJobFileIsWritten(t *testing.T) {
 			t.Errorf("%d unchanged files give %v, %v", len(files), out, err)
 		}
 	}
-	if entries := lists.Filter(c.nodes[0].node.env.Router.State(0).Registry().After(0), func(e registry.Entry) bool { return e.File != nil }); len(entries) != 2 {
+	if entries := lists.Filter(c.nodes[0].node.env.Router.State(0).Registry().After(0), func(e catalog.Entry) bool { return e.File != nil }); len(entries) != 2 {
 		t.Errorf("%d entries have a file, want the first two", len(entries))
 	}
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/watershed-db/watershed/region/config"
-	"github.com/watershed-db/watershed/region/internal/admission"
+	"github.com/watershed-db/watershed/region/base/config"
+	"github.com/watershed-db/watershed/region/node/admission"
 )
 
 func joinAuto(o *Options) { o.Config.Join = config.JoinAuto }

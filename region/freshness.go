@@ -7,11 +7,11 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/timing"
-	"github.com/watershed-db/watershed/region/config"
-	"github.com/watershed-db/watershed/region/internal/freshness"
-	"github.com/watershed-db/watershed/region/internal/logwatch"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/base/config"
 	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/wan/freshness"
+	"github.com/watershed-db/watershed/region/wan/logwatch"
 )
 
 // watchFreshness finds out whether the node is stale, until ctx ends.
@@ -53,7 +53,7 @@ func progressOf(st *shard.State) logwatch.Progress {
 		}
 		for _, origin := range g.Origins() {
 			for s := range g.Sources(origin) {
-				if st.Registry().Seal(registry.LogOf(s.Source)) == nil {
+				if st.Registry().Seal(catalog.LogOf(s.Source)) == nil {
 					p.Offsets += uint64(s.Point.Offset)
 				}
 			}

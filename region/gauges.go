@@ -5,11 +5,11 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/region/emission"
-	"github.com/watershed-db/watershed/region/internal/history"
-	"github.com/watershed-db/watershed/region/internal/summary"
-	"github.com/watershed-db/watershed/region/metrics"
-	"github.com/watershed-db/watershed/region/service"
+	"github.com/watershed-db/watershed/region/api/history"
+	"github.com/watershed-db/watershed/region/api/metrics"
+	"github.com/watershed-db/watershed/region/api/service"
+	"github.com/watershed-db/watershed/region/api/summary"
+	"github.com/watershed-db/watershed/region/flow/emission"
 )
 
 // gauges returns what the node's reports read from its parts.

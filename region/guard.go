@@ -8,10 +8,10 @@ import (
 	"google.golang.org/grpc"
 
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
-	"github.com/watershed-db/watershed/region/access"
-	"github.com/watershed-db/watershed/region/internal/datadir"
-	"github.com/watershed-db/watershed/region/limit"
-	"github.com/watershed-db/watershed/region/service"
+	"github.com/watershed-db/watershed/region/api/access"
+	"github.com/watershed-db/watershed/region/api/service"
+	"github.com/watershed-db/watershed/region/base/datadir"
+	"github.com/watershed-db/watershed/region/base/limit"
 )
 
 // openGuard reads the node's certificate and tokens. Connections to other nodes are made by them from here on.

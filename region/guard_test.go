@@ -31,10 +31,10 @@ import (
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/access"
-	"github.com/watershed-db/watershed/region/backup"
-	"github.com/watershed-db/watershed/region/config"
-	"github.com/watershed-db/watershed/region/workflow"
+	"github.com/watershed-db/watershed/region/api/access"
+	"github.com/watershed-db/watershed/region/base/config"
+	"github.com/watershed-db/watershed/region/jobs/workflow"
+	"github.com/watershed-db/watershed/region/node/backup"
 )
 
 // issuer has the authority, the certificates and the tokens of a deployment, and what its nodes have logged.
@@ -174,13 +174,13 @@ func newGuarded(t *testing.T, s *issuer) *cluster {
 	}, "a")[0]
 }
 
-// A method without a row is refused to everybody once TLS is on: give it one in region/access/methods.go.
+// A method without a row is refused to everybody once TLS is on: give it one in region/api/access/methods.go.
 func TestEveryServedMethodHasAnAccessRule(t *testing.T) {
 	t.Parallel()
 	served := newCluster(t, 1, 1).nodes[0].node.server.Methods()
 	for _, method := range served {
 		if _, ok := access.Methods[method]; !ok {
-			t.Errorf("%s has no row in region/access/methods.go", method)
+			t.Errorf("%s has no row in region/api/access/methods.go", method)
 		}
 	}
 	for method := range access.Methods {

@@ -9,9 +9,9 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/watershed-db/watershed/internal/pace"
-	"github.com/watershed-db/watershed/region/internal/console"
-	"github.com/watershed-db/watershed/region/internal/httpapi"
-	"github.com/watershed-db/watershed/region/service"
+	"github.com/watershed-db/watershed/region/api/console"
+	"github.com/watershed-db/watershed/region/api/httpapi"
+	"github.com/watershed-db/watershed/region/api/service"
 )
 
 // openPages prepares what the HTTP port serves.

@@ -10,9 +10,9 @@ import (
 
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/jepsen/s3"
-	"github.com/watershed-db/watershed/region/backup"
-	"github.com/watershed-db/watershed/region/checkpoint"
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/base/config"
+	"github.com/watershed-db/watershed/region/node/backup"
+	"github.com/watershed-db/watershed/region/raft/checkpoint"
 )
 
 // lose ends a region of one node, and its disk. It holds the node's ports, at which nobody answers, for the next one.

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/base/config"
 )
 
 // enter starts a node more, which the region does not know yet.

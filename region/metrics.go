@@ -3,11 +3,11 @@ package region
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/watershed-db/watershed/region/emission"
-	"github.com/watershed-db/watershed/region/folding"
-	"github.com/watershed-db/watershed/region/internal/feeding"
-	"github.com/watershed-db/watershed/region/internal/stepping"
-	"github.com/watershed-db/watershed/region/metrics"
+	"github.com/watershed-db/watershed/region/api/metrics"
+	"github.com/watershed-db/watershed/region/flow/consistency"
+	"github.com/watershed-db/watershed/region/flow/emission"
+	"github.com/watershed-db/watershed/region/flow/feeding"
+	"github.com/watershed-db/watershed/region/flow/folding"
 )
 
 // registerMetrics registers the node's metrics that its parts don't register themselves.
@@ -29,5 +29,5 @@ func (n *Node) makeTaskMetrics() {
 	n.foldMetrics = folding.NewMetrics(n.metrics.Node)
 	n.emissionMetrics = emission.NewMetrics(n.metrics.Node)
 	n.feedingMetrics = feeding.NewMetrics(n.metrics.Node)
-	n.steppingMetrics = stepping.NewMetrics(n.metrics.Node)
+	n.steppingMetrics = consistency.NewMetrics(n.metrics.Node)
 }

@@ -25,38 +25,38 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/topicscan"
 	reportv1 "github.com/watershed-db/watershed/proto/watershed/report/v1"
-	"github.com/watershed-db/watershed/region/carrier"
-	"github.com/watershed-db/watershed/region/config"
-	"github.com/watershed-db/watershed/region/coordinator"
-	"github.com/watershed-db/watershed/region/emission"
-	"github.com/watershed-db/watershed/region/folding"
-	"github.com/watershed-db/watershed/region/group"
-	"github.com/watershed-db/watershed/region/internal/admission"
-	"github.com/watershed-db/watershed/region/internal/audit"
-	"github.com/watershed-db/watershed/region/internal/backpressure"
-	"github.com/watershed-db/watershed/region/internal/datadir"
-	"github.com/watershed-db/watershed/region/internal/feeding"
-	"github.com/watershed-db/watershed/region/internal/freshness"
-	"github.com/watershed-db/watershed/region/internal/httpapi"
-	"github.com/watershed-db/watershed/region/internal/integrity"
-	"github.com/watershed-db/watershed/region/internal/logwatch"
-	"github.com/watershed-db/watershed/region/internal/overload"
-	"github.com/watershed-db/watershed/region/internal/peering"
-	"github.com/watershed-db/watershed/region/internal/pgwire"
-	"github.com/watershed-db/watershed/region/internal/repair"
-	"github.com/watershed-db/watershed/region/internal/replicaset"
-	"github.com/watershed-db/watershed/region/internal/stall"
-	"github.com/watershed-db/watershed/region/internal/standby"
-	"github.com/watershed-db/watershed/region/internal/stepdown"
-	"github.com/watershed-db/watershed/region/internal/stepping"
-	"github.com/watershed-db/watershed/region/limit"
-	"github.com/watershed-db/watershed/region/metrics"
-	"github.com/watershed-db/watershed/region/owner"
-	"github.com/watershed-db/watershed/region/peer"
-	"github.com/watershed-db/watershed/region/probe"
-	"github.com/watershed-db/watershed/region/replica"
-	"github.com/watershed-db/watershed/region/router"
-	"github.com/watershed-db/watershed/region/service"
+	"github.com/watershed-db/watershed/region/api/httpapi"
+	"github.com/watershed-db/watershed/region/api/metrics"
+	"github.com/watershed-db/watershed/region/api/pgwire"
+	"github.com/watershed-db/watershed/region/api/service"
+	"github.com/watershed-db/watershed/region/api/standby"
+	"github.com/watershed-db/watershed/region/base/backpressure"
+	"github.com/watershed-db/watershed/region/base/config"
+	"github.com/watershed-db/watershed/region/base/datadir"
+	"github.com/watershed-db/watershed/region/base/limit"
+	"github.com/watershed-db/watershed/region/base/overload"
+	"github.com/watershed-db/watershed/region/base/stall"
+	"github.com/watershed-db/watershed/region/flow/consistency"
+	"github.com/watershed-db/watershed/region/flow/emission"
+	"github.com/watershed-db/watershed/region/flow/feeding"
+	"github.com/watershed-db/watershed/region/flow/folding"
+	"github.com/watershed-db/watershed/region/flow/repair"
+	"github.com/watershed-db/watershed/region/jobs/audit"
+	"github.com/watershed-db/watershed/region/jobs/coordinator"
+	"github.com/watershed-db/watershed/region/node/admission"
+	"github.com/watershed-db/watershed/region/node/integrity"
+	"github.com/watershed-db/watershed/region/node/peering"
+	"github.com/watershed-db/watershed/region/node/replicaset"
+	"github.com/watershed-db/watershed/region/raft/group"
+	"github.com/watershed-db/watershed/region/raft/probe"
+	"github.com/watershed-db/watershed/region/raft/reassignment"
+	"github.com/watershed-db/watershed/region/raft/replica"
+	"github.com/watershed-db/watershed/region/raft/router"
+	"github.com/watershed-db/watershed/region/wan/freshness"
+	"github.com/watershed-db/watershed/region/wan/logwatch"
+	"github.com/watershed-db/watershed/region/wan/owner"
+	"github.com/watershed-db/watershed/region/wan/peer"
+	"github.com/watershed-db/watershed/region/wan/stepdown"
 )
 
 var (
@@ -151,7 +151,7 @@ type Node struct {
 	admission       *admission.Node
 	replicas        *replicaset.Set
 	local           *router.Local
-	carrier         *carrier.Carrier
+	carrier         *reassignment.Carrier
 	replicaTasks    sync.WaitGroup // tasks that open replicas, or admit them
 	expelled        chan struct{}  // closed when another node says that this one was removed
 	grpc            net.Listener
@@ -171,7 +171,7 @@ type Node struct {
 	gate            *backpressure.Gate
 	transactions    *beat.Quota // of all Kafka sinks
 	feedingMetrics  *feeding.Metrics
-	steppingMetrics *stepping.Metrics
+	steppingMetrics *consistency.Metrics
 	foldMetrics     *folding.Metrics
 	stalls          *stall.Board
 	logs            logwatch.Watch
@@ -245,7 +245,7 @@ func (n *Node) wire() (err error) {
 	c := n.o.Config
 	first := n.local.Get(0)
 	founded := n.admission.FirstTable()
-	layout := carrier.LayoutOf(founded)
+	layout := reassignment.LayoutOf(founded)
 	if c.Joins() {
 		founded, layout.Holders = nil, nil
 	}
@@ -259,7 +259,7 @@ func (n *Node) wire() (err error) {
 	if err := n.openProbe(); err != nil {
 		return err
 	}
-	n.carrier = carrier.New(carrier.Options{
+	n.carrier = reassignment.New(reassignment.Options{
 		Deployment: c.Deployment, Self: c.Node, Router: n.env.Router, Conns: n.env.Conns, Founding: founded, Restored: n.admission.Restored(),
 		Found: n.found,
 		Unfit: n.unfitToLead, Log: n.reachesLog, Logger: n.o.Logger.Named("carrier"),

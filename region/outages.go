@@ -12,13 +12,13 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/log"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
-	"github.com/watershed-db/watershed/region/internal/absence"
-	"github.com/watershed-db/watershed/region/internal/autoflip"
-	"github.com/watershed-db/watershed/region/internal/logwatch"
-	"github.com/watershed-db/watershed/region/peer"
-	"github.com/watershed-db/watershed/region/replica"
+	"github.com/watershed-db/watershed/region/jobs/workflow"
+	"github.com/watershed-db/watershed/region/raft/replica"
 	"github.com/watershed-db/watershed/region/shard"
-	"github.com/watershed-db/watershed/region/workflow"
+	"github.com/watershed-db/watershed/region/wan/absence"
+	"github.com/watershed-db/watershed/region/wan/autoflip"
+	"github.com/watershed-db/watershed/region/wan/logwatch"
+	"github.com/watershed-db/watershed/region/wan/peer"
 )
 
 // watchAbsence makes a replica, while it leads, go on without the sources that make no progress.

@@ -20,7 +20,7 @@ import (
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/processor/emit"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/internal/summary"
+	"github.com/watershed-db/watershed/region/api/summary"
 )
 
 // awaitOverview waits until what show makes of a node's overview matches a pattern.

@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/region/probe"
+	"github.com/watershed-db/watershed/region/raft/probe"
 )
 
 // openProbe starts the exchange of probes with the region's other nodes, at the UDP port with the number of the Raft

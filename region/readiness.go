@@ -1,6 +1,6 @@
 package region
 
-import "github.com/watershed-db/watershed/region/service"
+import "github.com/watershed-db/watershed/region/api/service"
 
 // notReady names what the node still waits for, "" for nothing.
 func (n *Node) notReady() string {

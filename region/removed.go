@@ -10,13 +10,13 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/watershed-db/watershed/region/access"
-	"github.com/watershed-db/watershed/region/config"
-	"github.com/watershed-db/watershed/region/internal/admission"
-	"github.com/watershed-db/watershed/region/internal/datadir"
-	"github.com/watershed-db/watershed/region/metrics"
-	"github.com/watershed-db/watershed/region/router"
-	"github.com/watershed-db/watershed/region/service"
+	"github.com/watershed-db/watershed/region/api/access"
+	"github.com/watershed-db/watershed/region/api/metrics"
+	"github.com/watershed-db/watershed/region/api/service"
+	"github.com/watershed-db/watershed/region/base/config"
+	"github.com/watershed-db/watershed/region/base/datadir"
+	"github.com/watershed-db/watershed/region/node/admission"
+	"github.com/watershed-db/watershed/region/raft/router"
 )
 
 // RemovedError is what Run returns when the node was removed from its region.

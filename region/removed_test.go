@@ -9,7 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/coordinator"
+	"github.com/watershed-db/watershed/region/jobs/coordinator"
 )
 
 // copyBehind is a log whose copies of region c's partition 0 end at offset 10, and are read by nobody.

@@ -10,22 +10,22 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/region/config"
-	"github.com/watershed-db/watershed/region/group"
-	"github.com/watershed-db/watershed/region/internal/datadir"
-	"github.com/watershed-db/watershed/region/internal/feeding"
-	"github.com/watershed-db/watershed/region/internal/integrity"
-	"github.com/watershed-db/watershed/region/internal/replicaset"
-	"github.com/watershed-db/watershed/region/internal/stall"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/internal/stepping"
-	"github.com/watershed-db/watershed/region/migrate"
-	"github.com/watershed-db/watershed/region/owner"
-	"github.com/watershed-db/watershed/region/peer"
-	"github.com/watershed-db/watershed/region/replica"
-	"github.com/watershed-db/watershed/region/router"
+	"github.com/watershed-db/watershed/region/base/config"
+	"github.com/watershed-db/watershed/region/base/datadir"
+	"github.com/watershed-db/watershed/region/base/stall"
+	"github.com/watershed-db/watershed/region/flow/consistency"
+	"github.com/watershed-db/watershed/region/flow/feeding"
+	"github.com/watershed-db/watershed/region/node/integrity"
+	"github.com/watershed-db/watershed/region/node/migrate"
+	"github.com/watershed-db/watershed/region/node/replicaset"
+	"github.com/watershed-db/watershed/region/raft/group"
+	"github.com/watershed-db/watershed/region/raft/replica"
+	"github.com/watershed-db/watershed/region/raft/router"
 	"github.com/watershed-db/watershed/region/shard"
-	"github.com/watershed-db/watershed/region/upkeep"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/wan/owner"
+	"github.com/watershed-db/watershed/region/wan/peer"
+	"github.com/watershed-db/watershed/region/wan/upkeep"
 )
 
 // openReplicas starts the replicas that the node holds.
@@ -95,7 +95,7 @@ func (n *Node) attach(r *replica.Replica) {
 	r.Lead(func(ctx context.Context) { n.priceCommands(ctx, r) })
 	flips := n.newAutoflip(r, owned)
 	n.watchAbsence(r, peers, flips)
-	steps := stepping.New(stepping.Config{Replica: r, Shards: n.env.Router, Logger: n.o.Logger, Metrics: n.steppingMetrics})
+	steps := consistency.New(consistency.Config{Replica: r, Shards: n.env.Router, Logger: n.o.Logger, Metrics: n.steppingMetrics})
 	n.watchStalls(r, rows.Due, feeders.Due, steps.Due, folds.Due, peers.Due)
 	sends := &sender{n, r, flips, func() []stall.Observation { return append(rows.Due(), folds.Due()...) }}
 	r.Lead(func(ctx context.Context) { n.sinkWatch.Follow(ctx, sends) })
@@ -135,7 +135,7 @@ func (n *Node) upkeep(r *replica.Replica, peers *peer.Shard) upkeep.Options {
 			now, err := r.Membership()
 			return err == nil && len(now.Seats) == 1
 		},
-		Registry: func() *registry.Registry { return n.env.Router.State(0).Registry() },
+		Registry: func() *catalog.Registry { return n.env.Router.State(0).Registry() },
 		Replica:  r, Peers: peers, CheckEvery: n.o.CheckEvery, UnreachableAfter: n.o.Config.Peers.UnreachableAfter.D(),
 		LeaderUptime: r.LeaderUptime, Wall: n.owners.wall.Settled, Poller: &n.poller, Logger: n.o.Logger.Named("upkeep"),
 	}

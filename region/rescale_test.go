@@ -13,9 +13,9 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/limit"
+	"github.com/watershed-db/watershed/region/base/limit"
 	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 func (c *cluster) rescale(in *watershedv1.RescaleRequest) (*watershedv1.RescaleResponse, error) {
@@ -23,7 +23,7 @@ func (c *cluster) rescale(in *watershedv1.RescaleRequest) (*watershedv1.RescaleR
 	return watershedv1.NewLifecycleServiceClient(c.conn(0)).Rescale(c.t.Context(), in)
 }
 
-func (c *cluster) awaitRescale(phase registry.Phase) (r *registry.Rescale) {
+func (c *cluster) awaitRescale(phase catalog.Phase) (r *catalog.Rescale) {
 	c.t.Helper()
 	until(c.t, "the rescale to be "+phase.String(), func(context.Context) error {
 		l, _ := c.nodes[0].node.local.Get(0).State().Registry().Lineage("toy")
@@ -51,7 +51,7 @@ func TestAWidenedJobHasItsRowsAndItsWatchers(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		r := c.awaitRescale(registry.Done)
+		r := c.awaitRescale(catalog.Done)
 		if r.ToShards != shards {
 			t.Fatalf("it is on %v, want %v", r.ToShards, shards)
 		}
@@ -82,7 +82,7 @@ func TestARescaleGivesWayBeforeTheDiskIsFull(t *testing.T) {
 		t.Fatal(err)
 	}
 	free.Store(1100 << 20)
-	if r := c.awaitRescale(registry.Cancelled); !strings.Contains(r.Failure, "1100 MiB free") {
+	if r := c.awaitRescale(catalog.Cancelled); !strings.Contains(r.Failure, "1100 MiB free") {
 		t.Errorf("its failure is %q", r.Failure)
 	}
 	_, err = c.rescale(&watershedv1.RescaleRequest{Parallelism: 1})

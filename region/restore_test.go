@@ -19,11 +19,11 @@ import (
 
 	"github.com/watershed-db/watershed/jepsen/s3"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/backup"
-	"github.com/watershed-db/watershed/region/checkpoint"
-	"github.com/watershed-db/watershed/region/config"
-	"github.com/watershed-db/watershed/region/internal/datadir"
-	"github.com/watershed-db/watershed/region/router"
+	"github.com/watershed-db/watershed/region/base/config"
+	"github.com/watershed-db/watershed/region/base/datadir"
+	"github.com/watershed-db/watershed/region/node/backup"
+	"github.com/watershed-db/watershed/region/raft/checkpoint"
+	"github.com/watershed-db/watershed/region/raft/router"
 )
 
 // prepareRegion makes up a region of one that keeps checkpoints; none of its nodes runs.

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/limit"
+	"github.com/watershed-db/watershed/region/base/limit"
 )
 
 // withOnePartition leaves no quiet partition to hold the watermark back.

@@ -14,13 +14,13 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/plan"
-	"github.com/watershed-db/watershed/region/emission"
-	"github.com/watershed-db/watershed/region/folding"
-	"github.com/watershed-db/watershed/region/internal/sharing"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/peer"
-	"github.com/watershed-db/watershed/region/replica"
+	"github.com/watershed-db/watershed/region/flow/emission"
+	"github.com/watershed-db/watershed/region/flow/folding"
+	"github.com/watershed-db/watershed/region/jobs/sharing"
+	"github.com/watershed-db/watershed/region/raft/replica"
 	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/wan/peer"
 )
 
 // gatherScans is how long the read of a target waits for more shards. After a takeover, their first new rows go out meanwhile.
@@ -87,7 +87,7 @@ func (s taggingOpener) Read(ctx context.Context, spec emit.Spec) (emit.Target, e
 }
 
 // registryWith waits a moment for a generation's entry, since another shard may hear of a new job before this node's replica of shard 0.
-func (s taggingOpener) registryWith(ctx context.Context, id crdt.GenerationID) (*registry.Registry, error) {
+func (s taggingOpener) registryWith(ctx context.Context, id crdt.GenerationID) (*catalog.Registry, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	for range clock.Rounds(ctx, 10*time.Millisecond) {
@@ -121,7 +121,7 @@ func (s taggingOpener) complete(ctx context.Context, spec *emit.Spec) error {
 	if spec.Tag == folding.RefusalsTag {
 		outlet = plan.RefusalsOutlet
 	}
-	if sink, shared := r.LineageOf(registry.Entry{Generation: id}).Sink(id, outlet); shared {
+	if sink, shared := r.LineageOf(catalog.Entry{Generation: id}).Sink(id, outlet); shared {
 		began, _ := r.Tag(sink.Began) // its entry precedes that of id
 		spec.Began, spec.BeganTag = sink.Began, began.Suffix()
 	}
@@ -131,7 +131,7 @@ func (s taggingOpener) complete(ctx context.Context, spec *emit.Spec) error {
 	}
 	spec.Siblings = func() []*plan.Stage {
 		st := s.n.env.Router.State(0)
-		return sharing.In(st, st.Registry().LineageOf(registry.Entry{Generation: id})).SinkSiblings(id, outlet)
+		return sharing.In(st, st.Registry().LineageOf(catalog.Entry{Generation: id})).SinkSiblings(id, outlet)
 	}
 	spec.Deployment, spec.Tag = s.n.o.Config.Deployment, tag.Suffix()+spec.Tag
 	spec.Memory = s.n.bufferMemory

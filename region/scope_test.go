@@ -12,9 +12,9 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/router"
+	"github.com/watershed-db/watershed/region/jobs/workflow"
+	"github.com/watershed-db/watershed/region/raft/router"
 	"github.com/watershed-db/watershed/region/shard"
-	"github.com/watershed-db/watershed/region/workflow"
 )
 
 // endOfStream returns what ends a stream.

@@ -15,10 +15,10 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/coordinator"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/internal/state/seals"
+	"github.com/watershed-db/watershed/region/jobs/coordinator"
 	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/seals"
 )
 
 // A log is stopped in one job, and another one reads it: it is not sealed, nor held for that one. When it is stopped there as well it
@@ -108,7 +108,7 @@ func TestATopicIsSealedWithoutItsRegion(t *testing.T) {
 		}
 		first = answer
 	}
-	if got := fmt.Sprint(first.GetSources()[0]); first.GetSources()[0].GetFirst() != registry.Undecided || !strings.Contains(got, `silent:"c"`) {
+	if got := fmt.Sprint(first.GetSources()[0]); first.GetSources()[0].GetFirst() != catalog.Undecided || !strings.Contains(got, `silent:"c"`) {
 		t.Fatalf("sealed as %s", got)
 	}
 	lost.start(0, Listeners{})
@@ -181,7 +181,7 @@ func TestASealThatWasLeftOffIsFinished(t *testing.T) {
 	cs[0].expect(0, toyScan(0), []string{"1000 x n=1 s=2 r=1 false"})
 	for i := range cs[0].config.Shards {
 		until(t, "hold the log", func(ctx context.Context) error {
-			_, err := cs[0].nodes[0].node.local.Get(keyspace.ShardID(i)).Propose(ctx, &seals.Freeze{Log: registry.LogOf(f.source)})
+			_, err := cs[0].nodes[0].node.local.Get(keyspace.ShardID(i)).Propose(ctx, &seals.Freeze{Log: catalog.LogOf(f.source)})
 			return err
 		})
 	}

@@ -18,8 +18,8 @@ import (
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/jepsen/oidc"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/access"
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/api/access"
+	"github.com/watershed-db/watershed/region/base/config"
 )
 
 // signIn goes through the provider's pages as a browser does, and returns that browser and its last page.

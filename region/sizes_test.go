@@ -15,7 +15,7 @@ import (
 	"github.com/watershed-db/watershed/proto/client"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/router"
+	"github.com/watershed-db/watershed/region/raft/router"
 	"github.com/watershed-db/watershed/region/shard"
 )
 

@@ -12,11 +12,11 @@ import (
 	"github.com/watershed-db/watershed/processor/sql/query"
 	"github.com/watershed-db/watershed/processor/sql/remote"
 	"github.com/watershed-db/watershed/proto/client"
-	"github.com/watershed-db/watershed/region/access"
-	"github.com/watershed-db/watershed/region/internal/ddl"
-	"github.com/watershed-db/watershed/region/internal/pgwire"
-	"github.com/watershed-db/watershed/region/limit"
-	"github.com/watershed-db/watershed/region/service"
+	"github.com/watershed-db/watershed/region/api/access"
+	"github.com/watershed-db/watershed/region/api/ddl"
+	"github.com/watershed-db/watershed/region/api/pgwire"
+	"github.com/watershed-db/watershed/region/api/service"
+	"github.com/watershed-db/watershed/region/base/limit"
 )
 
 // listenForSQL opens the port for PostgreSQL's clients, if the node has one.

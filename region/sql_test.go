@@ -11,8 +11,8 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sqljob"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/router"
-	"github.com/watershed-db/watershed/region/service"
+	"github.com/watershed-db/watershed/region/api/service"
+	"github.com/watershed-db/watershed/region/raft/router"
 )
 
 func TestSQLWithoutTLSTakesAnyUserAndCountsAsCalls(t *testing.T) {

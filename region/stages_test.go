@@ -14,9 +14,9 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/checkpoint"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/internal/state/seals"
+	"github.com/watershed-db/watershed/region/raft/checkpoint"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/seals"
 )
 
 // rankedToy has the toy job as its first stage. Its rows are the two most frequent keys of each window: n is the rank, and s the count.
@@ -132,11 +132,11 @@ func watchThroughASeal(t *testing.T, file string, stored bool) {
 	id := c.apply(0, strings.Replace(file, "toy", "twin", 1)).GetJob().GetGeneration()
 	twin := newHandWorker(c, id, &memoryLog{job: w.log.job, start: w.log.start})
 	r := c.nodes[0].node.local.Get(1)
-	seal := registry.Seal{Log: w.source, First: registry.Undecided}
+	seal := catalog.Seal{Log: w.source, First: catalog.Undecided}
 	for _, w := range []*handWorker{w, twin} {
 		w.send(1000, key)
 		for _, point := range r.State().Generation(w.id).SourcePoints() {
-			seal.Ends = append(seal.Ends, registry.SealedAt{Generation: w.id, SourcePoint: point})
+			seal.Ends = append(seal.Ends, catalog.SealedAt{Generation: w.id, SourcePoint: point})
 		}
 	}
 	if got := r.State().Generation(w.id).Plan.Last().Computed == nil; got != stored {
@@ -155,7 +155,7 @@ func watchThroughASeal(t *testing.T, file string, stored bool) {
 		rows = len(m.GetRows())
 	}
 	// So it is in a region that the others have not asked.
-	_, err := r.Propose(ctx, &seals.Tell{At: registry.GenerationOf(1<<20, 1), Seals: []registry.Seal{seal}})
+	_, err := r.Propose(ctx, &seals.Tell{At: catalog.GenerationOf(1<<20, 1), Seals: []catalog.Seal{seal}})
 	for err == nil {
 		_, err = watch.Recv()
 	}

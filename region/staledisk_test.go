@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/watershed-db/watershed/region/carrier"
-	"github.com/watershed-db/watershed/region/internal/admission"
-	"github.com/watershed-db/watershed/region/internal/datadir"
-	"github.com/watershed-db/watershed/region/router"
+	"github.com/watershed-db/watershed/region/base/datadir"
+	"github.com/watershed-db/watershed/region/node/admission"
+	"github.com/watershed-db/watershed/region/raft/reassignment"
+	"github.com/watershed-db/watershed/region/raft/router"
 )
 
 // counted waits until the region has counted a node's starts up to a number at least, as all nodes that run know, and returns the count.
@@ -90,7 +90,7 @@ func TestAnOldCopyOfAFolderIsPutAsideAndTheNodeRejoinsEmpty(t *testing.T) {
 	putBack()
 	until(t, "hear the region's number", func(ctx context.Context) error {
 		for _, x := range c.config.Nodes {
-			if said, _ := carrier.AskStartCount(ctx, c.conns, c.config.Deployment, "n1", router.Node{ID: x.ID, GRPC: x.GRPC}); said > 0 {
+			if said, _ := reassignment.AskStartCount(ctx, c.conns, c.config.Deployment, "n1", router.Node{ID: x.ID, GRPC: x.GRPC}); said > 0 {
 				return nil
 			}
 		}

@@ -7,11 +7,11 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/region/coordinator"
-	"github.com/watershed-db/watershed/region/internal/stall"
-	"github.com/watershed-db/watershed/region/internal/withheld"
-	"github.com/watershed-db/watershed/region/replica"
+	"github.com/watershed-db/watershed/region/base/stall"
+	"github.com/watershed-db/watershed/region/jobs/coordinator"
+	"github.com/watershed-db/watershed/region/raft/replica"
 	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/shard/withheld"
 )
 
 // openStalls makes the node's board of stalls, and has the leader of shard 0 watch the region's sources.

@@ -9,13 +9,13 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
-	"github.com/watershed-db/watershed/region/internal/absence"
-	"github.com/watershed-db/watershed/region/internal/autoflip"
-	"github.com/watershed-db/watershed/region/internal/stall"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/internal/stepdown"
-	"github.com/watershed-db/watershed/region/owner"
-	"github.com/watershed-db/watershed/region/replica"
+	"github.com/watershed-db/watershed/region/base/stall"
+	"github.com/watershed-db/watershed/region/raft/replica"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/wan/absence"
+	"github.com/watershed-db/watershed/region/wan/autoflip"
+	"github.com/watershed-db/watershed/region/wan/owner"
+	"github.com/watershed-db/watershed/region/wan/stepdown"
 )
 
 // The causes of a handover that no operator has asked for, as the metric labels them.
@@ -62,7 +62,7 @@ func (n *Node) successors(r *replica.Replica) []autoflip.Region {
 		return autoflip.Region{
 			ID:          id,
 			Unreachable: slices.Contains(st.Unreachable, id),
-			Leaving:     st.Regions().Stage(id) > registry.Member,
+			Leaving:     st.Regions().Stage(id) > catalog.Member,
 			Away:        slices.Contains(away, id),
 			LacksLog:    absence.NeedsLog(st) && !n.logs.Of(id).Down.IsZero(),
 		}

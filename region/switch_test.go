@@ -19,9 +19,9 @@ import (
 	"github.com/watershed-db/watershed/log"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/coordinator"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/router"
+	"github.com/watershed-db/watershed/region/jobs/coordinator"
+	"github.com/watershed-db/watershed/region/raft/router"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // untrimmedLogs have lost no record.
@@ -123,7 +123,7 @@ func newSwitchRig(t *testing.T) *switchRig {
 	return r
 }
 
-func (r *switchRig) lineage(c *cluster) registry.Lineage {
+func (r *switchRig) lineage(c *cluster) catalog.Lineage {
 	l, _ := c.nodes[0].node.env.Router.State(0).Registry().Lineage("toy")
 	return l
 }
@@ -169,7 +169,7 @@ func (r *switchRig) must(c *cluster, in *watershedv1.SwitchRequest) (out *waters
 }
 
 // await waits until a region's registry and all its shards have a Lineage that is as wanted.
-func (r *switchRig) await(c *cluster, what string, wanted func(registry.Lineage) bool) {
+func (r *switchRig) await(c *cluster, what string, wanted func(catalog.Lineage) bool) {
 	r.t.Helper()
 	until(r.t, what+" in "+c.config.Region, func(context.Context) error {
 		l := r.lineage(c)
@@ -183,14 +183,14 @@ func (r *switchRig) await(c *cluster, what string, wanted func(registry.Lineage)
 	})
 }
 
-func unswitched(l registry.Lineage) bool {
+func unswitched(l catalog.Lineage) bool {
 	return l.Hold == nil && len(l.Timeline) == 1 && l.Serving().Number == 1
 }
 
 // hold enters the hold of a switch to the replay, as a call does that then dies.
-func (r *switchRig) hold(ctx context.Context) (registry.Lineage, error) {
-	return r.a.nodes[0].node.server.Workflows.EditLineage(ctx, "toy", func(l *registry.Lineage, _ *registry.Generation) error {
-		l.Hold = &registry.Hold{To: l.Generations[1].ID, After: registry.NextWindow, Keep: time.Hour.Milliseconds()}
+func (r *switchRig) hold(ctx context.Context) (catalog.Lineage, error) {
+	return r.a.nodes[0].node.server.Workflows.EditLineage(ctx, "toy", func(l *catalog.Lineage, _ *catalog.Generation) error {
+		l.Hold = &catalog.Hold{To: l.Generations[1].ID, After: catalog.NextWindow, Keep: time.Hour.Milliseconds()}
 		return nil
 	})
 }
@@ -204,10 +204,10 @@ func (r *switchRig) holdBoth(ctx context.Context) error {
 		return err
 	}
 	reg := r.a.nodes[0].node.env.Router.State(0).Registry()
-	if _, err := r.b.nodes[0].node.env.Router.Propose(ctx, 0, &registry.Merge{Entries: reg.All()[:reg.PositionOf(held.At)]}); err != nil {
+	if _, err := r.b.nodes[0].node.env.Router.Propose(ctx, 0, &catalog.Merge{Entries: reg.All()[:reg.PositionOf(held.At)]}); err != nil {
 		return err
 	}
-	r.await(r.b, "the hold", func(l registry.Lineage) bool { return l.At == held.At })
+	r.await(r.b, "the hold", func(l catalog.Lineage) bool { return l.At == held.At })
 	return nil
 }
 
@@ -220,7 +220,7 @@ func (r *switchRig) cutWhileHolding() {
 			return err
 		}
 		r.gates["b"].set(false)
-		r.await(r.a, "the end of the hold", func(l registry.Lineage) bool { return l.Hold == nil })
+		r.await(r.a, "the end of the hold", func(l catalog.Lineage) bool { return l.Hold == nil })
 		if len(r.lineage(r.a).Timeline) == 1 {
 			return errors.New("the switch was given up")
 		}
@@ -246,7 +246,7 @@ func TestAJobSwitchesAtTheNextWindowBackAndInThePast(t *testing.T) {
 			t.Errorf("one of two switches at once: %v", out)
 		}
 	}
-	r.await(r.b, "the pause of the old generation", func(l registry.Lineage) bool { return l.Generations[0].Rate == 0 })
+	r.await(r.b, "the pause of the old generation", func(l catalog.Lineage) bool { return l.Generations[0].Rate == 0 })
 	r.read(2, 3500)
 	r.closed(r.a, "old", "old", "new")
 	r.closed(r.b, "old", "old", "new")
@@ -269,7 +269,7 @@ func TestAJobSwitchesAtTheNextWindowBackAndInThePast(t *testing.T) {
 	}
 	r.closed(r.a, "old", "new", "new")
 	r.read(2, 61_000)
-	r.await(r.b, "the end of the old generation", func(l registry.Lineage) bool { return len(l.Generations) == 1 })
+	r.await(r.b, "the end of the old generation", func(l catalog.Lineage) bool { return len(l.Generations) == 1 })
 	if _, err := r.try(t.Context(), r.b, &watershedv1.SwitchRequest{Undo: true}); status.Code(err) != codes.FailedPrecondition {
 		t.Errorf("an undo to a deleted generation: %v", err)
 	}
@@ -360,7 +360,7 @@ func TestASwitchThatAForcedSuccessorNeverHeardOfStands(t *testing.T) {
 	r := newSwitchRig(t)
 	r.switchAloneAndForce()
 	r.a.start(0, Listeners{})
-	r.await(r.b, "the timeline of a", func(l registry.Lineage) bool { return l.Serving().Number == 2 })
+	r.await(r.b, "the timeline of a", func(l catalog.Lineage) bool { return l.Serving().Number == 2 })
 	r.readBoth(2500)
 	r.closed(r.a, "old", "new")
 	r.closed(r.b, "old", "new")
@@ -374,7 +374,7 @@ func TestAHoldEndsWithoutASwitchIfARegionDoesNotAnswer(t *testing.T) {
 		_, err := r.hold(ctx)
 		return err
 	})
-	r.await(r.a, "the end of the hold", func(l registry.Lineage) bool { return l.Hold == nil })
+	r.await(r.a, "the end of the hold", func(l catalog.Lineage) bool { return l.Hold == nil })
 	if l := r.lineage(r.a); !unswitched(l) {
 		t.Errorf("the job is %+v", l)
 	}
@@ -390,9 +390,9 @@ func TestARegionReportsOnlyWhenEveryShardHasTheVeryEntry(t *testing.T) {
 		t.Fatalf("%v, %v", out, err)
 	}
 	other := l.Clone()
-	other.At = registry.GenerationOf(1<<63, 1)
+	other.At = catalog.GenerationOf(1<<63, 1)
 	until(t, "tell one shard of another entry", func(ctx context.Context) error {
-		_, err := node.env.Router.Propose(ctx, 1, &registry.TellLineages{At: other.At, Lineages: []registry.Lineage{other}})
+		_, err := node.env.Router.Propose(ctx, 1, &catalog.TellLineages{At: other.At, Lineages: []catalog.Lineage{other}})
 		return err
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)

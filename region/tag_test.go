@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // A new job has a random part in what it is called in Kafka, the same one in all regions.
@@ -14,7 +14,7 @@ func TestNewJobsHaveTags(t *testing.T) {
 	t.Parallel()
 	regions := newClusters(t, 1, 1, "a", "b")
 	id := crdt.GenerationID(regions[0].apply(0, toyJob).Job.Generation)
-	var tags []registry.Tag
+	var tags []catalog.Tag
 	for _, c := range regions {
 		until(t, "the region to know the job", func(context.Context) error {
 			tag, known := c.nodes[0].node.env.Router.State(0).Registry().Tag(id)
@@ -25,7 +25,7 @@ func TestNewJobsHaveTags(t *testing.T) {
 			return nil
 		})
 	}
-	if tags[0] == (registry.Tag{}) || tags[1] != tags[0] {
+	if tags[0] == (catalog.Tag{}) || tags[1] != tags[0] {
 		t.Errorf("the tags are %x", tags)
 	}
 }

@@ -5,7 +5,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/region/residency"
+	"github.com/watershed-db/watershed/region/base/residency"
 )
 
 // rules returns the rules of residency that are in force.

@@ -10,8 +10,8 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
-	"github.com/watershed-db/watershed/region/config"
-	"github.com/watershed-db/watershed/region/emission"
+	"github.com/watershed-db/watershed/region/base/config"
+	"github.com/watershed-db/watershed/region/flow/emission"
 )
 
 // lateSink has a target that the node loads just before the outlet opens.

@@ -25,8 +25,8 @@ import (
 
 	"github.com/watershed-db/watershed/internal/secure"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/access"
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/api/access"
+	"github.com/watershed-db/watershed/region/base/config"
 )
 
 const teamsFile = `teams:

@@ -18,8 +18,8 @@ import (
 	"github.com/watershed-db/watershed/processor/apivalue"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // twins is the job toy with two generations, whose rows a test makes up: the first has one record in each row, the second two.
@@ -36,10 +36,10 @@ func newTwins(c *cluster, file string) *twins {
 		c.t.Fatal(err)
 	}
 	first := c.apply(0, toyJob).GetJob().GetGeneration()
-	second := (&twins{cluster: c}).swap(0, func(l *registry.Lineage) registry.Command {
-		l.Generations = append(l.Generations[:1], registry.Generation{Number: 2, Name: "toy-v2", Rate: registry.Unlimited, Start: crdt.MinTime})
-		begin := &registry.JobBegin{Lineage: *l}
-		begin.JobApply = registry.JobApply{Name: "toy-v2", File: j.File, Meaning: j.Meaning(), Pinned: job.PinsOf(j)}
+	second := (&twins{cluster: c}).swap(0, func(l *catalog.Lineage) catalog.Command {
+		l.Generations = append(l.Generations[:1], catalog.Generation{Number: 2, Name: "toy-v2", Rate: catalog.Unlimited, Start: crdt.MinTime})
+		begin := &catalog.JobBegin{Lineage: *l}
+		begin.JobApply = catalog.JobApply{Name: "toy-v2", File: j.File, Meaning: j.Meaning(), Pinned: job.PinsOf(j)}
 		return begin
 	}).At
 	w := &twins{c, [2]*feed{c.feed(first, 0), c.feed(first, 1)}, [2]*feed{c.feed(second[:], 0), c.feed(second[:], 1)}}
@@ -53,10 +53,10 @@ func newTwins(c *cluster, file string) *twins {
 }
 
 // swap changes the job's lineage through a node, and does not wait for the shards.
-func (w *twins) swap(node int, edit func(*registry.Lineage) registry.Command) (l registry.Lineage) {
+func (w *twins) swap(node int, edit func(*catalog.Lineage) catalog.Command) (l catalog.Lineage) {
 	w.t.Helper()
 	until(w.t, "an edit of the job", func(ctx context.Context) (err error) {
-		l, err = w.nodes[node].node.server.Workflows.SwapLineage(ctx, "toy", func(l *registry.Lineage, _ *registry.Generation) (registry.Command, error) {
+		l, err = w.nodes[node].node.server.Workflows.SwapLineage(ctx, "toy", func(l *catalog.Lineage, _ *catalog.Generation) (catalog.Command, error) {
 			return edit(l), nil
 		})
 		return err
@@ -67,9 +67,9 @@ func (w *twins) swap(node int, edit func(*registry.Lineage) registry.Command) (l
 // give gives the windows that end after a time to the generation of a feed.
 func (w *twins) give(node int, after int64, to *feed) {
 	w.t.Helper()
-	w.swap(node, func(l *registry.Lineage) registry.Command {
+	w.swap(node, func(l *catalog.Lineage) catalog.Command {
 		l.Timeline = l.Timeline.Switched(after, to.id)
-		return &registry.SetLineage{Lineage: *l}
+		return &catalog.SetLineage{Lineage: *l}
 	})
 }
 
@@ -156,8 +156,8 @@ func TestAJobsNameReadsEachWindowFromTheGenerationThatServesIt(t *testing.T) {
 	seen.Selection.Seen = append(states[0].GetPoints(), &watershedv1.SourcePoint{Region: "a", Topic: "other", Offset: 9})
 	w.expectRows(0, seen, "1000 a 1 null toy-v1;2000 a 1 null toy-v1;3000 a 2 4 toy-v2;")
 
-	w.swap(0, func(l *registry.Lineage) registry.Command {
-		return &registry.SetLineage{Lineage: l.Without(w.old[0].id)}
+	w.swap(0, func(l *catalog.Lineage) catalog.Command {
+		return &catalog.SetLineage{Lineage: l.Without(w.old[0].id)}
 	})
 	if s := w.expectRows(1, keyedScan("toy", "k", "a"), "3000 a 2 4 toy-v2;")[0]; s.GetHorizonMs() != 2000 {
 		t.Errorf("without the first generation the horizon is %d", s.GetHorizonMs())
@@ -240,7 +240,7 @@ func TestANodeAndAShardAnswerOnlyFromOneTimeline(t *testing.T) {
 
 	// A shard that never hears of the next switch, since it takes what it has for later.
 	r := w.nodes[0].node.env.Router
-	stuck := &registry.TellLineages{At: registry.GenerationOf(1<<63, 1), Lineages: r.State(0).Registry().Lineages()}
+	stuck := &catalog.TellLineages{At: catalog.GenerationOf(1<<63, 1), Lineages: r.State(0).Registry().Lineages()}
 	until(t, "a tell", func(ctx context.Context) error { _, err := r.Propose(ctx, 1, stuck); return err })
 	w.give(0, crdt.MinTime, w.next[0])
 	until(t, "the shard to refuse", func(ctx context.Context) error {

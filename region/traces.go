@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/region/emission"
+	"github.com/watershed-db/watershed/region/base/trace"
+	"github.com/watershed-db/watershed/region/flow/emission"
 	"github.com/watershed-db/watershed/region/shard"
-	"github.com/watershed-db/watershed/region/trace"
 )
 
 // openTraces makes the node's tracer, if its configuration asks for one.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/internal/datadir"
+	"github.com/watershed-db/watershed/region/base/datadir"
 )
 
 // TestReplicasThatDifferAreFound changes what a replica holds in memory behind its back, of a follower and then of the

@@ -7,6 +7,6 @@ package format
 const (
 	// Newest is the format of this release.
 	Newest = 20
-	// Previous is the format of the release before it. Package region/migrate converts older data.
+	// Previous is the format of the release before it. Package region/node/migrate converts older data.
 	Previous = 19
 )

@@ -16,5 +16,5 @@
 //   - with a certificate that an authority of this node has signed: Name says whose it is.
 //
 // A connection that a Listener has accepted is a Conn: it knows its Peer before the first byte of the protocol is read, so one
-// port can feed two servers. Such a server has ServerCredentials. What a Peer may do is decided in region/access.
+// port can feed two servers. Such a server has ServerCredentials. What a Peer may do is decided in region/api/access.
 package secure

@@ -15,7 +15,7 @@ type Setting struct {
 	Optional bool
 }
 
-// Form says which values a Setting takes. region/config checks them.
+// Form says which values a Setting takes. region/base/config checks them.
 type Form uint8
 
 // The forms.

@@ -355,7 +355,7 @@ func (v *visitor) pages() []string {
 
 // readSQL reads the job and every table of the catalog at the SQL port, and the job in the console.
 func (v *visitor) readSQL(seen sightings) {
-	catalog, err := os.ReadFile("../../processor/sql/catalog/tables.txt")
+	catalog, err := os.ReadFile("../../processor/sql/pgcatalog/tables.txt")
 	v.must(err)
 	const ofJob = `SELECT * FROM "pay-totals"`
 	ofCatalog := "SELECT * FROM " + strings.Join(regexp.MustCompile(`(?m)^\w+\.\S+`).FindAllString(string(catalog), -1), "; SELECT * FROM ")

@@ -25,7 +25,7 @@ func TestAFrozenBrokerShowsAsAStallInEveryRegion(t *testing.T) {
 	d.order("resume", east+"-kafka")
 	await(t, settleWithin, "the stall to end", stalls(false))
 
-	// Regions that are level need no resync, and the command leaves them as they are. The tests of region/peer have those that do.
+	// Regions that are level need no resync, and the command leaves them as they are. The tests of region/wan/peer have those that do.
 	page = readProcedure(t, "runbook.md", "A region does not catch up", as)
 	page.must("watershed topology")
 	page.must("watershed region resync")

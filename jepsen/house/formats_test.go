@@ -9,7 +9,7 @@ import (
 )
 
 // The core knows the newest format and the previous one. Only these know what earlier releases have stored.
-var knowOldData = []string{"region/migrate/", "processor/migrate/", "jepsen/fixtures/", "CHANGELOG.md", "jepsen/house/formats_test.go"}
+var knowOldData = []string{"region/node/migrate/", "processor/migrate/", "jepsen/fixtures/", "CHANGELOG.md", "jepsen/house/formats_test.go"}
 
 // refusesCompatibility has to name the variable that it refuses.
 const refusesCompatibility = "cmd/watershed/internal/cli/edition.go"

@@ -41,3 +41,29 @@ func TestNoImportRunsUpwardBetweenFolders(t *testing.T) {
 		}
 	}
 }
+
+// regionLevels is the diagram of the folders of region in ARCHITECTURE.md, from the bottom. Package region itself lies above them.
+var regionLevels = []string{"base", "shard", "raft", "flow", "wan", "jobs", "api", "node"}
+
+func TestNoImportRunsUpwardWithinRegion(t *testing.T) {
+	level := func(pkg string) (int, bool) {
+		below, inRegion := strings.CutPrefix(pkg, "region/")
+		folder, _, _ := strings.Cut(below, "/")
+		return slices.Index(regionLevels, folder), inRegion
+	}
+	for _, s := range sources(t) {
+		from, inRegion := level(s.room())
+		if !inRegion || s.test() {
+			continue
+		}
+		if from < 0 {
+			t.Errorf("%s is in none of the folders %v", s.path, regionLevels)
+		}
+		for _, path := range s.imports() {
+			pkg := strings.TrimPrefix(path, module)
+			if to, inRegion := level(pkg); inRegion && to > from {
+				t.Errorf("%s imports %s, which is above it", s.path, pkg)
+			}
+		}
+	}
+}

@@ -15,7 +15,7 @@ var readsMessages = map[string]string{
 	"log/pulsar/library_producer.go":                    "the library of Pulsar",
 	"processor/emit/valkey/connection.go":               "the first word of Valkey's errors is their code",
 	"processor/emit/valkey/target.go":                   "the first word of Valkey's errors is their code",
-	"region/peer/hello.go":                              "the previous release refuses a version in words only",
+	"region/wan/peer/hello.go":                          "the previous release refuses a version in words only",
 	"processor/encode/json.go":                          "the library of Avro",
 }
 

@@ -12,7 +12,7 @@ var timed = map[string]string{
 	"cmd/watershed/internal/dev TestProxyDelaysDataAndTheEndOfAStream": "a delay between real sockets shows only as a least time",
 	"jepsen/internal/network takes":                                    "so does one that the kernel adds",
 	"internal/objects contractBig":                                     "a server's timestamp is of the last hour",
-	"region/probe TestOnlySignedDatagramsCount":                        "more time allows more questions",
+	"region/raft/probe TestOnlySignedDatagramsCount":                   "more time allows more questions",
 }
 
 // pausing lists the tests that may let real time pass outside of a poll, each with the reason.

@@ -13,7 +13,7 @@ import (
 )
 
 // Config says how to reach a cluster. It holds names of secrets, never secrets, so it can be printed and stored.
-// Package region/config validates what users write.
+// Package region/base/config validates what users write.
 type Config struct {
 	// Brokers are HOST:PORT of at least one broker. The client learns the others from it.
 	Brokers []string `yaml:"brokers"`

@@ -1,4 +1,4 @@
-// Package fold decides what a user's fold is called with, and checks what it answers. It is pure: processor/bounded and region/folding
+// Package fold decides what a user's fold is called with, and checks what it answers. It is pure: processor/bounded and region/flow/folding
 // bring the events and keep the keys, processor/remote makes the calls.
 package fold
 

@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 )
 
-// The current time is an input like any other, so results stay a function of log prefixes. region/coordinator/DESIGN.md has the reasons.
+// The current time is an input like any other, so results stay a function of log prefixes. region/jobs/coordinator/DESIGN.md has the reasons.
 
 const (
 	// ClockTopic is the topic to which each region writes its time. A record is a tick, and its key is the region's name.

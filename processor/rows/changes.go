@@ -8,19 +8,19 @@ import (
 // The path of a change, as far as all operators share it.
 //
 // No operator receives a stream of changes. A change is first stored. Its effect is then found by comparing two states of the stage.
-// In a global stage, the slots of both come from memory (region/internal/carry), and a small command does steps 3 to 5 itself
+// In a global stage, the slots of both come from memory (region/shard/changecache), and a small command does steps 3 to 5 itself
 // (region/shard/inline.go).
 //
 //  1. A worker (operator.Operator) or an earlier stage (relay.Relay) turns a record into a slot, and sends it to the shard of its key.
 //  2. The shard stores the slot. If the slot belongs to a window whose rows were already passed on, the stage's outbox stores a mark for
-//     it (Step.Touch in region/internal/state/outbox). Any other window needs no mark: Rows reads it whole when its turn comes.
+//     it (Step.Touch in region/shard/outbox). Any other window needs no mark: Rows reads it whole when its turn comes.
 //  3. The shard's leader reads the marks as ChangeMarks, and calls Snapshot.Changes (region/shard/changes.go) with the earlier state.
 //  4. For a join or OVER, that calls Changes of a join.Reader or an over.Reader, which computes only the rows that the marked slots can affect.
 //     For other stages it computes the rows of the marked keys twice: it withdraws those of the earlier state, and adds those of the present one.
 //  5. The rows go to the functions of a Changes. For a later stage these call a relay.Relay, in which equal versions cancel out.
 //     If that stage is the last and is not stored, Corrections (corrections.go) turns the rows into updates and retractions for sinks.
 //
-// If the earlier state is no longer known, the later stage's affected slots are replaced whole (region/internal/feeding).
+// If the earlier state is no longer known, the later stage's affected slots are replaced whole (region/flow/feeding).
 //
 // The invariant: the earlier rows, less those withdrawn, plus those added, are the rows that Rows gives for the present state.
 //

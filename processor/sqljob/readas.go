@@ -6,7 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/meaning"
+	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
 // declareForReader tells the reader of the option read_as, if there is one, the type of a column that a record's value or key has.
@@ -41,7 +41,7 @@ func (s *source) foreignType(name string, written sql.Type) *node {
 	case written.Parts != nil:
 		return mapping(written, name, s.foreignType(written.Name, written.Parts[len(written.Parts)-1].Type))
 	}
-	t := meaning.Flink.TypeOf(written) // both engines have the same names
+	t := transpile.Flink.TypeOf(written) // both engines have the same names
 	kind, _, _ := strings.Cut(t.String(), "(")
 	switch decimals := s.node.part("decimals"); {
 	case t.IsFloat():

@@ -21,7 +21,7 @@ const (
 	searchShare = 4
 )
 
-// suspect is a record that the function has no answer for. Only the regions together can skip it: see region/internal/state/verdict. Until
+// suspect is a record that the function has no answer for. Only the regions together can skip it: see region/shard/verdict. Until
 // then its source waits, and the input's other sources continue.
 type suspect struct {
 	partition log.Partition

@@ -7,7 +7,7 @@ import (
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // KindAbsent is the kind of Absent.
@@ -54,15 +54,15 @@ func (x Absence) Equal(o Absence) bool {
 const sinksFlag, excusedFlag = 1, 2
 
 func (x Absence) appendTo(b []byte) []byte {
-	b = registry.AppendRegions(b, x.Regions)
+	b = catalog.AppendRegions(b, x.Regions)
 	b = wire.AppendList(b, x.Sources, func(s crdt.Source, b []byte) []byte { return crdt.AppendSource(b, s) })
 	return append(b, wire.Flag(x.Sinks, sinksFlag)|wire.Flag(x.Excused, excusedFlag))
 }
 
-func readAbsence(r *registry.Reader) Absence {
+func readAbsence(r *catalog.Reader) Absence {
 	x := Absence{
 		Regions: r.Regions(),
-		Sources: wire.List(&r.Reader, registry.MaxSources, r.Source, crdt.CompareSources),
+		Sources: wire.List(&r.Reader, catalog.MaxSources, r.Source, crdt.CompareSources),
 	}
 	flags := r.UvarintTo(sinksFlag | excusedFlag)
 	x.Sinks, x.Excused = flags&sinksFlag != 0, flags&excusedFlag != 0
@@ -79,7 +79,7 @@ func (c *Absent) AppendBody(b []byte) []byte {
 	return c.Absence.appendTo(append(b, c.Generation[:]...))
 }
 
-func (c *Absent) ReadBody(r *registry.Reader) {
+func (c *Absent) ReadBody(r *catalog.Reader) {
 	c.Generation = r.Take16()
 	c.Absence = readAbsence(r)
 }
@@ -95,13 +95,13 @@ func (a *applier) absent(c *Absent) {
 	default:
 		g = a.edit(g.ID)
 		g.Absence = c.Absence
-		a.Set(absenceKey(g.ID), c.Absence.appendTo([]byte{registry.RecordVersion}))
+		a.Set(absenceKey(g.ID), c.Absence.appendTo([]byte{catalog.RecordVersion}))
 		a.tick(g)
 		a.end(Applied, "")
 	}
 }
 
-func (l *loader) absence(name, value *registry.Reader) {
+func (l *loader) absence(name, value *catalog.Reader) {
 	value.RecordVersion()
 	l.of(name).Absence = readAbsence(value)
 }

@@ -2,7 +2,7 @@ package shard
 
 import (
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // KindAdoptTime is the kind of AdoptTime.
@@ -19,7 +19,7 @@ func (c *AdoptTime) AppendBody(b []byte) []byte {
 	return appendVarint(append(b, c.Generation[:]...), c.Watermark)
 }
 
-func (c *AdoptTime) ReadBody(r *registry.Reader) {
+func (c *AdoptTime) ReadBody(r *catalog.Reader) {
 	c.Generation = r.Take16()
 	c.Watermark = r.Varint()
 }

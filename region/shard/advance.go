@@ -7,7 +7,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/shard/outbox"
 )
 
 // sameHistory reports whether two points at one offset can belong to one log. A source that has ended keeps its offset and

@@ -14,9 +14,9 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/region/internal/carry"
-	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/changecache"
+	"github.com/watershed-db/watershed/region/shard/ownedlog"
 )
 
 // Config says which shard this is. It must be the same on all replicas and for the life of the shard. Format, Found and Owner
@@ -106,7 +106,7 @@ type storeReader interface {
 	// SetCache returns what is cached of a global window's sets in View, or nil.
 	SetCache(*StageView) rows.SetCache
 	// Carry returns what is cached for an outlet.
-	Carry(*OutletView) *carry.Carry
+	Carry(*OutletView) *changecache.Carry
 	// Fail tells the Machine that the stored data is unusable.
 	Fail(err error)
 }
@@ -240,7 +240,7 @@ func (a *applier) origin(g *Generation, region crdt.RegionID) *originState {
 	return origin
 }
 
-func (a *applier) editRegistry() *registry.Registry {
+func (a *applier) editRegistry() *catalog.Registry {
 	if !a.registryEdited {
 		a.st.registry, a.registryEdited = a.st.registry.Clone(), true
 	}
@@ -297,7 +297,7 @@ func (a *applier) finish() {
 		}
 	}
 	if a.headChanged {
-		a.Set(reachKey(), registry.AppendRegions([]byte{registry.RecordVersion}, a.st.Unreachable))
+		a.Set(reachKey(), catalog.AppendRegions([]byte{catalog.RecordVersion}, a.st.Unreachable))
 	}
 	if reach := a.cfg.PeerReach(); a.index%max(reach/peerEntryClears, 1) == 0 && a.index > reach {
 		a.Clear(keyspace.PeerEntryKey(0), keyspace.PeerEntryKey(a.index-reach))

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // maxArrivals bounds the commands that are told apart, for each stage.
@@ -29,7 +29,7 @@ type arrival struct {
 }
 
 // readArrival reads the time of a command that has one.
-func readArrival(r *registry.Reader) int64 {
+func readArrival(r *catalog.Reader) int64 {
 	at := r.Varint()
 	if r.Err == nil && at <= 0 {
 		r.Fail("records that have arrived at %d", at)

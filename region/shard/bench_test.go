@@ -11,7 +11,7 @@ import (
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/region/internal/state/tables"
+	"github.com/watershed-db/watershed/region/shard/tables"
 )
 
 // BenchmarkApply applies Advances of one source among many, each with 1,000 cells of 10,000 keys.

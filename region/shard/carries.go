@@ -9,10 +9,10 @@ import (
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/region/internal/carry"
+	"github.com/watershed-db/watershed/region/shard/changecache"
 )
 
-// carries has a carry.Carry for each outlet that has read changes on this replica. It is safe for concurrent use.
+// carries has a changecache.Carry for each outlet that has read changes on this replica. It is safe for concurrent use.
 type carries struct {
 	buffers, caches budget.Memory
 
@@ -22,15 +22,15 @@ type carries struct {
 }
 
 type outletCarry struct {
-	*carry.Carry
+	*changecache.Carry
 	outlet string
 	stage  int
 }
 
 // get returns that of an outlet. c may be nil, or closed. The result then keeps nothing.
-func (c *carries) get(g *OutletView) *carry.Carry {
+func (c *carries) get(g *OutletView) *changecache.Carry {
 	if c == nil {
-		return carry.New(nil, nil)
+		return changecache.New(nil, nil)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -40,7 +40,7 @@ func (c *carries) get(g *OutletView) *carry.Carry {
 			return x.Carry
 		}
 	}
-	x := outletCarry{carry.New(c.buffers, c.caches), g.Outbox.Outlet, stage}
+	x := outletCarry{changecache.New(c.buffers, c.caches), g.Outbox.Outlet, stage}
 	if c.closed {
 		x.Close()
 		return x.Carry
@@ -61,7 +61,7 @@ func (c *carries) note(v *invalidation, size int) {
 		if g == nil || g != v.before.generations[id] {
 			list = c.drop(id, func(x outletCarry) bool { return g == nil || g.outboxes.Find(x.outlet) == nil })
 		}
-		command := carry.Command{After: v.before.Index, Index: v.after.Index, Bytes: size, Writes: v.writes.carried(id)}
+		command := changecache.Command{After: v.before.Index, Index: v.after.Index, Bytes: size, Writes: v.writes.carried(id)}
 		for _, x := range list {
 			if stale := v.of(stageID{id, x.stage}); stale.replaced || stale.hidden {
 				x.Forget()
@@ -99,16 +99,16 @@ func (c *carries) close() {
 }
 
 // carried returns what the writes do to a generation's slots, in the order in which they take effect.
-func (w *Writes) carried(id crdt.GenerationID) (list []carry.Write) {
+func (w *Writes) carried(id crdt.GenerationID) (list []changecache.Write) {
 	for _, r := range w.Replaces {
 		if r.Generation == id && r.Copy != inboxCopy {
 			c := keyspace.Copy{Generation: id, Origin: r.Origin, Number: r.Copy}
-			list = append(list, carry.Write{Copy: c, Deltas: r.Deltas, Replaces: true, Exchanges: r.exchanges, Was: r.was})
+			list = append(list, changecache.Write{Copy: c, Deltas: r.Deltas, Replaces: true, Exchanges: r.exchanges, Was: r.was})
 		}
 	}
 	for _, a := range w.Adds {
 		if a.Generation == id && a.Copy != inboxCopy {
-			list = append(list, carry.Write{Copy: keyspace.Copy{Generation: id, Origin: a.Origin, Number: a.Copy}, Deltas: a.Deltas})
+			list = append(list, changecache.Write{Copy: keyspace.Copy{Generation: id, Origin: a.Origin, Number: a.Copy}, Deltas: a.Deltas})
 		}
 	}
 	return list
@@ -130,7 +130,7 @@ func (s *Snapshot) Carry(g *OutletView) (end func() error) {
 	if past == nil {
 		past = s.Share()
 	}
-	pass := s.carries.get(g).Begin(carry.Stage{Spec: source.Spec, Time: time, Copies: source.copies()}, past.carriedState(), s.carriedState())
+	pass := s.carries.get(g).Begin(changecache.Stage{Spec: source.Spec, Time: time, Copies: source.copies()}, past.carriedState(), s.carriedState())
 	g.Carried = pass
 	return func() error { return errors.Join(pass.End(), past.Close()) }
 }
@@ -140,13 +140,13 @@ func (s *Snapshot) Carry(g *OutletView) (end func() error) {
 func carriedTime(g *OutletView) (time int64, ok bool) {
 	if g.Spec.Window.Kind == keyspace.Tumbling && g.Spec.Computed == nil {
 		time = g.Outbox.Planned()
-		return time, time > g.Partial && g.Outbox.Pending > 0 && carry.SuitsWindow(g.Spec)
+		return time, time > g.Partial && g.Outbox.Pending > 0 && changecache.SuitsWindow(g.Spec)
 	}
-	return crdt.MaxTime, carry.Suits(g.Source().Spec)
+	return crdt.MaxTime, changecache.Suits(g.Source().Spec)
 }
 
-func (s *Snapshot) carriedState() carry.State {
-	return carry.State{Index: s.Index, View: func() (*keyspace.View, error) { return s.view, nil }}
+func (s *Snapshot) carriedState() changecache.State {
+	return changecache.State{Index: s.Index, View: func() (*keyspace.View, error) { return s.view, nil }}
 }
 
 // Release frees what the replica caches for an outlet that no longer runs here.
@@ -158,7 +158,7 @@ func (s *Snapshot) Release(g *OutletView) {
 }
 
 // carriedRowsOf is storedRowsOf for a stage whose changes are carried.
-func (s *Snapshot) carriedRowsOf(side carry.Side, g *StageView, keys [][]byte, span rows.Span, each func(*rows.Row) error) error {
+func (s *Snapshot) carriedRowsOf(side changecache.Side, g *StageView, keys [][]byte, span rows.Span, each func(*rows.Row) error) error {
 	slots, left := side.Split(keys)
 	if len(left) > 0 {
 		return s.rows(g, span, each, func(it *keyspace.Iter, from, to int64) rows.Stream { return g.keyStream(it, left, from, to) }, slots)

@@ -7,7 +7,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // Caveats has by rows.Caveat the end of the last window that it is true of, but at least 1; or 0 if there is none.
@@ -41,7 +41,7 @@ func (c Caveats) appendTo(b []byte) []byte {
 	return b
 }
 
-func readCaveats(r *registry.Reader) (c Caveats) {
+func readCaveats(r *catalog.Reader) (c Caveats) {
 	for i := range rows.StoredCaveats {
 		c[i] = int64(r.UvarintTo(uint64(crdt.MaxTime)))
 	}

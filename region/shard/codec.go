@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // ErrCommand marks bytes that this version can't decode as a command. From outside that is a caller's mistake; in the replicated
@@ -37,7 +37,7 @@ func KindOf(b []byte) Kind {
 }
 
 // Decode decodes a command. The result may alias b. It fails with ErrCommand for anything that Encode does not write, and
-// also with registry.ErrNewer if a newer build may have written it.
+// also with catalog.ErrNewer if a newer build may have written it.
 func Decode(b []byte) (Command, error) {
 	if len(b) < commandHead {
 		return nil, fmt.Errorf("%w: %d bytes", ErrCommand, len(b))
@@ -63,11 +63,11 @@ func Decode(b []byte) (Command, error) {
 func (c *AddGeneration) AppendBody(b []byte) []byte {
 	b = wire.AppendBytes(append(b, c.ID[:]...), c.Name)
 	b = append(wire.AppendBytes(b, c.File), c.Meaning[:]...)
-	return registry.AppendSecret(registry.AppendPins(b, c.Pinned), c.Pinned, c.Secret)
+	return catalog.AppendSecret(catalog.AppendPins(b, c.Pinned), c.Pinned, c.Secret)
 }
 
-func (c *AddGeneration) ReadBody(r *registry.Reader) {
-	c.ID, c.Name, c.File = r.Take16(), r.Text(registry.MaxName), r.Bytes(registry.MaxFile)
+func (c *AddGeneration) ReadBody(r *catalog.Reader) {
+	c.ID, c.Name, c.File = r.Take16(), r.Text(catalog.MaxName), r.Bytes(catalog.MaxFile)
 	c.Meaning, c.Pinned = r.Take32(), r.Pins()
 	c.Secret = r.Secret(c.Pinned)
 }
@@ -83,15 +83,15 @@ func (c *UpdateGeneration) AppendBody(b []byte) []byte {
 	return b
 }
 
-func (c *UpdateGeneration) ReadBody(r *registry.Reader) {
-	c.ID, c.File, c.Meaning = r.Take16(), r.Bytes(registry.MaxFile), r.Take32()
+func (c *UpdateGeneration) ReadBody(r *catalog.Reader) {
+	c.ID, c.File, c.Meaning = r.Take16(), r.Bytes(catalog.MaxFile), r.Take32()
 	if r.Err != nil || len(r.B) == 0 {
 		return
 	}
 	c.FixedEpoch = r.Bool()
 	if len(r.B) > 0 {
 		c.Edition = true
-		if name := r.Text(registry.MaxName); name != job.Edition {
+		if name := r.Text(catalog.MaxName); name != job.Edition {
 			r.Fail("unknown edition %q", name)
 		}
 	} else if !c.FixedEpoch {
@@ -101,14 +101,14 @@ func (c *UpdateGeneration) ReadBody(r *registry.Reader) {
 
 func (c *DropGeneration) AppendBody(b []byte) []byte { return append(b, c.ID[:]...) }
 
-func (c *DropGeneration) ReadBody(r *registry.Reader) { c.ID = r.Take16() }
+func (c *DropGeneration) ReadBody(r *catalog.Reader) { c.ID = r.Take16() }
 
 func (c *AddSources) AppendBody(b []byte) []byte {
 	b = wire.AppendBytes(append(b, c.Generation[:]...), c.Origin)
-	return registry.AppendSourcePoints(b, c.Sources)
+	return catalog.AppendSourcePoints(b, c.Sources)
 }
 
-func (c *AddSources) ReadBody(r *registry.Reader) {
+func (c *AddSources) ReadBody(r *catalog.Reader) {
 	c.Generation, c.Origin, c.Sources = r.Take16(), r.Region(), r.SourcePoints()
 }
 
@@ -116,7 +116,7 @@ func (c *Horizon) AppendBody(b []byte) []byte {
 	return appendVarint(append(b, c.Generation[:]...), c.H)
 }
 
-func (c *Horizon) ReadBody(r *registry.Reader) { c.Generation, c.H = r.Take16(), r.Varint() }
+func (c *Horizon) ReadBody(r *catalog.Reader) { c.Generation, c.H = r.Take16(), r.Varint() }
 
 func (c *Idle) AppendBody(b []byte) []byte {
 	if b = wire.AppendBool(appendSourceMarks(append(b, c.Generation[:]...), c.Sources), c.Idle); c.Through != 0 {
@@ -125,7 +125,7 @@ func (c *Idle) AppendBody(b []byte) []byte {
 	return b
 }
 
-func (c *Idle) ReadBody(r *registry.Reader) {
+func (c *Idle) ReadBody(r *catalog.Reader) {
 	c.Generation, c.Sources, c.Idle = r.Take16(), readSourceMarks(r), r.Bool()
 	if r.Err != nil || len(r.B) == 0 {
 		return
@@ -137,14 +137,14 @@ func (c *Idle) ReadBody(r *registry.Reader) {
 }
 
 func (c *Reach) AppendBody(b []byte) []byte {
-	return wire.AppendList(registry.AppendRegions(b, c.Unreachable), c.Excluded, func(x Exclusion, b []byte) []byte {
-		return registry.AppendRegions(append(b, x.Generation[:]...), x.Regions)
+	return wire.AppendList(catalog.AppendRegions(b, c.Unreachable), c.Excluded, func(x Exclusion, b []byte) []byte {
+		return catalog.AppendRegions(append(b, x.Generation[:]...), x.Regions)
 	})
 }
 
-func (c *Reach) ReadBody(r *registry.Reader) {
+func (c *Reach) ReadBody(r *catalog.Reader) {
 	c.Unreachable = r.Regions()
-	c.Excluded = wire.List(&r.Reader, registry.MaxSources, func() Exclusion { return Exclusion{r.Take16(), r.Regions()} },
+	c.Excluded = wire.List(&r.Reader, catalog.MaxSources, func() Exclusion { return Exclusion{r.Take16(), r.Regions()} },
 		func(a, b Exclusion) int { return bytes.Compare(a.Generation[:], b.Generation[:]) })
 }
 
@@ -152,14 +152,14 @@ func (c *StageBegin) AppendBody(b []byte) []byte {
 	return wire.AppendBytes(append(b, c.Generation[:]...), c.Origin)
 }
 
-func (c *StageBegin) ReadBody(r *registry.Reader) { c.Generation, c.Origin = r.Take16(), r.Region() }
+func (c *StageBegin) ReadBody(r *catalog.Reader) { c.Generation, c.Origin = r.Take16(), r.Region() }
 
 func (c *StageChunk) AppendBody(b []byte) []byte {
 	b = appendUvarint(appendUvarint(b, uint64(c.Copy)), uint64(c.Number))
 	return (&crdt.Advance{Generation: c.Generation, Origin: c.Origin, Deltas: c.Deltas}).AppendTo(b)
 }
 
-func (c *StageChunk) ReadBody(r *registry.Reader) {
+func (c *StageChunk) ReadBody(r *catalog.Reader) {
 	c.Copy, c.Number = r.Uint32(), r.Uint32()
 	a, err := crdt.DecodeAdvance(r.Rest())
 	r.Check(err)
@@ -176,7 +176,7 @@ func (c *StageAbandon) AppendBody(b []byte) []byte {
 	return appendUvarint(wire.AppendBytes(append(b, c.Generation[:]...), c.Origin), uint64(c.Copy))
 }
 
-func (c *StageAbandon) ReadBody(r *registry.Reader) {
+func (c *StageAbandon) ReadBody(r *catalog.Reader) {
 	c.Generation, c.Origin, c.Copy = r.Take16(), r.Region(), r.Uint32()
 }
 
@@ -186,7 +186,7 @@ func (c *Install) AppendBody(b []byte) []byte {
 	return c.AppendTo(b)
 }
 
-func (c *Install) ReadBody(r *registry.Reader) {
+func (c *Install) ReadBody(r *catalog.Reader) {
 	counts := r.Uvarint()
 	c.Failures, c.Chunks, c.Confirmed = uint32(counts>>32), uint32(counts), readSourceMarks(r)
 	x, err := crdt.DecodeInstall(r.Rest())
@@ -196,26 +196,26 @@ func (c *Install) ReadBody(r *registry.Reader) {
 }
 
 func (c *RegistryCopy) AppendBody(b []byte) []byte {
-	return wire.AppendList(b, c.Entries, registry.Entry.AppendTo)
+	return wire.AppendList(b, c.Entries, catalog.Entry.AppendTo)
 }
 
-func (c *RegistryCopy) ReadBody(r *registry.Reader) {
-	c.Entries = wire.List(&r.Reader, registry.MaxSources, r.Entry, nil)
+func (c *RegistryCopy) ReadBody(r *catalog.Reader) {
+	c.Entries = wire.List(&r.Reader, catalog.MaxSources, r.Entry, nil)
 }
 
 func (c *SourcesDecided) AppendBody(b []byte) []byte {
-	return wire.AppendList(append(b, c.Generation[:]...), c.Sources, func(d registry.Decided, b []byte) []byte {
+	return wire.AppendList(append(b, c.Generation[:]...), c.Sources, func(d catalog.Decided, b []byte) []byte {
 		return d.AppendTo(crdt.AppendSource(b, d.Source))
 	})
 }
 
-func (c *SourcesDecided) ReadBody(r *registry.Reader) {
+func (c *SourcesDecided) ReadBody(r *catalog.Reader) {
 	c.Generation = r.Take16()
-	c.Sources = wire.List(&r.Reader, registry.MaxSources, func() (d registry.Decided) {
+	c.Sources = wire.List(&r.Reader, catalog.MaxSources, func() (d catalog.Decided) {
 		d.Source = r.Source()
 		d.Read(r)
 		return d
-	}, func(a, b registry.Decided) int { return a.Compare(b.Source) })
+	}, func(a, b catalog.Decided) int { return a.Compare(b.Source) })
 }
 
 func (c *SourceStopped) AppendBody(b []byte) []byte {
@@ -226,7 +226,7 @@ func (c *SourceStopped) AppendBody(b []byte) []byte {
 	return wire.AppendBytes(b, c.Cause)
 }
 
-func (c *SourceStopped) ReadBody(r *registry.Reader) {
+func (c *SourceStopped) ReadBody(r *catalog.Reader) {
 	c.Generation, c.Source, c.Reason = r.Take16(), r.Source(), r.Text(MaxReason)
 	if len(r.B) == 0 {
 		return
@@ -241,8 +241,8 @@ func (c *SourceResumed) AppendBody(b []byte) []byte {
 	return crdt.AppendSource(append(b, c.Generation[:]...), c.Source)
 }
 
-func (c *SourceResumed) ReadBody(r *registry.Reader) { c.Generation, c.Source = r.Take16(), r.Source() }
+func (c *SourceResumed) ReadBody(r *catalog.Reader) { c.Generation, c.Source = r.Take16(), r.Source() }
 
 func (c *Check) AppendBody(b []byte) []byte { return append(appendUvarint(b, c.Index), c.Chain[:]...) }
 
-func (c *Check) ReadBody(r *registry.Reader) { c.Index, c.Chain = r.Uvarint(), r.Take16() }
+func (c *Check) ReadBody(r *catalog.Reader) { c.Index, c.Chain = r.Uvarint(), r.Take16() }

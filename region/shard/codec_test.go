@@ -15,11 +15,11 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rowid"
-	"github.com/watershed-db/watershed/region/internal/state/members"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
-	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/internal/state/tables"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/members"
+	"github.com/watershed-db/watershed/region/shard/outbox"
+	"github.com/watershed-db/watershed/region/shard/ownedlog"
+	"github.com/watershed-db/watershed/region/shard/tables"
 )
 
 // examples holds a command of every kind.
@@ -29,7 +29,7 @@ func examples(tb testing.TB) []Command {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	id, s, t := registry.GenerationOf(1<<16|3, 7), sourceOf("a", 0), sourceOf("a", 1)
+	id, s, t := catalog.GenerationOf(1<<16|3, 7), sourceOf("a", 0), sourceOf("a", 1)
 	points := []crdt.SourcePoint{{Source: s, Point: crdt.FirstPoint(s, 4)}, {Source: t, Point: pointOf(t, "", 3, 99)}}
 	marks := []SourceMark{{s, points[0].Point.Mark()}, {t, points[1].Point.Mark()}}
 	deltas := []crdt.Delta{{Slot: crdt.Slot{Time: -10, Key: keyOf("k")}, Cell: cellOf(tb, j.Last(), 3, 4)},
@@ -37,11 +37,11 @@ func examples(tb testing.TB) []Command {
 	advance := crdt.Advance{Generation: id, Origin: "a", Deltas: deltas,
 		Ranges: []crdt.Range{{Source: s, From: points[0].Point.Mark(), To: pointOf(s, "", 9, 50)}}}
 	install := crdt.Install{Generation: id, Origin: "a", Copy: 3, To: crdt.Frontier{s: points[0].Point, t: points[1].Point}, Horizon: -7}
-	entry := registry.Entry{Epoch: 1, Position: 2, Op: registry.JobUpdated, Generation: id, Name: "n", File: []byte("f"), Meaning: [32]byte{1}}
+	entry := catalog.Entry{Epoch: 1, Position: 2, Op: catalog.JobUpdated, Generation: id, Name: "n", File: []byte("f"), Meaning: [32]byte{1}}
 	taggedEntry := entry
-	taggedEntry.Op, taggedEntry.Tag = registry.JobDeleted, registry.Tag{7: 1}
+	taggedEntry.Op, taggedEntry.Tag = catalog.JobDeleted, catalog.Tag{7: 1}
 	drivers := tables.Live{ID: table.IDOf(1<<16, 3), Def: table.Def{Name: "drivers", Type: table.Owned, Durability: table.Quorum, TTL: 1000, MaxBytes: 64}}
-	tableEntry := registry.Entry{Epoch: 1, Position: 3, Op: registry.TableAdded, Generation: id, Name: "drivers", File: []byte("f"), Table: drivers.Def}
+	tableEntry := catalog.Entry{Epoch: 1, Position: 3, Op: catalog.TableAdded, Generation: id, Name: "drivers", File: []byte("f"), Table: drivers.Def}
 	return append([]Command{
 		&AddGeneration{id, "count", []byte("file"), [32]byte{1, 2}, []job.Pinned{{Name: "expression", Version: 2}, {Name: plan.FilePin, Version: 1}}, rowid.Secret{3}},
 		&UpdateGeneration{id, []byte("file"), [32]byte{3}, false, false},
@@ -57,21 +57,21 @@ func examples(tb testing.TB) []Command {
 		&Install{install, 2, marks, 0},
 		&outbox.Batch{Generation: id, N: 4, Partial: true, To: 70},
 		&outbox.Done{Generation: id, N: 4, Index: 1234, Dirty: []outbox.DirtyRow{{End: 20, Key: keyOf("k")}, {End: crdt.MaxTime, Key: keyOf("l")}}},
-		&registry.JobApply{Epoch: 1 << 16, Name: "count", File: []byte("file"), Meaning: [32]byte{4}, Pinned: job.PinsOf(j)},
-		&registry.JobDelete{Epoch: 1 << 16, Name: "count"},
-		&RegistryCopy{[]registry.Entry{entry, taggedEntry, tableEntry}},
-		&SourcesDecided{id, []registry.Decided{{SourcePoint: points[0], TopicID: "topic"}, {SourcePoint: points[1], TopicID: ""}}},
+		&catalog.JobApply{Epoch: 1 << 16, Name: "count", File: []byte("file"), Meaning: [32]byte{4}, Pinned: job.PinsOf(j)},
+		&catalog.JobDelete{Epoch: 1 << 16, Name: "count"},
+		&RegistryCopy{[]catalog.Entry{entry, taggedEntry, tableEntry}},
+		&SourcesDecided{id, []catalog.Decided{{SourcePoint: points[0], TopicID: "topic"}, {SourcePoint: points[1], TopicID: ""}}},
 		&SourceStopped{id, s, "gone", ""},
 		&Check{77, crdt.Hash{9}},
 		&Raise{1},
 		&Note{"placement", 3, []byte("value")},
-		&registry.RegisterTable{Epoch: 1 << 16, File: []byte("file"), Def: drivers.Def},
-		&registry.UnregisterTable{Epoch: 1 << 16, Name: "drivers"},
+		&catalog.RegisterTable{Epoch: 1 << 16, File: []byte("file"), Def: drivers.Def},
+		&catalog.UnregisterTable{Epoch: 1 << 16, Name: "drivers"},
 		&tables.Tell{At: table.IDOf(1<<16, 9), Live: []tables.Live{drivers, {ID: table.IDOf(1<<16, 9), Def: table.Def{Name: "set", Type: table.Set, MaxBytes: 1}}}},
-	}, append(append(append(exampleOwn(), tableExamples()...), &registry.ChangeRegion{Epoch: 1 << 16, Region: "c", Stage: registry.Leaving},
-		&members.Tell{At: id, Regions: []registry.RegionStage{{Region: "b", Stage: registry.Removed}, {Region: "c", Stage: registry.Member}}}), append(sealExamples(),
+	}, append(append(append(exampleOwn(), tableExamples()...), &catalog.ChangeRegion{Epoch: 1 << 16, Region: "c", Stage: catalog.Leaving},
+		&members.Tell{At: id, Regions: []catalog.RegionStage{{Region: "b", Stage: catalog.Removed}, {Region: "c", Stage: catalog.Member}}}), append(sealExamples(),
 		&outbox.Inherit{Generation: id, Epoch: 2<<16 | 1, Step: outbox.InheritDirty, Since: 9, Full: 20, Partial: 30, Shown: 40, At: points, Dirty: []outbox.DirtyRow{{End: 20, Key: keyOf("k")}}}, &outbox.Unsent{Generation: id, N: 4}, &SourceResumed{id, s}, &tables.Sweep{Floor: 1300},
-		&registry.JobApplyTagged{JobApply: registry.JobApply{Epoch: 1 << 16, Name: "count", File: []byte("file"), Meaning: [32]byte{4}, Pinned: job.PinsOf(j)}, Tag: registry.Tag{7}},
+		&catalog.JobApplyTagged{JobApply: catalog.JobApply{Epoch: 1 << 16, Name: "count", File: []byte("file"), Meaning: [32]byte{4}, Pinned: job.PinsOf(j)}, Tag: catalog.Tag{7}},
 		&outbox.For{Outlet: "postgres db/t", Command: &outbox.Batch{Generation: id, N: 4, To: 70}},
 		verdictExamples()[0], verdictExamples()[1],
 		&outbox.Repair{Generation: id, Epoch: 2<<16 | 1, Step: outbox.RepairAsk, Asked: 3, Causes: outbox.NewOwner, Count: 4, Full: 5, Partial: 6, UpTo: 7, Shown: 8, Away: true},
@@ -149,7 +149,7 @@ func TestAnExpiryIsNotSentToOtherRegions(t *testing.T) {
 }
 
 func TestDecodeRefusesMalformedCommands(t *testing.T) {
-	id := registry.GenerationOf(1, 1)
+	id := catalog.GenerationOf(1, 1)
 	s := sourceOf("a", 0)
 	p := crdt.SourcePoint{Source: s, Point: crdt.FirstPoint(s, 0)}
 	for name, raw := range map[string][]byte{
@@ -160,11 +160,11 @@ func TestDecodeRefusesMalformedCommands(t *testing.T) {
 		"no format":           {byte(KindHorizon), 0},
 		"a source twice":      Encode(&AddSources{id, "a", []crdt.SourcePoint{p, p}}),
 		"regions in disorder": Encode(&Reach{Unreachable: []crdt.RegionID{"b", "a"}}),
-		"pins in disorder":    Encode(&registry.JobApply{Pinned: []job.Pinned{{Name: "b"}, {Name: "a"}}}),
-		"a file too long":     Encode(&registry.JobApply{File: make([]byte, registry.MaxFile+1)}),
-		"a name too long":     Encode(&registry.JobDelete{Name: strings.Repeat("x", registry.MaxName+1)}),
-		"an entry of no kind": Encode(&RegistryCopy{[]registry.Entry{{Position: 1}}}),
-		"a table of no type":  Encode(&registry.RegisterTable{Def: table.Def{Name: "a", MaxBytes: 1}}),
+		"pins in disorder":    Encode(&catalog.JobApply{Pinned: []job.Pinned{{Name: "b"}, {Name: "a"}}}),
+		"a file too long":     Encode(&catalog.JobApply{File: make([]byte, catalog.MaxFile+1)}),
+		"a name too long":     Encode(&catalog.JobDelete{Name: strings.Repeat("x", catalog.MaxName+1)}),
+		"an entry of no kind": Encode(&RegistryCopy{[]catalog.Entry{{Position: 1}}}),
+		"a table of no type":  Encode(&catalog.RegisterTable{Def: table.Def{Name: "a", MaxBytes: 1}}),
 		"a table twice": Encode(&tables.Tell{At: table.IDOf(1, 9), Live: []tables.Live{{ID: table.IDOf(1, 3), Def: table.Def{Name: "a", Type: table.Set, MaxBytes: 1}},
 			{ID: table.IDOf(1, 3), Def: table.Def{Name: "b", Type: table.Set, MaxBytes: 1}}}}),
 		"a table of later":   Encode(&tables.Tell{At: table.IDOf(1, 2), Live: []tables.Live{{ID: table.IDOf(1, 3), Def: table.Def{Name: "a", Type: table.Set, MaxBytes: 1}}}}),
@@ -204,10 +204,10 @@ func FuzzCommand(f *testing.F) {
 }
 
 func FuzzEntry(f *testing.F) {
-	f.Add(registry.Entry{Epoch: 1, Position: 1, Op: registry.TableDropped, Name: "a", Table: table.Def{Name: "a", Type: table.Set, MaxBytes: 9}}.AppendTo(nil))
-	f.Add(registry.Entry{Epoch: 1, Position: 1, Op: registry.JobAdded, Name: "n", File: []byte("f")}.AppendTo(nil))
+	f.Add(catalog.Entry{Epoch: 1, Position: 1, Op: catalog.TableDropped, Name: "a", Table: table.Def{Name: "a", Type: table.Set, MaxBytes: 9}}.AppendTo(nil))
+	f.Add(catalog.Entry{Epoch: 1, Position: 1, Op: catalog.JobAdded, Name: "n", File: []byte("f")}.AppendTo(nil))
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		e, err := registry.DecodeEntry(raw)
+		e, err := catalog.DecodeEntry(raw)
 		if err == nil && !bytes.Equal(e.AppendTo(nil), raw) {
 			t.Fatalf("%+v of %x is encoded as %x", e, raw, e.AppendTo(nil))
 		}

@@ -4,7 +4,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rowid"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // Bounds of commands, beside those of the registry. Decoding refuses more with ErrCommand.
@@ -14,7 +14,7 @@ const (
 )
 
 // Command is one entry of a shard's replicated log. rules lists its possible types.
-type Command = registry.Body
+type Command = catalog.Body
 
 // Kind says which command an encoding holds. The numbers are on disk.
 type Kind uint8
@@ -22,7 +22,7 @@ type Kind uint8
 // Kinds is one above the greatest possible kind.
 const Kinds = 1 << 8
 
-// The kinds of commands. The gaps, and most numbers from 128 up, are those of registry.Commands and registry.Tells.
+// The kinds of commands. The gaps, and most numbers from 128 up, are those of catalog.Commands and catalog.Tells.
 const (
 	KindAddGeneration Kind = iota + 1
 	KindUpdateGeneration
@@ -78,7 +78,7 @@ const (
 	KindOutlet
 	_
 	_
-	_ // reserved: region/migrate finds it in old logs
+	_ // reserved: region/node/migrate finds it in old logs
 	KindRepair
 	kindEnd // the next free number
 )
@@ -95,7 +95,7 @@ type AddGeneration struct {
 	ID      crdt.GenerationID
 	Name    string // the job's
 	File    []byte
-	Meaning [32]byte // as in registry.JobApply
+	Meaning [32]byte // as in catalog.JobApply
 	Pinned  []job.Pinned
 	Secret  rowid.Secret
 }
@@ -107,7 +107,7 @@ type UpdateGeneration struct {
 	Meaning [32]byte
 	// FixedEpoch says whether the generation has plan.FixedEpochPin from now on.
 	FixedEpoch bool
-	// Edition says the same of the pin of registry.HasEdition.
+	// Edition says the same of the pin of catalog.HasEdition.
 	Edition bool
 }
 
@@ -190,13 +190,13 @@ type Install struct {
 }
 
 // RegistryCopy copies the owner's registry entries, in order of position.
-type RegistryCopy struct{ Entries []registry.Entry }
+type RegistryCopy struct{ Entries []catalog.Entry }
 
 // SourcesDecided records on shard 0 the first points of this region's sources, before any shard is told: they are decided
 // once.
 type SourcesDecided struct {
 	Generation crdt.GenerationID
-	Sources    []registry.Decided // in crdt.CompareSources order
+	Sources    []catalog.Decided // in crdt.CompareSources order
 }
 
 // SourceStopped records on shard 0 that a source's log does not fit its point.

@@ -9,12 +9,12 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/region/internal/carry"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/changecache"
+	"github.com/watershed-db/watershed/region/shard/outbox"
 )
 
-// This file has the edits by which region/migrate converts a store. That package decides which are due. No replica ever makes them.
+// This file has the edits by which region/node/migrate converts a store. That package decides which are due. No replica ever makes them.
 
 // StoredJob is what a store says of a generation's job.
 type StoredJob struct {
@@ -31,7 +31,7 @@ func ReadStoredJobs(v *keyspace.View) (inForce uint32, jobs []StoredJob, err err
 		inForce, err = readFormat(record, known)
 	}
 	l := loader{v: v, err: err}
-	l.scan(nameGeneration, func(name, value *registry.Reader) {
+	l.scan(nameGeneration, func(name, value *catalog.Reader) {
 		g := Generation{ID: name.Take16()}
 		g.readHead(value)
 		file, _, err := v.Get(fileKey(g.ID))
@@ -104,10 +104,10 @@ func (c *Conversion) Apply(index uint64, raw []byte, cmd Command, v Variant) (Re
 
 // takeEntriesBack removes the copied entries from a position on, and what the region has recorded of the jobs that they began.
 func (a *applier) takeEntriesBack(from uint64) {
-	old, kept := a.st.registry, registry.New()
+	old, kept := a.st.registry, catalog.New()
 	for _, e := range old.After(0)[:from-1] {
 		kept.Enter(e)
-		if e.Op == registry.JobAdded && old.HasDecided(e.Generation) {
+		if e.Op == catalog.JobAdded && old.HasDecided(e.Generation) {
 			kept.Decide(e.Generation, old.Decided(e.Generation))
 			kept.Stop(e.Generation, old.Stopped(e.Generation))
 		}
@@ -115,7 +115,7 @@ func (a *applier) takeEntriesBack(from uint64) {
 	a.st.registry, a.registryEdited = kept, true
 	for _, e := range old.After(from - 1) {
 		a.Set(entryKey(e.Position), nil)
-		if e.Op == registry.JobAdded {
+		if e.Op == catalog.JobAdded {
 			a.Clear(keyspace.PrefixRange(decidedKey(e.Generation, nil)))
 			a.Clear(keyspace.PrefixRange(stoppedKey(e.Generation, nil)))
 			a.Set(wholeKey(e.Generation), nil)
@@ -201,4 +201,4 @@ type uncachedRows struct{ storedRows }
 
 func (*uncachedRows) Stretches(*StageView) keyspace.Stretches { return nil }
 func (*uncachedRows) SetCache(*StageView) rows.SetCache       { return nil }
-func (*uncachedRows) Carry(*OutletView) *carry.Carry          { return carry.New(nil, nil) }
+func (*uncachedRows) Carry(*OutletView) *changecache.Carry    { return changecache.New(nil, nil) }

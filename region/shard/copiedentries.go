@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"errors"
 
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // A registry may begin with entries that are not in the owned log, but in this shard's alone. While it has no others, it is Copied, and
@@ -47,13 +47,13 @@ func (a *applier) registryCopy(c *RegistryCopy) {
 	a.end(Applied, "")
 }
 
-func (a *applier) enter(r *registry.Registry, e registry.Entry) {
+func (a *applier) enter(r *catalog.Registry, e catalog.Entry) {
 	r.Enter(e)
 	a.Set(entryKey(e.Position), e.AppendTo(nil))
 }
 
 // addEntry applies a registry command, if this shard and region write the registry, and that is Copied.
-func (a *applier) addEntry(c registry.Command) {
+func (a *applier) addEntry(c catalog.Command) {
 	if !a.holdsRegistry() {
 		return
 	}
@@ -65,9 +65,9 @@ func (a *applier) addEntry(c registry.Command) {
 		a.end(Elsewhere, "the registry is written through the owned log")
 		return
 	}
-	e, followers, err := registry.Entries(c, a.st.registry, a.cfg.Deployment())
+	e, followers, err := catalog.Entries(c, a.st.registry, a.cfg.Deployment())
 	a.res.Generation = e.Generation
-	var same registry.NoChange
+	var same catalog.NoChange
 	last, _ := a.st.registry.Last()
 	switch {
 	case errors.As(err, &same):

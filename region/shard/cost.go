@@ -6,8 +6,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/meter"
-	"github.com/watershed-db/watershed/region/internal/state/foldlog"
-	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
+	"github.com/watershed-db/watershed/region/shard/foldlog"
+	"github.com/watershed-db/watershed/region/shard/ownedlog"
 )
 
 // beginWork returns the time for countWork.

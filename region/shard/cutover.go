@@ -5,8 +5,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/plan"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/outbox"
 )
 
 // AwaitsCutover reports whether a switch by offset is being decided. No row of this state may go to a shared sink, since its record may
@@ -26,7 +26,7 @@ func (s *State) heldUnder(g *Generation, self crdt.RegionID) crdt.GenerationID {
 
 // ofEarlierRecords returns the outbox's next Assignment for the records whose rows the shard may have sent. If it has taken part in the
 // last cutover, none of them lies beyond that.
-func (x sibling) ofEarlierRecords() registry.Assignment {
+func (x sibling) ofEarlierRecords() catalog.Assignment {
 	next, _ := x.share.Assignment(x.id).WithoutCutover(x.held)
 	return next
 }
@@ -62,7 +62,7 @@ func (s *State) awaitsNewTopic(g *Generation) bool {
 }
 
 // ShortOf returns by how many offsets a generation is short of some, in the partitions that it can still read. It counts only some regions'.
-func (g *Generation) ShortOf(goal registry.Offsets, regions []crdt.RegionID) (short int64) {
+func (g *Generation) ShortOf(goal catalog.Offsets, regions []crdt.RegionID) (short int64) {
 	regions = g.Among(regions)
 	inputs := g.Plan.Sources()
 	for _, at := range goal {

@@ -7,8 +7,8 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/times"
-	"github.com/watershed-db/watershed/region/internal/state/cut"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/cut"
 )
 
 // This file says at which cut the stages of a consistent job stand, and how far the next one may go.
@@ -148,7 +148,7 @@ func (g *Generation) reachedBy(region crdt.RegionID) cut.Origin {
 // StopCut returns the cut at which a rescale stops both generations of a consistent job. It is not ok until the Stop is known.
 func (s *State) StopCut(g *Generation) (at cut.Cut, ok bool) {
 	r := s.Rescale(g)
-	if !s.Stopped(g) || r.Phase == registry.Pausing {
+	if !s.Stopped(g) || r.Phase == catalog.Pausing {
 		return at, false
 	}
 	at.Offsets = r.Stop.Offsets

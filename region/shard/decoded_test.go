@@ -8,7 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 func TestAKeptAdvanceStandsOnlyForItsOwnBytes(t *testing.T) {
@@ -16,7 +16,7 @@ func TestAKeptAdvanceStandsOnlyForItsOwnBytes(t *testing.T) {
 	defer closeMachine(t, m)
 	source := sourceOf("a", 0)
 	encoded := func(offset int64) []byte {
-		return Encode(&Advance{crdt.Advance{Generation: registry.GenerationOf(1, 1), Origin: "a",
+		return Encode(&Advance{crdt.Advance{Generation: catalog.GenerationOf(1, 1), Origin: "a",
 			Ranges: []crdt.Range{{Source: source, From: crdt.FirstPoint(source, 0).Mark(), To: pointOf(source, "", offset, 10)}}}})
 	}
 	for offset := int64(1); offset <= 2*keptDecoded; offset++ {

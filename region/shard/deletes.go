@@ -6,7 +6,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // The horizon does not wait for an idle partition, which may yet bring a version from before an expired delete. So the leader spares
@@ -58,15 +58,15 @@ func (g *Generation) Overdue() uint64 {
 func droppedKey(id crdt.GenerationID) []byte { return name(nameDropped, id[:]) }
 
 func (d droppedDeletes) encode() []byte {
-	return appendUvarint(appendVarint([]byte{registry.RecordVersion}, d.latest), d.overdue)
+	return appendUvarint(appendVarint([]byte{catalog.RecordVersion}, d.latest), d.overdue)
 }
 
-func readDropped(r *registry.Reader) *droppedDeletes {
+func readDropped(r *catalog.Reader) *droppedDeletes {
 	r.RecordVersion()
 	return &droppedDeletes{latest: r.Varint(), overdue: r.Uvarint()}
 }
 
-func (l *loader) dropped(name, value *registry.Reader) { l.of(name).dropped = readDropped(value) }
+func (l *loader) dropped(name, value *catalog.Reader) { l.of(name).dropped = readDropped(value) }
 
 // splitDropped returns a part's record. Readers add up the shards' counts, so only the first part keeps it.
 func splitDropped(value []byte, part int) []byte {

@@ -6,13 +6,13 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/outbox"
 )
 
 // An older build would take each of these for the command without the new field.
 func TestCommandsWithFieldsOfDeliveryNeedItsFormat(t *testing.T) {
-	id, at := registry.GenerationOf(1, 1), FeedCursor{Index: 9, Chain: 1 << 63, To: 20}
+	id, at := catalog.GenerationOf(1, 1), FeedCursor{Index: 9, Chain: 1 << 63, To: 20}
 	marks := []SourceMark{{Source: crdt.Source{Region: "a", Topic: "events"}}}
 	ahead := &Feed{Generation: id, Edge: 1, Cursor: at, Ahead: true, PartialWatermark: 17}
 	release := &outbox.Batch{Generation: id, N: 1, To: 20, Release: outbox.Release{ByRow: true, Final: -3, Shown: 17}}
@@ -61,7 +61,7 @@ func TestThinnedArrivalsNeverLoseTheOldestRecord(t *testing.T) {
 }
 
 func TestAnEagerDoneNeedsItsFormat(t *testing.T) {
-	done := &outbox.Done{Generation: registry.GenerationOf(1, 1), N: 4, Index: 9, All: true, Written: true, Eager: true}
+	done := &outbox.Done{Generation: catalog.GenerationOf(1, 1), N: 4, Index: 9, All: true, Written: true, Eager: true}
 	for _, c := range []Command{done, outbox.To("postgres", done)} {
 		raw := Encode(c)
 		if got, err := Decode(raw); err != nil || !outbox.ClosesEagerly(got) || raw[1] != 18 {

@@ -10,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // A command stores all marks that it moves sources to in one row. An origin's rows are grouped in eras, which are kept
@@ -65,7 +65,7 @@ func (w *sourceMarkRow) add(s crdt.Source, m crdt.Mark) {
 	} else {
 		w.bytes, w.last = crdt.AppendSource(append(w.bytes, 0), s), s
 	}
-	w.bytes = registry.AppendSourceMark(w.bytes, m)
+	w.bytes = catalog.AppendSourceMark(w.bytes, m)
 	w.marks++
 }
 
@@ -87,7 +87,7 @@ func readSourceMarkRow(row []byte, each func(crdt.Source, crdt.Mark)) error {
 		}
 	}
 	if r.Err != nil {
-		return fmt.Errorf("%w: decode a record of partition offsets and hashes: %w", registry.ErrState, r.Err)
+		return fmt.Errorf("%w: decode a record of partition offsets and hashes: %w", catalog.ErrState, r.Err)
 	}
 	return nil
 }
@@ -135,7 +135,7 @@ func (c *PinEras) AppendBody(b []byte) []byte {
 	return wire.AppendBool(appendUvarint(b, c.Era), c.Remove)
 }
 
-func (c *PinEras) ReadBody(r *registry.Reader) {
+func (c *PinEras) ReadBody(r *catalog.Reader) {
 	c.Generation, c.Origin, c.Region, c.Era, c.Remove = r.Take16(), r.Region(), r.Region(), r.Uvarint(), r.Bool()
 }
 
@@ -182,7 +182,7 @@ func (s *Snapshot) keptEras(g *Generation, region crdt.RegionID) (list []uint64)
 func (s *Snapshot) beginning(id crdt.GenerationID, region crdt.RegionID, era uint64) (map[crdt.Source]crdt.Mark, error) {
 	row, found, err := s.view.Get(eraKey(id, region, era))
 	if err == nil && !found {
-		err = fmt.Errorf("%w: the saved offsets of the partitions of region %[3]s are missing (metadata record %[2]d). To replace a damaged replica, use `watershed shard rebuild`", registry.ErrState, era, region)
+		err = fmt.Errorf("%w: the saved offsets of the partitions of region %[3]s are missing (metadata record %[2]d). To replace a damaged replica, use `watershed shard rebuild`", catalog.ErrState, era, region)
 	}
 	marks := map[crdt.Source]crdt.Mark{}
 	return marks, cmp.Or(err, readSourceMarkRow(row, func(s crdt.Source, m crdt.Mark) { marks[s] = m }))

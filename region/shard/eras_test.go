@@ -12,8 +12,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/internal/state/seals"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/seals"
 )
 
 // erasModel is a machine whose sources move by two offsets at a time, and the eras in which each of them stood at each mark.
@@ -30,7 +30,7 @@ const modelEras = 8
 
 func newErasModel(t *testing.T, tb rapid.TB) *erasModel {
 	j := mustJob(t, jobFile("{tumbling: 10ms}"))
-	x := &erasModel{t: tb, id: registry.GenerationOf(1, 1), stood: map[crdt.Source][][]uint64{},
+	x := &erasModel{t: tb, id: catalog.GenerationOf(1, 1), stood: map[crdt.Source][][]uint64{},
 		m: openMachine(t, Config{Self: "a", Regions: []crdt.RegionID{"a", "b", "c"}, Shards: 1, Marks: modelEras}, vfs.NewMem())}
 	x.apply(&AddGeneration{ID: x.id, Name: j.Name, File: j.File, Meaning: j.Meaning()})
 	return x
@@ -91,7 +91,7 @@ func (x *erasModel) toRing(more int) {
 	w.Overwrite(sourceKey(x.id, s), st.append(nil))
 	x.stood[s] = nil
 	for n := range more + 1 {
-		w.Put(keptKey(x.id, s, uint64(n)), registry.AppendSourceMark(nil, x.point(s, n).Mark()))
+		w.Put(keptKey(x.id, s, uint64(n)), catalog.AppendSourceMark(nil, x.point(s, n).Mark()))
 		x.stood[s] = append(x.stood[s], []uint64{0})
 	}
 	if err := errors.Join(x.m.o.Store.Apply(&w), x.m.reload()); err != nil {
@@ -223,7 +223,7 @@ func TestErasGoWithTheirPointsAndWithTheirGeneration(t *testing.T) {
 		x.advance(x.sources...)
 		before := x.rows(name(nameEra))
 		if discard {
-			x.apply(&seals.Tell{At: registry.GenerationOf(1, 9), Seals: []registry.Seal{{Log: x.sources[0]}}})
+			x.apply(&seals.Tell{At: catalog.GenerationOf(1, 9), Seals: []catalog.Seal{{Log: x.sources[0]}}})
 		} else {
 			x.apply(&DropGeneration{ID: x.id})
 		}

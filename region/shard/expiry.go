@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // What stays in the region stands before the crdt encoding of an Advance, which begins with neither of these signs.
@@ -27,7 +27,7 @@ func (c *Advance) AppendBody(b []byte) []byte {
 	return c.AppendTo(b)
 }
 
-func (c *Advance) ReadBody(r *registry.Reader) {
+func (c *Advance) ReadBody(r *catalog.Reader) {
 	arrived := readArrived(r)
 	e := readExpiry(r)
 	a, err := crdt.DecodeAdvance(r.Rest())
@@ -41,7 +41,7 @@ func (c *Advance) ReadBody(r *registry.Reader) {
 	c.Arrived = arrived
 }
 
-func readArrived(r *registry.Reader) int64 {
+func readArrived(r *catalog.Reader) int64 {
 	if len(r.B) == 0 || r.B[0] != arrivedSign {
 		return 0
 	}
@@ -49,13 +49,13 @@ func readArrived(r *registry.Reader) int64 {
 	return readArrival(r)
 }
 
-func readExpiry(r *registry.Reader) *crdt.Expiry {
+func readExpiry(r *catalog.Reader) *crdt.Expiry {
 	if len(r.B) == 0 || r.B[0] != expirySign {
 		return nil
 	}
 	r.Byte()
 	e := &crdt.Expiry{Horizon: r.Varint()}
-	for n := r.Count(registry.MaxSources); n > 0 && r.Err == nil; n-- {
+	for n := r.Count(catalog.MaxSources); n > 0 && r.Err == nil; n-- {
 		e.Records = append(e.Records, r.Uvarint())
 	}
 	return e
@@ -69,7 +69,7 @@ func DecodeHead(command []byte) (Command, error) {
 	return Decode(command)
 }
 
-func advanceHead(r *registry.Reader) (Command, error) {
+func advanceHead(r *catalog.Reader) (Command, error) {
 	arrived := readArrived(r)
 	expiry := readExpiry(r)
 	a, err := crdt.DecodeAdvanceHead(r.Rest())

@@ -13,8 +13,8 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
-	"github.com/watershed-db/watershed/region/internal/state/cut"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/shard/cut"
+	"github.com/watershed-db/watershed/region/shard/outbox"
 )
 
 // The kinds of Feed and FeedDone.

@@ -13,9 +13,9 @@ import (
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
-	"github.com/watershed-db/watershed/region/internal/state/cut"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/cut"
+	"github.com/watershed-db/watershed/region/shard/outbox"
 )
 
 // MaxSlotRanges bounds the ranges that one Feed replaces.
@@ -34,7 +34,7 @@ func appendDeltas(b []byte, deltas []crdt.Delta) []byte {
 	return (&crdt.Advance{Origin: deltasOrigin, Deltas: deltas}).AppendTo(b)
 }
 
-func readDeltas(r *registry.Reader, b []byte) []crdt.Delta {
+func readDeltas(r *catalog.Reader, b []byte) []crdt.Delta {
 	if bytes.Equal(b, noDeltas) {
 		return nil
 	}
@@ -69,7 +69,7 @@ func appendPacked(b, plain []byte) []byte {
 }
 
 // unpack takes what appendPacked wrote, and lets r go on with the plain bytes.
-func unpack(r *registry.Reader) {
+func unpack(r *catalog.Reader) {
 	if !r.Bool() {
 		return
 	}
@@ -85,7 +85,7 @@ func unpack(r *registry.Reader) {
 	}
 }
 
-func readEdge(r *registry.Reader) int {
+func readEdge(r *catalog.Reader) int {
 	number := int(r.UvarintTo(plan.MaxEdges))
 	if number == 0 {
 		r.Fail("edges are numbered from 1")
@@ -141,10 +141,10 @@ func (c *Feed) AppendBody(b []byte) []byte {
 	return appendPacked(b, *plain)
 }
 
-func (c *Feed) ReadBody(r *registry.Reader) { c.read(r) }
+func (c *Feed) ReadBody(r *catalog.Reader) { c.read(r) }
 
 // read is ReadBody, and returns the size of the slots without compression.
-func (c *Feed) read(r *registry.Reader) (unpacked int) {
+func (c *Feed) read(r *catalog.Reader) (unpacked int) {
 	c.Generation, c.Edge, c.From = r.Take16(), readEdge(r), keyspace.ShardID(r.Uint32())
 	c.After, c.Cursor, c.More, c.Back = outbox.ReadCursor(r), outbox.ReadCursor(r), r.Bool(), r.Bool()
 	c.Watermark, c.Settled, c.Horizon = r.Varint(), r.Varint(), r.Varint()
@@ -206,7 +206,7 @@ func (c *FeedDone) AppendBody(b []byte) []byte {
 	return outbox.AppendBehind(appendVarint(c.Cursor.AppendTo(b), c.Floor), c.Behind)
 }
 
-func (c *FeedDone) ReadBody(r *registry.Reader) {
+func (c *FeedDone) ReadBody(r *catalog.Reader) {
 	c.Generation = r.Take16()
 	c.Eager = len(r.B) > 0 && r.B[0] == eagerMark
 	if c.Eager {

@@ -15,9 +15,9 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
-	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/outbox"
+	"github.com/watershed-db/watershed/region/shard/ownedlog"
 )
 
 // fedDelta returns the slot of a later stage of a chainFile that some rows with one count give.
@@ -34,7 +34,7 @@ func fedDelta(stage *plan.Stage, from keyspace.ShardID, time, count int64, rows 
 var twoStages = chainFile("retention: 10ms, "+withSink, "{tumbling: 5ms}", "{tumbling: 10ms}")
 
 func feedExamples(tb testing.TB) []Command {
-	id, j, at := registry.GenerationOf(1, 1), chainJob(tb, twoStages), FeedCursor{Index: 9, Chain: 1 << 63, To: 20}
+	id, j, at := catalog.GenerationOf(1, 1), chainJob(tb, twoStages), FeedCursor{Index: 9, Chain: 1 << 63, To: 20}
 	return []Command{
 		&Feed{Generation: id, Edge: 1},
 		&Feed{id, 2, 300, FeedCursor{Index: 4, Chunk: 7}, at, true, true, 15, 10, crdt.MinTime, false, 0, 0,
@@ -105,7 +105,7 @@ type fedShard struct {
 }
 
 func newFedShard(tb testing.TB, file []byte) *fedShard {
-	x := &fedShard{TB: tb, fs: vfs.NewMem(), id: registry.GenerationOf(1, 1), job: chainJob(tb, file)}
+	x := &fedShard{TB: tb, fs: vfs.NewMem(), id: catalog.GenerationOf(1, 1), job: chainJob(tb, file)}
 	x.m = openMachine(tb, Config{Self: "a", Regions: []crdt.RegionID{"a"}, Shards: 2, Owner: true}, x.fs)
 	x.m.o.Observe = func(c Change) { x.changed = len(c.Added) }
 	tb.Cleanup(func() { closeMachine(tb, x.m) })

@@ -7,7 +7,7 @@ import (
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // KindFeeds is the kind of Feeds.
@@ -44,7 +44,7 @@ func (c *Feeds) AppendBody(b []byte) []byte {
 	})
 }
 
-func (c *Feeds) ReadBody(r *registry.Reader) {
+func (c *Feeds) ReadBody(r *catalog.Reader) {
 	body, unpacked := readerOf(nil), 0
 	c.List = wire.List(&r.Reader, MaxFeeds, func() *Feed {
 		f := new(Feed)

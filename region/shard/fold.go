@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/region/internal/state/foldlog"
+	"github.com/watershed-db/watershed/region/shard/foldlog"
 )
 
 // Fold returns a generation's fold at a position of the owned log. For a position beyond the log's end, it returns the

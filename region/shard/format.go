@@ -5,7 +5,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // A shard's log and store have a format, a number that rises whenever they may contain something new: a kind of command, a
@@ -15,14 +15,14 @@ import (
 
 // checkPins refuses pins of a format that is not in force.
 func (s *State) checkPins(name string, pins []job.Pinned) error {
-	if f := registry.FormatOf(pins); f > s.Format {
+	if f := catalog.FormatOf(pins); f > s.Format {
 		return fmt.Errorf("%w: job %s uses features of storage format %d, but format %d is in force: run `watershed upgrade --to %[3]d`", ErrInvalid, name, f, s.Format)
 	}
 	return nil
 }
 
 func newerFormat(what string, has uint64) error {
-	return fmt.Errorf("%w: %s has storage format %d, and this build knows formats up to %d; upgrade this node", registry.ErrNewer, what, has, Format)
+	return fmt.Errorf("%w: %s has storage format %d, and this build knows formats up to %d; upgrade this node", catalog.ErrNewer, what, has, Format)
 }
 
 // Raise puts a format in force: from here on the log and the store may hold what only builds that know it can read. The proposer
@@ -31,7 +31,7 @@ type Raise struct{ Format uint32 }
 
 func (c *Raise) AppendBody(b []byte) []byte { return appendUvarint(b, uint64(c.Format)) }
 
-func (c *Raise) ReadBody(r *registry.Reader) { c.Format = r.Uint32() }
+func (c *Raise) ReadBody(r *catalog.Reader) { c.Format = r.Uint32() }
 
 // check refuses a format that this build doesn't know.
 func (c *Raise) check() error {
@@ -59,7 +59,7 @@ func (a *applier) raiseFormat(c *Raise) {
 
 func (a *applier) setFormat(to uint32) {
 	a.st.Format = to
-	a.Set(formatKey(), appendUvarint([]byte{registry.RecordVersion}, uint64(to)))
+	a.Set(formatKey(), appendUvarint([]byte{catalog.RecordVersion}, uint64(to)))
 }
 
 // readFormat reads the record of the format in force; without one that is Unfounded.
@@ -71,15 +71,15 @@ func readFormat(record []byte, known bool) (uint32, error) {
 	r.RecordVersion()
 	format := r.Uint32()
 	if err := r.Done(); err != nil {
-		return 0, fmt.Errorf("%w: decode the shard's format version: %w", registry.ErrState, err)
+		return 0, fmt.Errorf("%w: decode the shard's format version: %w", catalog.ErrState, err)
 	}
 	if format > Format {
-		return 0, fmt.Errorf("%w: %w", registry.ErrState, newerFormat("the shard", uint64(format)))
+		return 0, fmt.Errorf("%w: %w", catalog.ErrState, newerFormat("the shard", uint64(format)))
 	}
 	return format, nil
 }
 
 // Formats returns the versions of what this package writes into logs and stores, by name.
 func Formats() map[string]int {
-	return map[string]int{"shard": Format, "shard record": registry.RecordVersion}
+	return map[string]int{"shard": Format, "shard record": catalog.RecordVersion}
 }

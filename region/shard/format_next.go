@@ -4,13 +4,13 @@ package shard
 
 import (
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // This file makes the build after this one, for tests of upgrades: it knows one more format, which has one more kind of
 // command, without effect.
 
-// Format is the highest format that this build knows; see registry.ErrNewer.
+// Format is the highest format that this build knows; see catalog.ErrNewer.
 const Format = format.Newest + 1
 
 // KindNext is a command of the format that only this build knows.
@@ -21,7 +21,7 @@ type Next struct{}
 
 func (*Next) AppendBody(b []byte) []byte { return b }
 
-func (*Next) ReadBody(*registry.Reader) {}
+func (*Next) ReadBody(*catalog.Reader) {}
 
 func firstCommands(format uint32) []Command {
 	if format == Format {

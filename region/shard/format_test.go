@@ -9,7 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // TestNewerIsRefused: whatever a newer build has written is refused, and the message says both versions.
@@ -24,11 +24,11 @@ func TestNewerIsRefused(t *testing.T) {
 		"a command of this kind":              {second(Decode([]byte{byte(KindHorizon), Format + 1})), says(Format)},
 		"a command of a kind that is unknown": {second(Decode([]byte{250, Format + 1})), says(Format)},
 		"a raise":                             {(&Raise{Format + 1}).check(), says(Format)},
-		"a shard":                             {second(readFormat(binary.AppendUvarint([]byte{registry.RecordVersion}, Format+1), true)), says(Format)},
-		"a stored record":                     {readHeadOf([]byte{registry.RecordVersion + 1}), says(registry.RecordVersion)},
-		"the format record":                   {second(readFormat([]byte{registry.RecordVersion + 1}, true)), says(registry.RecordVersion)},
+		"a shard":                             {second(readFormat(binary.AppendUvarint([]byte{catalog.RecordVersion}, Format+1), true)), says(Format)},
+		"a stored record":                     {readHeadOf([]byte{catalog.RecordVersion + 1}), says(catalog.RecordVersion)},
+		"the format record":                   {second(readFormat([]byte{catalog.RecordVersion + 1}, true)), says(catalog.RecordVersion)},
 	} {
-		if !errors.Is(test.err, registry.ErrNewer) {
+		if !errors.Is(test.err, catalog.ErrNewer) {
 			t.Errorf("%s: %v", name, test.err)
 			continue
 		}
@@ -68,7 +68,7 @@ func TestARaisedFormatIsStoredAndNeverGoesBack(t *testing.T) {
 	for _, set := range w.Sets {
 		if string(set.Key) == string(formatKey()) {
 			found = true
-			if _, err := readFormat(set.Value, true); !errors.Is(err, registry.ErrNewer) {
+			if _, err := readFormat(set.Value, true); !errors.Is(err, catalog.ErrNewer) {
 				t.Errorf("what was stored for a newer format reads as %v", err)
 			}
 		}
@@ -79,7 +79,7 @@ func TestARaisedFormatIsStoredAndNeverGoesBack(t *testing.T) {
 	if _, res := step(3, &Raise{3}); res.Code != Duplicate || st.Format != Format+1 {
 		t.Errorf("going back: %v, in force %d", res.Code, st.Format)
 	}
-	if err := cfg.Validate(st, &Raise{Format + 1}); !errors.Is(err, ErrInvalid) || !errors.Is(err, registry.ErrNewer) {
+	if err := cfg.Validate(st, &Raise{Format + 1}); !errors.Is(err, ErrInvalid) || !errors.Is(err, catalog.ErrNewer) {
 		t.Errorf("a raise beyond this build is let in: %v", err)
 	}
 }
@@ -89,10 +89,10 @@ func TestRaiseBeyondThisBuildStops(t *testing.T) {
 	var fatal error
 	m := &Machine{o: Options{Fatal: func(err error) { fatal = err }}}
 	m.state.Store(newState())
-	if err, ok := m.Apply(1, Encode(&Raise{Format + 1})).(error); !ok || !errors.Is(err, registry.ErrNewer) || !errors.Is(fatal, registry.ErrNewer) {
+	if err, ok := m.Apply(1, Encode(&Raise{Format + 1})).(error); !ok || !errors.Is(err, catalog.ErrNewer) || !errors.Is(fatal, catalog.ErrNewer) {
 		t.Fatalf("it goes on: %v, %v", err, fatal)
 	}
-	if err, ok := m.Apply(2, Encode(&Check{})).(error); !ok || !errors.Is(err, registry.ErrNewer) {
+	if err, ok := m.Apply(2, Encode(&Check{})).(error); !ok || !errors.Is(err, catalog.ErrNewer) {
 		t.Fatalf("it goes on after that: %v", err)
 	}
 }

@@ -6,9 +6,9 @@ import (
 
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/internal/state/tables"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/ownedlog"
+	"github.com/watershed-db/watershed/region/shard/tables"
 )
 
 // A replica with an empty store can't know which format its log will put in force. So a node's shard begins Unfounded, and a Raise
@@ -29,7 +29,7 @@ func (s *State) Founded() bool { return s.Format >= format.Previous }
 // NeedsFounding reports whether a command acts by the format in force, even in a shard without jobs.
 func NeedsFounding(c Command) bool {
 	switch c.(type) {
-	case *AddGeneration, *SourcesDecided, *RegistryCopy, registry.Command, *tables.Begin:
+	case *AddGeneration, *SourcesDecided, *RegistryCopy, catalog.Command, *tables.Begin:
 		return true
 	}
 	return false

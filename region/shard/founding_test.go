@@ -10,8 +10,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/ownedlog"
 )
 
 func unfounded() Config {
@@ -56,7 +56,7 @@ func TestAJobIsNeitherProposedNorAppliedBeforeAShardIsFounded(t *testing.T) {
 	}
 	defer closeMachine(t, m)
 	m.Apply(1, Encode(&Raise{Format: format.Previous - 1}))
-	add := &AddGeneration{ID: registry.GenerationOf(1, 1), Name: "count", File: jobFile("{tumbling: 10ms}")}
+	add := &AddGeneration{ID: catalog.GenerationOf(1, 1), Name: "count", File: jobFile("{tumbling: 10ms}")}
 	if err := m.Validate(add); !errors.Is(err, ErrInvalid) {
 		t.Errorf("the job may be proposed: %v", err)
 	}

@@ -3,7 +3,7 @@ package shard
 import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/shard/outbox"
 )
 
 // In a job that Freezes, the watermark up to which sinks have their rows goes up the edges as a floor, and holds the horizon back. The

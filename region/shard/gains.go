@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/region/internal/totals"
+	"github.com/watershed-db/watershed/region/shard/totals"
 )
 
 // noteTotals tells the cache of totals what a command does. The store does not have the command yet. It goes by the writes, so that no

@@ -11,16 +11,16 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/internal/state/tables"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/outbox"
+	"github.com/watershed-db/watershed/region/shard/tables"
 )
 
 // ErrInvalid marks a command from outside whose content the shard can't hold.
 var ErrInvalid = errors.New("invalid shard command")
 
 func (a *applier) addGeneration(c *AddGeneration) {
-	if LastTell[*registry.TellLineages](a.st).Shelves(c.ID) {
+	if LastTell[*catalog.TellLineages](a.st).Shelves(c.ID) {
 		a.end(Duplicate, "the generation was shelved since")
 		return
 	}
@@ -67,11 +67,11 @@ func (a *applier) updateGeneration(c *UpdateGeneration) {
 	case g.Meaning != c.Meaning:
 		a.end(Refused, "another meaning is another generation")
 		return
-	case bytes.Equal(g.Plan.File, c.File) && registry.HasFixedEpoch(g.Pinned) == c.FixedEpoch && registry.HasEdition(g.Pinned) == c.Edition:
+	case bytes.Equal(g.Plan.File, c.File) && catalog.HasFixedEpoch(g.Pinned) == c.FixedEpoch && catalog.HasEdition(g.Pinned) == c.Edition:
 		a.end(Duplicate, "")
 		return
 	}
-	pins := registry.SetEdition(registry.SetFixedEpoch(g.Pinned, c.FixedEpoch), c.Edition)
+	pins := catalog.SetEdition(catalog.SetFixedEpoch(g.Pinned, c.FixedEpoch), c.Edition)
 	j, err := job.LoadIn(a.st.Format, g.Name, bytes.Clone(c.File), pins)
 	if err != nil {
 		a.end(Malformed, "%v", err)
@@ -175,15 +175,15 @@ func (c *Config) Validate(s *State, cmd Command) error {
 		if err := cmd.check(); err != nil {
 			return fmt.Errorf("%w: %w", ErrInvalid, err)
 		}
-	case registry.Pinning:
+	case catalog.Pinning:
 		return s.checkPins(cmd.Pins())
 	case *AddGeneration:
 		return s.checkPins(cmd.Name, cmd.Pinned)
 	case *RegistryCopy:
 		return s.CheckEntries(cmd.Entries)
-	case *registry.Merge:
+	case *catalog.Merge:
 		return s.CheckEntries(cmd.Entries)
-	case *registry.Offer:
+	case *catalog.Offer:
 		return s.CheckEntries(cmd.Entries)
 	case *Advance:
 		if g := s.generations[cmd.Generation]; g != nil && g.Plan.Consistent {

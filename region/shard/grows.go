@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt/table"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/internal/state/tables"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/tables"
 )
 
 // Grows reports whether a command makes the state grow. The others free space or are needed to free it: horizons,
@@ -28,8 +28,8 @@ func (s *State) Grows(c Command) bool {
 	if !Grows(c) {
 		return false
 	}
-	files := registry.FilesOf(c)
-	return len(files) == 0 || slices.ContainsFunc(files, func(f *registry.JobApply) bool {
+	files := catalog.FilesOf(c)
+	return len(files) == 0 || slices.ContainsFunc(files, func(f *catalog.JobApply) bool {
 		live, runs := s.Registry().Serving(f.Name)
 		return !runs || live.Meaning != f.Meaning
 	})

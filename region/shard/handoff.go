@@ -6,12 +6,12 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
-	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/outbox"
+	"github.com/watershed-db/watershed/region/shard/ownedlog"
 )
 
-// This file takes a job's outboxes through the phases of a rescale. region/emission/DESIGN.md describes the handoff.
+// This file takes a job's outboxes through the phases of a rescale. region/flow/emission/DESIGN.md describes the handoff.
 
 // EpochStep returns what a rescale adds to the epoch of rows, so that every new shard outranks every old one, also under fixed epochs.
 func EpochStep(highestOld, lowestNew uint64) uint64 {
@@ -66,7 +66,7 @@ func (s *State) AwaitsHandoff(g *Generation) string {
 	return ""
 }
 
-func (s *State) missingForHandoff(g *OutletView, r *registry.Rescale) string {
+func (s *State) missingForHandoff(g *OutletView, r *catalog.Rescale) string {
 	switch o := &g.Outbox; {
 	case s.Emits(g) && o.Unsettled() != "":
 		return o.Unsettled()
@@ -74,7 +74,7 @@ func (s *State) missingForHandoff(g *OutletView, r *registry.Rescale) string {
 		return "a `watershed job repair` that may read the rows back"
 	case s.Emits(g) && g.withheld && !o.Role.Waits(): // a job that is stopped could never send what it owes
 		return "the watermark to pass the windows that a source was left out of"
-	case r.Phase < registry.HandingOver:
+	case r.Phase < catalog.HandingOver:
 		return ""
 	case o.Role == outbox.Draining:
 		return "the old shards' last rows"
@@ -128,15 +128,15 @@ func (a *applier) followRescales() {
 }
 
 // roleIn returns the role with which a generation's outboxes begin the present phase of a rescale, which may be nil.
-func roleIn(r *registry.Rescale, id crdt.GenerationID) (outbox.Role, outbox.Attempt) {
+func roleIn(r *catalog.Rescale, id crdt.GenerationID) (outbox.Role, outbox.Attempt) {
 	if r == nil {
 		return outbox.Writing, outbox.Attempt{}
 	}
-	switched := r.Phase == registry.Switched || r.Phase == registry.Done
+	switched := r.Phase == catalog.Switched || r.Phase == catalog.Done
 	switch attempt := (outbox.Attempt{To: r.To, Number: r.Attempt}); {
-	case r.Phase == registry.HandingOver && id == r.From:
+	case r.Phase == catalog.HandingOver && id == r.From:
 		return outbox.Draining, attempt
-	case r.Phase == registry.HandingOver:
+	case r.Phase == catalog.HandingOver:
 		return outbox.Prepared, attempt
 	case switched && id == r.To:
 		return outbox.Writing, attempt
@@ -158,7 +158,7 @@ func hasRole(box *outbox.State, role outbox.Role, attempt outbox.Attempt) bool {
 }
 
 // resumeWriting ends an outbox's part in a handoff. r is nil if the Lineage no longer tells of it.
-func (a *applier) resumeWriting(g *Generation, s *outbox.Step, r *registry.Rescale) {
+func (a *applier) resumeWriting(g *Generation, s *outbox.Step, r *catalog.Rescale) {
 	switch {
 	case r != nil && r.To == g.ID:
 		prepared := s.Role == outbox.Prepared && s.Attempt.Number == r.Attempt && !r.Forced

@@ -6,8 +6,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/outbox"
 )
 
 // Handover is a former owner's report to the next owner of the rows it has sent for a generation: all rows of windows that
@@ -47,7 +47,7 @@ type SinkTail struct {
 
 // Check fails if the handover contradicts itself or is too big for an Inherit.
 func (a *Handover) Check() error {
-	if a.Full == crdt.MaxTime || a.Partial < a.Full || len(a.Points) > registry.MaxSources || len(a.Dirty) > outbox.MaxDirty {
+	if a.Full == crdt.MaxTime || a.Partial < a.Full || len(a.Points) > catalog.MaxSources || len(a.Dirty) > outbox.MaxDirty {
 		return fmt.Errorf("%w: the shard's previous owner region sent an inconsistent or oversized list of what it wrote to the sink. No action is needed: unless a valid list arrives, the sink is repaired or written again automatically. The list has final rows up to time %d, partial rows up to time %d, %d partitions and %d changed rows", ErrInvalid, a.Full, a.Partial, len(a.Points), len(a.Dirty))
 	}
 	for _, m := range a.Dirty {

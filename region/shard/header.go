@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/outbox"
 )
 
 // The second byte of an encoded command is the first format that has its kind and all that its body holds. It is a part of the hash
@@ -16,7 +16,7 @@ func FormatOf(c Command) uint32 { return uint32(commandFormat(c)) }
 
 // commandFormat returns that byte.
 func commandFormat(c Command) byte {
-	if needs := max(registry.LineageFormat(c), registry.SkipFormat(c)); needs > 0 {
+	if needs := max(catalog.LineageFormat(c), catalog.SkipFormat(c)); needs > 0 {
 		return byte(needs)
 	}
 	if isCutOver(c) {

@@ -10,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // KindHide is the kind of Hide.
@@ -29,7 +29,7 @@ func (c *Hide) AppendBody(b []byte) []byte {
 	return appendVarint(append(b, c.Generation[:]...), c.UpTo)
 }
 
-func (c *Hide) ReadBody(r *registry.Reader) {
+func (c *Hide) ReadBody(r *catalog.Reader) {
 	c.Generation = r.Take16()
 	c.UpTo = r.Varint()
 }
@@ -138,11 +138,11 @@ func (a *applier) hideStretch(g *Generation, walk *hiddenEvents) (events []crdt.
 func hiddenKey(id crdt.GenerationID) []byte { return name(nameHidden, id[:]) }
 
 func (h *hiddenEvents) encode() []byte {
-	b := appendVarint(appendVarint([]byte{registry.RecordVersion}, h.done), h.upTo)
+	b := appendVarint(appendVarint([]byte{catalog.RecordVersion}, h.done), h.upTo)
 	return wire.AppendBytes(appendVarint(b, h.next.Time), h.next.Key)
 }
 
-func (l *loader) hidden(name, value *registry.Reader) {
+func (l *loader) hidden(name, value *catalog.Reader) {
 	value.RecordVersion()
 	h := &hiddenEvents{done: value.Varint(), upTo: value.Varint()}
 	h.next = crdt.Slot{Time: value.Varint(), Key: bytes.Clone(value.Bytes(keyspace.MaxUserKey))}

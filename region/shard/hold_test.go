@@ -4,12 +4,12 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 func TestNoWindowClosesWhileAJobIsHeldAndTimeCatchesUpAfterwards(t *testing.T) {
 	cfg, st := &Config{Self: "a", Regions: []crdt.RegionID{"a", "b"}, Shards: 1}, newState()
-	id, source := registry.GenerationOf(1, 1), sourceOf("a", 0)
+	id, source := catalog.GenerationOf(1, 1), sourceOf("a", 0)
 	at, index := crdt.FirstPoint(source, 0), uint64(0)
 	step := func(c Command, wantPartial int64) {
 		t.Helper()
@@ -27,16 +27,16 @@ func TestNoWindowClosesWhileAJobIsHeldAndTimeCatchesUpAfterwards(t *testing.T) {
 		at = pointOf(source, "", at.Offset+1, watermark)
 		return &Advance{crdt.Advance{Generation: id, Origin: "a", Ranges: []crdt.Range{{Source: source, From: from.Mark(), To: at}}}}
 	}
-	tell := func(position uint64, hold *registry.Hold) Command {
-		l := registry.PlainLineage("count", id)
-		l.At, l.Hold = registry.GenerationOf(1, position), hold
-		return &registry.TellLineages{At: l.At, Lineages: []registry.Lineage{l}}
+	tell := func(position uint64, hold *catalog.Hold) Command {
+		l := catalog.PlainLineage("count", id)
+		l.At, l.Hold = catalog.GenerationOf(1, position), hold
+		return &catalog.TellLineages{At: l.At, Lineages: []catalog.Lineage{l}}
 	}
 	step(&AddGeneration{ID: id, Name: "count", File: jobFile("{tumbling: 10ms}")}, crdt.MinTime)
 	step(&AddSources{id, "a", []crdt.SourcePoint{{Source: source, Point: at}}}, crdt.MinTime)
 	step(&Reach{Unreachable: []crdt.RegionID{"b"}, Excluded: []Exclusion{{Generation: id, Regions: []crdt.RegionID{"b"}}}}, crdt.MinTime)
 	step(advance(10), 10)
-	step(tell(2, &registry.Hold{To: id, After: registry.NextWindow}), 10)
+	step(tell(2, &catalog.Hold{To: id, After: catalog.NextWindow}), 10)
 	step(advance(50), 10)
 	step(tell(3, nil), 50)
 }

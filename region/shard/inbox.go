@@ -11,8 +11,8 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/inherit"
 	"github.com/watershed-db/watershed/processor/record"
-	"github.com/watershed-db/watershed/region/internal/state/cut"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/cut"
 )
 
 // The Advances of a consistent job have a stamped slot for each record. Those wait in their origin's inbox, which is a copy in the store that
@@ -112,7 +112,7 @@ func (s *Snapshot) Waiting(g *Generation, origin crdt.RegionID, each func([]crdt
 	if !has {
 		return nil
 	}
-	all := cut.Cut{Offsets: registry.OffsetsOf(g.OriginPoints(origin)), Times: cut.Times{{Origin: origin, At: crdt.MaxTime}}}
+	all := cut.Cut{Offsets: catalog.OffsetsOf(g.OriginPoints(origin)), Times: cut.Times{{Origin: origin, At: crdt.MaxTime}}}
 	for from := (&crdt.Slot{Time: oldest}); from != nil; {
 		page, err := g.readInbox(s.view, origin, *from, all)
 		if err != nil {

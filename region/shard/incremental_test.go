@@ -17,7 +17,7 @@ import (
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/region/internal/totals"
+	"github.com/watershed-db/watershed/region/shard/totals"
 )
 
 var histories = flag.Int("histories", 1, "how many runs TestIncrementalRowsEqualRecomputedOnes makes of each job")

@@ -13,8 +13,8 @@ import (
 	"github.com/watershed-db/watershed/processor/relay"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/rows/join"
-	"github.com/watershed-db/watershed/region/internal/carry"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/shard/changecache"
+	"github.com/watershed-db/watershed/region/shard/outbox"
 )
 
 // A small change of a global stage whose rows stay on the shard is fed inline: the command that makes it also writes the next stage's slots,
@@ -40,7 +40,7 @@ func feedsInline(p *plan.Plan, e plan.Edge, shards int) bool {
 	switch {
 	case p.Consistent || p.Expires() || p.HoldsRows() || e.To >= len(p.Stages) || p.FlowOf(e.Number).Every > 0:
 		return false
-	case !carry.Suits(from) || to.Window.Kind != keyspace.Global || to.Computed != nil || to.PeakFilterOf(e.Input) != nil:
+	case !changecache.Suits(from) || to.Window.Kind != keyspace.Global || to.Computed != nil || to.PeakFilterOf(e.Input) != nil:
 		return false
 	case from.Needs().Pairs && (from.Join().On != nil || from.Join().Range != nil) && (from.Bundles(0) || from.Bundles(1)):
 		return false // a few bundles may make millions of pairs that are no rows
@@ -139,9 +139,9 @@ func (a *applier) feedOf(g *Generation, e plan.Edge, changed []crdt.Delta) (feed
 	from := g.For(FeederOutlet(e.Number))
 	feed = Feed{Generation: g.ID, Edge: e.Number, From: g.Shards.Index(a.cfg.Shard), Cursor: from.Outbox.Fed,
 		Watermark: from.Watermark, Settled: crdt.MinTime, Ahead: true, PartialWatermark: from.Partial}
-	command := carry.Command{After: a.before.Index, Index: a.index, Writes: a.carried(g.ID)}
-	stage := carry.Stage{Spec: from.Spec, Time: crdt.MaxTime, Copies: from.copies()}
-	pass := a.Carry(from).BeginWithin(stage, carry.State{Index: a.before.Index, View: a.View}, command)
+	command := changecache.Command{After: a.before.Index, Index: a.index, Writes: a.carried(g.ID)}
+	stage := changecache.Stage{Spec: from.Spec, Time: crdt.MaxTime, Copies: from.copies()}
+	pass := a.Carry(from).BeginWithin(stage, changecache.State{Index: a.before.Index, View: a.View}, command)
 
 	r := newInlineRound(a, from, pass)
 	var marks outbox.MarkList
@@ -161,7 +161,7 @@ func (a *applier) feedOf(g *Generation, e plan.Edge, changed []crdt.Delta) (feed
 // inlineRound gives a relay the rows that a command changes. It reads only through the carry.
 type inlineRound struct {
 	stage         *StageView
-	before, after carry.Side
+	before, after changecache.Side
 	prefix        func() *rows.Prefix // the records that a join had before
 	span          rows.Span
 	relay         *relay.Relay
@@ -169,7 +169,7 @@ type inlineRound struct {
 	unusual       bool // a row is for another shard, or has a flaw that the feeder has to report
 }
 
-func newInlineRound(a *applier, from *OutletView, pass *carry.Pass) *inlineRound {
+func newInlineRound(a *applier, from *OutletView, pass *changecache.Pass) *inlineRound {
 	own := from.Shards.Index(a.cfg.Shard)
 	r := &inlineRound{stage: from.StageView, span: rows.Everything(), relay: relay.New(from.Plan, from.Edge(from.Outbox.Feeds), own, from.Shards.Count)}
 	r.before, _ = pass.At(a.before.Index)
@@ -207,7 +207,7 @@ func (r *inlineRound) compare(marks []rows.ChangeMark) error {
 	return reader.Changes(rows.Past{Prefix: r.prefix(), Store: noStore, Before: r.before.Recall(), After: r.after.Recall()}, marks, r.span, to)
 }
 
-func (r *inlineRound) rowsOf(side carry.Side, marks []rows.ChangeMark, each func(*rows.Row) error) error {
+func (r *inlineRound) rowsOf(side changecache.Side, marks []rows.ChangeMark, each func(*rows.Row) error) error {
 	slots, left := side.Split(keysOf(marks))
 	if len(left) > 0 {
 		return errNotInline

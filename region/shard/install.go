@@ -5,7 +5,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // stagedOrigin returns the generation and origin of a staging command, for editing. It returns nil if it has ended the
@@ -165,7 +165,7 @@ func (a *applier) install(c *Install) {
 	a.Drops = append(a.Drops, Drop{Generation: g.ID, Origin: c.Origin, Copy: origin.copy, UpTo: crdt.MaxTime})
 	origin.copy, origin.staged, origin.declared = c.Copy, nil, true
 	if !a.st.Inheritance(g).CopierOf(c.Origin).Done {
-		origin.copiedAt, origin.failures = registry.OffsetsOf(c.To), uint64(c.Failures)
+		origin.copiedAt, origin.failures = catalog.OffsetsOf(c.To), uint64(c.Failures)
 	}
 	for _, sp := range sortedPoints(c.To) {
 		a.move(g, sp.Source, sp.Point)

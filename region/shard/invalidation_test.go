@@ -7,10 +7,10 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/rows/over"
-	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/internal/state/seals"
-	"github.com/watershed-db/watershed/region/internal/totals"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/ownedlog"
+	"github.com/watershed-db/watershed/region/shard/seals"
+	"github.com/watershed-db/watershed/region/shard/totals"
 )
 
 // plantCaches gives each follower of commands an entry for a stage, and returns a function that names those which have lost it.
@@ -64,9 +64,9 @@ func TestEachWayOfInvalidationReachesTheCachesThatItConcerns(t *testing.T) {
 		{"an install", windows, 0, func(s *oneJob) { s.install("b", 50, nil) }, replaced + " tap"},
 		{"a seal that discards an origin", windows, 0, func(s *oneJob) {
 			log := sourceOf("a", 0)
-			end := registry.SealedAt{Generation: s.id, SourcePoint: crdt.SourcePoint{Source: log, Point: crdt.FirstPoint(log, 0)}}
+			end := catalog.SealedAt{Generation: s.id, SourcePoint: crdt.SourcePoint{Source: log, Point: crdt.FirstPoint(log, 0)}}
 			s.advance("a", 50, nil)
-			s.must(&seals.Tell{At: registry.GenerationOf(1, 9), Seals: []registry.Seal{{Log: log, TopicID: "another", Ends: []registry.SealedAt{end}}}})
+			s.must(&seals.Tell{At: catalog.GenerationOf(1, 9), Seals: []catalog.Seal{{Log: log, TopicID: "another", Ends: []catalog.SealedAt{end}}}})
 		}, replaced + " tap"},
 		{"another plan", windows, 0, func(s *oneJob) {
 			s.must(&UpdateGeneration{ID: s.id, File: jobFile("{tumbling: 10ms}", withSink), Meaning: s.State().Generation(s.id).Meaning})
@@ -75,7 +75,7 @@ func TestEachWayOfInvalidationReachesTheCachesThatItConcerns(t *testing.T) {
 			s.must(&ownedlog.Rejoin{Revision: s.State().Ownership().Revision, As: 3, Incarnation: 3})
 		}, replaced},
 		{"shelving", windows, 0, func(s *oneJob) {
-			s.must(&registry.TellLineages{At: registry.GenerationOf(1, 9), Shelved: []crdt.GenerationID{s.id}})
+			s.must(&catalog.TellLineages{At: catalog.GenerationOf(1, 9), Shelved: []crdt.GenerationID{s.id}})
 		}, replaced},
 		{"deletion", windows, 0, func(s *oneJob) { s.must(&DropGeneration{ID: s.id}) }, replaced},
 		{"a hide", expiring, 0, func(s *oneJob) { s.must(&Hide{s.id, 999}) }, "totals calendar"},

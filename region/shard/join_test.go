@@ -18,8 +18,8 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/outbox"
 )
 
 // joinRig is a shard with a join of the topics l and r in the regions a and b. It stands in for their workers, and for the feeder.
@@ -65,7 +65,7 @@ func newJoinRig(tb testing.TB, m *Machine, members string) *joinRig {
 // joinRigOf applies a job file.
 func joinRigOf(tb testing.TB, m *Machine, file []byte) *joinRig {
 	j, err := job.LoadJob("j", file)
-	r := &joinRig{TB: tb, m: m, job: j, id: registry.GenerationOf(1, 1), fed: map[joinWindow][]string{}}
+	r := &joinRig{TB: tb, m: m, job: j, id: catalog.GenerationOf(1, 1), fed: map[joinWindow][]string{}}
 	r.must(err)
 	r.apply(&AddGeneration{ID: r.id, Name: "j", File: file, Meaning: j.Meaning(), Pinned: job.PinsOf(j)})
 	var sources []crdt.SourcePoint

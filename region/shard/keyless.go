@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/shard/outbox"
 )
 
 // Nodes ask their replica of shard 0 about any job. This file derives the answers for a generation that is Keyless there.

@@ -8,10 +8,10 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
-var narrowID = registry.GenerationOf(1, 1)
+var narrowID = catalog.GenerationOf(1, 1)
 
 // keylessMachine returns shard 0 of four, with a job on shards 1 and 2 whose only source has reached 10:30. The job's first stage has
 // windows of a minute, and its second of an hour.
@@ -36,7 +36,7 @@ func keylessMachine(t *testing.T, fs vfs.FS) *Machine {
 	first := crdt.FirstPoint(source, 0)
 	read := crdt.Range{Source: source, From: first.Mark(), To: first.After(0, crdt.Hash{1}, 630*60_000, crdt.Counted)}
 	for _, c := range []Command{
-		&registry.JobApply{Epoch: 1, Name: "a", File: p.File, Pinned: pins},
+		&catalog.JobApply{Epoch: 1, Name: "a", File: p.File, Pinned: pins},
 		&AddGeneration{ID: narrowID, Name: "a", File: p.File, Pinned: pins},
 		&AddSources{Generation: narrowID, Origin: "a", Sources: []crdt.SourcePoint{{Source: source, Point: first}}},
 		&Advance{Advance: crdt.Advance{Generation: narrowID, Origin: "a", Ranges: []crdt.Range{read}}},

@@ -5,10 +5,10 @@ import (
 	"reflect"
 	"strconv"
 
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
-	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/internal/state/tables"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/outbox"
+	"github.com/watershed-db/watershed/region/shard/ownedlog"
+	"github.com/watershed-db/watershed/region/shard/tables"
 )
 
 // rule describes a kind of command.
@@ -30,7 +30,7 @@ func ruleFor[C any, P command[C]](format byte, name string, apply func(a *applie
 	return rule{format: format, name: name, blank: func() Command { return P(new(C)) }, apply: func(a *applier, c Command) { apply(a, c.(P)) }}
 }
 
-// onTables is ruleFor of a command that region/internal/state/tables applies.
+// onTables is ruleFor of a command that region/shard/tables applies.
 func onTables[C any, P command[C]](format byte, name string, apply func(s *tables.Step, c P)) rule {
 	return ruleFor(format, name, func(a *applier, c P) {
 		s := a.st.tables.Step(a)
@@ -40,7 +40,7 @@ func onTables[C any, P command[C]](format byte, name string, apply func(s *table
 	})
 }
 
-// onOwnedLog is ruleFor of a command that region/internal/state/ownedlog applies.
+// onOwnedLog is ruleFor of a command that region/shard/ownedlog applies.
 func onOwnedLog[C any, P command[C]](apply func(s *ownedlog.Step, c P)) rule {
 	return ruleFor(1, "", func(a *applier, c P) {
 		a.end(Applied, "")
@@ -126,18 +126,18 @@ var rules = [Kinds]rule{
 var kinds = map[reflect.Type]Kind{}
 
 func init() {
-	add := func(k registry.Kind, r rule) {
+	add := func(k catalog.Kind, r rule) {
 		if rules[k.Number].blank != nil {
 			panic(fmt.Sprintf("two commands have the kind %d", k.Number))
 		}
 		r.format, r.name = k.Format, k.Name
 		rules[k.Number] = r
 	}
-	for _, k := range registry.Commands {
-		add(k.Kind, rule{grows: k.Grows, blank: func() Command { return k.New() }, apply: func(a *applier, c Command) { a.addEntry(c.(registry.Command)) }})
+	for _, k := range catalog.Commands {
+		add(k.Kind, rule{grows: k.Grows, blank: func() Command { return k.New() }, apply: func(a *applier, c Command) { a.addEntry(c.(catalog.Command)) }})
 	}
-	for i, k := range registry.Tells {
-		add(k.Kind, rule{blank: func() Command { return k.New() }, apply: func(a *applier, c Command) { a.tell(i, c.(registry.Tell)) }})
+	for i, k := range catalog.Tells {
+		add(k.Kind, rule{blank: func() Command { return k.New() }, apply: func(a *applier, c Command) { a.tell(i, c.(catalog.Tell)) }})
 	}
 	for k, r := range rules {
 		if r.blank != nil {

@@ -2,13 +2,13 @@ package shard
 
 import (
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // Lineage returns what the shard was told of a generation's job. It is nil if the job was only ever applied: then the generation
 // serves all windows. A shard is told of a Lineage before the generations that it begins.
-func (s *State) Lineage(g *Generation) *registry.Lineage {
-	return LastTell[*registry.TellLineages](s).Of(g.Plan.Name, g.ID)
+func (s *State) Lineage(g *Generation) *catalog.Lineage {
+	return LastTell[*catalog.TellLineages](s).Of(g.Plan.Name, g.ID)
 }
 
 // NameOf returns what metrics and messages call a generation: its job's name if it serves the next windows.

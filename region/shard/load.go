@@ -11,12 +11,12 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
-	"github.com/watershed-db/watershed/region/internal/state/members"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
-	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/internal/state/seals"
-	"github.com/watershed-db/watershed/region/internal/state/tables"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/members"
+	"github.com/watershed-db/watershed/region/shard/outbox"
+	"github.com/watershed-db/watershed/region/shard/ownedlog"
+	"github.com/watershed-db/watershed/region/shard/seals"
+	"github.com/watershed-db/watershed/region/shard/tables"
 )
 
 // load reads the state that a store holds.
@@ -39,11 +39,11 @@ func load(cfg *Config, v *keyspace.View) (*State, error) {
 		return nil, err
 	}
 	if known != (st.Index > 0) {
-		return nil, fmt.Errorf("%w: the applied Raft index is %d and the stored shard id is %q, but both must be set, or neither. To replace a damaged replica, use `watershed shard rebuild`", registry.ErrState, st.Index, id)
+		return nil, fmt.Errorf("%w: the applied Raft index is %d and the stored shard id is %q, but both must be set, or neither. To replace a damaged replica, use `watershed shard rebuild`", catalog.ErrState, st.Index, id)
 	}
 	if known && !bytes.Equal(id, cfg.identity()) {
 		return nil, fmt.Errorf("%w: the stored state was written for another shard, region or set of regions; expected shard %d of %d, in region %s of %s",
-			registry.ErrState, cfg.Shard, cfg.Shards, cfg.Self, cfg.Regions)
+			catalog.ErrState, cfg.Shard, cfg.Shards, cfg.Self, cfg.Regions)
 	}
 	own, known, err := v.Get(ownedlog.Key())
 	if err != nil {
@@ -63,7 +63,7 @@ func load(cfg *Config, v *keyspace.View) (*State, error) {
 		r.RecordVersion()
 		st.Unreachable = r.Regions()
 		if err := r.Done(); err != nil {
-			return nil, fmt.Errorf("%w: %w", registry.ErrState, err)
+			return nil, fmt.Errorf("%w: %w", catalog.ErrState, err)
 		}
 	}
 	l := loader{st: st, v: v, cfg: cfg}
@@ -77,7 +77,7 @@ func load(cfg *Config, v *keyspace.View) (*State, error) {
 	l.scan(nameOldest, l.oldest)
 	l.scan(nameSteps, l.steps)
 	l.scan(namePart, l.part)
-	outbox.LoadDirtyRows(l.scanName, func(name *registry.Reader) outbox.Set { return l.of(name).outboxes })
+	outbox.LoadDirtyRows(l.scanName, func(name *catalog.Reader) outbox.Set { return l.of(name).outboxes })
 	l.scanRegistry()
 	l.scan(nameNote, l.note)
 	l.tells()
@@ -100,7 +100,7 @@ func (l *loader) finishGenerations() {
 			l.st.loadShares(g)
 		}
 	}
-	l.st.shelve(LastTell[*registry.TellLineages](l.st))
+	l.st.shelve(LastTell[*catalog.TellLineages](l.st))
 }
 
 // loader builds a state from the store's small values, kind by kind. Its first error is sticky.
@@ -112,13 +112,13 @@ type loader struct {
 }
 
 // scan calls f with each value of a kind, and the rest of its name after the kind.
-func (l *loader) scan(kind byte, f func(name, value *registry.Reader)) { l.scanName(name(kind), f) }
+func (l *loader) scan(kind byte, f func(name, value *catalog.Reader)) { l.scanName(name(kind), f) }
 
 // scanRegistry loads the registry's entries, and what the region has recorded beside them.
 func (l *loader) scanRegistry() {
 	l.scan(nameEntry, l.entry)
-	var merged []registry.Entry
-	l.scan(nameMerged, func(name, value *registry.Reader) {
+	var merged []catalog.Entry
+	l.scan(nameMerged, func(name, value *catalog.Reader) {
 		name.Take16()
 		merged = append(merged, value.LinkedEntry())
 	})
@@ -131,7 +131,7 @@ func (l *loader) scanRegistry() {
 }
 
 // scanName calls f with each value whose name begins with prefix, and the rest of its name.
-func (l *loader) scanName(prefix []byte, f func(name, value *registry.Reader)) {
+func (l *loader) scanName(prefix []byte, f func(name, value *catalog.Reader)) {
 	if l.err != nil {
 		return
 	}
@@ -140,14 +140,14 @@ func (l *loader) scanName(prefix []byte, f func(name, value *registry.Reader)) {
 		n, v := readerOf(bytes.Clone(key[len(from):])), readerOf(bytes.Clone(value))
 		f(n, v)
 		if err := errors.Join(n.Done(), v.Done()); err != nil {
-			l.err = fmt.Errorf("%w: record %q: %w", registry.ErrState, key, err)
+			l.err = fmt.Errorf("%w: record %q: %w", catalog.ErrState, key, err)
 		}
 		return l.err == nil
 	})
 	l.err = errors.Join(l.err, err)
 }
 
-func (l *loader) generation(name, value *registry.Reader) {
+func (l *loader) generation(name, value *catalog.Reader) {
 	g := &Generation{ID: name.Take16(), origins: map[crdt.RegionID]*originState{}}
 	g.readHead(value)
 	file, _, err := l.v.Get(fileKey(g.ID))
@@ -165,7 +165,7 @@ func (l *loader) generation(name, value *registry.Reader) {
 }
 
 // of returns the generation that a name begins with.
-func (l *loader) of(name *registry.Reader) *Generation {
+func (l *loader) of(name *catalog.Reader) *Generation {
 	g := l.st.generations[name.Take16()]
 	if g == nil {
 		name.Fail("of no generation")
@@ -174,13 +174,13 @@ func (l *loader) of(name *registry.Reader) *Generation {
 	return g
 }
 
-func (l *loader) origin(name, value *registry.Reader) {
+func (l *loader) origin(name, value *catalog.Reader) {
 	g, origin := l.of(name), &originState{}
 	origin.readHead(value)
 	g.origins[crdt.RegionID(name.Rest())] = origin
 }
 
-func (l *loader) source(name, value *registry.Reader) {
+func (l *loader) source(name, value *catalog.Reader) {
 	g := l.of(name)
 	st := SourceState{Source: name.Source()}
 	st.read(value)
@@ -193,7 +193,7 @@ func (l *loader) source(name, value *registry.Reader) {
 	origin.sources.put(st, place{})
 }
 
-func (l *loader) entry(name, value *registry.Reader) {
+func (l *loader) entry(name, value *catalog.Reader) {
 	e := value.Entry()
 	name.Take(8)
 	if r := l.st.registry; value.Err == nil && e.Position == r.Position()+1 {
@@ -203,21 +203,21 @@ func (l *loader) entry(name, value *registry.Reader) {
 	value.Fail("registry entry %d out of order", e.Position)
 }
 
-func (l *loader) decided(name, value *registry.Reader) {
+func (l *loader) decided(name, value *catalog.Reader) {
 	id := crdt.GenerationID(name.Take16())
 	if len(name.B) == 0 { // it sorts before the sources that were decided later
 		value.RecordVersion()
 		l.st.registry.Decide(id, nil)
 		return
 	}
-	d := registry.Decided{SourcePoint: crdt.SourcePoint{Source: name.Source()}}
+	d := catalog.Decided{SourcePoint: crdt.SourcePoint{Source: name.Source()}}
 	d.Read(value)
 	l.st.registry.Decide(id, append(l.st.registry.Decided(id), d))
 }
 
-func (l *loader) stopped(name, value *registry.Reader) {
+func (l *loader) stopped(name, value *catalog.Reader) {
 	id := crdt.GenerationID(name.Take16())
-	x := registry.Stopped{Source: name.Source()}
+	x := catalog.Stopped{Source: name.Source()}
 	if len(value.B) > 0 && value.B[0] == hasCause {
 		value.Byte()
 		x.Cause = value.Text(MaxCause)

@@ -17,7 +17,7 @@ import (
 	"github.com/watershed-db/watershed/processor/meter"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/rows/over"
-	"github.com/watershed-db/watershed/region/internal/totals"
+	"github.com/watershed-db/watershed/region/shard/totals"
 )
 
 // ErrDiverged marks a replica whose state differs from that of a Check's proposer after the same commands. The replica

@@ -13,8 +13,8 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/outbox"
 )
 
 func mustJob(tb testing.TB, file []byte) *plan.Plan {
@@ -29,7 +29,7 @@ func mustJob(tb testing.TB, file []byte) *plan.Plan {
 // startJob applies a tumbling job with both regions' sources declared, and returns its generation.
 func startJob(tb testing.TB, m *Machine, options ...string) crdt.GenerationID {
 	tb.Helper()
-	file, id := jobFile("{tumbling: 10ms}", options...), registry.GenerationOf(1, 1)
+	file, id := jobFile("{tumbling: 10ms}", options...), catalog.GenerationOf(1, 1)
 	s := sourceOf("a", 0)
 	for i, c := range []Command{
 		&AddGeneration{ID: id, Name: "count", File: file, Meaning: mustJob(tb, file).Meaning()},
@@ -46,7 +46,7 @@ func startJob(tb testing.TB, m *Machine, options ...string) crdt.GenerationID {
 // step is an Advance of source a/0 by one record, from offset n, into window 10 under a key.
 func step(tb testing.TB, j *plan.Plan, n int64, keys ...string) *Advance {
 	s := sourceOf("a", 0)
-	c := &Advance{crdt.Advance{Generation: registry.GenerationOf(1, 1), Origin: "a",
+	c := &Advance{crdt.Advance{Generation: catalog.GenerationOf(1, 1), Origin: "a",
 		Ranges: []crdt.Range{{Source: s, From: pointOf(s, "", n, 20).Mark(), To: pointOf(s, "", n+1, 20)}}}}
 	for _, k := range keys {
 		c.Deltas = append(c.Deltas, crdt.Delta{Slot: crdt.Slot{Time: 10, Key: keyOf(k)}, Cell: cellOf(tb, j.Last(), 5)})
@@ -123,7 +123,7 @@ func TestOpenRefusesAnotherShardsState(t *testing.T) {
 		cfg := twoRegions()
 		change(&cfg)
 		store := openStore(t, fs)
-		if m, err := Open(Options{Config: cfg, Store: store, Fatal: func(error) {}}); !errors.Is(err, registry.ErrState) {
+		if m, err := Open(Options{Config: cfg, Store: store, Fatal: func(error) {}}); !errors.Is(err, catalog.ErrState) {
 			t.Errorf("another %s: %v, %v", name, m, err)
 		}
 		if err := store.Close(); err != nil {
@@ -202,8 +202,8 @@ func TestSnapshotStandsStill(t *testing.T) {
 	defer s.Close()
 	before := dump(t, s)
 	m.Apply(5, Encode(step(t, j, 1, "k", "l")))
-	m.Apply(6, Encode(&Horizon{registry.GenerationOf(1, 1), 15}))
-	m.Apply(7, Encode(&DropGeneration{registry.GenerationOf(1, 1)}))
+	m.Apply(6, Encode(&Horizon{catalog.GenerationOf(1, 1), 15}))
+	m.Apply(7, Encode(&DropGeneration{catalog.GenerationOf(1, 1)}))
 	if after := dump(t, s); after != before {
 		t.Fatalf("the snapshot became\n%s\nwas\n%s", after, before)
 	}
@@ -235,7 +235,7 @@ func TestAnObserverHearsOfAddedCellsAndOfRestores(t *testing.T) {
 	j := mustJob(t, jobFile("{tumbling: 10ms}"))
 	m.Apply(4, Encode(step(t, j, 0, "k", "l")))
 	m.Apply(5, Encode(step(t, j, 0, "k", "l")))
-	m.Apply(6, Encode(&Horizon{registry.GenerationOf(1, 1), 5}))
+	m.Apply(6, Encode(&Horizon{catalog.GenerationOf(1, 1), 5}))
 	if _, err := m.Checkpoint("copy"); err != nil {
 		t.Fatal(err)
 	}
@@ -312,8 +312,8 @@ func TestValidateRefusesCommandsThatDoNotFitTheJobOrShard(t *testing.T) {
 		"a cell of another schema":    step(t, other, 0, key),
 		"a broken cell":               broken,
 		"a key of another shard":      step(t, j, 0, stray),
-		"a source of no input":        &AddSources{registry.GenerationOf(1, 1), "a", []crdt.SourcePoint{{Source: s, Point: crdt.FirstPoint(s, 0)}}},
-		"a chunk of a foreign schema": &StageChunk{Generation: registry.GenerationOf(1, 1), Origin: "a", Deltas: step(t, other, 0, key).Deltas},
+		"a source of no input":        &AddSources{catalog.GenerationOf(1, 1), "a", []crdt.SourcePoint{{Source: s, Point: crdt.FirstPoint(s, 0)}}},
+		"a chunk of a foreign schema": &StageChunk{Generation: catalog.GenerationOf(1, 1), Origin: "a", Deltas: step(t, other, 0, key).Deltas},
 	} {
 		if err := m.Validate(c); !errors.Is(err, ErrInvalid) {
 			t.Errorf("%s: %v", name, err)

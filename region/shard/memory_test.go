@@ -7,8 +7,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/internal/sinks"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
-	"github.com/watershed-db/watershed/region/limit"
+	"github.com/watershed-db/watershed/region/base/limit"
+	"github.com/watershed-db/watershed/region/shard/outbox"
 )
 
 func TestDirtyRowsCountAsMemoryAndAreNeverRefused(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/outbox"
 )
 
 // Small values of the store, by the first byte of their names:
@@ -29,18 +29,18 @@ import (
 //	'h' generation source count (8)          a mark the source stood at, in its own ring
 //	'H' generation region era (8) [count (8)] marks that sources stood at
 //	'F' generation stage shard                what a later stage was fed by a shard
-//	'd' ..., 'D' ..., 'M' ...                 of region/internal/state/outbox
+//	'd' ..., 'D' ..., 'M' ...                 of region/shard/outbox
 //	'r' position (8)                          registry entry that was copied
 //	'm' id                                    registry entry that was merged
 //	'c' generation                            the region has begun without sources
 //	'c' generation source                     first point, decided here, and the topic's id
 //	't' generation source                     why the source was stopped; see hasCause
 //	'W' generation                            from when it is whole
-//	'b' ..., 'w' ...                          of region/internal/state/tables
-//	'o' ...                                   of region/internal/state/ownedlog
-//	'e'                                       of region/internal/state/members
-//	'V', 'R' ...                              the latest command of each kind in registry.Tells
-//	's', 'x' ...                              of region/internal/state/seals
+//	'b' ..., 'w' ...                          of region/shard/tables
+//	'o' ...                                   of region/shard/ownedlog
+//	'e'                                       of region/shard/members
+//	'V', 'R' ...                              the latest command of each kind in catalog.Tells
+//	's', 'x' ...                              of region/shard/seals
 //
 // Integers in names are big-endian; window ends have their sign bit inverted.
 const (
@@ -78,7 +78,7 @@ func formatKey() []byte { return name(nameFormat) }
 
 func reachKey() []byte { return name(nameReach) }
 
-func tellKey(k registry.TellKind) []byte { return keyspace.MetaKey([]byte(k.Record)) }
+func tellKey(k catalog.TellKind) []byte { return keyspace.MetaKey([]byte(k.Record)) }
 
 func headKey(id crdt.GenerationID) []byte { return name(nameGeneration, id[:]) }
 
@@ -129,22 +129,22 @@ func generationPrefixes(id crdt.GenerationID) [][]byte {
 }
 
 func (c *Config) identity() []byte {
-	b := registry.AppendRegions(wire.AppendBytes([]byte{registry.RecordVersion}, c.Self), c.Regions)
+	b := catalog.AppendRegions(wire.AppendBytes([]byte{catalog.RecordVersion}, c.Self), c.Regions)
 	return appendUvarint(appendUvarint(b, uint64(c.Shard)), uint64(c.Shards))
 }
 
 func (g *Generation) appendHead(b []byte) []byte {
-	b = append(wire.AppendBytes(append(b, registry.RecordVersion), g.Name), g.Meaning[:]...)
-	b = registry.AppendSecret(registry.AppendPins(b, g.Pinned), g.Pinned, g.Secret)
+	b = append(wire.AppendBytes(append(b, catalog.RecordVersion), g.Name), g.Meaning[:]...)
+	b = catalog.AppendSecret(catalog.AppendPins(b, g.Pinned), g.Pinned, g.Secret)
 	b = appendVarint(b, g.Horizon)
 	b = appendVarint(appendVarint(b, g.Watermark), g.Partial)
-	b = appendUvarint(registry.AppendRegions(b, g.Excluded), g.Expired)
+	b = appendUvarint(catalog.AppendRegions(b, g.Excluded), g.Expired)
 	return g.outboxes.Append(b)
 }
 
-func (g *Generation) readHead(r *registry.Reader) {
+func (g *Generation) readHead(r *catalog.Reader) {
 	r.RecordVersion()
-	g.Name, g.Meaning, g.Pinned = r.Text(registry.MaxName), r.Take32(), r.Pins()
+	g.Name, g.Meaning, g.Pinned = r.Text(catalog.MaxName), r.Take32(), r.Pins()
 	g.Secret = r.Secret(g.Pinned)
 	g.Horizon, g.Watermark, g.Partial = r.Varint(), r.Varint(), r.Varint()
 	g.Excluded, g.Expired = r.Regions(), r.Uvarint()
@@ -152,7 +152,7 @@ func (g *Generation) readHead(r *registry.Reader) {
 }
 
 func (origin *originState) appendHead(b []byte) []byte {
-	b = appendUvarint(wire.AppendBool(append(b, registry.RecordVersion), origin.declared), uint64(origin.copy))
+	b = appendUvarint(wire.AppendBool(append(b, catalog.RecordVersion), origin.declared), uint64(origin.copy))
 	b = wire.AppendBool(appendUvarint(b, uint64(origin.next)), origin.staged != nil)
 	if origin.staged != nil {
 		b = appendUvarint(appendUvarint(b, uint64(origin.staged.copy)), uint64(origin.staged.chunks))
@@ -167,7 +167,7 @@ func (origin *originState) appendHead(b []byte) []byte {
 	return b
 }
 
-func (origin *originState) readHead(r *registry.Reader) {
+func (origin *originState) readHead(r *catalog.Reader) {
 	r.RecordVersion()
 	origin.declared, origin.copy, origin.next = r.Bool(), r.Uint32(), r.Uint32()
 	if r.Bool() {
@@ -182,9 +182,9 @@ func (origin *originState) readHead(r *registry.Reader) {
 }
 
 func (st SourceState) append(b []byte) []byte {
-	b = wire.AppendBool(registry.AppendPoint(append(b, registry.RecordVersion), st.Point), st.First != nil)
+	b = wire.AppendBool(catalog.AppendPoint(append(b, catalog.RecordVersion), st.Point), st.First != nil)
 	if st.First != nil {
-		b = registry.AppendPoint(b, *st.First)
+		b = catalog.AppendPoint(b, *st.First)
 	}
 	if b = appendUvarint(wire.AppendBool(b, st.Idle), st.Kept); st.Expired > 0 || len(st.Pins) > 0 || st.Through != 0 {
 		b = appendUvarint(b, st.Expired)
@@ -198,7 +198,7 @@ func (st SourceState) append(b []byte) []byte {
 	return b
 }
 
-func (st *SourceState) read(r *registry.Reader) {
+func (st *SourceState) read(r *catalog.Reader) {
 	r.RecordVersion()
 	st.Point = r.Point()
 	if r.Bool() {

@@ -17,8 +17,8 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/outbox"
 )
 
 // modelSlot names a slot of an origin; the twin's whole content is counts of records.
@@ -142,7 +142,7 @@ func TestReplayAfterACrashGivesTheBytesOfAReplicaThatNeverCrashed(t *testing.T) 
 	}
 	rapid.Check(t, func(rt *rapid.T) {
 		fs := crashfs.New()
-		f := &fuzzer{t: t, rt: rt, job: j, id: registry.GenerationOf(1, 1), twin: newTwin(), m: openMachine(t, twoRegions(), fs)}
+		f := &fuzzer{t: t, rt: rt, job: j, id: catalog.GenerationOf(1, 1), twin: newTwin(), m: openMachine(t, twoRegions(), fs)}
 		defer func() { closeMachine(t, f.m) }()
 		f.apply(&AddGeneration{ID: f.id, Name: "count", File: file, Meaning: j.Meaning()})
 		for _, region := range []string{"a", "b"} {

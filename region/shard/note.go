@@ -5,7 +5,7 @@ import (
 	"maps"
 
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // MaxNote bounds the value of a Note in bytes.
@@ -31,8 +31,8 @@ func (c *Note) AppendBody(b []byte) []byte {
 	return wire.AppendBytes(appendUvarint(wire.AppendBytes(b, c.Name), c.Revision), c.Value)
 }
 
-func (c *Note) ReadBody(r *registry.Reader) {
-	c.Name, c.Revision, c.Value = r.Text(registry.MaxName), r.Uvarint(), r.Bytes(MaxNote)
+func (c *Note) ReadBody(r *catalog.Reader) {
+	c.Name, c.Revision, c.Value = r.Text(catalog.MaxName), r.Uvarint(), r.Bytes(MaxNote)
 }
 
 // Note returns one of the shard's notes, of revision 0 where it was never written.
@@ -57,11 +57,11 @@ func (a *applier) note(c *Note) {
 	}
 	notes[c.Name] = next
 	a.st.notes = notes
-	a.Set(noteKey(c.Name), wire.AppendBytes(appendUvarint(appendUvarint([]byte{registry.RecordVersion}, next.Revision), next.Index), next.Value))
+	a.Set(noteKey(c.Name), wire.AppendBytes(appendUvarint(appendUvarint([]byte{catalog.RecordVersion}, next.Revision), next.Index), next.Value))
 	a.end(Applied, "")
 }
 
-func (l *loader) note(name, value *registry.Reader) {
+func (l *loader) note(name, value *catalog.Reader) {
 	value.RecordVersion()
 	if l.st.notes == nil {
 		l.st.notes = map[string]KeptNote{}

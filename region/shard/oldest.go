@@ -4,7 +4,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/plan"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // A horizon rises whether or not it passes any row. So a job that OnlyDelivers remembers its oldest window, and queries can tell whether
@@ -36,13 +36,13 @@ func (a *applier) noteOldest(g *Generation, stage int, deltas []crdt.Delta) {
 	end, _ := holder.Window.Windows(deltas[0].Slot.Time, deltas[0].Slot.Class)
 	if g.oldest == nil || end < *g.oldest {
 		g.oldest = new(end)
-		a.Set(oldestKey(g.ID), appendVarint([]byte{registry.RecordVersion}, end))
+		a.Set(oldestKey(g.ID), appendVarint([]byte{catalog.RecordVersion}, end))
 	}
 }
 
 func oldestKey(id crdt.GenerationID) []byte { return name(nameOldest, id[:]) }
 
-func (l *loader) oldest(name, value *registry.Reader) {
+func (l *loader) oldest(name, value *catalog.Reader) {
 	value.RecordVersion()
 	l.of(name).oldest = new(value.Varint())
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/inherit"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // Original returns the generation whose cells of an origin g has yet to copy, or nil. Until then the origin's workers leave g alone. A
@@ -62,7 +62,7 @@ func (s *State) AwaitsState(g *Generation, origin crdt.RegionID) bool {
 	return (s.Inheritance(original).HasConverted(origin) && !original.Regional()) || s.AwaitsState(original, origin)
 }
 
-// Stranded reports whether the shard can never read on from its state of an origin; see registry.Lineage.Stranded. Then that state is
+// Stranded reports whether the shard can never read on from its state of an origin; see catalog.Lineage.Stranded. Then that state is
 // good for nothing, in all of its sources, until another region's replaces it.
 func (s *State) Stranded(g *Generation, origin crdt.RegionID) bool {
 	l := s.Lineage(g)
@@ -87,11 +87,11 @@ func (s *State) Readable(c *Config, g *Generation) bool {
 }
 
 // Inheritance returns that of a generation, or the zero one.
-func (s *State) Inheritance(g *Generation) registry.Inheritance {
+func (s *State) Inheritance(g *Generation) catalog.Inheritance {
 	if l := s.Lineage(g); l != nil {
 		return l.InheritanceOf(g.ID)
 	}
-	return registry.Inheritance{}
+	return catalog.Inheritance{}
 }
 
 // CopiedPoints returns the points that a generation gets with a copy of an origin.
@@ -138,11 +138,11 @@ func (s *State) beginsEmpty(g *Generation, origin crdt.RegionID) bool {
 
 // CopiedAt returns the offsets at which the shard has got an origin's converted state. They stay as they are while workers read on, so a
 // cutover that a takeover drops from the catalog is recorded again at the same place.
-func (g *Generation) CopiedAt(origin crdt.RegionID) registry.Offsets {
+func (g *Generation) CopiedAt(origin crdt.RegionID) catalog.Offsets {
 	if o := g.origins[origin]; o != nil && (o.beganEmpty || len(o.copiedAt) > 0) {
 		return o.copiedAt
 	}
-	return registry.OffsetsOf(g.OriginPoints(origin))
+	return catalog.OffsetsOf(g.OriginPoints(origin))
 }
 
 // HasConverted reports whether the shard has got an origin's converted state, or had none to get.
@@ -161,7 +161,7 @@ func (g *Generation) ConversionFailures(origin crdt.RegionID) uint64 {
 // AwaitingCopy yields the generations and origins that have an Original, and that are this region's to copy.
 func (s *State) AwaitingCopy(self crdt.RegionID) iter.Seq2[crdt.GenerationID, crdt.RegionID] {
 	return func(yield func(crdt.GenerationID, crdt.RegionID) bool) {
-		for _, l := range LastTell[*registry.TellLineages](s).Lineages {
+		for _, l := range LastTell[*catalog.TellLineages](s).Lineages {
 			for _, x := range l.Generations {
 				g, original := s.generations[x.ID], s.generations[l.OriginalOf(x.ID)]
 				if g == nil || original == nil {
@@ -193,7 +193,7 @@ func (s *State) Copies(self crdt.RegionID, g *Generation, origin crdt.RegionID) 
 
 // HasCopies reports whether any live generation is a copy of another live one. If not, none is AwaitingCopy.
 func (s *State) HasCopies() bool {
-	for _, l := range LastTell[*registry.TellLineages](s).Lineages {
+	for _, l := range LastTell[*catalog.TellLineages](s).Lineages {
 		for _, x := range l.Generations {
 			if s.generations[x.ID] != nil && (s.generations[l.OriginalOf(x.ID)] != nil || l.Rescaling()) {
 				return true

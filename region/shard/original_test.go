@@ -4,13 +4,13 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // A region was restored to a moment at which one partition had passed its cutover and another had not. The original is deleted.
 func TestNoPartitionIsReadWhileAnotherIsStranded(t *testing.T) {
 	cfg, st := &Config{Self: "a", Regions: []crdt.RegionID{"a", "b"}, Shards: 1}, newState()
-	id, behind, beyond := registry.GenerationOf(1, 2), sourceOf("a", 0), sourceOf("a", 1)
+	id, behind, beyond := catalog.GenerationOf(1, 2), sourceOf("a", 0), sourceOf("a", 1)
 	step := func(c Command) {
 		t.Helper()
 		next, _, res, _ := apply(cfg, st, nil, st.Index+1, Encode(c), c)
@@ -19,11 +19,11 @@ func TestNoPartitionIsReadWhileAnotherIsStranded(t *testing.T) {
 		}
 	}
 	tellCutover := func(position uint64, offset int64) {
-		l := registry.PlainLineage("count", id)
-		l.At, l.Generations[0].CopyOf = registry.GenerationOf(1, position), registry.GenerationOf(1, 1)
-		l.Inheritances = []registry.Inheritance{{Generation: id, Inputs: []registry.InheritedInput{{Converted: true}},
-			Cutover: registry.Offsets{{Log: registry.LogOf(behind), Offset: offset}, {Log: registry.LogOf(beyond), Offset: 7}}}}
-		step(&registry.TellLineages{At: l.At, Lineages: []registry.Lineage{l}})
+		l := catalog.PlainLineage("count", id)
+		l.At, l.Generations[0].CopyOf = catalog.GenerationOf(1, position), catalog.GenerationOf(1, 1)
+		l.Inheritances = []catalog.Inheritance{{Generation: id, Inputs: []catalog.InheritedInput{{Converted: true}},
+			Cutover: catalog.Offsets{{Log: catalog.LogOf(behind), Offset: offset}, {Log: catalog.LogOf(beyond), Offset: 7}}}}
+		step(&catalog.TellLineages{At: l.At, Lineages: []catalog.Lineage{l}})
 	}
 	step(&AddGeneration{ID: id, Name: "count", File: jobFile("{tumbling: 10ms}")})
 	step(&AddSources{id, "a", []crdt.SourcePoint{

@@ -3,7 +3,7 @@ package shard
 import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/shard/outbox"
 )
 
 // Emits reports whether this region sends the rows of an outlet by its outbox. A fold has none.

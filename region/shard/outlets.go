@@ -4,7 +4,7 @@ import (
 	"iter"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/shard/outbox"
 )
 
 // Outboxes yields the outlets of the job's sinks by name, each with its outbox.

@@ -7,8 +7,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/failover/ownedtable"
-	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/ownedlog"
 )
 
 // Ownership returns what the shard's region has promised and holds of the owned log.
@@ -51,7 +51,7 @@ func (s *State) Owner() (crdt.RegionID, election.Epoch) {
 
 // hasFixedEpochs reports whether any job has plan.FixedEpochPin.
 func (s *State) hasFixedEpochs() bool {
-	return slices.ContainsFunc(s.ids, func(id crdt.GenerationID) bool { return registry.HasFixedEpoch(s.generations[id].Pinned) })
+	return slices.ContainsFunc(s.ids, func(id crdt.GenerationID) bool { return catalog.HasFixedEpoch(s.generations[id].Pinned) })
 }
 
 // founding returns what the shard's ownership begins with.
@@ -67,7 +67,7 @@ func (c *Config) founding() ownedlog.State {
 func readOwnership(cfg *Config, record []byte, known bool, index uint64) (o ownedlog.State, err error) {
 	if !known {
 		if index > 0 {
-			return o, fmt.Errorf("%w: the record of which region owns the shard is missing. To replace a damaged replica, use `watershed shard rebuild`", registry.ErrState)
+			return o, fmt.Errorf("%w: the record of which region owns the shard is missing. To replace a damaged replica, use `watershed shard rebuild`", catalog.ErrState)
 		}
 		if o = cfg.founding(); cfg.Joins {
 			o.Incarnation = 0
@@ -76,7 +76,7 @@ func readOwnership(cfg *Config, record []byte, known bool, index uint64) (o owne
 	}
 	r := readerOf(record)
 	if o.Read(r); r.Done() != nil {
-		return o, fmt.Errorf("%w: ownership: %w", registry.ErrState, r.Err)
+		return o, fmt.Errorf("%w: ownership: %w", catalog.ErrState, r.Err)
 	}
 	return o, nil
 }

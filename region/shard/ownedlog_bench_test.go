@@ -7,7 +7,7 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
+	"github.com/watershed-db/watershed/region/shard/ownedlog"
 )
 
 // BenchmarkOwnedWrite applies puts of 100 bytes, four in a command, to keys that have a value and by sessions that have written before.

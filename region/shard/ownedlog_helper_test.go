@@ -10,7 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/failover/ownedtable"
-	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
+	"github.com/watershed-db/watershed/region/shard/ownedlog"
 )
 
 // exampleOwn returns commands on the owned log of two regions, owned by the first.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/failover/ownedtable"
-	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
+	"github.com/watershed-db/watershed/region/shard/ownedlog"
 )
 
 // ownedEntry reads an entry of the owned log: put/KEY/VALUE/N, put/KEY/VALUE/N/OLD where the value is to be OLD, put/KEY/VALUE/N/-

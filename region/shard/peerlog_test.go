@@ -7,7 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // What memory knows of the commands that others want is what the store does, and it says where it does not reach back.
@@ -66,7 +66,7 @@ func TestStoredPeerEntriesSayWhenTheyDoNotReachBack(t *testing.T) {
 	cfg.PeerEntries = 4
 	m := openMachine(t, cfg, vfs.NewMem())
 	defer closeMachine(t, m)
-	j, id, source := mustJob(t, jobFile("{tumbling: 10ms}")), registry.GenerationOf(1, 1), sourceOf("a", 0)
+	j, id, source := mustJob(t, jobFile("{tumbling: 10ms}")), catalog.GenerationOf(1, 1), sourceOf("a", 0)
 	m.Apply(1, Encode(&AddGeneration{ID: id, Name: j.Name, File: j.File, Meaning: j.Meaning()}))
 	m.Apply(2, Encode(&AddSources{id, "a", []crdt.SourcePoint{{Source: source, Point: crdt.FirstPoint(source, 0)}}}))
 	for n := range int64(10) {

@@ -6,7 +6,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // This file serves the jobs that do some work only for queries; see plan.Plan.WorksForQueries.
@@ -48,7 +48,7 @@ func (s *State) expectsQueries(g *Generation) bool {
 // setQueried begins the work for queries in an edited generation.
 func (a *applier) setQueried(g *Generation) {
 	g.queried = true
-	a.Set(queriedKey(g.ID), []byte{registry.RecordVersion})
+	a.Set(queriedKey(g.ID), []byte{catalog.RecordVersion})
 	a.fitOutlets(g)
 }
 
@@ -65,7 +65,7 @@ func (a *applier) dropPreviews(g *Generation) {
 
 func queriedKey(id crdt.GenerationID) []byte { return name(nameQueried, id[:]) }
 
-func (l *loader) queried(name, value *registry.Reader) {
+func (l *loader) queried(name, value *catalog.Reader) {
 	value.RecordVersion()
 	l.of(name).queried = true
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // KindRecall is the kind of Recall.
@@ -54,10 +54,10 @@ func (w Winner) appendTo(b []byte) []byte {
 }
 
 func (c *Recall) AppendBody(b []byte) []byte {
-	return wire.AppendList(registry.AppendSourcePoints(append(b, c.Generation[:]...), c.Points), c.Winners, Winner.appendTo)
+	return wire.AppendList(catalog.AppendSourcePoints(append(b, c.Generation[:]...), c.Points), c.Winners, Winner.appendTo)
 }
 
-func (c *Recall) ReadBody(r *registry.Reader) {
+func (c *Recall) ReadBody(r *catalog.Reader) {
 	c.Generation = r.Take16()
 	c.Points = r.SourcePoints()
 	c.Winners = wire.List(&r.Reader, ExpireSlots, func() Winner {

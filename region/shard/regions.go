@@ -5,9 +5,9 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
-	"github.com/watershed-db/watershed/region/internal/state/members"
-	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/members"
+	"github.com/watershed-db/watershed/region/shard/ownedlog"
 )
 
 // Removed reports whether the shard was told that its own region was removed from the deployment: then it owns nothing, takes nothing
@@ -26,7 +26,7 @@ func (a *applier) knows(region crdt.RegionID) bool {
 }
 
 // Leaves reports whether this region is leaving, and so accepts nothing new.
-func (a *applier) Leaves() bool { return a.st.regions.Stage(a.cfg.Self) > registry.Member }
+func (a *applier) Leaves() bool { return a.st.regions.Stage(a.cfg.Self) > catalog.Member }
 
 func (a *applier) tellRegions(c *members.Tell) {
 	if !a.st.regions.Before(c.At) {
@@ -38,7 +38,7 @@ func (a *applier) tellRegions(c *members.Tell) {
 	a.resume(func() { a.st.regions, a.st.removed = told, told.Removed(a.cfg.Self) })
 	a.Set(c.Record())
 	if a.st.removed && !before {
-		a.ownedLog(func(s *ownedlog.Step) { s.Yield(election.Epoch(registry.EpochOf(c.At))) })
+		a.ownedLog(func(s *ownedlog.Step) { s.Yield(election.Epoch(catalog.EpochOf(c.At))) })
 	}
 	shrunk := slices.ContainsFunc(holders, func(r crdt.RegionID) bool { return !slices.Contains(a.st.Members(a.cfg), r) })
 	for _, g := range a.st.Generations() {

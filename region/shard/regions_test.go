@@ -10,9 +10,9 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/region/internal/state/members"
-	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/members"
+	"github.com/watershed-db/watershed/region/shard/ownedlog"
 )
 
 // regionWorld is a shard whose job has a source in each of its regions.
@@ -27,7 +27,7 @@ func newRegionWorld(t *testing.T, cfg Config, fs vfs.FS, options ...string) *reg
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := &regionWorld{t, openMachine(t, cfg, fs), registry.GenerationOf(1<<16, 1)}
+	w := &regionWorld{t, openMachine(t, cfg, fs), catalog.GenerationOf(1<<16, 1)}
 	w.do(Applied, &AddGeneration{ID: w.id, Name: "count", File: j.File, Meaning: j.Meaning(), Pinned: job.PinsOf(j)})
 	for _, region := range []string{"a", "b"} {
 		s := sourceOf(region, 0)
@@ -85,14 +85,14 @@ func TestARemovedRegionHoldsNothing(t *testing.T) {
 	if g := w.m.State().Generation(w.id); g.Watermark != 100 || w.floor() != 90 {
 		t.Errorf("watermark %d, floor %d: b holds neither", g.Watermark, w.floor())
 	}
-	for _, stage := range []registry.Stage{registry.Leaving, registry.Removed} {
-		w.do(Applied, &registry.ChangeRegion{Epoch: 1 << 16, Region: "b", Stage: stage})
-		w.do(Duplicate, &registry.ChangeRegion{Epoch: 1 << 16, Region: "b", Stage: stage})
+	for _, stage := range []catalog.Stage{catalog.Leaving, catalog.Removed} {
+		w.do(Applied, &catalog.ChangeRegion{Epoch: 1 << 16, Region: "b", Stage: stage})
+		w.do(Duplicate, &catalog.ChangeRegion{Epoch: 1 << 16, Region: "b", Stage: stage})
 		w.do(Applied, members.NewTell(w.m.State().Registry()))
 	}
 	w.do(Duplicate, members.NewTell(w.m.State().Registry()))
-	w.do(Refused, &registry.ChangeRegion{Epoch: 1 << 16, Region: "b", Stage: registry.Member})
-	w.do(Refused, &registry.ChangeRegion{Epoch: 1 << 16, Region: "a", Stage: registry.Leaving}) // it owns the registry
+	w.do(Refused, &catalog.ChangeRegion{Epoch: 1 << 16, Region: "b", Stage: catalog.Member})
+	w.do(Refused, &catalog.ChangeRegion{Epoch: 1 << 16, Region: "a", Stage: catalog.Leaving}) // it owns the registry
 	closeMachine(t, w.m)
 	cfg := twoRegions()
 	w.m = openMachine(t, cfg, fs)
@@ -114,10 +114,10 @@ func TestALeavingRegionTakesNothing(t *testing.T) {
 	w := newRegionWorld(t, cfg, vfs.NewMem())
 	defer func() { closeMachine(t, w.m) }()
 	w.move(Applied, "b", 0, 5, 100)
-	w.do(Applied, &members.Tell{At: registry.GenerationOf(1<<16, 2), Regions: []registry.RegionStage{{Region: "b", Stage: registry.Leaving}}})
+	w.do(Applied, &members.Tell{At: catalog.GenerationOf(1<<16, 2), Regions: []catalog.RegionStage{{Region: "b", Stage: catalog.Leaving}}})
 	w.move(Refused, "b", 5, 6, 100)
 	w.move(Applied, "a", 0, 5, 100)
-	w.do(Applied, &members.Tell{At: registry.GenerationOf(1<<16, 3), Regions: []registry.RegionStage{{Region: "b", Stage: registry.Member}}})
+	w.do(Applied, &members.Tell{At: catalog.GenerationOf(1<<16, 3), Regions: []catalog.RegionStage{{Region: "b", Stage: catalog.Member}}})
 	w.move(Applied, "b", 5, 6, 100)
 }
 
@@ -136,15 +136,15 @@ func TestARemovedRegionOwnsNothing(t *testing.T) {
 		t.Fatal("it owns nothing from the start")
 	}
 	by := uint64(election.EpochOf(2, 2))
-	out := &members.Tell{At: registry.GenerationOf(by, 9), Regions: []registry.RegionStage{{Region: "a", Stage: registry.Removed}}}
+	out := &members.Tell{At: catalog.GenerationOf(by, 9), Regions: []catalog.RegionStage{{Region: "a", Stage: catalog.Removed}}}
 	w.do(Applied, out)
 	for range 2 {
-		w.do(Duplicate, &members.Tell{At: registry.GenerationOf(uint64(e), 99), Regions: []registry.RegionStage{{Region: "b", Stage: registry.Removed}}})
+		w.do(Duplicate, &members.Tell{At: catalog.GenerationOf(uint64(e), 99), Regions: []catalog.RegionStage{{Region: "b", Stage: catalog.Removed}}})
 		if st := w.m.State(); st.Owns() || emits() || !st.Removed() {
 			t.Errorf("owns %t, emits %t, removed %t", st.Owns(), emits(), st.Removed())
 		}
-		w.do(Elsewhere, &registry.JobApply{Epoch: uint64(e), Name: "more"})
-		w.do(Elsewhere, &registry.ChangeRegion{Epoch: uint64(e), Region: "b", Stage: registry.Removed})
+		w.do(Elsewhere, &catalog.JobApply{Epoch: uint64(e), Name: "more"})
+		w.do(Elsewhere, &catalog.ChangeRegion{Epoch: uint64(e), Region: "b", Stage: catalog.Removed})
 		w.do(Malformed, &ownedlog.Rejoin{Revision: w.m.State().Ownership().Revision, As: 5, Incarnation: 1, Alone: true})
 		w.move(Refused, "a", 0, 5, 100)
 		snap, err := w.m.Snapshot()
@@ -163,7 +163,7 @@ func TestARemovedRegionOwnsNothing(t *testing.T) {
 		closeMachine(t, w.m)
 		w.m = openMachine(t, cfg, fs)
 	}
-	w.do(Applied, &members.Tell{At: registry.GenerationOf(by, 10), Regions: []registry.RegionStage{{Region: "a", Stage: registry.Leaving}}})
+	w.do(Applied, &members.Tell{At: catalog.GenerationOf(by, 10), Regions: []catalog.RegionStage{{Region: "a", Stage: catalog.Leaving}}})
 	if !emits() || w.m.State().Removed() {
 		t.Error("it is removed for ever by a word that was taken back")
 	}
@@ -189,7 +189,7 @@ func TestARemovedRegionWritesNothing(t *testing.T) {
 		w.do(want, c)
 	}
 	put(Applied, election.EpochOf(1, 1))
-	w.do(Applied, &members.Tell{At: registry.GenerationOf(uint64(election.EpochOf(2, 2)), 9), Regions: []registry.RegionStage{{Region: "a", Stage: registry.Removed}}})
+	w.do(Applied, &members.Tell{At: catalog.GenerationOf(uint64(election.EpochOf(2, 2)), 9), Regions: []catalog.RegionStage{{Region: "a", Stage: catalog.Removed}}})
 	put(Refused, election.EpochOf(1, 1))
 	put(Applied, election.EpochOf(2, 2))
 }
@@ -201,7 +201,7 @@ func TestAnAddedRegionCounts(t *testing.T) {
 	s := sourceOf("c", 0)
 	add := &AddSources{w.id, "c", []crdt.SourcePoint{{Source: s, Point: crdt.FirstPoint(s, 0)}}}
 	w.do(Malformed, add)
-	w.do(Applied, &registry.ChangeRegion{Epoch: 1 << 16, Region: "c", Stage: registry.Member})
+	w.do(Applied, &catalog.ChangeRegion{Epoch: 1 << 16, Region: "c", Stage: catalog.Member})
 	w.do(Applied, members.NewTell(w.m.State().Registry()))
 	w.move(Applied, "a", 0, 5, 1000)
 	w.move(Applied, "b", 0, 5, 1000)
@@ -221,8 +221,8 @@ func TestALeavingWitnessHoldsNothing(t *testing.T) {
 	cfg.Witnesses = []crdt.RegionID{"tie"}
 	w := newRegionWorld(t, cfg, vfs.NewMem())
 	defer func() { closeMachine(t, w.m) }()
-	for _, stage := range []registry.Stage{registry.Leaving, registry.Member} {
-		w.do(Applied, &registry.ChangeRegion{Epoch: 1 << 16, Region: "tie", Stage: stage})
+	for _, stage := range []catalog.Stage{catalog.Leaving, catalog.Member} {
+		w.do(Applied, &catalog.ChangeRegion{Epoch: 1 << 16, Region: "tie", Stage: stage})
 		w.do(Applied, members.NewTell(w.m.State().Registry()))
 	}
 	w.move(Applied, "a", 0, 5, 1000)
@@ -237,7 +237,7 @@ func TestADeposedOwnerAddsNoEntryAfterItsSuccessors(t *testing.T) {
 	own, later := uint64(election.EpochOf(1, 1)), uint64(election.EpochOf(2, 2))
 	w := &regionWorld{t: t, m: openMachine(t, twoRegions(), vfs.NewMem())}
 	t.Cleanup(func() { _ = w.m.Close() })
-	theirs := registry.Entry{Epoch: later, Position: 1, Op: registry.JobAdded, Name: "theirs", Generation: registry.GenerationOf(later, 1)}
-	w.do(Applied, &RegistryCopy{[]registry.Entry{theirs}})
-	w.do(Elsewhere, &registry.ChangeRegion{Epoch: own, Region: "b", Stage: registry.Leaving})
+	theirs := catalog.Entry{Epoch: later, Position: 1, Op: catalog.JobAdded, Name: "theirs", Generation: catalog.GenerationOf(later, 1)}
+	w.do(Applied, &RegistryCopy{[]catalog.Entry{theirs}})
+	w.do(Elsewhere, &catalog.ChangeRegion{Epoch: own, Region: "b", Stage: catalog.Leaving})
 }

@@ -6,10 +6,10 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
-// The kinds of commands about the catalog, beside those in registry.Commands.
+// The kinds of commands about the catalog, beside those in catalog.Commands.
 const (
 	KindMerge        Kind = 202
 	KindOffer        Kind = 203
@@ -25,12 +25,12 @@ func (a *applier) holdsRegistry() bool {
 }
 
 // Deployment returns what registry commands know of the configuration.
-func (c *Config) Deployment() registry.Deployment {
-	return registry.Deployment{Self: c.Self, Founders: c.Regions, Shards: c.Shards}
+func (c *Config) Deployment() catalog.Deployment {
+	return catalog.Deployment{Self: c.Self, Founders: c.Regions, Shards: c.Shards}
 }
 
 // merge adds entries to the region's registry. Nothing takes them out again.
-func (a *applier) merge(c *registry.Merge) {
+func (a *applier) merge(c *catalog.Merge) {
 	if !a.holdsRegistry() {
 		return
 	}
@@ -46,12 +46,12 @@ func (a *applier) merge(c *registry.Merge) {
 	a.end(Applied, "")
 }
 
-func (a *applier) offer(*registry.Offer) {
+func (a *applier) offer(*catalog.Offer) {
 	a.end(Malformed, "an offer of entries is for the shard's leader")
 }
 
 // CheckEntries fails with ErrInvalid if the shard may not store some entries while its format is in force.
-func (s *State) CheckEntries(entries []registry.Entry) error {
+func (s *State) CheckEntries(entries []catalog.Entry) error {
 	for _, e := range entries {
 		if err := s.checkPins(e.Name, e.Pinned); err != nil {
 			return err
@@ -71,7 +71,7 @@ func (a *applier) sourcesDecided(c *SourcesDecided) {
 	list, known := slices.Clone(r.Decided(c.Generation)), len(r.Decided(c.Generation))
 	var mismatched []crdt.Source
 	for _, d := range c.Sources {
-		i, ok := slices.BinarySearchFunc(list, d.Source, registry.Decided.Compare)
+		i, ok := slices.BinarySearchFunc(list, d.Source, catalog.Decided.Compare)
 		switch {
 		case d.Source.Region != a.cfg.Self:
 			a.end(Malformed, "%v is not of this region", d.Source)
@@ -84,14 +84,14 @@ func (a *applier) sourcesDecided(c *SourcesDecided) {
 		}
 	}
 	switch {
-	case !slices.ContainsFunc(r.Jobs(), func(e registry.Entry) bool { return e.Generation == c.Generation }):
+	case !slices.ContainsFunc(r.Jobs(), func(e catalog.Entry) bool { return e.Generation == c.Generation }):
 		a.unknown()
 	case len(mismatched) > 0:
 		a.end(Mismatch, "begun at another point")
 		a.res.Sources = mismatched
 	case len(list) == 0 && !r.HasDecided(c.Generation):
 		r.Decide(c.Generation, nil)
-		a.Set(decidedKey(c.Generation, nil), []byte{registry.RecordVersion})
+		a.Set(decidedKey(c.Generation, nil), []byte{catalog.RecordVersion})
 		a.end(Applied, "")
 	case len(list) == known:
 		a.end(Duplicate, "")
@@ -113,12 +113,12 @@ func (a *applier) sourceStopped(c *SourceStopped) {
 	}
 	r := a.editRegistry()
 	list := slices.Clone(r.Stopped(c.Generation))
-	i, ok := slices.BinarySearchFunc(list, c.Source, registry.Stopped.Compare)
+	i, ok := slices.BinarySearchFunc(list, c.Source, catalog.Stopped.Compare)
 	if ok {
 		a.end(Duplicate, "")
 		return
 	}
-	r.Stop(c.Generation, slices.Insert(list, i, registry.Stopped{Source: c.Source, Reason: c.Reason, Cause: c.Cause}))
+	r.Stop(c.Generation, slices.Insert(list, i, catalog.Stopped{Source: c.Source, Reason: c.Reason, Cause: c.Cause}))
 	value := []byte{} // nil would delete the record
 	if c.Cause != "" {
 		value = wire.AppendBytes([]byte{hasCause}, c.Cause)
@@ -131,12 +131,12 @@ func (a *applier) sourceResumed(c *SourceResumed) {
 	if !a.holdsRegistry() {
 		return
 	}
-	if a.st.seals.Frozen(registry.LogOf(c.Source)) {
-		a.end(Refused, "a seal of %v was proposed", registry.LogOf(c.Source))
+	if a.st.seals.Frozen(catalog.LogOf(c.Source)) {
+		a.end(Refused, "a seal of %v was proposed", catalog.LogOf(c.Source))
 		return
 	}
 	r := a.editRegistry()
-	left := slices.DeleteFunc(slices.Clone(r.Stopped(c.Generation)), func(x registry.Stopped) bool { return x.Source == c.Source })
+	left := slices.DeleteFunc(slices.Clone(r.Stopped(c.Generation)), func(x catalog.Stopped) bool { return x.Source == c.Source })
 	if len(left) == len(r.Stopped(c.Generation)) {
 		a.end(Duplicate, "")
 		return

@@ -7,8 +7,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace/table"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/internal/state/tables"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/tables"
 )
 
 func TestTablesHaveABound(t *testing.T) {
@@ -21,25 +21,25 @@ func TestTablesHaveABound(t *testing.T) {
 		return res
 	}
 	add := func(i int) Result {
-		return do(&registry.RegisterTable{Epoch: 1, Def: table.Def{Name: fmt.Sprint("t", i), Type: table.Set, MaxBytes: 1}})
+		return do(&catalog.RegisterTable{Epoch: 1, Def: table.Def{Name: fmt.Sprint("t", i), Type: table.Set, MaxBytes: 1}})
 	}
-	for i := range registry.MaxTables {
+	for i := range catalog.MaxTables {
 		if res := add(i); res.Code != Applied {
 			t.Fatalf("table %d: %+v", i, res)
 		}
 	}
-	if res := add(registry.MaxTables); res.Code != Refused || !strings.Contains(res.Reason, "1024") {
+	if res := add(catalog.MaxTables); res.Code != Refused || !strings.Contains(res.Reason, "1024") {
 		t.Errorf("one more: %+v", res)
 	}
 	if res := add(0); res.Code != Duplicate {
 		t.Errorf("the same again: %+v", res)
 	}
 	tell := tables.NewTell(st.Registry())
-	if c, err := Decode(Encode(tell)); err != nil || len(c.(*tables.Tell).Live) != registry.MaxTables {
+	if c, err := Decode(Encode(tell)); err != nil || len(c.(*tables.Tell).Live) != catalog.MaxTables {
 		t.Fatal(err)
 	}
-	do(&registry.UnregisterTable{Epoch: 1, Name: "t0"})
-	if res := add(registry.MaxTables); res.Code != Applied {
+	do(&catalog.UnregisterTable{Epoch: 1, Name: "t0"})
+	if res := add(catalog.MaxTables); res.Code != Applied {
 		t.Errorf("where one went: %+v", res)
 	}
 }

@@ -7,12 +7,12 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/outbox"
 )
 
 // Rescale returns the latest rescale of a generation's job if the generation is its old or its new one, and else nil.
-func (s *State) Rescale(g *Generation) *registry.Rescale { return s.Lineage(g).RescaleOf(g.ID) }
+func (s *State) Rescale(g *Generation) *catalog.Rescale { return s.Lineage(g).RescaleOf(g.ID) }
 
 // AwaitedOrigins lists the origins whose state a generation has yet to copy from the shard's parent. Until then workers leave it alone.
 // The origins of other regions come from those.
@@ -40,7 +40,7 @@ func (g *Generation) MovesTo(slot crdt.Slot, shards keyspace.ShardRange, id keys
 }
 
 // Obeys reports whether a rescale, which may be nil, stops its job in this region. One that is cut off goes on without waiting to be told.
-func (s *State) Obeys(r *registry.Rescale) bool {
+func (s *State) Obeys(r *catalog.Rescale) bool {
 	return r.Stopped() && s.reachesAll()
 }
 
@@ -50,13 +50,13 @@ func (s *State) reachesAll() bool { return lists.All(s.Unreachable, s.regions.Re
 func (s *State) Stopped(g *Generation) bool { return s.Obeys(s.Rescale(g)) }
 
 // NextStop returns the first Stop that the generation has not passed.
-func (g *Generation) NextStop() registry.Stop {
+func (g *Generation) NextStop() catalog.Stop {
 	points := g.Points()
 	maps.DeleteFunc(points, func(source crdt.Source, _ crdt.Point) bool {
 		at, _ := g.SourceState(source)
 		return at.Unread() // a first point may lie where no record ends, and so where no reader can stop
 	})
-	times := registry.StopTimes{Region: g.self[0], Watermark: g.Watermark, Partial: g.Partial, Expired: crdt.MinTime}
+	times := catalog.StopTimes{Region: g.self[0], Watermark: g.Watermark, Partial: g.Partial, Expired: crdt.MinTime}
 	if g.Plan.Consistent { // see StopCut
 		times.Watermark = g.CutTimes().Latest()
 		times.Partial = times.Watermark
@@ -67,7 +67,7 @@ func (g *Generation) NextStop() registry.Stop {
 	if g.hidden != nil {
 		times.Expired = max(times.Expired, g.hidden.upTo)
 	}
-	return registry.Stop{Offsets: registry.OffsetsOf(points), Times: []registry.StopTimes{times}}
+	return catalog.Stop{Offsets: catalog.OffsetsOf(points), Times: []catalog.StopTimes{times}}
 }
 
 // ShortOfStop returns by how many offsets a generation is short of the Stop of its rescale.
@@ -79,8 +79,8 @@ func (s *State) ShortOfStop(c *Config, g *Generation) int64 {
 }
 
 // StopTimes returns the times that a generation takes once it has reached the offsets of its rescale's Stop. They are the least ones without a Stop.
-func (s *State) StopTimes(g *Generation) registry.StopTimes {
-	var stop registry.Stop
+func (s *State) StopTimes(g *Generation) catalog.StopTimes {
+	var stop catalog.Stop
 	if r := s.Rescale(g); r.Stopped() {
 		stop = r.Stop
 	}
@@ -104,11 +104,11 @@ func (s *State) AwaitsRescale(c *Config, g *Generation) string {
 		return "a region that it can't reach"
 	case !lists.All(g.Among(s.Members(c)), g.Declared):
 		return "the partitions of all regions"
-	case r.Phase == registry.Copying && g.hasFeeder(func(f *OutletView) bool { return f.Outbox.Fed == FeedCursor{} }):
+	case r.Phase == catalog.Copying && g.hasFeeder(func(f *OutletView) bool { return f.Outbox.Fed == FeedCursor{} }):
 		return "the job's later stages to be computed"
-	case r.Phase == registry.Copying && g.Plan.Consistent && !g.Keyless && !g.hasWholeCut():
+	case r.Phase == catalog.Copying && g.Plan.Consistent && !g.Keyless && !g.hasWholeCut():
 		return "a cut that has the copied records of all regions"
-	case r.Phase != registry.Aligning:
+	case r.Phase != catalog.Aligning:
 		return ""
 	case s.ShortOfStop(c, g) > 0:
 		return "records that other shards already have"

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/region/internal/state/tables"
+	"github.com/watershed-db/watershed/region/shard/tables"
 )
 
 // Code says what happened when a command was applied.

@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // maxPins bounds the pins of a Ring: one for each member number.
@@ -35,7 +35,7 @@ func (p Pin) append(b []byte) []byte {
 	return appendUvarint(appendUvarint(appendUvarint(wire.AppendBytes(b, p.Region), p.At), p.From), p.To)
 }
 
-func readPins(r *registry.Reader) []Pin {
+func readPins(r *catalog.Reader) []Pin {
 	return wire.List(&r.Reader, maxPins, func() Pin { return Pin{r.Region(), r.Uvarint(), sourceMarkRange{r.Uvarint(), r.Uvarint()}} },
 		func(a, b Pin) int { return cmp.Compare(a.Region, b.Region) })
 }

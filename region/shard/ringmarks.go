@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // The source marks (crdt.Mark) that a source has stood at prove that another region's lower point lies on the same history.
@@ -77,7 +77,7 @@ func (s *Snapshot) mark(id crdt.GenerationID, source crdt.Source, n uint64) (crd
 		return crdt.Mark{}, err
 	}
 	if !found {
-		return crdt.Mark{}, fmt.Errorf("%w: a saved offset of partition %[3]v is missing (metadata record %[2]d). To replace a damaged replica, use `watershed shard rebuild`", registry.ErrState, n, source)
+		return crdt.Mark{}, fmt.Errorf("%w: a saved offset of partition %[3]v is missing (metadata record %[2]d). To replace a damaged replica, use `watershed shard rebuild`", catalog.ErrState, n, source)
 	}
 	r := readerOf(value)
 	m := r.Mark()

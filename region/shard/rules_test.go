@@ -8,13 +8,13 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 func TestAStoredJobFollowsTodaysRulesFromTheRaise(t *testing.T) {
 	fs := vfs.NewMem()
 	m := openMachine(t, unfounded(), fs)
-	file, id, s := jobFile("{tumbling: 10ms}"), registry.GenerationOf(1, 1), sourceOf("a", 0)
+	file, id, s := jobFile("{tumbling: 10ms}"), catalog.GenerationOf(1, 1), sourceOf("a", 0)
 	send := func(c Command, want Code) {
 		t.Helper()
 		if res := m.Apply(m.State().Index+1, Encode(c)).(Result); res.Code != want {

@@ -7,9 +7,9 @@ import (
 	"github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/internal/state/tables"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/outbox"
+	"github.com/watershed-db/watershed/region/shard/tables"
 )
 
 // command reads the line of a command; nil for an unknown one.
@@ -36,7 +36,7 @@ func (sc *scenario) command(verb string, a *args) Command {
 	case "reach": // reach unreachable=b excluded=g1:b
 		c := &Reach{Unreachable: a.regions(a.named["unreachable"])}
 		if g, regions, ok := strings.Cut(a.named["excluded"], ":"); ok {
-			id := registry.GenerationOf(1, uint64(a.int(strings.TrimPrefix(g, "g"))))
+			id := catalog.GenerationOf(1, uint64(a.int(strings.TrimPrefix(g, "g"))))
 			c.Excluded = []Exclusion{{id, a.regions(regions)}}
 		}
 		return c
@@ -79,9 +79,9 @@ func (sc *scenario) generation(verb string, a *args) Command {
 	}
 	if verb == "job" {
 		sc.jobs[n] = j
-		return &AddGeneration{ID: registry.GenerationOf(1, uint64(n)), Name: "count", File: file, Meaning: j.Meaning(), Pinned: job.PinsOf(j)}
+		return &AddGeneration{ID: catalog.GenerationOf(1, uint64(n)), Name: "count", File: file, Meaning: j.Meaning(), Pinned: job.PinsOf(j)}
 	}
-	return &UpdateGeneration{registry.GenerationOf(1, uint64(n)), file, j.Meaning(), false, false}
+	return &UpdateGeneration{catalog.GenerationOf(1, uint64(n)), file, j.Meaning(), false, false}
 }
 
 func (a *args) points(origin string, words []string) (list []crdt.SourcePoint) {
@@ -95,7 +95,7 @@ func (a *args) points(origin string, words []string) (list []crdt.SourcePoint) {
 
 func (sc *scenario) jobFor(id crdt.GenerationID) *plan.Plan {
 	for n, j := range sc.jobs {
-		if registry.GenerationOf(1, uint64(n)) == id {
+		if catalog.GenerationOf(1, uint64(n)) == id {
 			return j
 		}
 	}
@@ -168,9 +168,9 @@ func (sc *scenario) registry(verb string, a *args) Command {
 		if err != nil {
 			a.t.Fatalf("job: %v", err)
 		}
-		return &registry.JobApply{Epoch: 1, Name: name, File: file, Meaning: j.Meaning(), Pinned: job.PinsOf(j)}
+		return &catalog.JobApply{Epoch: 1, Name: name, File: file, Meaning: j.Meaning(), Pinned: job.PinsOf(j)}
 	case "delete":
-		return &registry.JobDelete{Epoch: 1, Name: a.next()}
+		return &catalog.JobDelete{Epoch: 1, Name: a.next()}
 	case "copy": // copy position[@epoch]:op:name...
 		c := &RegistryCopy{}
 		for _, w := range a.words {
@@ -179,22 +179,22 @@ func (sc *scenario) registry(verb string, a *args) Command {
 			if !given {
 				epoch = "1"
 			}
-			e := registry.Entry{Epoch: uint64(a.int(epoch)), Position: uint64(a.int(position)), Op: registry.EntryOp(strings.Index("?audtr", f[1])), Name: f[2]}
-			e.Generation = registry.GenerationOf(e.Epoch, e.Position)
-			if e.Op >= registry.TableAdded {
+			e := catalog.Entry{Epoch: uint64(a.int(epoch)), Position: uint64(a.int(position)), Op: catalog.EntryOp(strings.Index("?audtr", f[1])), Name: f[2]}
+			e.Generation = catalog.GenerationOf(e.Epoch, e.Position)
+			if e.Op >= catalog.TableAdded {
 				e.Table = tableOf(f[2], "set")
 			}
 			if len(f) > 3 {
-				e.Generation = registry.GenerationOf(1, uint64(a.int(strings.TrimPrefix(f[3], "g"))))
+				e.Generation = catalog.GenerationOf(1, uint64(a.int(strings.TrimPrefix(f[3], "g"))))
 			}
 			c.Entries = append(c.Entries, e)
 		}
 		return c
 	case "table": // table name type
 		d := tableOf(a.next(), a.next())
-		return &registry.RegisterTable{Epoch: 1, File: []byte(d.Name), Def: d}
+		return &catalog.RegisterTable{Epoch: 1, File: []byte(d.Name), Def: d}
 	case "untable":
-		return &registry.UnregisterTable{Epoch: 1, Name: a.next()}
+		return &catalog.UnregisterTable{Epoch: 1, Name: a.next()}
 	case "tell": // tell at id:name:type...
 		c := &tables.Tell{At: table.IDOf(1, uint64(a.int(a.next())))}
 		for _, w := range a.words {
@@ -205,7 +205,7 @@ func (sc *scenario) registry(verb string, a *args) Command {
 	case "decide": // decide G origin partition:point...
 		c := &SourcesDecided{Generation: a.generation()}
 		for _, sp := range a.points(a.next(), a.words) {
-			c.Sources = append(c.Sources, registry.Decided{SourcePoint: sp, TopicID: "topic"})
+			c.Sources = append(c.Sources, catalog.Decided{SourcePoint: sp, TopicID: "topic"})
 		}
 		return c
 	case "stop": // stop G origin partition reason [cause]

@@ -8,7 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt/table"
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
-	"github.com/watershed-db/watershed/region/internal/state/tables"
+	"github.com/watershed-db/watershed/region/shard/tables"
 )
 
 func (a *args) tableType() table.Type {

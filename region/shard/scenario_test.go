@@ -18,7 +18,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write what the scenarios print into their files")
@@ -122,7 +122,7 @@ func (a *args) int(text string) int64 {
 }
 
 func (a *args) generation() crdt.GenerationID {
-	return registry.GenerationOf(1, uint64(a.int(strings.TrimPrefix(a.next(), "g"))))
+	return catalog.GenerationOf(1, uint64(a.int(strings.TrimPrefix(a.next(), "g"))))
 }
 
 func (a *args) regions(text string) (list []crdt.RegionID) {
@@ -337,7 +337,7 @@ func (sc *scenario) read(verb string, a *args) (text string) {
 	return b.String()
 }
 
-func dumpRegistry(r *registry.Registry) string {
+func dumpRegistry(r *catalog.Registry) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "position %d\n", r.Position())
 	for _, e := range r.Jobs() {

@@ -5,8 +5,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/internal/state/seals"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/seals"
 )
 
 // Seals returns what the shard was told of seals.
@@ -36,7 +36,7 @@ func (a *applier) tellSeals(c *seals.Tell) {
 
 func (a *applier) discardBeyondSeals(g *Generation) {
 	beyond := func(st SourceState) bool {
-		return a.st.seals.Sealed(registry.LogOf(st.Source)) && a.st.barred(g, st.Source, st.Point.Offset, st.Point)
+		return a.st.seals.Sealed(catalog.LogOf(st.Source)) && a.st.barred(g, st.Source, st.Point.Offset, st.Point)
 	}
 	for _, region := range g.Origins() {
 		if slices.ContainsFunc(g.SourceStates(region), beyond) {

@@ -8,16 +8,16 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/internal/state/seals"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/seals"
 )
 
 func sealExamples() []Command {
 	s := sourceOf("a", 0)
-	seal := registry.Seal{Log: s, First: 7, TopicID: "topic", Whole: 2, Silent: []crdt.RegionID{"b", "c"}, Ends: []registry.SealedAt{{Generation: registry.GenerationOf(1, 1), SourcePoint: crdt.SourcePoint{Source: s, Point: pointOf(s, "", 3, 99)}}}}
+	seal := catalog.Seal{Log: s, First: 7, TopicID: "topic", Whole: 2, Silent: []crdt.RegionID{"b", "c"}, Ends: []catalog.SealedAt{{Generation: catalog.GenerationOf(1, 1), SourcePoint: crdt.SourcePoint{Source: s, Point: pointOf(s, "", 3, 99)}}}}
 	other := seal
-	other.Log.Partition, other.Ends, other.Silent, other.First = 1, nil, nil, registry.Undecided
-	return []Command{&registry.SealLog{Epoch: 1 << 16, Seal: seal}, &seals.Freeze{Log: s}, &seals.Tell{At: registry.GenerationOf(1, 9), Seals: []registry.Seal{seal, other}}}
+	other.Log.Partition, other.Ends, other.Silent, other.First = 1, nil, nil, catalog.Undecided
+	return []Command{&catalog.SealLog{Epoch: 1 << 16, Seal: seal}, &seals.Freeze{Log: s}, &seals.Tell{At: catalog.GenerationOf(1, 9), Seals: []catalog.Seal{seal, other}}}
 }
 
 // sealCommand reads the line of a command on seals; nil for another one:
@@ -30,18 +30,18 @@ func sealCommand(verb string, a *args) Command {
 	case "hold":
 		return &seals.Freeze{Log: a.source(a.next(), a.next())}
 	case "seal":
-		return &registry.SealLog{Epoch: 1, Seal: a.seal()}
+		return &catalog.SealLog{Epoch: 1, Seal: a.seal()}
 	case "tell-seals":
-		return &seals.Tell{At: registry.GenerationOf(1, uint64(a.int(a.next()))), Seals: []registry.Seal{a.seal()}}
+		return &seals.Tell{At: catalog.GenerationOf(1, uint64(a.int(a.next()))), Seals: []catalog.Seal{a.seal()}}
 	}
 	return nil
 }
 
-func (a *args) seal() registry.Seal {
-	s := registry.Seal{Log: a.source(a.next(), a.next()), First: a.int(a.next()), TopicID: "another"}
+func (a *args) seal() catalog.Seal {
+	s := catalog.Seal{Log: a.source(a.next(), a.next()), First: a.int(a.next()), TopicID: "another"}
 	for n := 1; n < 9; n++ {
 		if at, ok := a.named["g"+strconv.Itoa(n)]; ok {
-			s.Ends = append(s.Ends, registry.SealedAt{Generation: registry.GenerationOf(1, uint64(n)), SourcePoint: crdt.SourcePoint{Source: s.Log, Point: a.position(s.Log, at)}})
+			s.Ends = append(s.Ends, catalog.SealedAt{Generation: catalog.GenerationOf(1, uint64(n)), SourcePoint: crdt.SourcePoint{Source: s.Log, Point: a.position(s.Log, at)}})
 		}
 	}
 	return s
@@ -79,7 +79,7 @@ func TestASealedLogHoldsBackSettlingOnlyWhileRecordsAreToCome(t *testing.T) {
 
 // Replicas that are told of many seals at once write the same in the same order: their chains are compared.
 func TestSealsAreTakenInOrder(t *testing.T) {
-	told := &seals.Tell{At: registry.GenerationOf(1, 9)}
+	told := &seals.Tell{At: catalog.GenerationOf(1, 9)}
 	play := func() string {
 		m := openMachine(t, twoRegions(), vfs.NewMem())
 		defer closeMachine(t, m)
@@ -90,7 +90,7 @@ func TestSealsAreTakenInOrder(t *testing.T) {
 		return image(t, m)
 	}
 	for p := range int32(20) {
-		told.Seals = append(told.Seals, registry.Seal{Log: sourceOf("a", p)})
+		told.Seals = append(told.Seals, catalog.Seal{Log: sourceOf("a", p)})
 	}
 	if one, other := play(), play(); one != other {
 		t.Errorf("two replicas differ:\n%s\n%s", one, other)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/shard/outbox"
 )
 
 // SinkSiblings lists the other generations that write to an outlet's sink, each as that outlet sees it. g is from Generation.For.

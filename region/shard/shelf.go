@@ -4,7 +4,7 @@ import (
 	"maps"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // Shelved lists the generations whose state the shard only keeps, in order of their ids. They are none of its Generations, so nothing
@@ -26,7 +26,7 @@ func (s *State) setShelved(id crdt.GenerationID, g *Generation) {
 }
 
 // shelve takes those generations out of the live ones that a Tell lists, and returns their ids. Their records stay as they are.
-func (s *State) shelve(told *registry.TellLineages) (ids []crdt.GenerationID) {
+func (s *State) shelve(told *catalog.TellLineages) (ids []crdt.GenerationID) {
 	for _, g := range s.Generations() {
 		if told.Shelves(g.ID) {
 			s.setGeneration(g.ID, nil)
@@ -38,7 +38,7 @@ func (s *State) shelve(told *registry.TellLineages) (ids []crdt.GenerationID) {
 }
 
 // followShelf shelves the generations that a Tell lists, and brings back the others. The shard is told to drop a purged one first.
-func (a *applier) followShelf(told *registry.TellLineages) {
+func (a *applier) followShelf(told *catalog.TellLineages) {
 	a.change.Shelved = a.st.shelve(told)
 	a.change.Whole = a.change.Whole || len(a.change.Shelved) > 0
 	for _, g := range a.st.Shelved() {

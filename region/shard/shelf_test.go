@@ -7,11 +7,11 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 func TestAShelvedGenerationKeepsItsStateUntilItIsDropped(t *testing.T) {
-	fs, id, source := vfs.NewMem(), registry.GenerationOf(1, 1), sourceOf("a", 0)
+	fs, id, source := vfs.NewMem(), catalog.GenerationOf(1, 1), sourceOf("a", 0)
 	m := openMachine(t, twoRegions(), fs)
 	defer func() { closeMachine(t, m) }()
 	do := func(c Command, want Code) {
@@ -21,7 +21,7 @@ func TestAShelvedGenerationKeepsItsStateUntilItIsDropped(t *testing.T) {
 		}
 	}
 	tell := func(position uint64, shelved ...crdt.GenerationID) Command {
-		return &registry.TellLineages{At: registry.GenerationOf(1, position), Shelved: shelved}
+		return &catalog.TellLineages{At: catalog.GenerationOf(1, position), Shelved: shelved}
 	}
 	shown := func(m *Machine) string {
 		s, err := m.Snapshot()

@@ -14,9 +14,9 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
-	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/outbox"
+	"github.com/watershed-db/watershed/region/shard/ownedlog"
 )
 
 // This test has two regions take records, late ones too, and each other's, of a job whose rows the shard's owner alone
@@ -101,7 +101,7 @@ func newOwnerWorld(t *testing.T, seed uint64, takeovers bool) *ownerWorld {
 		outlet = "postgres env:D/u"
 	}
 	file := jobFile("{tumbling: 10ms}", having, "allowed_lateness: 80ms", sinks)
-	w := &ownerWorld{t: t, rng: rand.New(rand.NewPCG(seed, 3)), job: mustJob(t, file), id: registry.GenerationOf(1, 1), takeovers: takeovers,
+	w := &ownerWorld{t: t, rng: rand.New(rand.NewPCG(seed, 3)), job: mustJob(t, file), id: catalog.GenerationOf(1, 1), takeovers: takeovers,
 		outlet: outlet, sent: map[simRow][]sentVersion{}}
 	for i, name := range []crdt.RegionID{"a", "b"} {
 		r := &ownerRegion{w: w, fs: crashfs.New(), cfg: Config{Self: name, Regions: []crdt.RegionID{"a", "b"}, Shards: 1, Owner: i == 0}}

@@ -6,7 +6,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/shard/outbox"
 )
 
 // snapshot is the shard's present state, for reading.
@@ -186,7 +186,7 @@ func (sh *simShard) pull(y *simShard, now bool) bool {
 		sh.joinHorizon(c.H)
 	case *AddSources:
 		sh.submit(c)
-	case *Install: // a seal may have voided it since; region/peer looks at where the peer stands now
+	case *Install: // a seal may have voided it since; region/wan/peer looks at where the peer stands now
 		if to := sortedPoints(c.To); !sh.bring(y, c.Origin, to, now) && !w.seals.passes(sh, y, to) {
 			return false
 		}

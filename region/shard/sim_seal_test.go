@@ -12,8 +12,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/internal/state/seals"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/seals"
 )
 
 var sealSeeds = flag.String("sim.seal.seeds", "0:150", "first and one past the last seed of TestSurvivingRecordsCountOnceThroughSimulatedSeals")
@@ -110,7 +110,7 @@ type simBreak struct {
 
 // simBallot is a seal that a region has proposed.
 type simBallot struct {
-	registry.Ballot
+	catalog.Ballot
 	by    int
 	log   crdt.Source
 	asked map[int]bool // and their answers came
@@ -143,7 +143,7 @@ func (s *simSeals) held(x int, src crdt.Source) bool {
 // peer itself has given them up for another region's state.
 func (s *simSeals) passes(sh, y *simShard, to []crdt.SourcePoint) bool {
 	return s != nil && !sh.m.State().Seals().AwaitsSeal() && (y.behind(to) ||
-		slices.ContainsFunc(to, func(sp crdt.SourcePoint) bool { return sh.m.State().Seals().Frozen(registry.LogOf(sp.Source)) }))
+		slices.ContainsFunc(to, func(sp crdt.SourcePoint) bool { return sh.m.State().Seals().Frozen(catalog.LogOf(sp.Source)) }))
 }
 
 // kept returns up to where a shard's log may be cut: a region that is cut off keeps it, within a bound that is not come to here. Past it two
@@ -176,7 +176,7 @@ func (s *simSeals) produce(src crdt.Source, n int) bool {
 	return true
 }
 
-func (s *simSeals) registry() *registry.Registry { return s.w.shards[0][0].m.State().Registry() }
+func (s *simSeals) registry() *catalog.Registry { return s.w.shards[0][0].m.State().Registry() }
 
 // step does one thing about logs that break off.
 func (s *simSeals) step() {
@@ -248,12 +248,12 @@ func (s *simSeals) ask(b *simBallot, y int) {
 	if y != w.region(b.log) && !s.held(y, b.log) {
 		s.takeCopy(y, b.log)
 	}
-	var answer []registry.ShardPoint
+	var answer []catalog.ShardPoint
 	least := slices.Clone(b.least)
 	for i, sh := range w.shards[y] {
 		sh.submit(&seals.Freeze{Log: b.log})
 		if st, ok := sh.generation().SourceState(b.log); ok {
-			answer = append(answer, registry.ShardPoint{Shard: keyspace.ShardID(i), Generation: w.gen, SourcePoint: crdt.SourcePoint{Source: b.log, Point: st.Point}})
+			answer = append(answer, catalog.ShardPoint{Shard: keyspace.ShardID(i), Generation: w.gen, SourcePoint: crdt.SourcePoint{Source: b.log, Point: st.Point}})
 			least[i] = max(least[i], st.Point.Offset)
 		}
 	}
@@ -290,7 +290,7 @@ func (s *simSeals) enter(b *simBallot) bool {
 	if !b.HasMajority(len(w.names)) || !w.up(b.by, 0) {
 		return false
 	}
-	seal := registry.Seal{Log: b.log, First: registry.Undecided}
+	seal := catalog.Seal{Log: b.log, First: catalog.Undecided}
 	for y, name := range w.names {
 		if !b.asked[y] {
 			seal.Silent = append(seal.Silent, name)
@@ -304,7 +304,7 @@ func (s *simSeals) enter(b *simBallot) bool {
 		w.stats["sealed unheard of"]++
 	}
 	owner := w.shards[0][0]
-	if res := owner.submit(&registry.SealLog{Epoch: uint64(owner.m.State().Epoch()), Seal: seal}); res.Code == Applied {
+	if res := owner.submit(&catalog.SealLog{Epoch: uint64(owner.m.State().Epoch()), Seal: seal}); res.Code == Applied {
 		s.least[b.log] = b.least
 	}
 	return true
@@ -320,7 +320,7 @@ func (s *simSeals) begin(src crdt.Source) {
 	if !ok { // an operator says it
 		next := *seal
 		next.First = b.from
-		w.shards[0][0].submit(&registry.SealLog{Epoch: uint64(w.shards[0][0].m.State().Epoch()), Seal: next})
+		w.shards[0][0].submit(&catalog.SealLog{Epoch: uint64(w.shards[0][0].m.State().Epoch()), Seal: next})
 		return
 	}
 	begins := seal.Begin(w.gen, src, first)

@@ -18,8 +18,8 @@ import (
 	"github.com/watershed-db/watershed/processor/migrate/migratetest"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/ownedlog"
 )
 
 var stageSeeds = flag.Int("stages", 12, "how many runs TestStagesEndAsTheLogsSayThroughSimulatedFaults makes")
@@ -119,7 +119,7 @@ func chainJob(tb testing.TB, file []byte) *plan.Plan {
 }
 
 func newChainWorld(t *testing.T, seed uint64, stats map[string]int) *chainWorld {
-	w := &chainWorld{t: t, rng: rand.New(rand.NewPCG(seed, 9)), stats: stats, id: registry.GenerationOf(1, 1), faults: true, members: 2, stalled: -1}
+	w := &chainWorld{t: t, rng: rand.New(rand.NewPCG(seed, 9)), stats: stats, id: catalog.GenerationOf(1, 1), faults: true, members: 2, stalled: -1}
 	chains := [][]string{
 		{"{tumbling: 4ms}", "{tumbling: 12ms}"},
 		{"{tumbling: 4ms}", "{tumbling: 10ms}", "{tumbling: 20ms}"},

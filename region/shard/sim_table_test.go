@@ -15,8 +15,8 @@ import (
 	"github.com/watershed-db/watershed/internal/crashfs"
 	"github.com/watershed-db/watershed/internal/long"
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/internal/state/tables"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/tables"
 )
 
 // This test plays a shard of tables that all regions write, over real Machines: sessions that retry in
@@ -376,7 +376,7 @@ func (w *tableWorld) send(c *tableClient, op *simTableOp, r *tableRegion) {
 	}
 }
 
-func simTable(n int) tabledef.ID { return tabledef.ID(registry.GenerationOf(1, uint64(n+1))) }
+func simTable(n int) tabledef.ID { return tabledef.ID(catalog.GenerationOf(1, uint64(n+1))) }
 
 func simKey(n int) []byte { return keyOf(fmt.Sprint("key-", n)) }
 

@@ -16,7 +16,7 @@ import (
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 var simSeeds = flag.String("sim.seeds", "0:30", "first and one past the last seed of TestRegionsMatchTheirLogsAndConvergeUnderSimulatedFaults")
@@ -135,7 +135,7 @@ type simStop struct {
 }
 
 func newWorld(t *testing.T, seed uint64, stats map[string]int) *world {
-	w := &world{t: t, rng: rand.New(rand.NewPCG(seed, 7)), gen: registry.GenerationOf(1<<16, 1), down: -1, stats: stats,
+	w := &world{t: t, rng: rand.New(rand.NewPCG(seed, 7)), gen: catalog.GenerationOf(1<<16, 1), down: -1, stats: stats,
 		skew: map[crdt.Source]int64{}, history: map[crdt.Source]map[crdt.Hash]simLog{}, decided: map[simAt]simJudged{},
 		cuts: map[[2]int]bool{}, stopped: map[simStop]bool{}}
 	regions, shards := w.pick(2, 2, 3), w.pick(1, 2, 2)

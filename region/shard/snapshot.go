@@ -9,10 +9,10 @@ import (
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/internal/state/tables"
-	"github.com/watershed-db/watershed/region/internal/totals"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/outbox"
+	"github.com/watershed-db/watershed/region/shard/tables"
+	"github.com/watershed-db/watershed/region/shard/totals"
 )
 
 // Snapshot is a shard's state, slots and small values at one applied index. It never changes; any number of goroutines
@@ -137,7 +137,7 @@ func (s *Snapshot) PeerEntriesAfter(index uint64, limit int) (list []PeerEntry, 
 		i, e := keyspace.ParsePeerEntryKey(key)
 		out, e2 := readPeerEntry(i, value)
 		if e = errors.Join(e, e2); e != nil {
-			err = fmt.Errorf("%w: peer entry %x: %w", registry.ErrState, key, e)
+			err = fmt.Errorf("%w: peer entry %x: %w", catalog.ErrState, key, e)
 			return false
 		}
 		list = append(list, out)

@@ -12,12 +12,12 @@ import (
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/record"
-	"github.com/watershed-db/watershed/region/internal/state/foldlog"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
-	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/internal/state/registrylog"
-	"github.com/watershed-db/watershed/region/internal/state/tables"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/cataloglog"
+	"github.com/watershed-db/watershed/region/shard/foldlog"
+	"github.com/watershed-db/watershed/region/shard/outbox"
+	"github.com/watershed-db/watershed/region/shard/ownedlog"
+	"github.com/watershed-db/watershed/region/shard/tables"
 )
 
 // ErrUnsplittable says that a shard holds something that its parts could not go on with.
@@ -63,7 +63,7 @@ func NewSplit(v *keyspace.View, parts int) (*Split, error) {
 	}
 	folds := foldlog.Division{View: held, Parts: parts, PartOf: s.partOfKey}
 	values, err := owned.Divide(parts, func(t ownedtable.TableID, key []byte, row ownedtable.Row, keep func(int, ownedtable.Row)) error {
-		if t == registrylog.Table { // the owner writes the entries again, with their new ranges
+		if t == cataloglog.Table { // the owner writes the entries again, with their new ranges
 			return nil
 		}
 		if _, ok := foldlog.GenerationOf(t); ok {
@@ -86,7 +86,7 @@ func NewSplit(v *keyspace.View, parts int) (*Split, error) {
 func CheckStored(v *keyspace.View, id keyspace.ShardID, shards int) error {
 	cfg, _, err := loadStored(v)
 	if err == nil && (cfg.Shard != id || cfg.Shards != shards) {
-		err = fmt.Errorf("%w: the stored state belongs to shard %d of %d, expected shard %d of %d. The backup can't be restored with more shards; report this as a bug", registry.ErrState, cfg.Shard, cfg.Shards, id, shards)
+		err = fmt.Errorf("%w: the stored state belongs to shard %d of %d, expected shard %d of %d. The backup can't be restored with more shards; report this as a bug", catalog.ErrState, cfg.Shard, cfg.Shards, id, shards)
 	}
 	return err
 }
@@ -110,7 +110,7 @@ func storedConfig(v *keyspace.View) (Config, error) {
 	r.RecordVersion()
 	cfg := Config{Self: r.Region(), Regions: r.Regions(), Shard: keyspace.ShardID(r.Uint32()), Shards: int(r.Uint32())}
 	if err := errors.Join(r.Done(), cfg.Check()); err != nil {
-		return cfg, fmt.Errorf("%w: identity: %w", registry.ErrState, err)
+		return cfg, fmt.Errorf("%w: identity: %w", catalog.ErrState, err)
 	}
 	return cfg, nil
 }
@@ -126,7 +126,7 @@ func (s *Split) partOfRow(t [16]byte, key []byte) (int, error) {
 // part returns which part the new shard of a key is.
 func (s *Split) part(id keyspace.ShardID, key []byte) (int, error) {
 	if int(id)/s.parts != int(s.cfg.Shard) {
-		return 0, fmt.Errorf("%w: key %.40x does not belong to shard %d. The backup can't be restored with more shards; report this as a bug", registry.ErrState, key, s.cfg.Shard)
+		return 0, fmt.Errorf("%w: key %.40x does not belong to shard %d. The backup can't be restored with more shards; report this as a bug", catalog.ErrState, key, s.cfg.Shard)
 	}
 	return int(id) % s.parts, nil
 }
@@ -135,7 +135,7 @@ func (s *Split) part(id keyspace.ShardID, key []byte) (int, error) {
 func (s *Split) Slot(c keyspace.Copy, slot crdt.Slot) (part int, ok bool, err error) {
 	g := s.st.generations[c.Generation]
 	if g == nil {
-		return 0, false, fmt.Errorf("%w: there are state entries for %v, which is not a known version of any job. The backup can't be restored with more shards; report this as a bug", registry.ErrState, c)
+		return 0, false, fmt.Errorf("%w: there are state entries for %v, which is not a known version of any job. The backup can't be restored with more shards; report this as a bug", catalog.ErrState, c)
 	}
 	if c.Origin == fedOrigin {
 		return 0, false, nil
@@ -145,7 +145,7 @@ func (s *Split) Slot(c keyspace.Copy, slot crdt.Slot) (part int, ok bool, err er
 	}
 	stage, key := g.Plan.CutPrefix(slot.Key)
 	if stage == nil {
-		return 0, false, fmt.Errorf("%w: the prefix of state key %.40x matches no stage of its job. The backup can't be restored with more shards; report this as a bug", registry.ErrState, slot.Key)
+		return 0, false, fmt.Errorf("%w: the prefix of state key %.40x matches no stage of its job. The backup can't be restored with more shards; report this as a bug", catalog.ErrState, slot.Key)
 	}
 	if isSweep(stage, slot) {
 		return keyspace.AllParts, true, nil
@@ -170,7 +170,7 @@ func (s *Split) Small(key, value []byte, put func(part int, key, value []byte)) 
 	}
 	rest, ok := bytes.CutPrefix(key, keyspace.MetaKey())
 	if !ok || len(rest) == 0 {
-		return fmt.Errorf("%w: the metadata key %.60q is malformed. The backup can't be restored with more shards; report this as a bug", registry.ErrState, key)
+		return fmt.Errorf("%w: the metadata key %.60q is malformed. The backup can't be restored with more shards; report this as a bug", catalog.ErrState, key)
 	}
 	if s.ofKeyless(rest) {
 		parts = 1
@@ -187,9 +187,9 @@ func (s *Split) Small(key, value []byte, put func(part int, key, value []byte)) 
 	case slices.Contains(sameInAllParts, kind) || isTell(key):
 		return all(same)
 	case kind == nameEntry:
-		e, err := registry.DecodeEntry(value)
+		e, err := catalog.DecodeEntry(value)
 		if err != nil {
-			return fmt.Errorf("%w: catalog entry %x: %w", registry.ErrState, rest[1:], err)
+			return fmt.Errorf("%w: catalog entry %x: %w", catalog.ErrState, rest[1:], err)
 		}
 		e.Pinned = s.pins(e.Pinned)
 		put(0, key, e.AppendTo(nil))
@@ -216,7 +216,7 @@ func (s *Split) Small(key, value []byte, put func(part int, key, value []byte)) 
 		}
 		return err
 	default:
-		return fmt.Errorf("%w: the metadata key %.60q is of an unknown kind. The backup can't be restored with more shards; report this as a bug", registry.ErrState, key)
+		return fmt.Errorf("%w: the metadata key %.60q is of an unknown kind. The backup can't be restored with more shards; report this as a bug", catalog.ErrState, key)
 	}
 	return nil
 }
@@ -243,7 +243,7 @@ func (s *Split) pins(pins []job.Pinned) []job.Pinned {
 }
 
 func isTell(key []byte) bool {
-	return slices.ContainsFunc(registry.Tells, func(k registry.TellKind) bool { return bytes.Equal(key, tellKey(k)) })
+	return slices.ContainsFunc(catalog.Tells, func(k catalog.TellKind) bool { return bytes.Equal(key, tellKey(k)) })
 }
 
 // Finish implements keyspace.Divider.

@@ -19,9 +19,9 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/internal/state/tables"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/ownedlog"
+	"github.com/watershed-db/watershed/region/shard/tables"
 )
 
 // splitInto splits a machine's state, and returns a snapshot of each part. They last until the test ends.
@@ -205,9 +205,9 @@ func TestASplitRefusesWhatItHasNoRuleFor(t *testing.T) {
 		want       error
 	}{
 		"stages with a webhook":   {job: staged, want: ErrUnsplittable},
-		"a new kind":              {value: "Zebra", want: registry.ErrState},
-		"a new kind of table":     {value: "wZebra", want: registry.ErrState},
-		"a row of another form":   {value: "wv0123456789abcdef" + string(keyOf("k")) + "x", want: registry.ErrState},
+		"a new kind":              {value: "Zebra", want: catalog.ErrState},
+		"a new kind of table":     {value: "wZebra", want: catalog.ErrState},
+		"a row of another form":   {value: "wv0123456789abcdef" + string(keyOf("k")) + "x", want: catalog.ErrState},
 		"a new kind that's owned": {value: owned + "Zebra", want: ownedtable.ErrState},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -219,7 +219,7 @@ func TestASplitRefusesWhatItHasNoRuleFor(t *testing.T) {
 				t.Fatal(err)
 			}
 			for i, c := range []Command{
-				&AddGeneration{ID: registry.GenerationOf(1, 1), Name: j.Name, Meaning: j.Meaning(), File: j.File, Pinned: job.PinsOf(j)}} {
+				&AddGeneration{ID: catalog.GenerationOf(1, 1), Name: j.Name, Meaning: j.Meaning(), File: j.File, Pinned: job.PinsOf(j)}} {
 				if res := m.Apply(uint64(i+1), Encode(c)).(Result); res.Code != Applied {
 					t.Fatalf("%T: %+v", c, res)
 				}

@@ -10,9 +10,9 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
-	"github.com/watershed-db/watershed/region/internal/state/cut"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/cut"
+	"github.com/watershed-db/watershed/region/shard/outbox"
 )
 
 // fedOrigin is the origin of the copies that hold what stages are fed, each under the number of its edge. No region can have that name.
@@ -319,7 +319,7 @@ func partKey(id crdt.GenerationID, edge int, from keyspace.ShardID) []byte {
 }
 
 func (p *part) append(b []byte, j *plan.Plan) []byte {
-	b = wire.AppendBool(p.cursor.AppendTo(append(b, registry.RecordVersion)), p.fed)
+	b = wire.AppendBool(p.cursor.AppendTo(append(b, catalog.RecordVersion)), p.fed)
 	b = appendVarint(appendVarint(appendVarint(appendVarint(b, p.watermark), p.partial), p.settled), p.horizon)
 	if j.NeverExpires() || j.Freezes() {
 		b = appendVarint(b, p.offered)
@@ -336,7 +336,7 @@ func (p *part) append(b []byte, j *plan.Plan) []byte {
 	return p.withheld.AppendTo(b)
 }
 
-func (l *loader) part(name, value *registry.Reader) {
+func (l *loader) part(name, value *catalog.Reader) {
 	g, number, from := l.of(name), int(name.Byte()), name.Uvarint()
 	if l.cfg.unfed != nil && l.cfg.unfed(g) {
 		value.Rest()

@@ -4,8 +4,8 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/region/internal/carry"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/shard/changecache"
+	"github.com/watershed-db/watershed/region/shard/outbox"
 )
 
 // StageView is a generation as one of its stages sees it: with that stage's times and slots, and with the ID and the sources of the whole.
@@ -22,7 +22,7 @@ type StageView struct {
 	// Withholds, if set, is told of the rows that exceed a limit, among those that are read.
 	Withholds func(rows.Withheld)
 	// Carried is nil, or has the slots of changed keys; see Snapshot.Carry.
-	Carried *carry.Pass
+	Carried *changecache.Pass
 
 	withheld bool         // see For
 	unnoted  bool         // only Withholds is told

@@ -3,15 +3,15 @@ package shard
 import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/plan"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // part returns a generation's part in its job's Lineage, if the job has one.
-func (s *State) part(g *Generation) (registry.Generation, bool) {
+func (s *State) part(g *Generation) (catalog.Generation, bool) {
 	if l := s.Lineage(g); l != nil {
 		return l.Generation(g.ID)
 	}
-	return registry.Generation{}, false
+	return catalog.Generation{}, false
 }
 
 // Paused reports whether the shard was told that a generation reads nothing.
@@ -47,7 +47,7 @@ func (c *WholeFrom) AppendBody(b []byte) []byte {
 	return appendVarint(append(b, c.Generation[:]...), c.From)
 }
 
-func (c *WholeFrom) ReadBody(r *registry.Reader) { c.Generation, c.From = r.Take16(), r.Varint() }
+func (c *WholeFrom) ReadBody(r *catalog.Reader) { c.Generation, c.From = r.Take16(), r.Varint() }
 
 func wholeKey(id crdt.GenerationID) []byte { return name(nameWhole, id[:]) }
 
@@ -60,11 +60,11 @@ func (a *applier) wholeFrom(c *WholeFrom) {
 		return
 	}
 	a.editRegistry().SetWholeFrom(c.Generation, c.From)
-	a.Set(wholeKey(c.Generation), appendVarint([]byte{registry.RecordVersion}, c.From))
+	a.Set(wholeKey(c.Generation), appendVarint([]byte{catalog.RecordVersion}, c.From))
 	a.end(Applied, "")
 }
 
-func (l *loader) whole(name, value *registry.Reader) {
+func (l *loader) whole(name, value *catalog.Reader) {
 	value.RecordVersion()
 	l.st.registry.SetWholeFrom(name.Take16(), value.Varint())
 }

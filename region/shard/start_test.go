@@ -5,20 +5,20 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 func TestAGenerationsStartAndFromWhenItIsWholeOutlastARestore(t *testing.T) {
 	m := openMachine(t, twoRegions(), vfs.NewMem())
 	defer closeMachine(t, m)
-	file, id := jobFile("{hopping: 30ms, every: 10ms}"), registry.GenerationOf(1, 1)
-	l := registry.PlainLineage("count", id)
+	file, id := jobFile("{hopping: 30ms, every: 10ms}"), catalog.GenerationOf(1, 1)
+	l := catalog.PlainLineage("count", id)
 	l.Generations[0].Start = 100
 	for i, x := range []struct {
 		Command
 		want Code
 	}{
-		{&registry.TellLineages{At: id, Lineages: []registry.Lineage{l}}, Applied},
+		{&catalog.TellLineages{At: id, Lineages: []catalog.Lineage{l}}, Applied},
 		{&AddGeneration{ID: id, Name: "count", File: file, Meaning: mustJob(t, file).Meaning()}, Applied},
 		{&WholeFrom{id, 150}, Applied},
 		{&WholeFrom{id, 140}, Duplicate},

@@ -12,12 +12,12 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rowid"
-	"github.com/watershed-db/watershed/region/internal/state/members"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
-	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/internal/state/seals"
-	"github.com/watershed-db/watershed/region/internal/state/tables"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/members"
+	"github.com/watershed-db/watershed/region/shard/outbox"
+	"github.com/watershed-db/watershed/region/shard/ownedlog"
+	"github.com/watershed-db/watershed/region/shard/seals"
+	"github.com/watershed-db/watershed/region/shard/tables"
 )
 
 // State is what a shard holds beside its slots. A published State never changes: applying a command makes the next one,
@@ -35,10 +35,10 @@ type State struct {
 	generations map[crdt.GenerationID]*Generation
 	ids         []crdt.GenerationID               // of the generations, in order; replaced, never changed
 	shelf       map[crdt.GenerationID]*Generation // see Shelved; replaced, never changed
-	registry    *registry.Registry
+	registry    *catalog.Registry
 	regions     *members.State
 	seals       *seals.State
-	tells       []registry.Tell     // the latest of each kind in registry.Tells; replaced, never changed
+	tells       []catalog.Tell      // the latest of each kind in catalog.Tells; replaced, never changed
 	notes       map[string]KeptNote // replaced, never changed
 	tables      *tables.State       // never nil
 }
@@ -93,9 +93,9 @@ type originState struct {
 	inEra    uint64        // how many marks the latest era has after its first row
 	moved    sourceMarkRow // by the running command
 
-	beganEmpty bool             // see beginsEmpty and endsCopy
-	copiedAt   registry.Offsets // see CopiedAt
-	failures   uint64           // see ConversionFailures
+	beganEmpty bool            // see beginsEmpty and endsCopy
+	copiedAt   catalog.Offsets // see CopiedAt
+	failures   uint64          // see ConversionFailures
 }
 
 // staged is a copy that is being filled.
@@ -123,8 +123,8 @@ func (s *SourceState) Superseded() bool { return s.superseded }
 func (s *SourceState) Unread() bool { return s.First != nil && s.Point == *s.First }
 
 func newState() *State {
-	return &State{Format: format.Newest, generations: map[crdt.GenerationID]*Generation{}, registry: registry.New(), regions: &members.State{},
-		seals: &seals.State{}, tables: tables.New(), tells: lists.Map(registry.Tells, func(k registry.TellKind) registry.Tell { return k.New() })}
+	return &State{Format: format.Newest, generations: map[crdt.GenerationID]*Generation{}, registry: catalog.New(), regions: &members.State{},
+		seals: &seals.State{}, tables: tables.New(), tells: lists.Map(catalog.Tells, func(k catalog.TellKind) catalog.Tell { return k.New() })}
 }
 
 // Generations lists the live generations in order of their ids.
@@ -153,7 +153,7 @@ func byID(generations map[crdt.GenerationID]*Generation) []*Generation {
 func (s *State) Generation(id crdt.GenerationID) *Generation { return s.generations[id] }
 
 // Registry returns the region's copy of the registry. It is empty on every shard but 0.
-func (s *State) Registry() *registry.Registry { return s.registry }
+func (s *State) Registry() *catalog.Registry { return s.registry }
 
 // Told returns the tables that the shard was told of.
 func (s *State) Told() *tables.Told { return s.tables.Told }

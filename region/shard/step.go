@@ -9,8 +9,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/region/internal/state/cut"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/cut"
 )
 
 // KindStep is the kind of Step.
@@ -31,7 +31,7 @@ func (c *Step) AppendBody(b []byte) []byte {
 	return append(wire.AppendBool(c.Cut.AppendTo(append(b, c.Generation[:]...)), c.Whole), c.Follows[:]...)
 }
 
-func (c *Step) ReadBody(r *registry.Reader) {
+func (c *Step) ReadBody(r *catalog.Reader) {
 	c.Generation, c.Cut, c.Whole, c.Follows = r.Take16(), cut.Read(r), r.Bool(), r.Take16()
 }
 
@@ -158,7 +158,7 @@ func (a *applier) needCopy(g *Generation, origin crdt.RegionID) {
 	a.dropInbox(g, origin)
 	next := g.steps
 	next.needs = next.needs.Max(cut.Cut{
-		Offsets: registry.OffsetsOf(g.OriginPoints(origin)),
+		Offsets: catalog.OffsetsOf(g.OriginPoints(origin)),
 		Times:   cut.Times{{Origin: origin, At: g.newestOf(origin)}},
 	})
 	next.walk = inboxWalk{}
@@ -190,7 +190,7 @@ func (a *applier) followServing(before *State) {
 // setSteps gives an edited generation other steps, and stores them.
 func (a *applier) setSteps(g *Generation, s steps) {
 	g.steps = s
-	b := s.oldest.AppendTo(s.needs.AppendTo(s.cut.AppendTo([]byte{registry.RecordVersion})))
+	b := s.oldest.AppendTo(s.needs.AppendTo(s.cut.AppendTo([]byte{catalog.RecordVersion})))
 	b = wire.AppendBool(wire.AppendBool(wire.AppendBool(b, s.id != 0), s.merged), s.held)
 	b = append(b, s.follows[:]...)
 	b = wire.AppendBool(wire.AppendBytes(b, s.walk.origin), s.walk.next != nil)
@@ -202,7 +202,7 @@ func (a *applier) setSteps(g *Generation, s steps) {
 
 func stepsKey(id crdt.GenerationID) []byte { return name(nameSteps, id[:]) }
 
-func (l *loader) steps(name, value *registry.Reader) {
+func (l *loader) steps(name, value *catalog.Reader) {
 	s := &l.of(name).steps
 	value.RecordVersion()
 	s.cut, s.needs, s.oldest = cut.Read(value), cut.Read(value), cut.ReadTimes(value)
@@ -218,14 +218,14 @@ func (l *loader) steps(name, value *registry.Reader) {
 }
 
 // leastOffsets returns the records that all inputs have, in each partition. So two inputs of one topic get the same ones.
-func (g *Generation) leastOffsets() (least registry.Offsets) {
+func (g *Generation) leastOffsets() (least catalog.Offsets) {
 	for _, origin := range g.origins {
 		for st := range origin.sources.all() {
-			least = append(least, registry.LogOffset{Log: registry.LogOf(st.Source), Offset: st.Point.Offset})
+			least = append(least, catalog.LogOffset{Log: catalog.LogOf(st.Source), Offset: st.Point.Offset})
 		}
 	}
-	slices.SortFunc(least, func(a, b registry.LogOffset) int {
+	slices.SortFunc(least, func(a, b catalog.LogOffset) int {
 		return cmp.Or(crdt.CompareSources(a.Log, b.Log), cmp.Compare(a.Offset, b.Offset))
 	})
-	return slices.CompactFunc(least, func(a, b registry.LogOffset) bool { return a.Log == b.Log })
+	return slices.CompactFunc(least, func(a, b catalog.LogOffset) bool { return a.Log == b.Log })
 }

@@ -14,9 +14,9 @@ import (
 	"github.com/watershed-db/watershed/processor/migrate/migratetest"
 	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/region/internal/state/cut"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/cut"
+	"github.com/watershed-db/watershed/region/shard/outbox"
 )
 
 // steppedShard has a consistent job that counts by key, with one partition in each of the regions a and b.
@@ -46,7 +46,7 @@ func newSteppedShardOf(t *testing.T, file []byte) *steppedShard {
 	if err != nil {
 		t.Fatal(err)
 	}
-	x := &steppedShard{fedShard{TB: t, fs: vfs.NewMem(), id: registry.GenerationOf(1, 1), job: p}, map[string]crdt.Point{}}
+	x := &steppedShard{fedShard{TB: t, fs: vfs.NewMem(), id: catalog.GenerationOf(1, 1), job: p}, map[string]crdt.Point{}}
 	x.m = openMachine(t, twoRegions(), x.fs)
 	t.Cleanup(func() { closeMachine(t, x.m) })
 	x.do(Applied, &AddGeneration{ID: x.id, Name: "count", File: file, Meaning: p.Meaning(), Pinned: job.PinsOf(p)})
@@ -73,7 +73,7 @@ func (x *steppedShard) arrive(region string, records ...timedKey) {
 // stepAt returns the Step to some offsets of both regions, and a time.
 func (x *steppedShard) stepAt(a, b, time int64) *Step {
 	return &Step{Generation: x.id, Cut: cut.Cut{
-		Offsets: registry.Offsets{{Log: sourceOf("a", 0), Offset: a}, {Log: sourceOf("b", 0), Offset: b}},
+		Offsets: catalog.Offsets{{Log: sourceOf("a", 0), Offset: a}, {Log: sourceOf("b", 0), Offset: b}},
 		Times:   cut.Times{{Origin: "a", At: time}, {Origin: "b", At: time}},
 	}}
 }

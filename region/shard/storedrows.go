@@ -6,8 +6,8 @@ import (
 
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/region/internal/carry"
-	"github.com/watershed-db/watershed/region/internal/totals"
+	"github.com/watershed-db/watershed/region/shard/changecache"
+	"github.com/watershed-db/watershed/region/shard/totals"
 )
 
 // storedRows reads the store and keeps the first failure.
@@ -22,7 +22,7 @@ type storedRows struct {
 	carries *carries
 }
 
-func (r *storedRows) Carry(g *OutletView) *carry.Carry { return r.carries.get(g) }
+func (r *storedRows) Carry(g *OutletView) *changecache.Carry { return r.carries.get(g) }
 
 func (r *storedRows) SetCache(g *StageView) rows.SetCache { return r.sets.in(g) }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 func TestASweepVoidsAnotherOriginsRowsInEveryPartOfASplit(t *testing.T) {
@@ -22,7 +22,7 @@ func TestASweepVoidsAnotherOriginsRowsInEveryPartOfASplit(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	fs, id := vfs.NewMem(), registry.GenerationOf(1, 1)
+	fs, id := vfs.NewMem(), catalog.GenerationOf(1, 1)
 	m := openMachine(t, twoRegions(), fs)
 	defer closeMachine(t, m)
 	j, err := job.LoadJob("job", []byte(`{name: j, sources: [{topic: rows, format: json, table: true, envelope: rows}], select: {n: n}}`))

@@ -7,8 +7,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt/table"
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/internal/state/tables"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/tables"
 )
 
 // tableExamples holds a command of every kind on tables.
@@ -16,7 +16,7 @@ func tableExamples() []Command {
 	session := table.SessionID{Born: 1000, Nonce: 7}
 	o := table.Op{ID: table.ID{Session: session, Sequence: 3}, Kind: table.Insert, Data: []byte("e"),
 		Observed: []table.ID{{Session: session, Sequence: 1}}}
-	op := tables.Op{Table: tabledef.ID(registry.GenerationOf(1, 2)), Type: table.TypeSet, Key: keyOf("k"), Op: o}
+	op := tables.Op{Table: tabledef.ID(catalog.GenerationOf(1, 2)), Type: table.TypeSet, Key: keyOf("k"), Op: o}
 	sessions := new(table.Sessions)
 	sessions.Add(o.ID)
 	set := table.New(table.TypeSet, 5)
@@ -41,7 +41,7 @@ func tableExamples() []Command {
 func TestCommandsWithRandomActorIDsDecodeAndNameTheirFormat(t *testing.T) {
 	drawn := table.ActorOf(2, 1<<63)
 	tips := table.Tips{1: {Position: 4, Closed: 5}, drawn: {Position: 1, Closed: 2, Latest: 3}}
-	op := tables.Op{Table: tabledef.ID(registry.GenerationOf(1, 2)), Type: table.TypeCounter, Key: keyOf("k"), Op: increment(1)}
+	op := tables.Op{Table: tabledef.ID(catalog.GenerationOf(1, 2)), Type: table.TypeCounter, Key: keyOf("k"), Op: increment(1)}
 	for _, c := range []Command{
 		&tables.Write{Actor: drawn, Table: op.Table, Type: op.Type, Key: op.Key, Op: op.Op, Now: 2000, Limits: table.Limits{MaxAhead: 100, Open: 5, Gaps: 6}},
 		&tables.Forward{Actor: drawn, Tip: table.Tip{Position: 9, Closed: 4, Latest: 7}, Op: &op},
@@ -67,7 +67,7 @@ func increment(sequence uint64) table.Op {
 }
 
 func TestDecodeRefusesMalformedTableCommands(t *testing.T) {
-	id := tabledef.ID(registry.GenerationOf(1, 1))
+	id := tabledef.ID(catalog.GenerationOf(1, 1))
 	for name, raw := range map[string][]byte{
 		"a row without a table":   Encode(&tables.Chunk{Rows: []tables.Row{{Row: []byte("k"), Value: table.New(table.TypeSet, 0).Append(nil)}}}),
 		"a row of no type":        Encode(&tables.Chunk{Rows: []tables.Row{{Row: tables.RowName(id, keyOf("k")), Value: []byte("value")}}}),

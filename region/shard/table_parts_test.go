@@ -10,8 +10,8 @@ import (
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/keyspace"
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/internal/state/tables"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/tables"
 )
 
 func partedSet(parts int) tables.Live {
@@ -30,14 +30,14 @@ func TestCommandsWithPartsDecode(t *testing.T) {
 	large := partedSet(tabledef.MaxParts)
 	w := addition(large, 0)
 	row := tables.RowName(w.Table, w.Key)
-	entry := registry.Entry{Epoch: 1, Position: 1, Op: registry.TableAdded, Name: large.Def.Name, File: []byte("file"), Table: large.Def}
+	entry := catalog.Entry{Epoch: 1, Position: 1, Op: catalog.TableAdded, Name: large.Def.Name, File: []byte("file"), Table: large.Def}
 	for _, c := range []Command{
 		w, tables.Forwarded(w, 1, table.Tip{Position: 2}),
 		&tables.Chunk{Rows: []tables.Row{{Row: row, Value: table.New(table.TypeSet, 5).Append(nil)}}},
 		&tables.Merge{From: []byte{0}, To: row, Keys: [][]byte{row}},
 		&tables.Tell{At: large.ID, Live: []tables.Live{large}},
-		&registry.RegisterTable{File: entry.File, Def: large.Def},
-		&RegistryCopy{Entries: []registry.Entry{entry}},
+		&catalog.RegisterTable{File: entry.File, Def: large.Def},
+		&RegistryCopy{Entries: []catalog.Entry{entry}},
 	} {
 		if got, err := Decode(Encode(c)); err != nil || !reflect.DeepEqual(got, c) {
 			t.Errorf("%T came back as %+v, %v", c, got, err)

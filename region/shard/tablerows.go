@@ -12,7 +12,7 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // OldRows counts the rows of a table that were last written before some offsets.
@@ -25,7 +25,7 @@ type OldRows struct {
 }
 
 // OldRows reads all rows of one of a generation's Sources, which must be a table.
-func (s *Snapshot) OldRows(g *Generation, source int, before registry.Offsets) (count OldRows, err error) {
+func (s *Snapshot) OldRows(g *Generation, source int, before catalog.Offsets) (count OldRows, err error) {
 	stage, input := g.Plan.ReaderOf(source)
 	var walks []*versionWalk
 	for _, origin := range g.Origins() {
@@ -62,7 +62,7 @@ func (s *Snapshot) OldRows(g *Generation, source int, before registry.Offsets) (
 }
 
 // offsetsByClass returns the offsets of an input's partitions in an origin, by the class of their slots.
-func (g *Generation) offsetsByClass(origin crdt.RegionID, source int, offsets registry.Offsets) map[uint16]int64 {
+func (g *Generation) offsetsByClass(origin crdt.RegionID, source int, offsets catalog.Offsets) map[uint16]int64 {
 	byClass := map[uint16]int64{}
 	for st := range g.Sources(origin) {
 		offset, listed := offsets.Of(st.Source)

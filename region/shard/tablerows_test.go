@@ -5,7 +5,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 func TestAReplayNeedsTheRowsThatAFilterRejectsButNotDeletedOnes(t *testing.T) {
@@ -17,7 +17,7 @@ func TestAReplayNeedsTheRowsThatAFilterRejectsButNotDeletedOnes(t *testing.T) {
 	t.Cleanup(func() { closeMachine(t, r.m) })
 	passing, filtered := joinRecord{key: 1, time: 1, v: 9}, joinRecord{key: 2, time: 1, v: 1}
 	r.write(table, passing, filtered, joinRecord{key: 3, time: 1, v: 1, deleted: true})
-	start := registry.Offsets{{Log: registry.LogOf(joinSource(table)), Offset: 3}}
+	start := catalog.Offsets{{Log: catalog.LogOf(joinSource(table)), Offset: 3}}
 	expect := func(want OldRows) {
 		t.Helper()
 		snap, err := r.m.Snapshot()

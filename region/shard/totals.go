@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/region/internal/totals"
+	"github.com/watershed-db/watershed/region/shard/totals"
 )
 
 // stageTotals makes a span's rows from the running totals of a stage in a snapshot. It is a rows.Totals.

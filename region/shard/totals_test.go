@@ -10,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/region/internal/totals"
+	"github.com/watershed-db/watershed/region/shard/totals"
 )
 
 // totalled returns a shard with a global job, and three of its keys.

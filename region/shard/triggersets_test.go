@@ -11,7 +11,7 @@ import (
 	"github.com/watershed-db/watershed/internal/cache"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/shard/outbox"
 )
 
 // triggerReplica plays a random history of a global job with two sets. The same seed gives the same commands.

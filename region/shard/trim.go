@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // KindTrim is the kind of Trim.
@@ -35,7 +35,7 @@ func (c *Trim) AppendBody(b []byte) []byte {
 	return wire.AppendList(b, c.Keys, func(key, b []byte) []byte { return wire.AppendBytes(b, key) })
 }
 
-func (c *Trim) ReadBody(r *registry.Reader) {
+func (c *Trim) ReadBody(r *catalog.Reader) {
 	c.Generation, c.Origin = r.Take16(), r.Region()
 	c.Keys = wire.List(&r.Reader, TrimSlots, func() []byte { return r.Bytes(keyspace.MaxUserKey) }, bytes.Compare)
 }

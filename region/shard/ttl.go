@@ -13,7 +13,7 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // KindExpire is the kind of Expire.
@@ -35,7 +35,7 @@ func (c *Expire) AppendBody(b []byte) []byte {
 	})
 }
 
-func (c *Expire) ReadBody(r *registry.Reader) {
+func (c *Expire) ReadBody(r *catalog.Reader) {
 	c.Generation = r.Take16()
 	c.Slots = wire.List(&r.Reader, ExpireSlots, func() crdt.Slot {
 		return crdt.Slot{Time: r.Varint(), Key: r.Bytes(keyspace.MaxUserKey)}

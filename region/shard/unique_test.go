@@ -15,8 +15,8 @@ import (
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/outbox"
 )
 
 // workedShard is shard 0 of 2, with the feeds of two regions.
@@ -34,7 +34,7 @@ func topicSource(region crdt.RegionID, input int) crdt.Source {
 func newWorkedShard(t *testing.T, file string) *workedShard {
 	cfg := twoRegions()
 	cfg.Shards = 2
-	w := &workedShard{t: t, m: openMachine(t, cfg, vfs.NewMem()), id: registry.GenerationOf(1, 1), feeds: map[crdt.RegionID]*batcher.Batcher{}}
+	w := &workedShard{t: t, m: openMachine(t, cfg, vfs.NewMem()), id: catalog.GenerationOf(1, 1), feeds: map[crdt.RegionID]*batcher.Batcher{}}
 	t.Cleanup(func() { closeMachine(t, w.m) })
 	j, err := job.LoadJob("test", []byte(file))
 	w.must(err)

@@ -4,19 +4,19 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 func verdictExamples() []Command {
-	v := registry.Verdict{Generation: registry.GenerationOf(1, 1), Source: sourceOf("a", 0), Offset: 5, Finding: registry.Open,
-		Case: registry.GenerationOf(1, 2), Time: 99, Reason: "it dies"}
-	return []Command{&registry.EnterVerdict{Epoch: 1 << 16, Verdict: v}, &registry.TellVerdicts{At: v.Case, Verdicts: []registry.Verdict{v}}}
+	v := catalog.Verdict{Generation: catalog.GenerationOf(1, 1), Source: sourceOf("a", 0), Offset: 5, Finding: catalog.Open,
+		Case: catalog.GenerationOf(1, 2), Time: 99, Reason: "it dies"}
+	return []Command{&catalog.EnterVerdict{Epoch: 1 << 16, Verdict: v}, &catalog.TellVerdicts{At: v.Case, Verdicts: []catalog.Verdict{v}}}
 }
 
 // TestAShardKeepsToVerdicts: it goes up to an open case and no further, and over a passed record only with a worker that knows of it.
 func TestAShardKeepsToVerdicts(t *testing.T) {
 	cfg, st := &Config{Self: "a", Regions: []crdt.RegionID{"a"}, Shards: 1}, newState()
-	v := verdictExamples()[0].(*registry.EnterVerdict).Verdict
+	v := verdictExamples()[0].(*catalog.EnterVerdict).Verdict
 	at, index := crdt.FirstPoint(v.Source, 0), uint64(0)
 	step := func(c Command, want Code) {
 		t.Helper()
@@ -37,13 +37,13 @@ func TestAShardKeepsToVerdicts(t *testing.T) {
 	}
 	step(&AddGeneration{ID: v.Generation, Name: "count", File: jobFile("{tumbling: 10ms}")}, Applied)
 	step(&AddSources{v.Generation, "a", []crdt.SourcePoint{{Source: v.Source, Point: at}}}, Applied)
-	open := &registry.TellVerdicts{At: v.Case, Verdicts: []registry.Verdict{v}}
+	open := &catalog.TellVerdicts{At: v.Case, Verdicts: []catalog.Verdict{v}}
 	step(open, Applied)
 	advance(6, 0, Refused)
 	advance(6, 1, Refused)
 	advance(5, 0, Applied)
-	v.Finding = registry.Passed
-	step(&registry.TellVerdicts{At: registry.GenerationOf(1, 3), Verdicts: []registry.Verdict{v}}, Applied)
+	v.Finding = catalog.Passed
+	step(&catalog.TellVerdicts{At: catalog.GenerationOf(1, 3), Verdicts: []catalog.Verdict{v}}, Applied)
 	step(open, Duplicate)
 	advance(9, 0, Refused)
 	advance(9, 1, Applied)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 func appendUvarint(b []byte, u uint64) []byte { return binary.AppendUvarint(b, u) }
@@ -15,7 +15,7 @@ func appendVarint(b []byte, i int64) []byte { return binary.AppendVarint(b, i) }
 
 func appendSourceMarks(b []byte, list []SourceMark) []byte {
 	return wire.AppendList(b, list, func(sm SourceMark, b []byte) []byte {
-		return registry.AppendSourceMark(crdt.AppendSource(b, sm.Source), sm.Mark)
+		return catalog.AppendSourceMark(crdt.AppendSource(b, sm.Source), sm.Mark)
 	})
 }
 
@@ -30,11 +30,11 @@ func sortedPoints(f crdt.Frontier) []crdt.SourcePoint {
 }
 
 // readerOf returns a reader whose failures are ErrCommand.
-func readerOf(b []byte) *registry.Reader {
-	return &registry.Reader{Reader: wire.Reader{B: b, Base: ErrCommand}}
+func readerOf(b []byte) *catalog.Reader {
+	return &catalog.Reader{Reader: wire.Reader{B: b, Base: ErrCommand}}
 }
 
-func readSourceMarks(r *registry.Reader) []SourceMark {
-	return wire.List(&r.Reader, registry.MaxSources, func() SourceMark { return SourceMark{r.Source(), r.Mark()} },
+func readSourceMarks(r *catalog.Reader) []SourceMark {
+	return wire.List(&r.Reader, catalog.MaxSources, func() SourceMark { return SourceMark{r.Source(), r.Mark()} },
 		func(a, b SourceMark) int { return crdt.CompareSources(a.Source, b.Source) })
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/processor/relay"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // Withheld says in which windows of a stage a shard may have rows that exceed a limit. The zero value has none.
@@ -61,7 +61,7 @@ func (w *Withheld) Decode(b []byte) error {
 	return r.Done()
 }
 
-func readWithheld(r *registry.Reader) Withheld {
+func readWithheld(r *catalog.Reader) Withheld {
 	w := Withheld{Any: true, Limit: rows.Caveat(r.Byte()), First: r.Varint(), Last: r.Varint()}
 	if !w.Limit.Cuts() || w.First > w.Last || w.First == crdt.MinTime {
 		r.Fail("withheld rows of no limit, or of no window")

@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/shard/outbox"
 )
 
 const topicAndTable = "emit: {from: every-region, sinks: [{kafka: {topic: out, form: rows}}, {postgres: {target: db, table: t, from: owner}}]}"

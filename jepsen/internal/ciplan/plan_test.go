@@ -23,7 +23,7 @@ func TestAChangedPathSelectsItsStep(t *testing.T) {
 	table := realTable(t)
 	for file, want := range map[string]string{
 		"log/pulsar/read.go":         "pulsar",
-		"region/peer/feed.go":        "exchange",
+		"region/wan/peer/feed.go":    "exchange",
 		"jepsen/e2e/helm_test.go":    "e2e-kubernetes",
 		"failover/spin/election.pml": "spin",
 	} {

@@ -9,12 +9,12 @@ import (
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor/catalog"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
 	"github.com/watershed-db/watershed/processor/encode"
 	"github.com/watershed-db/watershed/processor/rows"
+	"github.com/watershed-db/watershed/processor/schemaregistry"
 )
 
 // The fields that are read back of a row in Avro or Protobuf.
@@ -38,7 +38,7 @@ var heldFields = [][]string{
 // their bytes, if they were written with the job's own schema, under whatever id.
 type binaryRows struct {
 	spec     emit.Spec
-	registry *catalog.Catalog
+	registry *schemaregistry.Catalog
 	keys     []string // the members of a record's key
 	readers  map[schema.Format]*decode.Binary
 	fields   *decode.Row
@@ -47,7 +47,7 @@ type binaryRows struct {
 	written schema.Hash  // of its type
 }
 
-func newBinaryRows(spec emit.Spec, registry *catalog.Catalog, keys []string) (_ *binaryRows, err error) {
+func newBinaryRows(spec emit.Spec, registry *schemaregistry.Catalog, keys []string) (_ *binaryRows, err error) {
 	b := &binaryRows{spec: spec, registry: registry, keys: keys, readers: map[schema.Format]*decode.Binary{}, fields: decode.NewRow(len(heldFields))}
 	for _, format := range []schema.Format{schema.Avro, schema.Protobuf} {
 		b.readers[format], err = decode.NewBinary(decode.Schemas{Format: format, Writers: registry}, heldFields)
@@ -109,12 +109,12 @@ func (b *binaryRows) read(ctx context.Context, format schema.Format, r *log.Reco
 	return true, nil
 }
 
-func lookUp(ctx context.Context, registry *catalog.Catalog, id int32) error {
+func lookUp(ctx context.Context, registry *schemaregistry.Catalog, id int32) error {
 	if registry == nil {
 		return stored.Unreadable(fmt.Errorf("a row in the sink's topic has schema id %d, and this node has no schema registry", id), "add schema_registries to the node's configuration")
 	}
 	err := registry.LookUp(ctx, id)
-	if errors.Is(err, catalog.ErrUnknown) || errors.Is(err, catalog.ErrDenied) {
+	if errors.Is(err, schemaregistry.ErrUnknown) || errors.Is(err, schemaregistry.ErrDenied) {
 		return stored.Unreadable(err, "the nodes must be able to read the schemas of the topic's rows")
 	}
 	return err

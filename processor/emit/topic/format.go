@@ -11,12 +11,12 @@ import (
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor/catalog"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/encode"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
+	"github.com/watershed-db/watershed/processor/schemaregistry"
 )
 
 // formatHeader is on rows that are not JSON. A sink's format may change while its job runs, so each row states its own.
@@ -70,7 +70,7 @@ func noRegistry(topic string, format recordformat.Format) error {
 func subjectOf(s sinks.KafkaSink) string { return s.Topic + "-value" }
 
 func misfitIfIncompatible(err error) error {
-	if errors.Is(err, catalog.ErrIncompatible) {
+	if errors.Is(err, schemaregistry.ErrIncompatible) {
 		return fmt.Errorf("%w: %w: give the sink another topic", emit.ErrShape, err)
 	}
 	return err

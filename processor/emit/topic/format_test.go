@@ -12,11 +12,11 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/internal/sinks"
-	"github.com/watershed-db/watershed/processor/catalog"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
+	"github.com/watershed-db/watershed/processor/schemaregistry"
 )
 
 // Nothing is written until the registry has taken the schema, and rows are read back whatever format the sink had then.
@@ -37,7 +37,7 @@ func TestRowsWaitForTheirSchemaToBeRegisteredAndAreReadBack(t *testing.T) {
 	}))
 	defer server.Close()
 	var err error
-	k.Registry, err = catalog.New(catalog.Config{URL: server.URL})
+	k.Registry, err = schemaregistry.New(schemaregistry.Config{URL: server.URL})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -79,7 +79,7 @@ func TestARowThatItsSchemaCanNotHoldIsPutAside(t *testing.T) {
 	for format, want := range map[string]int{"avro": 1, "protobuf": 2} {
 		k, _ := newKafka(t)
 		var err error
-		k.Registry, err = catalog.New(catalog.Config{URL: server.URL})
+		k.Registry, err = schemaregistry.New(schemaregistry.Config{URL: server.URL})
 		succeeds(t, err)
 		defer k.Registry.Close()
 		j, err := job.LoadJob("times.yaml", []byte(`{name: test, sources: [{topic: in, format: json, time: ts, key: {k: string(k)}, aggregates: {at: last(timestamp(at))}}],

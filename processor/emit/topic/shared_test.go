@@ -12,9 +12,9 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/catalog"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
+	"github.com/watershed-db/watershed/processor/schemaregistry"
 )
 
 // withRegistry gives an opener a schema registry. It takes every schema but one with a field named unwelcome.
@@ -51,7 +51,7 @@ func withRegistry(t *testing.T, k *Opener) {
 	}))
 	t.Cleanup(server.Close)
 	var err error
-	k.Registry, err = catalog.New(catalog.Config{URL: server.URL})
+	k.Registry, err = schemaregistry.New(schemaregistry.Config{URL: server.URL})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,9 +13,9 @@ import (
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor/catalog"
 	"github.com/watershed-db/watershed/processor/encode"
 	"github.com/watershed-db/watershed/processor/rows"
+	"github.com/watershed-db/watershed/processor/schemaregistry"
 )
 
 // movedHeader marks the tombstone of a stray. It deletes no row: that follows in the same transaction, with its present key.
@@ -110,7 +110,7 @@ func (o *outlet) deleteStrays(messages []log.Message, f *flatRows, row *log.Mess
 // strayFinder looks at the last record of each key in a scan.
 type strayFinder struct {
 	rows     *flatRows
-	registry *catalog.Catalog
+	registry *schemaregistry.Catalog
 	readers  map[int32]func([]byte) (encode.Key, bool) // by the id of a schema; nil if that is not one of Avro
 
 	found  map[string][]stray
@@ -118,7 +118,7 @@ type strayFinder struct {
 	memory budget.Reservation // for found
 }
 
-func newStrayFinder(rows *flatRows, registry *catalog.Catalog, memory budget.Memory) *strayFinder {
+func newStrayFinder(rows *flatRows, registry *schemaregistry.Catalog, memory budget.Memory) *strayFinder {
 	return &strayFinder{rows: rows, registry: registry, readers: map[int32]func([]byte) (encode.Key, bool){}, found: map[string][]stray{},
 		memory: budget.In(memory)}
 }
@@ -186,8 +186,8 @@ func (s *strayFinder) readAvro(ctx context.Context, written []byte) (encode.Key,
 }
 
 // avroSchemaOf returns the schema of an id, or nil if the registry shows this node no such schema of Avro.
-func avroSchemaOf(ctx context.Context, registry *catalog.Catalog, id int32) (*schema.Schema, error) {
-	if err := registry.LookUp(ctx, id); err != nil && !errors.Is(err, catalog.ErrUnknown) && !errors.Is(err, catalog.ErrDenied) {
+func avroSchemaOf(ctx context.Context, registry *schemaregistry.Catalog, id int32) (*schema.Schema, error) {
+	if err := registry.LookUp(ctx, id); err != nil && !errors.Is(err, schemaregistry.ErrUnknown) && !errors.Is(err, schemaregistry.ErrDenied) {
 		return nil, err
 	}
 	if found, _ := registry.Known(id); found.Schema != nil && found.Schema.Format == schema.Avro {

@@ -14,15 +14,15 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor/catalog"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/rows"
+	"github.com/watershed-db/watershed/processor/schemaregistry"
 )
 
 // Opener opens outlets to topics of the region's cluster. No other region writes there, so it keeps no epoch beside the cursor.
 type Opener struct {
 	// Registry is the schema registry of the region's topics, or nil. Set it before the first Open.
-	Registry *catalog.Catalog
+	Registry *schemaregistry.Catalog
 	// Rejects counts the rows that their topics can't hold. A node replaces it with its own before the first Open.
 	Rejects *emit.Rejects
 

@@ -4,7 +4,7 @@
 // the outlet's right to write, skips versions that rank lower, and moves the cursor last.
 //
 // A server may lose its last writes, or all. Each call counts a serial number in the outlet's head, so the next call notices any loss
-// and fails. The cursor that is left then tells region/emission whether the sink has to be filled again.
+// and fails. The cursor that is left then tells region/flow/emission whether the sink has to be filled again.
 package valkey
 
 import (

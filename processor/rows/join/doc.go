@@ -36,7 +36,7 @@
 //     name to Stage.Kind in graph.go. If it cuts time into slices, SlicesTime there must match that name; it goes by the suffix.
 //  2. Parse it in processor/job/join.go, and give it a window in impliedWindow (stagewindow.go). Translate SQL in processor/sqljob/join.go.
 //  3. If it needs its records in another order, name their slots in Operator.Kept (processor/operator) and Relay.place (processor/relay).
-//  4. Check windowsOf in region/internal/state/outbox/joins.go. It must return all windows whose rows a changed slot can affect.
+//  4. Check windowsOf in region/shard/outbox/joins.go. It must return all windows whose rows a changed slot can affect.
 //  5. Write a type here that embeds the pairer and has the methods all and change, and give it a case in kindOf. It reads with the
 //     Scanner, and makes rows with pairWith and alone, or with changePair and tellSingle; rangeJoin is an example. If a record's partners
 //     are a range of times, embed legJoin and add legs, as intervalJoin does. Set pairer.timed if its rows have their records' times, and

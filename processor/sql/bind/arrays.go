@@ -6,14 +6,14 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/meaning"
+	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
 // This file rewrites PostgreSQL's UNNEST of several arrays, and subqueries that make or read an array.
 
 // zips reports whether a call, which may be nil, is UNNEST of several arrays.
 func (p *Pass) zips(c *sql.Call) bool {
-	return c != nil && c.Name == "unnest" && len(c.Args) > 1 && p.Engine != meaning.Flink
+	return c != nil && c.Name == "unnest" && len(c.Args) > 1 && p.Engine != transpile.Flink
 }
 
 // zip translates that into UNNEST of the longest array's positions, and gives its relation a column for the element of each array.
@@ -45,7 +45,7 @@ func (sc *Scope) zip(f *sql.From, r *Relation, out *sql.From) {
 }
 
 // collect translates ARRAY(SELECT ...). The rows of a job have no order, so the query must name one, or be those of one array.
-func (sc *Scope) collect(e *sql.Subquery) meaning.Typed {
+func (sc *Scope) collect(e *sql.Subquery) transpile.Typed {
 	q := *e.Query
 	if !sc.isNative() || !selectsOneOfEach(&q) {
 		refuse(e, "(SELECT array_agg(x ORDER BY y) FROM ...)", "ARRAY of this subquery is not supported")
@@ -53,7 +53,7 @@ func (sc *Scope) collect(e *sql.Subquery) meaning.Typed {
 	item := q.Items[0]
 	if q.From == nil && q.Where == nil && q.OrderBy == nil && sc.givesRows(item.Expr) {
 		rows := sc.selectedRows(item.Expr.(*sql.Call)).Expr.(*sql.Call)
-		return meaning.Typed{Expr: sql.Fill(e, "coalesce($1, '{}')", rows.Args[0])}
+		return transpile.Typed{Expr: sql.Fill(e, "coalesce($1, '{}')", rows.Args[0])}
 	}
 	if q.OrderBy == nil {
 		refuse(e, "ORDER BY in it; WITH ORDINALITY numbers the elements of an array", "ARRAY of a subquery without an order is not supported")

@@ -7,7 +7,7 @@ import (
 	"cmp"
 
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/meaning"
+	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
 // Dialect is what differs among the dialects, beside the rules in package meaning: where relations come from, and what a query's
@@ -21,9 +21,9 @@ type Dialect interface {
 	AddView(name sql.Name, q Rows) *Input
 
 	// Node translates a call, or a name that no relation has. It returns nothing if the dialect has no rule of its own for it.
-	Node(sc *Scope, e sql.Expr) meaning.Typed
+	Node(sc *Scope, e sql.Expr) transpile.Typed
 	// TableCall translates UNNEST or a table function. It returns the type that UNNEST takes apart, or the function's columns.
-	TableCall(sc *Scope, f *sql.From) (_ *sql.Call, list meaning.Type, columns []*Column)
+	TableCall(sc *Scope, f *sql.From) (_ *sql.Call, list transpile.Type, columns []*Column)
 	// Window translates windows that go by a column, and returns the columns that they add, window_start first.
 	Window(by *Column, w sql.Window) (*sql.Window, []*Column)
 

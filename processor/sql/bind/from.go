@@ -8,7 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/meaning"
+	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
 // from translates what stands after FROM, and adds its relations to the scope.
@@ -304,7 +304,9 @@ func (sc *Scope) asOf(e sql.Expr, table *Relation) sql.Expr {
 func (sc *Scope) tableCall(f *sql.From, r *Relation, out *sql.From) {
 	call, list, columns := sc.dialect.TableCall(sc, f)
 	out.Call = call
-	add := func(name string, typ meaning.Type) { columns = append(columns, Stored(Column{Name: name, Type: typ})) }
+	add := func(name string, typ transpile.Type) {
+		columns = append(columns, Stored(Column{Name: name, Type: typ}))
+	}
 	switch element := list.Element(); {
 	case columns != nil:
 	case sc.isNative() && !list.IsMap() && !list.IsArray():

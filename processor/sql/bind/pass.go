@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/meaning"
+	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
 // Bounds of the work on one file.
@@ -22,7 +22,7 @@ const (
 
 // Pass is what the jobs of one file share: the meaning of expressions, a budget of work, and the names of views.
 type Pass struct {
-	meaning.Rewriter
+	transpile.Rewriter
 	*budget
 	// FullRanks are left to the planner.
 	FullRanks FullRanks
@@ -40,7 +40,7 @@ type budget struct {
 }
 
 // NewPass returns the pass over a file. It stops when its context ends.
-func NewPass(ctx context.Context, r meaning.Rewriter) *Pass {
+func NewPass(ctx context.Context, r transpile.Rewriter) *Pass {
 	first := Pass{Rewriter: r, budget: &budget{ctx: ctx, sizes: map[*sql.Select]int{}}}
 	return first.WithOwnNames(nil)
 }
@@ -82,7 +82,7 @@ func refuse(at sql.Node, expected, format string, args ...any) {
 }
 
 // isNative reports whether the file is in Watershed's own SQL. Its relations have columns that only the planner knows, such as "$key".
-func (p *Pass) isNative() bool { return p.Engine == meaning.Watershed }
+func (p *Pass) isNative() bool { return p.Engine == transpile.Watershed }
 
 // UseAsKeys notes that rows are grouped or joined by some columns.
 func (p *Pass) UseAsKeys(columns ...*Column) {

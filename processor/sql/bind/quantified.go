@@ -2,12 +2,12 @@ package bind
 
 import (
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/meaning"
+	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
 // quantified translates x > ALL (q) and its like into a comparison with the extreme value of q. The tests for no rows and for nulls use
 // aggregates that seldom change, since each change evaluates all rows again.
-func (sc *Scope) quantified(e *sql.Quantified) meaning.Typed {
+func (sc *Scope) quantified(e *sql.Quantified) transpile.Typed {
 	rows := e.Of.(*sql.Subquery)
 	if !selectsOneColumn(rows.Query) {
 		panic(sql.Errorf(rows.Query, sql.Syntax, "one column, by name", "subquery has too many columns"))

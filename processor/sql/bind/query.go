@@ -7,8 +7,8 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/meaning"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
 // withQuery is an entry of WITH, and through before all others that a query can read. It becomes a plain view.
@@ -147,7 +147,7 @@ func (sc *Scope) selection(q *sql.Select) Rows {
 // unambiguous returns the item of a SELECT that RisingWave groups by for a name that several relations have. Other keys stay.
 func (sc *Scope) unambiguous(key sql.Expr, items []sql.Item) sql.Expr {
 	item := sc.itemNamed(key, items)
-	if item == nil || sc.Engine != meaning.RisingWave {
+	if item == nil || sc.Engine != transpile.RisingWave {
 		return key
 	}
 	found := 0
@@ -275,13 +275,13 @@ func (sc *Scope) sorted(e sql.Expr, out Rows, selected func(i int) sql.Expr) sql
 	}
 	if i >= 0 {
 		sc.measure(selected(i))
-		return sc.SortedBy(meaning.Typed{Expr: selected(i), Type: out.Columns[i].Type})
+		return sc.SortedBy(transpile.Typed{Expr: selected(i), Type: out.Columns[i].Type})
 	}
 	qualified := *sc // or an item of the same name would be meant
 	qualified.joins = true
 	qualified.Stamps = true
 	x := qualified.Expr(e)
-	x.Expr = meaning.Unnamed(x.Expr)
+	x.Expr = transpile.Unnamed(x.Expr)
 	return sc.SortedBy(x)
 }
 

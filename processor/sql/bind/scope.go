@@ -7,14 +7,14 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/meaning"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
 // Column is a column of a relation. It has the same name in the dialect and in the translation.
 type Column struct {
 	Name      string
-	Type      meaning.Type
+	Type      transpile.Type
 	Origins   []any      // the dialect's fields of sources that it hands on as they are
 	RolledUp  bool       // it is a key of grouping sets
 	Numbering *Numbering // that gives it; else nil
@@ -71,12 +71,12 @@ type Scope struct {
 	*Binder
 	Outer     *Scope
 	Relations []*Relation
-	Arguments []meaning.Typed // of the function whose body is translated
-	Takes     []sql.ColumnDef // its parameters
-	Stamps    bool            // the time of a record can stand for the current time
-	Filters   bool            // an expression is part of WHERE, ON or HAVING
-	Grouped   bool            // an expression is of many records
-	WindowsBy *Column         // the time of the windows that the query cuts; nil without
+	Arguments []transpile.Typed // of the function whose body is translated
+	Takes     []sql.ColumnDef   // its parameters
+	Stamps    bool              // the time of a record can stand for the current time
+	Filters   bool              // an expression is part of WHERE, ON or HAVING
+	Grouped   bool              // an expression is of many records
+	WindowsBy *Column           // the time of the windows that the query cuts; nil without
 
 	with       *withQuery
 	joins      bool         // so columns need the names of their relations
@@ -181,7 +181,7 @@ func (sc *Scope) isOwnBound(e sql.Expr) bool {
 }
 
 // Read returns the expression that reads a column of one of the scope's relations.
-func (sc *Scope) Read(at sql.Node, r *Relation, c *Column) meaning.Typed {
+func (sc *Scope) Read(at sql.Node, r *Relation, c *Column) transpile.Typed {
 	return sc.refer(at, mention{Column: c, of: r, in: sc})
 }
 
@@ -200,7 +200,7 @@ func (sc *Scope) ColumnOf(e sql.Expr) *Column {
 }
 
 // refer returns the expression that reads a column.
-func (sc *Scope) refer(at sql.Node, m mention) meaning.Typed {
+func (sc *Scope) refer(at sql.Node, m mention) transpile.Typed {
 	var ref sql.Expr = sql.Reference(sql.NameAt(at, m.Name))
 	if m.of.alias != "" && (sc.joins || sc.Outer != nil) {
 		ref = sql.Reference(sql.NameAt(at, m.of.alias), sql.NameAt(at, m.Name))
@@ -211,7 +211,7 @@ func (sc *Scope) refer(at sql.Node, m mention) meaning.Typed {
 	if m.in.gathered != nil {
 		ref = m.in.gathered.handOn(ref, *m.Column)
 	}
-	x := meaning.Typed{Expr: ref, Type: m.Type}
+	x := transpile.Typed{Expr: ref, Type: m.Type}
 	for _, member := range m.members {
 		x = sc.memberOf(x, member)
 	}
@@ -219,18 +219,18 @@ func (sc *Scope) refer(at sql.Node, m mention) meaning.Typed {
 	return x
 }
 
-func (p *Pass) memberOf(x meaning.Typed, name sql.Name) meaning.Typed {
+func (p *Pass) memberOf(x transpile.Typed, name sql.Name) transpile.Typed {
 	typ, ok := x.Type.Field(name)
 	if !ok && !p.isNative() {
 		panic(sql.Errorf(name, sql.UnknownColumn, "a member of a ROW", "field %q does not exist in the row", strict.Shorten(name.Written)))
 	}
-	return meaning.Typed{Expr: sql.MemberOf(x.Expr, name), Type: typ}
+	return transpile.Typed{Expr: sql.MemberOf(x.Expr, name), Type: typ}
 }
 
 // Expr translates an expression, which may be nil.
-func (sc *Scope) Expr(e sql.Expr) meaning.Typed {
+func (sc *Scope) Expr(e sql.Expr) transpile.Typed {
 	if e == nil {
-		return meaning.Typed{}
+		return transpile.Typed{}
 	}
 	x := sc.Translate(e, nil)
 	sc.measure(x.Expr)
@@ -238,11 +238,11 @@ func (sc *Scope) Expr(e sql.Expr) meaning.Typed {
 }
 
 // Translate has the engine's rules translate an expression. They ask part about each node but settled.
-func (sc *Scope) Translate(e, settled sql.Expr) meaning.Typed {
+func (sc *Scope) Translate(e, settled sql.Expr) transpile.Typed {
 	r := sc.Rewriter
 	r.Joins = sc.mayJoin
 	r.MayBeKey = func(e sql.Expr) bool { return sc.Grouped && !sql.HasPart(e, scalar.Aggregates) }
-	x, err := r.Rewrite(e, func(e sql.Expr) (x meaning.Typed, ok bool, _ error) {
+	x, err := r.Rewrite(e, func(e sql.Expr) (x transpile.Typed, ok bool, _ error) {
 		if e != settled {
 			x = sc.part(e)
 		}
@@ -255,7 +255,7 @@ func (sc *Scope) Translate(e, settled sql.Expr) meaning.Typed {
 }
 
 // part translates a node whose meaning depends on names. It returns nothing for others.
-func (sc *Scope) part(e sql.Expr) (none meaning.Typed) {
+func (sc *Scope) part(e sql.Expr) (none transpile.Typed) {
 	switch e := e.(type) {
 	case *sql.Column:
 		return sc.name(e)
@@ -284,7 +284,7 @@ func (sc *Scope) part(e sql.Expr) (none meaning.Typed) {
 			sc.UseAsKey(in.Type)
 			sc.UseAsKeys(q.Columns...)
 		}
-		x := meaning.Typed{Expr: &sql.Subquery{Pos: e.Pos, Exists: e.Exists, In: meaning.Unnamed(in.Expr), Query: q.Select}, Type: q.Columns[0].Type}
+		x := transpile.Typed{Expr: &sql.Subquery{Pos: e.Pos, Exists: e.Exists, In: transpile.Unnamed(in.Expr), Query: q.Select}, Type: q.Columns[0].Type}
 		if e.Exists || e.In != nil {
 			x.Type = sc.TypeNamed("boolean")
 		}
@@ -323,7 +323,7 @@ func (sc *Scope) queryOf(e *sql.Subquery) *sql.Select {
 }
 
 // name translates a column, a parameter or an alias.
-func (sc *Scope) name(e *sql.Column) meaning.Typed {
+func (sc *Scope) name(e *sql.Column) transpile.Typed {
 	m, found := sc.lookUp(e)
 	if !found && len(e.Path) == 1 {
 		is := func(n sql.Name) bool { return sc.Spelled(n).Text == sc.Spelled(e.Path[0]).Text }
@@ -343,12 +343,12 @@ func (sc *Scope) name(e *sql.Column) meaning.Typed {
 	switch {
 	case !sc.isNative():
 	case !found && sc.gathered != nil:
-		return meaning.Typed{Expr: sc.gathered.handOn(e, *sc.mustFind(e).Column)}
+		return transpile.Typed{Expr: sc.gathered.handOn(e, *sc.mustFind(e).Column)}
 	case !found:
 		sc.require(e)
-		return meaning.Typed{Expr: e}
+		return transpile.Typed{Expr: e}
 	case m.in != sc && sc.Relations != nil && m.of.Constant == nil && m.in.gathered == nil:
-		return meaning.Typed{Expr: e}
+		return transpile.Typed{Expr: e}
 	}
 	return sc.refer(e, sc.mustFind(e))
 }

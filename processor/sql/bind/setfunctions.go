@@ -8,7 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/meaning"
+	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
 // This file rewrites PostgreSQL's set-returning functions into UNNEST of an array that has their rows.
@@ -45,15 +45,15 @@ func setFunctionOf(c *sql.Call) setFunction {
 
 // givesRows reports whether an expression is a call of a set-returning function that the file's dialect has.
 func (p *Pass) givesRows(e sql.Expr) bool {
-	return sql.IsSetFunction(e) && p.Engine != meaning.Flink
+	return sql.IsSetFunction(e) && p.Engine != transpile.Flink
 }
 
 // setCall is a translated call of a set-returning function.
 type setCall struct {
 	setFunction
 	unnest  *sql.Call
-	typ     meaning.Type // of the last column of unnest
-	respell bool         // that column is JSON, and stands for its text
+	typ     transpile.Type // of the last column of unnest
+	respell bool           // that column is JSON, and stands for its text
 }
 
 func (sc *Scope) setCall(c *sql.Call) setCall {
@@ -71,7 +71,7 @@ func (sc *Scope) setCall(c *sql.Call) setCall {
 		return s
 	}
 	args := lists.Map(c.Args, sc.Expr)
-	exprs := lists.Map(args, func(x meaning.Typed) sql.Expr { return x.Expr })
+	exprs := lists.Map(args, func(x transpile.Typed) sql.Expr { return x.Expr })
 	array := sql.Fill(c, s.array, exprs...)
 	if s.arguments == 0 {
 		array.(*sql.Call).Args = exprs
@@ -88,7 +88,7 @@ func (sc *Scope) setCall(c *sql.Call) setCall {
 }
 
 // typeOfSeries returns what a script's engine gives for generate_series.
-func (sc *Scope) typeOfSeries(c *sql.Call, args []meaning.Typed) (typ meaning.Type) {
+func (sc *Scope) typeOfSeries(c *sql.Call, args []transpile.Typed) (typ transpile.Type) {
 	if sc.isNative() || len(args) < 2 {
 		return typ
 	}
@@ -103,7 +103,7 @@ func (sc *Scope) typeOfSeries(c *sql.Call, args []meaning.Typed) (typ meaning.Ty
 }
 
 // selectedRows translates a set-returning function in the items of a SELECT.
-func (sc *Scope) selectedRows(c *sql.Call) (none meaning.Typed) {
+func (sc *Scope) selectedRows(c *sql.Call) (none transpile.Typed) {
 	if !sc.isNative() && strings.HasPrefix(c.Name, "jsonb_array_elements") { // the engine's rules have those
 		return none
 	}
@@ -111,7 +111,7 @@ func (sc *Scope) selectedRows(c *sql.Call) (none meaning.Typed) {
 	if len(s.columns) > 1 || sql.MakesRecords(c) {
 		refuse(c, "it after FROM: FROM t, "+c.Name+"(t.doc) AS e", "%s gives several columns, and is not supported here", c.Name)
 	}
-	x := meaning.Typed{Expr: s.unnest, Type: s.typ}
+	x := transpile.Typed{Expr: s.unnest, Type: s.typ}
 	if s.respell {
 		return sc.over(textOfJSON(c), x)
 	}
@@ -119,7 +119,7 @@ func (sc *Scope) selectedRows(c *sql.Call) (none meaning.Typed) {
 }
 
 // selectedColumn translates (jsonb_each(doc)).key in the items of a SELECT. It returns nothing for other expressions.
-func (sc *Scope) selectedColumn(e *sql.Index) (none meaning.Typed) {
+func (sc *Scope) selectedColumn(e *sql.Index) (none transpile.Typed) {
 	if !e.Dot || !sc.givesRows(e.X) {
 		return none
 	}
@@ -128,7 +128,7 @@ func (sc *Scope) selectedColumn(e *sql.Index) (none meaning.Typed) {
 	if i < 0 || len(s.columns) < 2 {
 		refuse(e, "key or value of jsonb_each; or the function after FROM", "this column of a set-returning function is not supported here")
 	}
-	x := meaning.Typed{Expr: &sql.Index{Pos: e.Pos, X: s.unnest, At: sql.Fill(e, strconv.Itoa(i+1))}, Type: s.typ}
+	x := transpile.Typed{Expr: &sql.Index{Pos: e.Pos, X: s.unnest, At: sql.Fill(e, strconv.Itoa(i+1))}, Type: s.typ}
 	switch {
 	case i == 0:
 		x.Type = sc.TypeNamed("text")
@@ -141,9 +141,9 @@ func (sc *Scope) selectedColumn(e *sql.Index) (none meaning.Typed) {
 func textOfJSON(at sql.Node) sql.Expr { return sql.Fill(at, "$1 #>> '{}'") }
 
 // over translates an expression in which $1 is a translated value.
-func (sc *Scope) over(e sql.Expr, x meaning.Typed) meaning.Typed {
+func (sc *Scope) over(e sql.Expr, x transpile.Typed) transpile.Typed {
 	inner := sc.Binder.Scope()
-	inner.Arguments = []meaning.Typed{x}
+	inner.Arguments = []transpile.Typed{x}
 	return inner.Expr(e)
 }
 
@@ -193,7 +193,7 @@ func (sc *Scope) setFunction(f *sql.From, r *Relation, out *sql.From) {
 		if computed[c] == nil {
 			return read(c)
 		}
-		return sc.over(computed[c], meaning.Typed{Expr: read(stored[last]), Type: s.typ}).Expr
+		return sc.over(computed[c], transpile.Typed{Expr: read(stored[last]), Type: s.typ}).Expr
 	}
 }
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/meaning"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
 // maxSets bounds the grouping sets of a query. Each takes a stage.
@@ -17,7 +17,7 @@ const maxSets = 32
 
 // ofSets translates a query with ROLLUP, CUBE or GROUPING SETS.
 func (b *Binder) ofSets(q *sql.Select, with *withQuery, outer *Scope) Rows {
-	if b.Engine != meaning.Flink {
+	if b.Engine != transpile.Flink {
 		q = b.withSelectedKeys(q)
 	}
 	all := unionOfSets(q)

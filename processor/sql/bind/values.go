@@ -8,7 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/meaning"
+	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
 // Rows that a file writes out are in no log, so they are joined to rows that are; see also alone.go. Each of those lists the numbers of its
@@ -57,7 +57,7 @@ func (b *Binder) constantsIn(v *sql.CreateView, with *withQuery) (c *Constants) 
 		c = &Constants{Rows: q.Values}
 		for i := range q.Values[0] {
 			name := fmt.Sprint("column", i+1)
-			if b.Engine == meaning.Flink {
+			if b.Engine == transpile.Flink {
 				name = fmt.Sprint("EXPR$", i)
 			}
 			c.Names = append(c.Names, sql.NameAt(q, name))
@@ -125,7 +125,7 @@ func (sc *Scope) joinConstants(j *sql.Join, c *Constants, first int) (right *sql
 }
 
 // arrayOf translates the values of a column, which get their common type.
-func (sc *Scope) arrayOf(values []sql.Expr) meaning.Typed {
+func (sc *Scope) arrayOf(values []sql.Expr) transpile.Typed {
 	all := &sql.Call{Pos: values[0].Place(), Name: "array", Args: values}
 	x := sc.Translate(all, all)
 	sc.measure(x.Expr)

@@ -5,7 +5,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/meaning"
+	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
 // This file rewrites to_jsonb(t) and jsonb_agg(t), where t names a relation, into the object of its columns.
@@ -33,7 +33,7 @@ func (p *Pass) hasRelation(f *sql.From, name string) bool {
 }
 
 // wholeRow translates such a call. It returns nothing for others, and if a column has the name.
-func (sc *Scope) wholeRow(c *sql.Call) (none meaning.Typed) {
+func (sc *Scope) wholeRow(c *sql.Call) (none transpile.Typed) {
 	name := sc.rowNamed(c)
 	if name == nil || sc.Has(name) {
 		return none

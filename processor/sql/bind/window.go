@@ -7,7 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/meaning"
+	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
 // The columns that windows add.
@@ -37,7 +37,7 @@ func (sc *Scope) cut(r *Relation, w *sql.Window) *sql.Window {
 // groupWindow is TUMBLE, HOP or SESSION in GROUP BY.
 type groupWindow struct {
 	call        *sql.Call
-	bound, time meaning.Type
+	bound, time transpile.Type
 }
 
 func isGroupWindow(e sql.Expr) bool { return sql.IsCall(e, "tumble", "hop", "session") }
@@ -97,14 +97,14 @@ func (sc *Scope) cutByGroupWindow(q, out *sql.Select) {
 }
 
 // groupBound translates TUMBLE_START and its like.
-func (sc *Scope) groupBound(c *sql.Call) meaning.Typed {
+func (sc *Scope) groupBound(c *sql.Call) transpile.Typed {
 	kind, which, _ := strings.Cut(c.Name, "_")
 	w := sc.window
 	if w == nil || w.call.Name != kind || len(c.Args) == 0 || !slices.EqualFunc(c.Args[1:], w.call.Args[1:], sql.Equal) {
 		refuse(c, "GROUP BY "+strings.ToUpper(kind)+" with the same arguments", "%s has no window", strings.ToUpper(c.Name))
 	}
 	if which == "start" || which == "end" {
-		return meaning.Typed{Expr: sql.Reference(sql.NameAt(c, "window_"+which)), Type: w.bound}
+		return transpile.Typed{Expr: sql.Reference(sql.NameAt(c, "window_"+which)), Type: w.bound}
 	}
-	return meaning.Typed{Expr: sql.Reference(sql.NameAt(c, WindowTime)), Type: w.time}
+	return transpile.Typed{Expr: sql.Reference(sql.NameAt(c, WindowTime)), Type: w.time}
 }

@@ -5,7 +5,7 @@ import (
 
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
-	"github.com/watershed-db/watershed/processor/sql/meaning"
+	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
 // This file has Kafka's timestamp stand for the time at which another engine would compute a row.
@@ -32,7 +32,7 @@ func (s *source) goesByProcessingTime() bool {
 }
 
 // stamp translates a call of a clock.
-func (r *result) stamp(sc *bind.Scope, c *sql.Call) meaning.Typed {
+func (r *result) stamp(sc *bind.Scope, c *sql.Call) transpile.Typed {
 	x := r.instant(sc, c)
 	switch c.Name {
 	case "current_date":
@@ -45,11 +45,11 @@ func (r *result) stamp(sc *bind.Scope, c *sql.Call) meaning.Typed {
 
 // instant returns the time that a clock shows. RisingWave's now() goes on after a row is computed, and takes it back, as Watershed's does.
 // Flink reads its clock once for each record.
-func (r *result) instant(sc *bind.Scope, c *sql.Call) meaning.Typed {
+func (r *result) instant(sc *bind.Scope, c *sql.Call) transpile.Typed {
 	goesOn := !r.isFlink() && c.Name != "proctime"
 	switch {
 	case goesOn && sc.Filters:
-		return meaning.Typed{Expr: sql.Fill(c, "now()"), Type: r.TypeNamed("timestamptz", 3)}
+		return transpile.Typed{Expr: sql.Fill(c, "now()"), Type: r.TypeNamed("timestamptz", 3)}
 	case goesOn:
 		refuse(c, "a comparison with it in WHERE, ON or HAVING; or a time of the records, such as a column AS PROCTIME()",
 			"%s is not supported here: every row would have to be computed again each second", strings.ToUpper(c.Name))
@@ -59,7 +59,7 @@ func (r *result) instant(sc *bind.Scope, c *sql.Call) meaning.Typed {
 	}
 	r.noteClock(c)
 	e, arrived := sc.Arrived(c)
-	return meaning.Typed{Expr: e, Type: arrived.Type}
+	return transpile.Typed{Expr: e, Type: arrived.Type}
 }
 
 func (s *script) noteClock(c *sql.Call) {

@@ -7,10 +7,10 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
-	"github.com/watershed-db/watershed/processor/sql/meaning"
+	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
-func hasBytes(c *bind.Column) bool { return c.Type.IsBytes() || c.Type.HasPart(meaning.Type.IsBytes) }
+func hasBytes(c *bind.Column) bool { return c.Type.IsBytes() || c.Type.HasPart(transpile.Type.IsBytes) }
 
 // withEncodedBytes returns the rows of a table or a view as its sinks take them. RisingWave's JSON has bytes in base64.
 func (r *result) withEncodedBytes(of *object, q bind.Rows) bind.Rows {
@@ -57,7 +57,7 @@ func refuseBytes(columns []sql.ColumnDef, system string) {
 // refuseSelectedBytes is refuseBytes for a sink that takes its columns from its query.
 func refuseSelectedBytes(at sql.Node, columns []*bind.Column, system string) {
 	for _, c := range columns {
-		if c.Type.IsBase64() || c.Type.HasPart(meaning.Type.IsBase64) {
+		if c.Type.IsBase64() || c.Type.HasPart(transpile.Type.IsBase64) {
 			refuse(at, "a text in column "+strict.Shorten(c.Name), "writing bytes to %s is not supported", system)
 		}
 	}
@@ -66,8 +66,8 @@ func refuseSelectedBytes(at sql.Node, columns []*bind.Column, system string) {
 // refuseHeaders refuses a result with a whole map of headers, which would have null for those that are no texts.
 func refuseHeaders(at sql.Node, columns []*bind.Column) {
 	for _, c := range columns {
-		if c.Type.IsHeaders() || c.Type.HasPart(meaning.Type.IsHeaders) {
-			refuse(at, meaning.HeaderAdvice, "all headers in one column, %s, are not supported", strict.Shorten(c.Name))
+		if c.Type.IsHeaders() || c.Type.HasPart(transpile.Type.IsHeaders) {
+			refuse(at, transpile.HeaderAdvice, "all headers in one column, %s, are not supported", strict.Shorten(c.Name))
 		}
 	}
 }

@@ -9,12 +9,12 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
-	"github.com/watershed-db/watershed/processor/sql/meaning"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
 // Node translates the calls and names that depend on the script's declarations or on its records.
-func (r *result) Node(sc *bind.Scope, e sql.Expr) (none meaning.Typed) {
+func (r *result) Node(sc *bind.Scope, e sql.Expr) (none transpile.Typed) {
 	if c, ok := e.(*sql.Call); ok {
 		return r.call(sc, c)
 	}
@@ -30,7 +30,7 @@ func (r *result) Node(sc *bind.Scope, e sql.Expr) (none meaning.Typed) {
 }
 
 // TableCall translates UNNEST, or a table function that the script creates.
-func (r *result) TableCall(sc *bind.Scope, f *sql.From) (_ *sql.Call, list meaning.Type, columns []*bind.Column) {
+func (r *result) TableCall(sc *bind.Scope, f *sql.From) (_ *sql.Call, list transpile.Type, columns []*bind.Column) {
 	if own := r.functions[f.Call.Name]; own != nil && own.Body == nil {
 		call := r.ownCall(sc, own, f.Call).Expr.(*sql.Call)
 		return call, list, columnsOf(r.Engine, own.Table)
@@ -47,7 +47,7 @@ func (r *result) TableCall(sc *bind.Scope, f *sql.From) (_ *sql.Call, list meani
 	return &call, x.Type, nil
 }
 
-func (r *result) call(sc *bind.Scope, c *sql.Call) (none meaning.Typed) {
+func (r *result) call(sc *bind.Scope, c *sql.Call) (none transpile.Typed) {
 	switch f := r.functions[c.Name]; {
 	case f != nil:
 		return r.ownCall(sc, f, c)
@@ -57,19 +57,19 @@ func (r *result) call(sc *bind.Scope, c *sql.Call) (none meaning.Typed) {
 		return r.stamp(sc, c)
 	case c.Name == "unnest" && len(c.Args) == 1:
 		x := r.unnested(sc, c.Args[0])
-		return meaning.Typed{Expr: &sql.Call{Pos: c.Pos, Name: c.Name, Args: []sql.Expr{x.Expr}}, Type: x.Type.Element()}
+		return transpile.Typed{Expr: &sql.Call{Pos: c.Pos, Name: c.Name, Args: []sql.Expr{x.Expr}}, Type: x.Type.Element()}
 	case (c.Name == "convert_from" || (c.Name == "decode" && r.isFlink())) && len(c.Args) == 2 && isUTF8(c.Args[1]):
 		if x := sc.Expr(c.Args[0]); x.Type.String() == "text" { // see bytesAsText
 			return must(r.Decode(x))
 		}
 	case c.Name == "unix_timestamp" && len(c.Args) == 0 && r.isFlink():
-		return meaning.Typed{Expr: sql.Fill(c, "div(unix_millis($1), 1000)", r.stamp(sc, c).Expr), Type: r.TypeNamed("bigint")}
+		return transpile.Typed{Expr: sql.Fill(c, "div(unix_millis($1), 1000)", r.stamp(sc, c).Expr), Type: r.TypeNamed("bigint")}
 	}
 	return none
 }
 
 // ordered translates a call whose OVER has an order. Flink's streams have their own rules for rows of equal time.
-func (r *result) ordered(sc *bind.Scope, c *sql.Call) meaning.Typed {
+func (r *result) ordered(sc *bind.Scope, c *sql.Call) transpile.Typed {
 	first := c.Over.OrderBy[0]
 	if c.Name == "row_number" && len(c.Over.OrderBy) == 1 && !first.Descending {
 		first.Expr = r.InPlaceOfArrival(sc, first.Expr)
@@ -99,7 +99,7 @@ func ascendsInTime(sc *bind.Scope, o sql.Order) bool {
 	return !o.Descending && (t.IsTimestamp() || t.String() == "date")
 }
 
-func (r *result) flinkLag(sc *bind.Scope, c *sql.Call, by *bind.Column) meaning.Typed {
+func (r *result) flinkLag(sc *bind.Scope, c *sql.Call, by *bind.Column) transpile.Typed {
 	x := sc.Translate(c, c)
 	r.Count(c, x.Type.Size())
 	if !isArrival(by) {
@@ -123,10 +123,10 @@ func isUTF8(e sql.Expr) bool {
 }
 
 // unnested translates the argument of UNNEST. RisingWave would take all levels of an array apart, and Watershed takes one.
-func (r *result) unnested(sc *bind.Scope, e sql.Expr) meaning.Typed {
+func (r *result) unnested(sc *bind.Scope, e sql.Expr) transpile.Typed {
 	x := sc.Expr(e)
 	if x.Type.IsHeaders() {
-		refuse(e, meaning.HeaderAdvice, "UNNEST of headers is not supported")
+		refuse(e, transpile.HeaderAdvice, "UNNEST of headers is not supported")
 	}
 	if !r.isFlink() && x.Type.Element().IsArray() {
 		refuse(e, "an array of single values or of structs", "UNNEST of an array of arrays is not supported")
@@ -135,7 +135,7 @@ func (r *result) unnested(sc *bind.Scope, e sql.Expr) meaning.Typed {
 }
 
 // ownCall translates a call of a function that the script creates. One in SQL is written out, with the meaning of the script's engine.
-func (r *result) ownCall(sc *bind.Scope, f *sql.CreateFunction, c *sql.Call) meaning.Typed {
+func (r *result) ownCall(sc *bind.Scope, f *sql.CreateFunction, c *sql.Call) transpile.Typed {
 	name := strict.Shorten(f.Name.Written)
 	switch {
 	case f.Body == nil && f.Call == nil:
@@ -161,6 +161,6 @@ func (r *result) ownCall(sc *bind.Scope, f *sql.CreateFunction, c *sql.Call) mea
 		}
 		r.statements = append(r.statements, f)
 	}
-	args := lists.Map(body.Arguments, func(x meaning.Typed) sql.Expr { return x.Expr })
-	return meaning.Typed{Expr: &sql.Call{Pos: c.Pos, Name: c.Name, Args: args, Declared: true}, Type: r.Engine.TypeOf(f.Returns)}
+	args := lists.Map(body.Arguments, func(x transpile.Typed) sql.Expr { return x.Expr })
+	return transpile.Typed{Expr: &sql.Call{Pos: c.Pos, Name: c.Name, Args: args, Declared: true}, Type: r.Engine.TypeOf(f.Returns)}
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
-	"github.com/watershed-db/watershed/processor/sql/meaning"
+	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
 // This file has the fields of which an engine makes other values than Watershed's decoders. Their columns are computed.
@@ -44,14 +44,14 @@ func (s *source) readAsEngine(f *field) {
 	if lenient {
 		e = s.csvOrNull(e, f.def.Type)
 	} else if s.format == "csv" && d.typ == "text" {
-		e = must(s.Assign(meaning.Typed{Expr: e, Type: s.TypeNamed("text")}, s.Engine.Declare(f.def.Type))).Expr
+		e = must(s.Assign(transpile.Typed{Expr: e, Type: s.TypeNamed("text")}, s.Engine.Declare(f.def.Type))).Expr
 	}
 	f.raw = &sql.ColumnDef{Name: raw, Type: sql.Type{Pos: f.def.Type.Pos, Name: d.typ}, NotNull: f.def.NotNull, Metadata: text(name, "field."+f.def.Name.Written)}
 	s.defs = append(s.defs, sql.ColumnDef{Name: name, As: e})
 }
 
 // storedTime returns the type that a stored column of times has: an instant of milliseconds or microseconds.
-func storedTime(typ meaning.Type) string {
+func storedTime(typ transpile.Type) string {
 	if typ.Places() <= 3 {
 		return "timestamptz(3)"
 	}
@@ -70,14 +70,14 @@ func (s *source) csvOrNull(field sql.Expr, to sql.Type) sql.Expr {
 	case typ.IsDecimal(): // a cast would take some other texts for 0
 		field = sql.Fill(field, `regexp_extract($1, '^[-+]?(?:\d+\.?\d*|\.\d+)(?:[eE][-+]?\d+)?$')`, field)
 	}
-	return must(s.Rewrite(&sql.Cast{Pos: field.Place(), X: field, To: to, Try: true}, func(e sql.Expr) (meaning.Typed, bool, error) {
-		return meaning.Typed{Expr: field, Type: s.TypeNamed("text")}, e == field, nil
+	return must(s.Rewrite(&sql.Cast{Pos: field.Place(), X: field, To: to, Try: true}, func(e sql.Expr) (transpile.Typed, bool, error) {
+		return transpile.Typed{Expr: field, Type: s.TypeNamed("text")}, e == field, nil
 	})).Expr
 }
 
 // noteBase64 tells the author that the engine has null for the decimals that Debezium writes by default.
-func (s *source) noteBase64(f *field, typ meaning.Type) {
-	hasDecimals := typ.IsDecimal() || typ.HasPart(meaning.Type.IsDecimal)
+func (s *source) noteBase64(f *field, typ transpile.Type) {
+	hasDecimals := typ.IsDecimal() || typ.HasPart(transpile.Type.IsDecimal)
 	if hasDecimals && s.reader != "" && s.changes == "debezium" && !slices.ContainsFunc(s.reading.options, says("decimals", "base64")) {
 		s.note(f.def.Name, "replaced: a decimal in base64, which is Debezium's default, by null, as in %s. "+
 			"The option %sdecimals = 'base64' reads it, if its type has the database's scale, as DECIMAL(12, 2) does", s.Engine, ownPrefix)
@@ -85,7 +85,7 @@ func (s *source) noteBase64(f *field, typ meaning.Type) {
 }
 
 // decodingOf returns nothing for a column that Watershed reads as the engine does. $2 is the text that stands for null.
-func (s *source) decodingOf(f *field, typ meaning.Type) (none decoding) {
+func (s *source) decodingOf(f *field, typ transpile.Type) (none decoding) {
 	switch {
 	case s.keepsEmpty && typ.String() == "text" && s.nullText == "":
 		return decoding{"text", "coalesce($1, '')"}

@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
-	"github.com/watershed-db/watershed/processor/sql/meaning"
+	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
 // This file reads a table that the script inserts into. Its rows never were records of its topic, so the time at which they have
@@ -114,5 +114,5 @@ func (r *result) insertedMetadata(sc *bind.Scope, o *object, def sql.ColumnDef) 
 	}
 	r.note(def.Name, "replaced: the timestamp of the records of %s by that of the latest record that each is made of", o.written)
 	e, arrived := sc.Arrived(def.Name)
-	return must(r.Assign(meaning.Typed{Expr: e, Type: arrived.Type}, def.Type)).Expr
+	return must(r.Assign(transpile.Typed{Expr: e, Type: arrived.Type}, def.Type)).Expr
 }

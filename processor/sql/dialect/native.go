@@ -9,8 +9,8 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
-	"github.com/watershed-db/watershed/processor/sql/meaning"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
 // This file is the dialect of Watershed's own SQL. Its sources need no translation, and its expressions no rules.
@@ -36,7 +36,7 @@ func translateNative(ctx context.Context, text string, full bind.FullRanks) (*Tr
 	}
 	notes := map[Note]bool{}
 	f := newNativeFile(statements)
-	f.pass = bind.NewPass(ctx, meaning.Rewriter{Engine: meaning.Watershed, Note: func(at sql.Node, text string) {
+	f.pass = bind.NewPass(ctx, transpile.Rewriter{Engine: transpile.Watershed, Note: func(at sql.Node, text string) {
 		notes[Note{at.Place(), "replaced: " + text}] = true
 	}})
 	f.pass.FullRanks = full
@@ -174,7 +174,7 @@ func (j *nativeJob) Read(f *sql.From) *bind.Input {
 func (j *nativeJob) readView(v *sql.CreateView) *bind.Input {
 	switch {
 	case v.Materialized && v.Columns != nil: // the planner checks its options, and follows its declared columns
-		return &bind.Input{Name: v.Name, Columns: columnsOf(meaning.Watershed, v.Columns)}
+		return &bind.Input{Name: v.Name, Columns: columnsOf(transpile.Watershed, v.Columns)}
 	case v.Materialized:
 		return &bind.Input{Name: v.Name, Columns: j.rowsOf(v.Select, true).Columns}
 	}
@@ -202,11 +202,11 @@ func nativeSource(s *sql.CreateSource) *bind.Input {
 		isListed := slices.ContainsFunc(in.Columns, func(c *bind.Column) bool { return c.Name == n.Text })
 		return strings.HasPrefix(n.Written, "$") || (slices.Contains(fields, n.Written) && !isListed)
 	}
-	in.Columns = append(in.Columns, columnsOf(meaning.Watershed, s.Columns)...)
+	in.Columns = append(in.Columns, columnsOf(transpile.Watershed, s.Columns)...)
 	return in
 }
 
-func columnsOf(engine meaning.Engine, defs []sql.ColumnDef) []*bind.Column {
+func columnsOf(engine transpile.Engine, defs []sql.ColumnDef) []*bind.Column {
 	return lists.Map(defs, func(def sql.ColumnDef) *bind.Column {
 		return bind.Stored(bind.Column{Name: def.Name.Text, Type: engine.TypeOf(def.Type)})
 	})
@@ -230,7 +230,7 @@ func (j *nativeJob) AddView(name sql.Name, q bind.Rows) *bind.Input {
 
 // Node keeps a call of a declared function, whatever its name is. An unknown function is reported before its arguments, which may
 // be no columns, as in datediff(DAY, a, b).
-func (j *nativeJob) Node(sc *bind.Scope, e sql.Expr) (none meaning.Typed) {
+func (j *nativeJob) Node(sc *bind.Scope, e sql.Expr) (none transpile.Typed) {
 	c, ok := e.(*sql.Call)
 	if !ok {
 		return none
@@ -245,11 +245,11 @@ func (j *nativeJob) Node(sc *bind.Scope, e sql.Expr) (none meaning.Typed) {
 		}
 		return none
 	}
-	return meaning.Typed{Expr: sc.Translate(c, c).Expr, Type: meaning.Watershed.TypeOf(j.functions[c.Name].Returns)}
+	return transpile.Typed{Expr: sc.Translate(c, c).Expr, Type: transpile.Watershed.TypeOf(j.functions[c.Name].Returns)}
 }
 
 // TableCall binds the arguments of UNNEST or of a table function. The planner checks the rest.
-func (j *nativeJob) TableCall(sc *bind.Scope, f *sql.From) (_ *sql.Call, list meaning.Type, columns []*bind.Column) {
+func (j *nativeJob) TableCall(sc *bind.Scope, f *sql.From) (_ *sql.Call, list transpile.Type, columns []*bind.Column) {
 	call := *f.Call
 	call.Args = nil
 	for _, arg := range f.Call.Args {
@@ -260,7 +260,7 @@ func (j *nativeJob) TableCall(sc *bind.Scope, f *sql.From) (_ *sql.Call, list me
 		}
 	}
 	if own := j.functions[call.Name]; own != nil {
-		columns = columnsOf(meaning.Watershed, own.Table)
+		columns = columnsOf(transpile.Watershed, own.Table)
 	}
 	return &call, list, columns
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
-	"github.com/watershed-db/watershed/processor/sql/meaning"
+	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
 // result is a materialized view of the translation: one job. It has its own translations of the tables and views that it reads, so
@@ -113,9 +113,9 @@ func (r *result) takeKeyOfSink(v *sql.CreateView) {
 // watchSigns has expressions translated for this result, until done is called.
 func (r *result) watchSigns() (done func()) {
 	outer := r.Rewriter
-	var shown meaning.Zeros
+	var shown transpile.Zeros
 	r.Checks = r.checked[r.name.Text]
-	r.NoteSign = func(zeros meaning.Zeros) { shown = shown.With(zeros) }
+	r.NoteSign = func(zeros transpile.Zeros) { shown = shown.With(zeros) }
 	if r.Checks.Any() {
 		r.note(r.name, "replaced: -0, whose sign %s would show in a text or a key. A record is invalid if a field has one, or if that sign can't be kept", r.name.Text)
 	}
@@ -126,7 +126,7 @@ func (r *result) watchSigns() (done func()) {
 }
 
 // show notes that the sign of some zeros shows, also of those in the results that this one reads.
-func (r *result) show(zeros meaning.Zeros) {
+func (r *result) show(zeros transpile.Zeros) {
 	if r.shown[r.name.Text].Includes(zeros) {
 		return
 	}
@@ -314,7 +314,7 @@ func (r *result) assigned(q bind.Rows, in *sql.Insert, defs []sql.ColumnDef) bin
 		c := bind.Column{Name: declared[i], Type: r.Engine.TypeOf(def.Type)}
 		var e sql.Expr = &sql.Cast{Pos: in.Pos, X: &sql.Literal{Pos: in.Pos}, To: r.Engine.Declare(def.Type)}
 		if at := slices.Index(given, c.Name); at >= 0 {
-			e = must(r.Assign(meaning.Typed{Expr: q.Items[at].Expr, Type: q.Columns[at].Type}, def.Type)).Expr
+			e = must(r.Assign(transpile.Typed{Expr: q.Items[at].Expr, Type: q.Columns[at].Type}, def.Type)).Expr
 			c.Type = c.Type.WithZerosOf(q.Columns[at].Type)
 			c.Origins = q.Columns[at].Origins
 			c.Ordered = q.Columns[at].Ordered

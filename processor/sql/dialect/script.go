@@ -13,7 +13,7 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
-	"github.com/watershed-db/watershed/processor/sql/meaning"
+	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
 // script is what the statements of a script declare, and its translation so far. Only what a result reads is translated.
@@ -36,9 +36,9 @@ type script struct {
 	sourceOf   map[*bind.Input]*source // of the inputs that read one as it is
 	statements []sql.Statement
 	notes      map[Note]bool
-	shown      map[string]meaning.Zeros // by result: those whose sign its rows would show
-	checked    map[string]meaning.Zeros // what an earlier pass has found of them
-	stamped    bool                     // Kafka's timestamps are read
+	shown      map[string]transpile.Zeros // by result: those whose sign its rows would show
+	checked    map[string]transpile.Zeros // what an earlier pass has found of them
+	stamped    bool                       // Kafka's timestamps are read
 
 	needsArrival map[string]bool // the results that read the arrival of inserted rows
 	reinserts    map[string]bool // what an earlier pass has found of them
@@ -67,13 +67,13 @@ func newScript(ctx context.Context, dialect string, parsed *sql.Script) *script 
 	s := &script{
 		hints: map[sql.Pos][]sql.Option{}, objects: map[string][]*object{}, functions: map[string]*sql.CreateFunction{},
 		written: map[string]string{}, notes: map[Note]bool{},
-		spent: map[string]bool{}, shown: map[string]meaning.Zeros{},
+		spent: map[string]bool{}, shown: map[string]transpile.Zeros{},
 		needsArrival: map[string]bool{}, needsEventTime: map[string]bool{}, sourceOf: map[*bind.Input]*source{}, servers: map[sinkTable]string{},
 	}
-	s.Pass = bind.NewPass(ctx, meaning.Rewriter{Engine: meaning.RisingWave})
+	s.Pass = bind.NewPass(ctx, transpile.Rewriter{Engine: transpile.RisingWave})
 	s.catalogs = parsed.Catalogs
 	if dialect == flink {
-		s.Engine = meaning.Flink
+		s.Engine = transpile.Flink
 	}
 	s.Note = func(at sql.Node, text string) { s.note(at, "replaced: %s", text) }
 	for _, h := range parsed.Hints {
@@ -91,7 +91,7 @@ func newScript(ctx context.Context, dialect string, parsed *sql.Script) *script 
 // maxStatements bounds the work on one script.
 const maxStatements = 1000
 
-func (s *script) isFlink() bool { return s.Engine == meaning.Flink }
+func (s *script) isFlink() bool { return s.Engine == transpile.Flink }
 
 func (s *script) note(at sql.Node, format string, args ...any) {
 	s.notes[Note{at.Place(), fmt.Sprintf(format, args...)}] = true

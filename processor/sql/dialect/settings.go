@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/internal/zone"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/meaning"
+	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
 // settings is what a script's SET statements say.
@@ -128,7 +128,7 @@ func (s *script) setZone(at sql.Node, name string) {
 		name = ""
 	}
 	if s.isFlink() {
-		name = meaning.ZoneName(name)
+		name = transpile.ZoneName(name)
 	} else if known, ok := lists.Find(zone.Names(), func(known string) bool { return strings.EqualFold(known, name) }); ok {
 		name = known
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
-	"github.com/watershed-db/watershed/processor/sql/meaning"
+	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
 // addSink adds the CREATE SINK that sends a result's rows where a table's connector would.
@@ -139,7 +139,7 @@ func (o *options) risingWaveKafka(columns []*bind.Column) {
 		o.set("kafka.decimals", "text")
 		if o.oneOf([]string{"string", "dynamic"}, "jsonb.handling.mode") == "dynamic" {
 			o.set("kafka.json_columns", "document")
-		} else if slices.ContainsFunc(columns, func(c *bind.Column) bool { return c.Type.IsJSON() || c.Type.HasPart(meaning.Type.IsJSON) }) {
+		} else if slices.ContainsFunc(columns, func(c *bind.Column) bool { return c.Type.IsJSON() || c.Type.HasPart(transpile.Type.IsJSON) }) {
 			o.set("kafka.json_columns", "text")
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
-	"github.com/watershed-db/watershed/processor/sql/meaning"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
 // source is a table with a connector, as one result reads it.
@@ -217,7 +217,7 @@ func (s *source) addLocal(f *field) {
 	name := s.Spelled(f.def.Name)
 	instant := timestampColumn(sql.NameAt(name, bind.UnusedName(name.Text+"_instant", s.columns)))
 	instant.Metadata = metadata(f.def.Metadata)
-	f.def.As = must(s.Assign(meaning.Typed{Expr: sql.Reference(instant.Name), Type: s.Engine.TypeOf(instant.Type)}, f.def.Type)).Expr
+	f.def.As = must(s.Assign(transpile.Typed{Expr: sql.Reference(instant.Name), Type: s.Engine.TypeOf(instant.Type)}, f.def.Type)).Expr
 	s.defs = append(s.defs, instant, sql.ColumnDef{Name: name, As: f.def.As})
 	s.stamped = true
 }

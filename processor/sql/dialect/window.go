@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/zone"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
-	"github.com/watershed-db/watershed/processor/sql/meaning"
+	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
 // Window translates windows that go by a column. Only Flink's have window_time.
@@ -22,7 +22,7 @@ func (r *result) Window(by *bind.Column, w sql.Window) (*sql.Window, []*bind.Col
 }
 
 // windowBy translates windows that go by a column, and returns the type of their bounds.
-func (r *result) windowBy(by *bind.Column, w sql.Window) (*sql.Window, meaning.Type) {
+func (r *result) windowBy(by *bind.Column, w sql.Window) (*sql.Window, transpile.Type) {
 	r.UseAsTime(by)
 	r.followFiring(by, w)
 	w.Time = sql.NameAt(w.Time, by.Name)

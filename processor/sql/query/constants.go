@@ -8,7 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/catalog"
+	"github.com/watershed-db/watershed/processor/sql/pgcatalog"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 	"github.com/watershed-db/watershed/processor/times"
 )
@@ -70,7 +70,7 @@ func (q *Query) describe(ctx context.Context) error {
 	q.mixes = p.mixes
 	for _, c := range p.columns {
 		c.Type = c.Type.Declared()
-		if catalog.IsReference(c.Type) {
+		if pgcatalog.IsReference(c.Type) {
 			c.Type = textType
 		}
 		if c.Type.Kind == scalar.Decimal && len(q.Params) > 0 {
@@ -89,7 +89,7 @@ func (s scope) literal(e *sql.Literal, want scalar.Type) (x scalar.Expr, ok bool
 		err = sql.TooManyConstants(e)
 	case e.Kind == sql.String && want.Is(scalar.ArrayForm):
 		x, err = s.arrayLiteral(e, want)
-	case e.Kind == sql.String && catalog.IsReference(want):
+	case e.Kind == sql.String && pgcatalog.IsReference(want):
 		x, err = s.reference(e, want)
 	default:
 		return x, false, nil
@@ -187,14 +187,14 @@ func (p *planner) ofSession(function string) (crdt.Value, scalar.Type) {
 	case "pg_advisory_unlock_all": // pools send it; there are no locks
 		return crdt.Text(""), textType
 	case "current_schema":
-		return crdt.Text(catalog.Public), textType
+		return crdt.Text(pgcatalog.Public), textType
 	}
 	return crdt.Null(), scalar.Type{}
 }
 
 // setting translates current_setting of a constant as a constant.
 func (s scope) setting(c *sql.Call) (scalar.Expr, error) {
-	x, err := s.function(c, catalog.Functions[c.Name])
+	x, err := s.function(c, pgcatalog.Functions[c.Name])
 	if err != nil || !s.running {
 		return scalar.Quoted("UTC"), err // it may be used as a zone
 	}

@@ -6,14 +6,14 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/catalog"
+	"github.com/watershed-db/watershed/processor/sql/pgcatalog"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 	"github.com/watershed-db/watershed/processor/times"
 )
 
 // call translates the functions that only reads have. It reports whether c is one.
 func (s scope) call(c *sql.Call) (x scalar.Expr, ok bool, err error) {
-	f, ofCatalog := catalog.Functions[c.Name]
+	f, ofCatalog := pgcatalog.Functions[c.Name]
 	switch v, t := s.ofSession(c.Name); {
 	case c.Over != nil:
 		x, err = s.windows.add(c)
@@ -30,10 +30,10 @@ func (s scope) call(c *sql.Call) (x scalar.Expr, ok bool, err error) {
 	case s.wholeRow(c) != nil:
 		x, err = s.rowInJSON(c, s.wholeRow(c))
 	case c.Name == "set_config":
-		x, err = s.function(c, catalog.Function{Takes: []scalar.Type{textType, textType, boolType}, Gives: textType, Call: s.setConfig})
+		x, err = s.function(c, pgcatalog.Function{Takes: []scalar.Type{textType, textType, boolType}, Gives: textType, Call: s.setConfig})
 	case c.Name == "pg_typeof" && len(c.Args) == 1:
 		x, err = s.translate(c.Args[0], scalar.Type{})
-		x = scalar.Quoted(catalog.TypeOf(x.Type).Name)
+		x = scalar.Quoted(pgcatalog.TypeOf(x.Type).Name)
 	case !v.IsNull() && len(c.Args) == 0:
 		x, err = constant(c, v, t)
 	case ofCatalog:
@@ -67,7 +67,7 @@ func (s scope) argument(c *sql.Call, e sql.Expr, want scalar.Type) (*term, error
 	return t, nil
 }
 
-func (s scope) function(c *sql.Call, f catalog.Function) (scalar.Expr, error) {
+func (s scope) function(c *sql.Call, f pgcatalog.Function) (scalar.Expr, error) {
 	if len(c.Args) > len(f.Takes) || len(c.Args) < len(f.Takes)-f.Optional || c.Distinct || c.Filter != nil || c.OrderBy != nil {
 		return scalar.Expr{}, sql.Errorf(c, sql.UnknownFunction, "", "function %s does not exist for these arguments", c.Name)
 	}
@@ -83,7 +83,7 @@ func (s scope) function(c *sql.Call, f catalog.Function) (scalar.Expr, error) {
 	return s.callOf(c, c.Name, f, args...), nil
 }
 
-func (s scope) callOf(at sql.Node, name string, f catalog.Function, args ...*term) scalar.Expr {
+func (s scope) callOf(at sql.Node, name string, f pgcatalog.Function, args ...*term) scalar.Expr {
 	return s.apply(name, f.Gives, args, func(values []crdt.Value) (crdt.Value, error) {
 		if i := slices.IndexFunc(values, crdt.Value.IsNull); i == 0 || (i > 0 && !f.Nulls) {
 			return crdt.Null(), nil
@@ -99,7 +99,7 @@ func (s scope) callOf(at sql.Node, name string, f catalog.Function, args ...*ter
 	})
 }
 
-func (p *planner) setConfig(_ *catalog.Catalog, args []crdt.Value) (crdt.Value, error) {
+func (p *planner) setConfig(_ *pgcatalog.Catalog, args []crdt.Value) (crdt.Value, error) {
 	if p.session.Set == nil {
 		return crdt.Null(), sql.Errorf(p.sel, sql.Unsupported, "", "there are no settings here")
 	}
@@ -109,7 +109,7 @@ func (p *planner) setConfig(_ *catalog.Catalog, args []crdt.Value) (crdt.Value, 
 
 // cast translates the casts to arrays and intervals, and those to and from the types of the catalog. It reports whether e is one.
 func (s scope) cast(e *sql.Cast) (x scalar.Expr, ok bool, err error) {
-	to, ofCatalog := catalog.CastTarget(e.To.Name)
+	to, ofCatalog := pgcatalog.CastTarget(e.To.Name)
 	switch {
 	case e.Try:
 		return x, false, nil
@@ -136,7 +136,7 @@ func (s scope) interval(e sql.Expr) (scalar.Expr, error) {
 	if t.Type.IsInterval() {
 		return t.Expr, nil
 	}
-	return s.callOf(e, "interval", catalog.Function{Gives: scalar.Interval, Call: func(_ *catalog.Catalog, args []crdt.Value) (crdt.Value, error) {
+	return s.callOf(e, "interval", pgcatalog.Function{Gives: scalar.Interval, Call: func(_ *pgcatalog.Catalog, args []crdt.Value) (crdt.Value, error) {
 		read, ok := sql.AsInterval(&sql.Literal{Kind: sql.String, Text: args[0].Text()})
 		if !ok || read.Months != 0 {
 			return crdt.Null(), sql.Errorf(e, sql.WrongValue, "one without months, such as '3 days'", "%s is no interval", show(args[0]))
@@ -149,13 +149,13 @@ func (s scope) interval(e sql.Expr) (scalar.Expr, error) {
 func (s scope) isReference(e sql.Expr) bool {
 	switch e := e.(type) {
 	case *sql.Cast:
-		to, _ := catalog.CastTarget(e.To.Name)
-		return catalog.IsReference(to)
+		to, _ := pgcatalog.CastTarget(e.To.Name)
+		return pgcatalog.IsReference(to)
 	case *sql.Call:
-		return catalog.IsReference(catalog.Functions[e.Name].Gives)
+		return pgcatalog.IsReference(pgcatalog.Functions[e.Name].Gives)
 	}
 	column := s.slotOf(e)
-	return column != nil && catalog.IsReference(column.Type)
+	return column != nil && pgcatalog.IsReference(column.Type)
 }
 
 func (s scope) nameOfReference(e sql.Expr) (scalar.Expr, error) {
@@ -169,7 +169,7 @@ func (s scope) nameOfReference(e sql.Expr) (scalar.Expr, error) {
 // reference casts a name or a number to a type of the catalog.
 func (s scope) reference(e sql.Expr, to scalar.Type) (scalar.Expr, error) {
 	want := textType
-	if !catalog.IsReference(to) {
+	if !pgcatalog.IsReference(to) {
 		want = to
 	}
 	t, err := s.term(e, want)
@@ -180,5 +180,5 @@ func (s scope) reference(e sql.Expr, to scalar.Type) (scalar.Expr, error) {
 		return t.As(to), nil
 	}
 	t.Type = textType
-	return s.callOf(e, "to "+to.Alias, catalog.Cast(to), t), nil
+	return s.callOf(e, "to "+to.Alias, pgcatalog.Cast(to), t), nil
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/sql/catalog"
+	"github.com/watershed-db/watershed/processor/sql/pgcatalog"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -20,7 +20,7 @@ func readDocuments(t *testing.T, text string, documents ...string) (string, erro
 	if err != nil {
 		return "", err
 	}
-	return catalog.TypeOf(q.Columns[0].Type).Name + " " + string(got[0][0].AppendJSON(nil)), nil
+	return pgcatalog.TypeOf(q.Columns[0].Type).Name + " " + string(got[0][0].AppendJSON(nil)), nil
 }
 
 func TestAJobsJSONComparesByValueAndStaysATextToClients(t *testing.T) {

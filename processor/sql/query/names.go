@@ -7,7 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/catalog"
+	"github.com/watershed-db/watershed/processor/sql/pgcatalog"
 )
 
 // name is a column that a clause can name.
@@ -60,7 +60,7 @@ func columnsOf(names []name) []string {
 func split(c *sql.Column) (relation, column sql.Name) {
 	last := len(c.Path) - 1
 	switch {
-	case last > 1 && !catalog.IsSchema(c.Path[last-2].Text):
+	case last > 1 && !pgcatalog.IsSchema(c.Path[last-2].Text):
 		relation = sql.Name{Pos: c.Pos, Text: c.Path[last-2].Text + "." + c.Path[last-1].Text}
 	case last > 0:
 		relation = c.Path[last-1]

@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/pace"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/catalog"
+	"github.com/watershed-db/watershed/processor/sql/pgcatalog"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -57,7 +57,7 @@ type planner struct {
 	ctx      context.Context
 	meter    *pace.Meter // it counts all work, but not while a source or the caller has its turn
 	memory   *memory
-	catalog  *catalog.Catalog
+	catalog  *pgcatalog.Catalog
 	reader   scalar.Reader
 	literals int // bytes of constants that were translated
 	selects  int
@@ -80,7 +80,7 @@ type planner struct {
 func (q *Query) planner(ctx context.Context, s Session) *planner {
 	p := &planner{Query: q, ctx: ctx, meter: pace.NewMeter(ctx), memory: &memory{at: q.sel}, session: s, checker: newChecker()}
 	p.checker.Interrupt = p.meter.Check
-	p.catalog = &catalog.Catalog{Database: s.Database, User: s.User, Settings: s.Settings, List: p.listRelations, Definition: p.fileOf}
+	p.catalog = &pgcatalog.Catalog{Database: s.Database, User: s.User, Settings: s.Settings, List: p.listRelations, Definition: p.fileOf}
 	p.reader.Midnights = s.Midnights
 	if s.Zone != nil && s.Zone.String() != "UTC" {
 		p.reader.Zone = s.Zone.String()
@@ -158,7 +158,7 @@ func (p *planner) shown(v crdt.Value, has, described scalar.Type) (crdt.Value, e
 	switch {
 	case has.Kind == described.Kind:
 		return v, nil
-	case catalog.IsReference(has):
+	case pgcatalog.IsReference(has):
 		return p.catalog.NameOf(has, v)
 	}
 	return conform(p.sel, v, described)

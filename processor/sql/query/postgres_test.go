@@ -22,7 +22,7 @@ import (
 	"github.com/watershed-db/watershed/internal/zone"
 	"github.com/watershed-db/watershed/jepsen/postgres"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/catalog"
+	"github.com/watershed-db/watershed/processor/sql/pgcatalog"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -145,7 +145,7 @@ func (d *twins) compare(ctx context.Context, text string) (*pgconn.Result, strin
 	for i, row := range rows {
 		for j, v := range row {
 			if t := q.Columns[j].Type; !d.agrees(v, t, want.Rows[i][j], fields[j].DataTypeOID) {
-				return want, fmt.Sprintf("row %d has the %s %s in column %d, want %q", i+1, catalog.TypeOf(t).Name, plain(v), j+1, want.Rows[i][j])
+				return want, fmt.Sprintf("row %d has the %s %s in column %d, want %q", i+1, pgcatalog.TypeOf(t).Name, plain(v), j+1, want.Rows[i][j])
 			}
 		}
 	}
@@ -158,7 +158,7 @@ var layouts = map[uint32]string{
 
 // agrees compares a value with PostgreSQL's text. A mean has fewer places here, and a float is summed without rounding.
 func (d *twins) agrees(v crdt.Value, t scalar.Type, want []byte, oid uint32) bool {
-	switch sameType := catalog.TypeOf(t).OID == oid; {
+	switch sameType := pgcatalog.TypeOf(t).OID == oid; {
 	case v.IsNull() || want == nil:
 		return v.IsNull() && want == nil
 	case t.Kind == scalar.Bool:
@@ -173,7 +173,7 @@ func (d *twins) agrees(v crdt.Value, t scalar.Type, want []byte, oid uint32) boo
 		return v.Text() == string(want) && (sameType || oid == pgtype.VarcharOID || oid == pgtype.NameOID)
 	case t.Kind == scalar.List:
 		items, ok := scalar.ArrayItems(string(want))
-		element, _ := catalog.ElementOf(oid)
+		element, _ := pgcatalog.ElementOf(oid)
 		return ok && slices.EqualFunc(slices.Collect(elements(v, t)), items, func(got, want crdt.Value) bool {
 			return got.IsNull() == want.IsNull() && (got.IsNull() || d.agrees(got, t.Element(), []byte(want.Text()), element.OID))
 		})

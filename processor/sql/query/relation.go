@@ -11,23 +11,23 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/catalog"
+	"github.com/watershed-db/watershed/processor/sql/pgcatalog"
 )
 
 // named returns the job, the table or the part of the catalog that FROM names.
 func (p *planner) named(from *sql.From) (*table, error) {
 	name := from.Name.Text
-	if from.Schema.Text != "" && !catalog.IsSchema(from.Schema.Text) {
+	if from.Schema.Text != "" && !pgcatalog.IsSchema(from.Schema.Text) {
 		return p.part(from)
 	}
-	if from.Schema.Text != "" && from.Schema.Text != catalog.Public {
+	if from.Schema.Text != "" && from.Schema.Text != pgcatalog.Public {
 		return p.system(from)
 	}
 	r, known := p.relations[name]
 	if !known && !p.running {
 		var err error
 		r, err = p.find(from.Name)
-		if err != nil && (from.Schema.Text != "" || codeOf(err) != sql.UnknownTable || catalog.Find("", name) == nil) {
+		if err != nil && (from.Schema.Text != "" || codeOf(err) != sql.UnknownTable || pgcatalog.Find("", name) == nil) {
 			return nil, err
 		}
 		known = err == nil
@@ -64,7 +64,7 @@ func (p *planner) part(from *sql.From) (*table, error) {
 		return nil, err
 	}
 	if job.Part == nil {
-		return nil, sql.Errorf(from.Schema, sql.UnknownTable, catalog.Public+", which has all jobs and tables; or a job, for its stages and stored inputs",
+		return nil, sql.Errorf(from.Schema, sql.UnknownTable, pgcatalog.Public+", which has all jobs and tables; or a job, for its stages and stored inputs",
 			"schema %q does not exist", strict.Shorten(from.Schema.Text))
 	}
 	r, err := job.Part(p.ctx, from.Name.Text)
@@ -126,7 +126,7 @@ func candidates(ctx context.Context, source Source, name string) ([]Relation, er
 	if finder, ok := source.(Finder); ok && !strings.HasSuffix(name, "_table") { // that may be a table with a job's name
 		dashed := strings.ReplaceAll(name, "_", "-")
 		some, err := finder.Find(ctx, dashed)
-		if err != nil || slices.ContainsFunc(some, func(r Relation) bool { return r.Name == dashed }) || catalog.Find("", name) != nil {
+		if err != nil || slices.ContainsFunc(some, func(r Relation) bool { return r.Name == dashed }) || pgcatalog.Find("", name) != nil {
 			return some, err
 		}
 	}
@@ -177,14 +177,14 @@ var errFailed = errors.New("the query has failed")
 // system returns a table of pg_catalog or information_schema.
 func (p *planner) system(from *sql.From) (*table, error) {
 	schema := from.Schema
-	t := catalog.Find(schema.Text, from.Name.Text)
+	t := pgcatalog.Find(schema.Text, from.Name.Text)
 	switch {
-	case t == nil && catalog.IsSchema(schema.Text):
+	case t == nil && pgcatalog.IsSchema(schema.Text):
 		return nil, sql.Errorf(from.Name, sql.UnknownTable, "", "%s has no table %q here", schema.Text, strict.Shorten(from.Name.Text))
 	case t == nil:
-		return nil, sql.Errorf(schema, sql.UnknownTable, catalog.Public+", which has all jobs and tables", "schema %q does not exist", strict.Shorten(schema.Text))
+		return nil, sql.Errorf(schema, sql.UnknownTable, pgcatalog.Public+", which has all jobs and tables", "schema %q does not exist", strict.Shorten(schema.Text))
 	}
-	return &table{columns: lists.Map(t.Columns, func(c catalog.Column) Column { return Column(c) }), run: func(r request) error {
+	return &table{columns: lists.Map(t.Columns, func(c pgcatalog.Column) Column { return Column(c) }), run: func(r request) error {
 		return p.catalog.Scan(t.OfKinds(kindsIn(t, r.bounds)), func(row []crdt.Value) error {
 			if err := p.tick(); err != nil {
 				return err
@@ -195,7 +195,7 @@ func (p *planner) system(from *sql.From) (*table, error) {
 }
 
 // kindsIn returns the only values of a table's relkind that are within some bounds, or nil for any.
-func kindsIn(t *catalog.Table, bounds map[int]Bound) []string {
+func kindsIn(t *pgcatalog.Table, bounds map[int]Bound) []string {
 	for i, b := range bounds {
 		if t.Columns[i].Name == "relkind" {
 			return lists.Map(b.tidied().Values, crdt.Value.Text)
@@ -205,7 +205,7 @@ func kindsIn(t *catalog.Table, bounds map[int]Bound) []string {
 }
 
 // listRelations gives the catalog the relations that have rows. Every job is a table. The name that its SQL gives it is a view of that.
-func (p *planner) listRelations() (listed []catalog.Relation, _ error) {
+func (p *planner) listRelations() (listed []pgcatalog.Relation, _ error) {
 	p.meter.Stop()
 	defer p.meter.Start()
 	all, err := p.source.Relations(p.ctx)
@@ -213,12 +213,12 @@ func (p *planner) listRelations() (listed []catalog.Relation, _ error) {
 		if r.NoRows != "" {
 			continue
 		}
-		entry := catalog.Relation{Name: r.Name, Table: r.Table}
-		entry.Columns = lists.Map(listedOf(r.Columns, r.Own), func(i int) catalog.Column { return catalog.Column(r.Columns[i]) })
+		entry := pgcatalog.Relation{Name: r.Name, Table: r.Table}
+		entry.Columns = lists.Map(listedOf(r.Columns, r.Own), func(i int) pgcatalog.Column { return pgcatalog.Column(r.Columns[i]) })
 		entry.Materialized = r.FromSQL && undashed(r.Name) == r.Name
 		listed = append(listed, entry)
 		if written := undashed(r.Name); r.FromSQL && !slices.ContainsFunc(all, func(other Relation) bool { return other.Name == written }) {
-			listed = append(listed, catalog.Relation{Name: written, ViewOf: r.Name, Materialized: true, Columns: entry.Columns})
+			listed = append(listed, pgcatalog.Relation{Name: written, ViewOf: r.Name, Materialized: true, Columns: entry.Columns})
 		}
 	}
 	return listed, err

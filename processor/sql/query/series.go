@@ -7,7 +7,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/catalog"
+	"github.com/watershed-db/watershed/processor/sql/pgcatalog"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -135,7 +135,7 @@ func (s scope) stepArguments(c *sql.Call) (args []*term, stride sql.Expr, err er
 // tableFunction translates a call after FROM. A function that gives one value gives one row.
 func (l *level) tableFunction(f *sql.From) (t *table, err error) {
 	switch c := f.Call; {
-	case catalog.Find("", c.Name+"()") != nil:
+	case pgcatalog.Find("", c.Name+"()") != nil:
 		return l.system(&sql.From{Name: sql.Name{Pos: c.Pos, Text: c.Name + "()"}})
 	case isSeries(c):
 		s, err := l.rows().series(c)

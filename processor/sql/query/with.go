@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/catalog"
+	"github.com/watershed-db/watershed/processor/sql/pgcatalog"
 )
 
 // namedQuery is an entry of WITH. One that is used once streams its rows. One that is used more often runs once and holds them, so that
@@ -156,7 +156,7 @@ func (p *planner) recursion(name sql.Name, names []sql.Name, c *sql.Compound, ar
 		return nil, err
 	}
 	for i, column := range sides[0].columns {
-		if was := columns[i].Type; catalog.TypeOf(column.Type).OID != catalog.TypeOf(was).OID && was.Alias == "" {
+		if was := columns[i].Type; pgcatalog.TypeOf(column.Type).OID != pgcatalog.TypeOf(was).OID && was.Alias == "" {
 			return nil, sql.Errorf(c, sql.WrongType, "a cast on the left of UNION", "column %s begins as %s, and goes on as %s", column.Name, was, column.Type)
 		}
 	}

@@ -13,8 +13,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/schema"
-	"github.com/watershed-db/watershed/processor/catalog"
 	"github.com/watershed-db/watershed/processor/decode"
+	"github.com/watershed-db/watershed/processor/schemaregistry"
 )
 
 // maxUnknown bounds the ids that a Decoder remembers as unknown.
@@ -22,7 +22,7 @@ const maxUnknown = 10_000
 
 // Decoder turns Avro and Protobuf into JSON.
 type Decoder struct {
-	Registry *catalog.Catalog // nil without one
+	Registry *schemaregistry.Catalog // nil without one
 	// Type is that of values without a header, or nil. Format is its format; without a Type it becomes that of the latest record.
 	Type   *schema.Type
 	Format schema.Format
@@ -89,11 +89,11 @@ func (d *Decoder) lookUp(ctx context.Context, id int32) (*schema.Schema, error) 
 		return nil, err
 	}
 	err := d.Registry.LookUp(ctx, id)
-	if errors.Is(err, catalog.ErrUnknown) { // a key that is a binary number begins with a zero too
+	if errors.Is(err, schemaregistry.ErrUnknown) { // a key that is a binary number begins with a zero too
 		if d.unknown == nil || len(d.unknown) == maxUnknown {
 			d.unknown = make(map[int32]error)
 		}
-		d.unknown[id] = Undecodable{fmt.Errorf("the record seems to use schema %d, but %w", id, catalog.ErrUnknown)}
+		d.unknown[id] = Undecodable{fmt.Errorf("the record seems to use schema %d, but %w", id, schemaregistry.ErrUnknown)}
 		return nil, d.unknown[id]
 	}
 	if err != nil {

@@ -13,8 +13,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor/catalog"
 	"github.com/watershed-db/watershed/processor/output"
+	"github.com/watershed-db/watershed/processor/schemaregistry"
 )
 
 // printed returns the output for some records, and the warnings after it.
@@ -63,7 +63,7 @@ func TestRecordsAreDecodedByTheSchemasThatTheyName(t *testing.T) {
 	fake.SeedSchema("a", 1, 1, sr.Schema{Schema: `{"type":"record","name":"r","fields":[{"name":"n","type":"long"}]}`})
 	fake.SeedSchema("p", 1, 2, sr.Schema{Type: sr.TypeProtobuf, Schema: `syntax = "proto3"; message A {} message B { string s = 1; }`})
 	fake.SeedSchema("j", 1, 3, sr.Schema{Type: sr.TypeJSON, Schema: `{"type":"object"}`})
-	registry, err := catalog.New(catalog.Config{URL: fake.URL()})
+	registry, err := schemaregistry.New(schemaregistry.Config{URL: fake.URL()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -20,8 +20,8 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/proto/client"
-	"github.com/watershed-db/watershed/region/carrier"
-	"github.com/watershed-db/watershed/region/router"
+	"github.com/watershed-db/watershed/region/raft/reassignment"
+	"github.com/watershed-db/watershed/region/raft/router"
 )
 
 const (
@@ -177,7 +177,7 @@ func (c *Controller) observe(ctx context.Context) (view, error) {
 // countEmpty returns how many of some nodes answer that they hold no data. One that is restoring a checkpoint does not answer.
 func countEmpty(ctx context.Context, conns *router.Conns, deployment string, nodes []router.Node) int {
 	return lists.Count(lists.Concurrently(nodes, func(n router.Node) bool {
-		heard, err := carrier.AskHolding(ctx, conns, deployment, n, false)
+		heard, err := reassignment.AskHolding(ctx, conns, deployment, n, false)
 		return err == nil && heard.Blank
 	}), func(empty bool) bool { return empty })
 }

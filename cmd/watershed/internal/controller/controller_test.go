@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
-	"github.com/watershed-db/watershed/region/router"
+	"github.com/watershed-db/watershed/region/raft/router"
 )
 
 // node says what it holds, or fails if that is nil. It serves no other call.

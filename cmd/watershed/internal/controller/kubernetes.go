@@ -14,8 +14,8 @@ import (
 
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/region/config"
-	"github.com/watershed-db/watershed/region/router"
+	"github.com/watershed-db/watershed/region/base/config"
+	"github.com/watershed-db/watershed/region/raft/router"
 )
 
 // The names that the chart gives its objects.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/rollout"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/base/config"
 )
 
 // checkResidency returns why the nodes' file must not come into force. Only outdated pods have the rules that it replaces. They are asked

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/base/config"
 )
 
 // NewLogger returns a logger as a configuration describes it.

@@ -28,7 +28,7 @@ import (
 	"github.com/watershed-db/watershed/internal/poll"
 	"github.com/watershed-db/watershed/log/embedded"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/base/config"
 )
 
 // childVar says that this process is a child instead of the test.

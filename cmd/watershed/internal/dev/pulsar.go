@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/log/pulsar"
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/base/config"
 )
 
 // Pulsar is the namespace that a region has instead of a Kafka.

@@ -12,8 +12,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/watershed-db/watershed/internal/secure"
-	"github.com/watershed-db/watershed/region/access"
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/api/access"
+	"github.com/watershed-db/watershed/region/base/config"
 )
 
 // lifetime is that of the authority, the certificates and the token: a folder may be taken up again after years.

@@ -5,22 +5,22 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
-	"github.com/watershed-db/watershed/processor/catalog"
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/processor/schemaregistry"
+	"github.com/watershed-db/watershed/region/base/config"
 )
 
 // Catalogs are schema registries, by the regions whose topics hold their ids.
-type Catalogs map[crdt.RegionID]*catalog.Catalog
+type Catalogs map[crdt.RegionID]*schemaregistry.Catalog
 
 // NewCatalogs returns the schema registries of a node of a region. They are not connected yet. With an error it returns those before the wrong one.
 func NewCatalogs(list []config.SchemaRegistry, own string) (Catalogs, error) {
 	all := make(Catalogs)
 	for _, r := range list {
-		settings := catalog.Config{URL: r.URL, User: r.User, Password: log.Secret(r.Password), Token: log.Secret(r.Token),
+		settings := schemaregistry.Config{URL: r.URL, User: r.User, Password: log.Secret(r.Password), Token: log.Secret(r.Token),
 			Client: r.Client, LogicalCluster: r.Extensions[config.LogicalCluster], IdentityPool: r.Extensions[config.IdentityPool],
 			TLS: r.TLS}
 		settings.InvalidIDs = invalidIDs(r)
-		c, err := catalog.New(settings)
+		c, err := schemaregistry.New(settings)
 		if err != nil {
 			return all, err
 		}

@@ -20,9 +20,9 @@ import (
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/region"
-	"github.com/watershed-db/watershed/region/access"
-	"github.com/watershed-db/watershed/region/backup"
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/api/access"
+	"github.com/watershed-db/watershed/region/base/config"
+	"github.com/watershed-db/watershed/region/node/backup"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/log/mirror"
 	"github.com/watershed-db/watershed/processor/worker"
-	"github.com/watershed-db/watershed/region/coordinator"
+	"github.com/watershed-db/watershed/region/jobs/coordinator"
 )
 
 // prove reads a source's log, or its copy, from one mark to another; see peer.Options.

@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/deadletter"
-	"github.com/watershed-db/watershed/region/coordinator"
+	"github.com/watershed-db/watershed/region/jobs/coordinator"
 )
 
 // deadLetters writes dead letters to the region's log. It connects when the first one arrives.

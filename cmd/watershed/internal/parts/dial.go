@@ -4,7 +4,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"google.golang.org/grpc"
 
-	"github.com/watershed-db/watershed/region/router"
+	"github.com/watershed-db/watershed/region/raft/router"
 )
 
 // DialDeployment returns a connection to a node in any region. Its calls reach no node of another deployment that has taken the address.

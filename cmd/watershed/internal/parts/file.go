@@ -11,7 +11,7 @@ import (
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region"
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/base/config"
 )
 
 // File is a node's configuration file, with the last valid configuration that it has held.

@@ -19,11 +19,11 @@ import (
 	"github.com/watershed-db/watershed/log/embedded"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/log/pulsar"
-	"github.com/watershed-db/watershed/processor/catalog"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/topic"
-	"github.com/watershed-db/watershed/region/config"
-	"github.com/watershed-db/watershed/region/coordinator"
+	"github.com/watershed-db/watershed/processor/schemaregistry"
+	"github.com/watershed-db/watershed/region/base/config"
+	"github.com/watershed-db/watershed/region/jobs/coordinator"
 )
 
 // errUnconnected says that no broker has accepted this node since it started.
@@ -35,9 +35,9 @@ const loginEvery = 5 * time.Second
 // cluster is the region's Kafka, or its Pulsar. It may not be available when the node starts.
 type cluster struct {
 	config  kafka.Config
-	pulsar  *config.Pulsar   // if set, it counts instead of config
-	skipped []string         // see pulsar.Client.Skippable
-	schemas *catalog.Catalog // the schema registry of its topics, or nil
+	pulsar  *config.Pulsar          // if set, it counts instead of config
+	skipped []string                // see pulsar.Client.Skippable
+	schemas *schemaregistry.Catalog // the schema registry of its topics, or nil
 	rejects *emit.Rejects
 	archive string // the URL of its topics' archive, or ""
 	region  crdt.RegionID

@@ -16,9 +16,9 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/worker"
 	"github.com/watershed-db/watershed/region"
-	"github.com/watershed-db/watershed/region/config"
-	"github.com/watershed-db/watershed/region/link"
-	"github.com/watershed-db/watershed/region/router"
+	"github.com/watershed-db/watershed/region/base/config"
+	"github.com/watershed-db/watershed/region/jobs/link"
+	"github.com/watershed-db/watershed/region/raft/router"
 )
 
 // Node holds the parts of one node.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/base/config"
 )
 
 func TestRecordsGatherLongerOnlyWithoutAFlushIntervalAndWhereAllReadersAreKnown(t *testing.T) {

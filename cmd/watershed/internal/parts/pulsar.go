@@ -6,8 +6,8 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/log/pulsar"
-	"github.com/watershed-db/watershed/region/config"
-	"github.com/watershed-db/watershed/region/coordinator"
+	"github.com/watershed-db/watershed/region/base/config"
+	"github.com/watershed-db/watershed/region/jobs/coordinator"
 )
 
 var errNeedsKafka = errors.New("the requested operation is available only with Kafka, and this node's region uses Pulsar; see \"What needs Kafka\" in docs/guides/pulsar.md")

@@ -16,10 +16,10 @@ import (
 	api "github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region"
-	"github.com/watershed-db/watershed/region/access"
-	"github.com/watershed-db/watershed/region/carrier"
-	"github.com/watershed-db/watershed/region/config"
-	"github.com/watershed-db/watershed/region/router"
+	"github.com/watershed-db/watershed/region/api/access"
+	"github.com/watershed-db/watershed/region/base/config"
+	"github.com/watershed-db/watershed/region/raft/reassignment"
+	"github.com/watershed-db/watershed/region/raft/router"
 )
 
 // maxAsked bounds the nodes that are asked for the jobs.
@@ -77,7 +77,7 @@ func findNode(ctx context.Context, conns *router.Conns, deployment, node, addres
 	ctx, cancel := context.WithTimeout(ctx, connectWithin)
 	defer cancel()
 	for {
-		heard, err := carrier.AskHolding(ctx, conns, deployment, router.Node{ID: node, GRPC: address}, false)
+		heard, err := reassignment.AskHolding(ctx, conns, deployment, router.Node{ID: node, GRPC: address}, false)
 		if status.Code(err) != codes.DeadlineExceeded || ctx.Err() != nil {
 			return presence{address: address, idle: err == nil && heard.Blank}
 		}

@@ -11,8 +11,8 @@ import (
 
 	"github.com/watershed-db/watershed/jepsen/port"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
-	"github.com/watershed-db/watershed/region/access"
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/api/access"
+	"github.com/watershed-db/watershed/region/base/config"
 )
 
 // awaitingNode waits for its region to be bootstrapped.

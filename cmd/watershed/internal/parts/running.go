@@ -13,7 +13,7 @@ import (
 	"github.com/watershed-db/watershed/log"
 	reportv1 "github.com/watershed-db/watershed/proto/watershed/report/v1"
 	"github.com/watershed-db/watershed/region"
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/base/config"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/rollout"
 	"github.com/watershed-db/watershed/log/kafka"
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/base/config"
 )
 
 // A restart would end such a node's work, so its successor must not be excused by the failed login.

@@ -16,7 +16,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit/valkey"
 	"github.com/watershed-db/watershed/processor/emit/webhook"
 	"github.com/watershed-db/watershed/processor/sqljob"
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/base/config"
 )
 
 // openers has the driver of each kind in sinks.Kinds, by the kind's name.

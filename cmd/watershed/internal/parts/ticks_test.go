@@ -10,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/plan"
-	"github.com/watershed-db/watershed/region/coordinator"
+	"github.com/watershed-db/watershed/region/jobs/coordinator"
 )
 
 func TestAForeignTopicGetsNoTicks(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/log/mirror"
 	"github.com/watershed-db/watershed/log/pulsar"
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/base/config"
 )
 
 // Log is a region's Kafka, or its Pulsar if that is set.

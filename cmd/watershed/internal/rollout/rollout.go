@@ -12,8 +12,8 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/config"
-	"github.com/watershed-db/watershed/region/residency"
+	"github.com/watershed-db/watershed/region/base/config"
+	"github.com/watershed-db/watershed/region/base/residency"
 )
 
 // Deployment is what a *client.Client tells of one.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/cli"
 	"github.com/watershed-db/watershed/cmd/watershed/internal/parts"
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/base/config"
 )
 
 // Registry holds the flags that name schema registries.

@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/objects"
 	"github.com/watershed-db/watershed/internal/sinks"
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/base/config"
 )
 
 const (

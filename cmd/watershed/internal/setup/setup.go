@@ -14,7 +14,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/base/config"
 )
 
 // Options says what to set up.

@@ -14,8 +14,8 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/secure"
-	"github.com/watershed-db/watershed/region/access"
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/api/access"
+	"github.com/watershed-db/watershed/region/base/config"
 )
 
 const repository = "../../../../"

@@ -12,7 +12,7 @@ import (
 	"github.com/watershed-db/watershed/cmd/watershed/internal/cli"
 	"github.com/watershed-db/watershed/processor/output"
 	"github.com/watershed-db/watershed/processor/remote"
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/base/config"
 )
 
 // Command returns what starts a processor that is named by its file, or by a command. A jar stays as it is, since its flags

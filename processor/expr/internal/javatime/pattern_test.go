@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// What Java gives is compared in processor/sql/meaning.
+// What Java gives is compared in processor/sql/transpile.
 func FuzzATimeIsReadAsItWasWritten(f *testing.F) {
 	f.Add("yyyyMMddHHmmssSSS", "20260301100507250", uint32(0))
 	f.Add("d MMMM yyyy h:mm a 'o''clock' XXX", "1 March 2026 12:05 AM o'clock Z", uint32(1772359507))

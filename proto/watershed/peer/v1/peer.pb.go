@@ -578,7 +578,7 @@ type Standing struct {
 	Sent       *int64                 `protobuf:"zigzag64,8,opt,name=sent,proto3,oneof" json:"sent,omitempty"`   // from the shard's owner: window end up to which all rows are with the job's sinks
 	Shown      *int64                 `protobuf:"zigzag64,9,opt,name=shown,proto3,oneof" json:"shown,omitempty"` // window end up to which any owner it knows of may have sent rows, complete or not
 	Yielded    uint64                 `protobuf:"varint,10,opt,name=yielded,proto3" json:"yielded,omitempty"`    // of a job with a lineage: the region sends no more rows under epochs below it
-	// Makes the Standing short (region/peer/teller.go): offsets and watermarks of the sources that have moved, beside those in frontier.
+	// Makes the Standing short (region/wan/peer/teller.go): offsets and watermarks of the sources that have moved, beside those in frontier.
 	Moves         []byte `protobuf:"bytes,11,opt,name=moves,proto3,oneof" json:"moves,omitempty"`
 	IdleBits      []byte `protobuf:"bytes,12,opt,name=idle_bits,json=idleBits,proto3,oneof" json:"idle_bits,omitempty"` // of a short Standing, in place of idle, if that has changed: a bit for each source
 	Through       int64  `protobuf:"zigzag64,13,opt,name=through,proto3" json:"through,omitempty"`                      // of a consistent job: the time up to which the idle sources had no more records; 0 if unknown
@@ -928,7 +928,7 @@ type Entry struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	Command       []byte                 `protobuf:"bytes,2,opt,name=command,proto3" json:"command,omitempty"`     // an encoded shard command, as proposed: Advance or AddSources; or a TableForward
-	Ranges        []byte                 `protobuf:"bytes,3,opt,name=ranges,proto3" json:"ranges,omitempty"`       // if set, the command is an Advance without its ranges, and these are they (region/peer/packer.go)
+	Ranges        []byte                 `protobuf:"bytes,3,opt,name=ranges,proto3" json:"ranges,omitempty"`       // if set, the command is an Advance without its ranges, and these are they (region/wan/peer/packer.go)
 	Announced     *Announced             `protobuf:"bytes,4,opt,name=announced,proto3" json:"announced,omitempty"` // in place of a command
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

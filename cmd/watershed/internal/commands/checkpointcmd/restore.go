@@ -9,8 +9,8 @@ import (
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/cli"
 	"github.com/watershed-db/watershed/cmd/watershed/internal/daemon"
-	"github.com/watershed-db/watershed/region/backup"
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/base/config"
+	"github.com/watershed-db/watershed/region/node/backup"
 )
 
 func newCheckpointRestore() *cobra.Command {

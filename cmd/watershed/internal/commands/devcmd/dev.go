@@ -23,7 +23,7 @@ import (
 	"github.com/watershed-db/watershed/cmd/watershed/internal/udf"
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/proto/client"
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/base/config"
 )
 
 const devHelp = "Run every region on this machine. Each node is a separate process, and each region has an embedded Kafka unless\n" +

@@ -29,8 +29,8 @@ import (
 	"github.com/watershed-db/watershed/log/archive"
 	"github.com/watershed-db/watershed/log/mirror"
 	"github.com/watershed-db/watershed/log/mirror/groups"
-	"github.com/watershed-db/watershed/region/access"
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/api/access"
+	"github.com/watershed-db/watershed/region/base/config"
 )
 
 const (

@@ -20,8 +20,8 @@ import (
 	"github.com/watershed-db/watershed/log/mirror"
 	"github.com/watershed-db/watershed/log/mirror/groups"
 	mirrorv1 "github.com/watershed-db/watershed/proto/watershed/mirror/v1"
-	"github.com/watershed-db/watershed/region/access"
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/api/access"
+	"github.com/watershed-db/watershed/region/base/config"
 )
 
 // newTranslators returns one for each origin that has a Kafka, and a function that closes their connections to the nodes.

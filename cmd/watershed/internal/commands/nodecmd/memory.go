@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/base/config"
 )
 
 // tuneGC sets the garbage collector up for a node, unless the environment does. The caller keeps the result alive.

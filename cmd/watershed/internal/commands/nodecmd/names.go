@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/base/config"
 )
 
 const (

@@ -20,8 +20,8 @@ import (
 	"github.com/watershed-db/watershed/cmd/watershed/internal/parts"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/region"
-	"github.com/watershed-db/watershed/region/backup"
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/base/config"
+	"github.com/watershed-db/watershed/region/node/backup"
 )
 
 // New returns `watershed node`.

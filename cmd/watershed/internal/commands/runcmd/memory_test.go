@@ -5,7 +5,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/base/config"
 )
 
 func TestARunTakesTheLeastOfAllLimitsOnItsMemory(t *testing.T) {

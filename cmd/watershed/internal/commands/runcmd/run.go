@@ -25,11 +25,11 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/bounded"
-	"github.com/watershed-db/watershed/processor/catalog"
 	"github.com/watershed-db/watershed/processor/output"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/remote"
 	"github.com/watershed-db/watershed/processor/rowquery"
+	"github.com/watershed-db/watershed/processor/schemaregistry"
 	"github.com/watershed-db/watershed/processor/sqljob"
 )
 
@@ -429,7 +429,7 @@ func withRegistryAdvice(err error) error {
 	switch {
 	case errors.Is(err, processor.ErrNoCatalog):
 		return fmt.Errorf("%w; give the schema registry's address with --schema-registry URL", err)
-	case errors.Is(err, catalog.ErrUnknown):
+	case errors.Is(err, schemaregistry.ErrUnknown):
 		return fmt.Errorf("%w; if the schema registry will never have a schema with this id, give --invalid-schema-id ID: records with the id are then skipped and counted as invalid", err)
 	}
 	return err

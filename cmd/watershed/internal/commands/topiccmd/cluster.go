@@ -12,7 +12,7 @@ import (
 	"github.com/watershed-db/watershed/cmd/watershed/internal/dev"
 	"github.com/watershed-db/watershed/cmd/watershed/internal/regionlog"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/base/config"
 )
 
 // clusterFlags are the flags that say where a topic is: in a running dev, or on other brokers.

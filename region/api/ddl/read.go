@@ -1,0 +1,123 @@
+package ddl
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/replays"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/query"
+	"github.com/watershed-db/watershed/processor/sql/remote"
+	"github.com/watershed-db/watershed/processor/sqljob"
+	"github.com/watershed-db/watershed/processor/sqljob/project"
+	"github.com/watershed-db/watershed/region/api/answer"
+)
+
+// Sources is some jobs and tables together with the deployment's sources. A job or table hides a source of its name.
+type Sources struct {
+	API
+	Jobs   query.Source
+	Listed bool // a query has asked for more than jobs
+}
+
+// Find implements query.Finder. It finds no source, so that a query of a job costs no more.
+func (s *Sources) Find(ctx context.Context, name string) ([]query.Relation, error) {
+	if finder, ok := s.Jobs.(query.Finder); ok {
+		return finder.Find(ctx, name)
+	}
+	return s.Jobs.Relations(ctx)
+}
+
+// Relations implements query.Source.
+func (s *Sources) Relations(ctx context.Context) ([]query.Relation, error) {
+	s.Listed = true
+	all, err := s.Jobs.Relations(ctx)
+	if err != nil {
+		return nil, err
+	}
+	c, err := replays.Catalog(ctx, s.Client, false)
+	if err != nil {
+		return nil, err
+	}
+	for _, o := range c.Objects(sql.KindSource, sql.KindTable) {
+		if !slices.ContainsFunc(all, func(r query.Relation) bool { return r.Name == o.Name || undashed(r.Name) == o.Name }) {
+			all = append(all, s.relationOf(ctx, c, o))
+		}
+	}
+	slices.SortFunc(all, func(a, b query.Relation) int { return strings.Compare(a.Name, b.Name) })
+	return all, ctx.Err()
+}
+
+func (api API) relationOf(ctx context.Context, c *project.Catalog, o *project.Object) query.Relation {
+	unread := func(err error) query.Relation {
+		why := err.Error()
+		if e, ok := errors.AsType[*sql.Error](err); ok {
+			why = e.Message()
+		}
+		return query.Relation{Name: o.Name, NoRows: o.Name + " can't be read: " + why}
+	}
+	if err := checkUnique(o, sql.Pos{}); err != nil {
+		return unread(err)
+	}
+	source := o.Statement().(*sql.CreateSource)
+	files, err := draft{catalog: c, job: project.ReaderJob, text: o.SQL() + "\n" + project.ReaderOf(source)}.translate(ctx, api, sqljob.Deployment{})
+	if err != nil {
+		return unread(err)
+	}
+	p, err := files[0].Plan()
+	if err != nil {
+		return unread(err)
+	}
+	rows := remote.Source{
+		Name: o.Name, File: p.File, Listed: answer.Columns(p.Last()), Dates: p.SourceMap().DateColumns(), Documents: p.SourceMap().DocumentColumns(),
+	}
+	for i, column := range files[0].Columns {
+		rows.Columns, rows.Members = append(rows.Columns, source.Columns[i].Name.Text), append(rows.Members, column.Member)
+	}
+	r := rows.Relation(api.Conn)
+	r.Definition = func(context.Context) (string, error) { return o.SQL(), nil }
+	return r
+}
+
+// Declared returns the sources and plain views that a query reads, also through such views, each after those that it reads.
+func (api API) Declared(ctx context.Context, q *sql.Select) (read []*project.Object, _ error) {
+	c, err := replays.Catalog(ctx, api.Client, false)
+	if err != nil {
+		return nil, err
+	}
+	seen := map[*project.Object]bool{}
+	var visit func(sql.Statement)
+	visit = func(s sql.Statement) {
+		for _, from := range sql.UsesOf(s).Relations {
+			if named := c.Named(from.Name.Text); !slices.ContainsFunc(named, (*project.Object).Runs) {
+				o, ok := lists.Find(named, func(o *project.Object) bool { return isA(o, sql.KindSource) || o.Kind == sql.KindView })
+				if ok && !seen[o] && o.Differs == nil {
+					seen[o] = true
+					visit(o.Statement())
+					read = append(read, o)
+				}
+			}
+		}
+	}
+	visit(q)
+	return read, nil
+}
+
+// WithViews returns a query that has the plain views among some objects in its WITH, or nil if there are none.
+func WithViews(q *sql.Select, objects []*project.Object) *sql.Select {
+	outer := *q
+	outer.With = nil
+	for _, o := range objects {
+		if view, ok := o.Statement().(*sql.CreateView); ok {
+			outer.With = append(outer.With, view)
+		}
+	}
+	if outer.With == nil {
+		return nil
+	}
+	outer.With = append(outer.With, q.With...)
+	return &outer
+}

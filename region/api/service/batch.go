@@ -1,0 +1,213 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/sqljob"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/jobs/workflow"
+)
+
+// batchAtOnce is how many members are checked or awaited at once. Each may wait seconds for a region that is lost.
+const batchAtOnce = 16
+
+// batch is jobs and pipes that are applied together. All are checked before the first is entered.
+type batch struct {
+	*Server
+	members []*batchMember
+}
+
+type batchMember struct {
+	service jobService
+	file    *sqljob.File
+
+	plan      *plan.Plan // once it is admitted
+	warnings  []string
+	beginning beginning
+	unchanged bool                          // it was admitted before the raise, and so has the file that runs
+	before    []byte                        // the file that ran under its name then, if any
+	out       *watershedv1.ApplyJobResponse // once it is entered
+	stands    string                        // what the call has done to it so far; "" for nothing
+	copies    []string                      // the same for the pipes that copy its topics
+}
+
+// batchOf returns the batch of a file in SQL. It may have both jobs and pipes, and either service takes it.
+func (s jobService) batchOf(files []*sqljob.File) batch {
+	return batch{s.Server, lists.Map(files, func(f *sqljob.File) *batchMember {
+		return &batchMember{service: s.forMember(f.Pipe, s.replay), file: f}
+	})}
+}
+
+func (s jobService) forMember(pipe, replay bool) jobService {
+	return jobService{Server: s.Server, pipes: pipe, replay: replay, acceptsMissingHistory: s.acceptsMissingHistory, expected: s.expected}
+}
+
+// batchOfRequest returns the batch of files that a client has translated.
+func (s jobService) batchOfRequest(name string, files []*watershedv1.JobFile) (batch, error) {
+	if len(files) > sqljob.MaxResults {
+		return batch{}, status.Errorf(codes.InvalidArgument, "the request's field `together` has %d files; expected at most %d", len(files), sqljob.MaxResults)
+	}
+	return batch{s.Server, lists.Map(files, func(f *watershedv1.JobFile) *batchMember {
+		return &batchMember{
+			service: s.forMember(f.GetPipe(), f.GetReplay()),
+			file:    &sqljob.File{Name: cmp.Or(f.GetFileName(), name, "jobs.yaml"), Text: f.GetFile(), Several: true},
+		}
+	})}, nil
+}
+
+// introduce tells each member of the others. It returns how many generations the batch would begin.
+func (b batch) introduce(ctx context.Context) (int, error) {
+	var plans []*plan.Plan
+	var replayed []string
+	begins := map[string]bool{}
+	for _, m := range b.members {
+		m.service.before, m.service.replayed = plans, replayed
+		j, err := m.service.parse(ctx, m.file.Name, m.file.Text)
+		if err != nil { // its own check reports it
+			continue
+		}
+		if slices.ContainsFunc(plans, func(p *plan.Plan) bool { return p.Name == j.Name }) {
+			return 0, status.Errorf(codes.InvalidArgument, "%s: two jobs or pipes are named %s: rename one of them", m.file.Name, j.Name)
+		}
+		m.file.Job = j.Name
+		plans = b.withCopies(plans, j)
+		if m.service.replay {
+			replayed = append(replayed, j.Name)
+		}
+		if m.service.replay && !b.isReplaying(j.Name) { // else it goes on with that replay, or takes its place
+			begins[j.Name] = true
+		}
+	}
+	together := lists.Map(plans, func(p *plan.Plan) string { return p.Name })
+	for _, m := range b.members {
+		m.service.together = together
+	}
+	for _, p := range plans {
+		if _, runs := b.o.Router.State(0).Registry().Serving(p.Name); !runs {
+			begins[p.Name] = true
+		}
+	}
+	return len(begins), nil
+}
+
+func (s *Server) isReplaying(name string) bool {
+	l, runs := s.o.Router.State(0).Registry().Lineage(name)
+	if !runs {
+		return false
+	}
+	_, replays := l.Replay()
+	return replays
+}
+
+// each calls do with all members side by side, and returns the error of the earliest that fails.
+func (b batch) each(do func(*batchMember) error) (err error) {
+	for _, answer := range workflow.Each(b.members, batchAtOnce, func(m *batchMember) (any, error) { return nil, do(m) }) {
+		err = cmp.Or(err, answer.Err)
+	}
+	return err
+}
+
+func (b batch) validate(ctx context.Context) (*watershedv1.ValidateJobResponse, error) {
+	begins, err := b.introduce(ctx)
+	if err != nil {
+		return nil, err
+	}
+	answers := workflow.Each(b.members, batchAtOnce, func(m *batchMember) (*watershedv1.ValidateJobResponse, error) {
+		return m.service.validate(ctx, m.file.Name, m.file.Text)
+	})
+	all := &watershedv1.ValidateJobResponse{Findings: &watershedv1.Findings{}}
+	for i, m := range b.members {
+		if answers[i].Err != nil {
+			return nil, answers[i].Err
+		}
+		one := answers[i].Value
+		one.Name = m.file.Job
+		one.Warnings = append(one.Warnings, m.file.Warnings...)
+		all.Results = append(all.Results, one)
+		all.Name = cmp.Or(all.Name, one.Name)
+		all.Problems = union(all.Problems, one.Problems)
+		all.Warnings = union(all.Warnings, one.Warnings)
+		all.Findings.Uncallable = union(all.Findings.Uncallable, one.Findings.Uncallable)
+		all.Findings.Starting = all.Findings.Starting || one.Findings.Starting
+		all.Findings.Refusal = cmp.Or(all.Findings.Refusal, one.Findings.Refusal)
+	}
+	all.Findings.Refusal = cmp.Or(all.Findings.Refusal, status.Convert(b.roomForAll(begins)).Message())
+	return all, nil
+}
+
+func (b batch) apply(ctx context.Context) (*watershedv1.ApplyJobResponse, error) {
+	if err := b.admit(ctx); err != nil {
+		return nil, b.reworded(nothingApplied, err, "")
+	}
+	if err := b.enter(ctx); err != nil {
+		return nil, err
+	}
+	err := b.each(func(m *batchMember) error {
+		m.service.awaitRegions(ctx, m.plan, m.out)
+		return ctx.Err()
+	})
+	all := &watershedv1.ApplyJobResponse{Job: b.members[0].out.Job}
+	for _, m := range b.members {
+		m.out.Warnings = append(m.out.Warnings, m.file.Warnings...)
+		all.Results = append(all.Results, m.out)
+		all.Changed = all.Changed || m.out.Changed
+		all.Missing = union(all.Missing, m.out.Missing)
+		all.Warnings = union(all.Warnings, m.out.Warnings)
+	}
+	all.Regions = lists.Filter(all.Results[0].Regions, func(region string) bool {
+		return lists.All(b.members, func(m *batchMember) bool { return slices.Contains(m.out.Regions, region) })
+	})
+	return all, err
+}
+
+// admit checks all members, also for what the registry would refuse.
+func (b batch) admit(ctx context.Context) error {
+	if slices.ContainsFunc(b.members, func(m *batchMember) bool { return m.service.replay }) {
+		return status.Error(codes.InvalidArgument, "the field `replay` is supported only by Validate: to start a replay, call Replay")
+	}
+	if err := b.reads.SyncRegistry(ctx, "which jobs there are"); err != nil {
+		return err
+	}
+	begins, err := b.introduce(ctx)
+	if err != nil {
+		return err
+	}
+	err = b.each(func(m *batchMember) error {
+		j, found, err := m.service.admit(ctx, m.file.Name, m.file.Text)
+		if err != nil {
+			return err
+		}
+		live, _ := b.o.Router.State(0).Registry().Serving(j.Name)
+		m.before = live.File
+		m.plan = j
+		m.warnings, m.beginning = found.warnings, found.beginning
+		m.unchanged = found.beforeRaise
+		if m.unchanged {
+			return nil
+		}
+		return b.sureRefusal(j)
+	})
+	if err != nil {
+		return err
+	}
+	return cmp.Or(b.roomForAll(begins), ctx.Err())
+}
+
+// union adds to a list what it lacks of another.
+func union(list, more []string) []string {
+	return append(list, lists.Filter(more, func(s string) bool { return !slices.Contains(list, s) })...)
+}
+
+// reworded returns a status with words around its message.
+func (s *Server) reworded(before string, err error, after string) error {
+	p := status.Convert(s.o.Router.Status(err)).Proto()
+	p.Message = before + p.Message + after
+	return status.ErrorProto(p)
+}

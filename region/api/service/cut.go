@@ -1,0 +1,39 @@
+package service
+
+import (
+	"context"
+	"time"
+
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/crdt"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/api/answer"
+	"github.com/watershed-db/watershed/region/flow/consistency"
+)
+
+// cutWithin bounds how long Show waits for the shards of a consistent job.
+const cutWithin = time.Second
+
+// cutOf says how far a generation's cut is, or returns nil if it is not consistent.
+func (s *Server) cutOf(ctx context.Context, id crdt.GenerationID) *watershedv1.Cut {
+	g := s.o.Router.State(0).Generation(id)
+	if g == nil || !g.Plan.Consistent || g.Dormant() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, cutWithin)
+	defer cancel()
+	survey, err := consistency.Poll(ctx, s.o.Router, id, g.Shards)
+	if err != nil {
+		return &watershedv1.Cut{TimeMs: crdt.MinTime, Unknown: status.Convert(err).Message()}
+	}
+	out := &watershedv1.Cut{TimeMs: survey[0].Step.Times.Latest(), WaitMs: survey.Wait(), Stepping: !survey.Shown()}
+	out.Transaction = consistency.OpenTransactions(survey)
+	if out.Transaction != "" {
+		out.Remedy = consistency.Remedy(survey)
+	}
+	if holder := survey.Holder().Holder; holder.Region != "" {
+		out.Holder = answer.Point(holder, crdt.Point{})
+	}
+	return out
+}

@@ -1,0 +1,89 @@
+package service
+
+import (
+	"context"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/sourcemap"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/api/answer"
+	"github.com/watershed-db/watershed/region/jobs/coordinator"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+)
+
+// List implements the service.
+func (s jobService) List(ctx context.Context, in *watershedv1.ListJobsRequest) (out *watershedv1.ListJobsResponse, err error) {
+	err = s.atCoordinator(ctx, func(ctx context.Context, there watershedv1.JobServiceClient) error {
+		if there != nil {
+			out, err = there.List(ctx, in, answer.TakesAny)
+			return err
+		}
+		if err := s.reads.SyncRegistry(ctx, "which "+s.kind()+"s there are"); err != nil {
+			return err
+		}
+		out = &watershedv1.ListJobsResponse{}
+		states := s.states()
+		var size answer.Page
+		for _, ref := range refsFor(states[0].Registry(), in) {
+			e := ref.entry
+			if ref.name() <= in.GetAfter() || !s.serves(e) && (s.pipes || !in.GetWithPipes()) {
+				continue
+			}
+			if in.After != nil && size.Full() {
+				out.More = true
+				break
+			}
+			j := &watershedv1.Job{
+				Name: ref.name(), Generation: e.Generation[:], File: sourcemap.Strip(e.File), Pipe: job.PinsAPipe(e.Pinned),
+				Columns: answer.ColumnsOf(states[0].Generation(e.Generation)), Lineage: toLineage(ref.lineage), FromSql: sourcemap.Has(e.File), Regional: regionalOf(states[0], e),
+			}
+			if !in.GetFilesOnly() {
+				stands, _ := s.remoteStates(ctx, e.Generation)
+				j = s.describe(ref, states, stands)
+			}
+			if in.GetWithReads() && e.Generation == ref.lineage.Serving().ID {
+				j.Reads = readsOf(states[0], ref.lineage)
+			}
+			j.Documents = documentsOf(states[0], ref)
+			j.Dates, j.Teams = datesOf(states[0], ref), s.o.Guard.EditorsOf(ref.lineage.Job)
+			out.Jobs = append(out.Jobs, j)
+			size.Add(j)
+		}
+		s.addPauses(ctx, out.Jobs...)
+		if stage, _ := states[0].Registry().Region(crdt.RegionID(s.o.Region)); stage > catalog.Member {
+			addLogEnds(out.Jobs, s.o.Region, s.o.Coordinator.Reaches(ctx))
+		}
+		return nil
+	})
+	return out, err
+}
+
+// refsFor returns the jobs that a request lists.
+func refsFor(r *catalog.Registry, in *watershedv1.ListJobsRequest) []jobRef {
+	if in.GetOnly() == "" {
+		return refsOf(r, in.GetGenerations())
+	}
+	if l, ok := r.Lineage(in.GetOnly()); ok {
+		return []jobRef{newRef(r, l, l.Serving(), false)}
+	}
+	if l, _, ok := r.Resolve(in.GetOnly()); ok { // a generation, which is rarely read
+		return lists.Filter(refsOf(r, in.GetGenerations()), func(ref jobRef) bool { return ref.lineage.Job == l.Job })
+	}
+	return nil
+}
+
+// addLogEnds fills in how far this region's logs go, for a region that takes no new records: its workers have stopped, and don't
+// report it.
+func addLogEnds(jobs []*watershedv1.Job, region string, reaches map[crdt.Source]coordinator.Reach) {
+	for _, j := range jobs {
+		for _, src := range j.GetSources() {
+			if log := catalog.LogOf(answer.SourceOf(src.GetPoint())); string(log.Region) == region && !src.GetSealed() {
+				if r, ok := reaches[log]; ok {
+					src.LogEnd, src.Read = r.End, max(src.GetRead(), r.Read(src.GetPoint().GetOffset()))
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,168 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"slices"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/secure"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/sourcemap"
+	"github.com/watershed-db/watershed/processor/sqljob"
+	"github.com/watershed-db/watershed/processor/sqljob/project"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/api/access"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// A call with SQL translates it as the command line does. Each job file then takes the way of one that a client has sent.
+
+// translate returns the jobs and pipes of SQL.
+func (s jobService) translate(ctx context.Context, name string, text []byte) ([]*sqljob.File, error) {
+	catalog := s.o.Router.State(0).Registry()
+	d := sqljob.Deployment{Replay: s.replay}
+	d.Running = func(name string, _ bool) ([]byte, error) {
+		live, _ := catalog.Serving(name)
+		return live.File, nil
+	}
+	d.WithSQL = func(text string) (files [][]byte) {
+		for _, stored := range definitionsOf(catalog) {
+			if stored.visibleTo(access.RightsOf(ctx)) && sourcemap.Of(stored.text).Text() == text {
+				files = append(files, stored.text)
+			}
+		}
+		return files
+	}
+	var wanted string
+	p := project.Project{Files: []project.File{{Name: name, Text: text}}, Deployed: func(job string) (string, error) { return s.deployedSQL(ctx, job) }}
+	p.Catalog = func() (*project.Catalog, error) { return s.catalogFor(ctx), nil }
+	files, err := p.Jobs(func(u project.Unit) ([]*sqljob.File, error) {
+		return sqljob.OpenAt(ctx, d, u.Name, u.Text, func(schema string) ([]byte, error) {
+			wanted = schema
+			return nil, fs.ErrNotExist
+		})
+	})
+	if err == nil && wanted != "" {
+		return nil, fmt.Errorf("%s: the SQL refers to the schema file %.80q, but a node can't read schema files. Use watershed job apply where the file is, or submit the output of watershed sql --explain", name, wanted)
+	}
+	return files, err
+}
+
+// deployedSQL implements project.Project.Deployed for the caller.
+func (s *Server) deployedSQL(ctx context.Context, name string) (string, error) {
+	if g := s.grantsOf(ctx); g != nil && !g.hasJob(secure.Reader, name) {
+		return "", g.Refuse(secure.Reader, access.Jobs, name)
+	}
+	live, runs := s.o.Router.State(0).Registry().Serving(name)
+	if text := sourcemap.Of(live.File).Text(); text != "" || !runs {
+		return text, nil
+	}
+	return "", project.ErrNoSQL
+}
+
+func (s jobService) validateSQL(ctx context.Context, name string, text []byte) (*watershedv1.ValidateJobResponse, error) {
+	files, err := s.translate(ctx, name, text)
+	if status.Code(err) == codes.PermissionDenied {
+		return nil, err
+	} else if err != nil {
+		return &watershedv1.ValidateJobResponse{Problems: findingsOf(err).problems, Findings: &watershedv1.Findings{}}, nil
+	}
+	if len(files) > 1 {
+		return s.batchOf(files).validate(ctx)
+	}
+	out, err := s.validate(ctx, name, files[0].Text)
+	if err == nil {
+		out.Warnings = append(out.Warnings, files[0].Warnings...)
+	}
+	return out, err
+}
+
+func (s jobService) applySQL(ctx context.Context, name string, text []byte) (*watershedv1.ApplyJobResponse, error) {
+	files, err := s.translate(ctx, name, text)
+	if err != nil {
+		return nil, findingsOf(err).refusal(codes.InvalidArgument)
+	}
+	if len(files) > 1 {
+		return s.batchOf(files).apply(ctx)
+	}
+	out, err := s.apply(ctx, name, files[0].Text)
+	if err == nil {
+		out.Warnings = append(out.Warnings, files[0].Warnings...)
+	}
+	return out, err
+}
+
+// sureRefusal returns why a valid file can't be applied, as far as this node's registry tells.
+func (s *Server) sureRefusal(j *plan.Plan) error {
+	if live, runs := s.o.Router.State(0).Registry().Serving(j.Name); runs && !live.Means(j) {
+		return s.refused(j, shard.Result{Generation: live.Generation, Reason: reasonOtherMeaning})
+	}
+	return s.checkApplied(j)
+}
+
+// replaySQL is Replay with the translation of the job that the request names, or of the only one.
+func (s lifecycleService) replaySQL(ctx context.Context, name string, in *watershedv1.ReplayRequest) (*watershedv1.ReplayResponse, error) {
+	var f *sqljob.File
+	files, err := jobService{Server: s.Server, replay: !in.GetIfChanged()}.translate(ctx, name, in.GetFile())
+	if err == nil {
+		f, err = sqljob.Pick(files, in.GetName())
+	}
+	if err != nil {
+		return nil, findingsOf(err).refusal(codes.InvalidArgument)
+	}
+	in = proto.CloneOf(in)
+	in.FileName = name
+	in.File = f.Text
+	out, err := s.replay(ctx, in)
+	if err == nil {
+		out.Warnings = append(out.Warnings, f.Warnings...)
+	}
+	return out, err
+}
+
+// ownDates returns the dates of one generation. One that began before SQL had dates keeps its types, also when it is applied again.
+func ownDates(p *plan.Plan) []string {
+	if p.Stored.UntypedNumbers {
+		return nil
+	}
+	return p.SourceMap().DateColumns()
+}
+
+// documentsOf returns the columns that are JSON in a job's SQL.
+func documentsOf(first *shard.State, ref jobRef) []string {
+	g := first.Generation(ref.entry.Generation)
+	if g == nil {
+		return nil
+	}
+	return g.Plan.SourceMap().DocumentColumns()
+}
+
+// datesOf returns the columns that are dates in a job's SQL. One is left out while another generation serves times under its name.
+func datesOf(first *shard.State, ref jobRef) []string {
+	g := first.Generation(ref.entry.Generation)
+	if g == nil {
+		return nil
+	}
+	dates := ownDates(g.Plan)
+	if ref.only || dates == nil {
+		return dates
+	}
+	for segment := range ref.lineage.Assignment().Segments() {
+		other := first.Generation(segment.Generation)
+		if other == nil {
+			continue
+		}
+		for _, c := range slices.Concat(other.Plan.Last().KeyColumns(), other.Plan.Last().ValueColumns()) {
+			if c.Type == plan.RowTime && !slices.Contains(ownDates(other.Plan), c.Name) {
+				dates = lists.Filter(dates, func(name string) bool { return name != c.Name })
+			}
+		}
+	}
+	return dates
+}

@@ -1,0 +1,48 @@
+package barrier
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/watershed-db/watershed/crdt"
+	mirrorv1 "github.com/watershed-db/watershed/proto/watershed/mirror/v1"
+	"github.com/watershed-db/watershed/region/shard/outbox"
+)
+
+func TestAnOutboxPassesOnlyWithAllThatTheOtherRegionHasSent(t *testing.T) {
+	goal := &mirrorv1.Cursor{Full: 10, Partial: 20, Final: 5, Shown: 7}
+	for _, c := range []struct {
+		name, want string
+		change     func(*outbox.State)
+		released   outbox.Release
+	}{
+		{name: "as far", change: func(*outbox.State) {}},
+		{name: "a changed row", want: "changed rows to be sent", change: func(o *outbox.State) { o.Pending = 1 }},
+		{name: "a feeder that begins anew", want: "changed rows to be sent", change: func(o *outbox.State) { o.Feeds = 1 }},
+		{name: "an incomplete window", want: "new windows to be sent", change: func(o *outbox.State) { o.Full = 9 }},
+		{name: "an unsent window", want: "new windows to be sent", change: func(o *outbox.State) { o.Partial = 19 }},
+		{name: "held rows", want: "the watermark", change: func(o *outbox.State) { o.Release.Shown = 6 }},
+		{name: "no held rows", change: func(o *outbox.State) { o.Release.Shown = 6 }, released: outbox.Release{ByRow: true, Shown: 7}},
+		{name: "lost commits", want: "a repair of the sink", change: func(o *outbox.State) {
+			o.PendingRepair = outbox.PendingRepair{Causes: outbox.LostCommits, Fresh: true}
+		}},
+	} {
+		o := outbox.New()
+		o.Full, o.Partial, o.Release = 10, 20, outbox.Release{ByRow: true, Final: 5, Shown: 7}
+		c.change(&o)
+		if got := MissingOutput(&o, c.released, 1, goal); got != c.want {
+			t.Errorf("%s: it waits for %q, want %q", c.name, got, c.want)
+		}
+	}
+}
+
+func TestShardsThatKnowDifferentSourcesShareOneList(t *testing.T) {
+	a, b := &mirrorv1.Source{Topic: "a"}, &mirrorv1.Source{Topic: "b"}
+	got := Join(crdt.GenerationID{}, "kafka", []*mirrorv1.NoteResponse{
+		{Sources: []*mirrorv1.Source{b}, Progress: &mirrorv1.Progress{Offsets: []int64{1}}},
+		{Sources: []*mirrorv1.Source{a, b}, Progress: &mirrorv1.Progress{Offsets: []int64{2, 3}}},
+	})
+	if len(got.Sources) != 2 || !slices.Equal(got.Shards[0].Offsets, []int64{1, 0}) || !slices.Equal(got.Shards[1].Offsets, []int64{3, 2}) {
+		t.Errorf("the barrier is %v", got)
+	}
+}

@@ -1,0 +1,64 @@
+package consistency
+
+import (
+	"reflect"
+	"testing"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/cut"
+)
+
+var log = crdt.Source{Region: "east", Topic: "t"}
+
+// at returns the cut of a log whose record n has the time n.
+func at(n int64) cut.Cut {
+	return cut.Cut{Offsets: catalog.Offsets{{Log: log, Offset: n}}, Times: cut.Times{{Origin: log.Region, At: n}}}
+}
+
+// showing returns the standing of a shard that has some records, and shows a step.
+func showing(has, step int64, changes ...func(*cut.Standing)) *cut.Standing {
+	s := &cut.Standing{Offsets: at(has).Offsets, Origins: []cut.Origin{{Holder: log, Reached: has}}, Newest: has,
+		Step: at(step), Stepping: true, Merged: true, Shown: true}
+	for _, change := range changes {
+		change(s)
+	}
+	return s
+}
+
+func TestDecide(t *testing.T) {
+	feeding := func(s *cut.Standing) { s.Shown = false }
+	merging := func(s *cut.Standing) { s.Shown, s.Merged = false, false }
+	copied := func(s *cut.Standing) { s.Shown, s.Needs = false, at(9) }
+	held := func(s *cut.Standing) { s.Shown, s.Held = false, true }
+	open := func(s *cut.Standing) { s.Balance.Hashes = 7 }
+	for name, c := range map[string]struct {
+		survey cut.Survey
+		goal   goal
+		want   verdict
+		step   int64
+	}{
+		"a step has whole transactions":      {cut.Survey{showing(9, 5, held), showing(9, 5)}, goal{}, release, 5},
+		"it splits one":                      {cut.Survey{showing(5, 5, held), showing(5, 5, held, open)}, goal{}, rest, 5},
+		"more records have come":             {cut.Survey{showing(9, 5, held), showing(9, 5, held, open)}, goal{}, takeStep, 9},
+		"the tally is not merged":            {cut.Survey{showing(5, 5, held), showing(5, 5, held, merging)}, goal{}, repeat, 5},
+		"the old generation was further":     {cut.Survey{showing(7, 5), showing(9, 5)}, goal{follows: crdt.GenerationID{1}, shown: at(8)}, await, 5},
+		"the new one has caught up":          {cut.Survey{showing(8, 5), showing(9, 5)}, goal{follows: crdt.GenerationID{1}, shown: at(8)}, takeStep, 8},
+		"nothing is new":                     {cut.Survey{showing(5, 5), showing(9, 5)}, goal{}, rest, 5},
+		"all shards have more":               {cut.Survey{showing(7, 5), showing(9, 5)}, goal{}, takeStep, 7},
+		"a shard is merging":                 {cut.Survey{showing(9, 5), showing(9, 5, merging)}, goal{}, repeat, 5},
+		"a stage is being fed":               {cut.Survey{showing(9, 5), showing(9, 5, feeding)}, goal{}, await, 5},
+		"the last leader reached one shard":  {cut.Survey{showing(9, 7, feeding), showing(8, 5)}, goal{}, takeStep, 8},
+		"a copy is ahead of another shard":   {cut.Survey{showing(7, 5), showing(9, 5, copied)}, goal{}, await, 5},
+		"the other shard has caught up":      {cut.Survey{showing(9, 5), showing(9, 5, copied)}, goal{}, takeStep, 9},
+		"a rescale is finding its stop":      {cut.Survey{showing(9, 5), showing(9, 5)}, goal{pauses: true}, rest, 5},
+		"it finds shards at different steps": {cut.Survey{showing(9, 7), showing(9, 5)}, goal{pauses: true}, takeStep, 7},
+		"a shard lacks records of the stop":  {cut.Survey{showing(9, 5), showing(7, 5)}, goal{stops: true, at: at(8)}, await, 5},
+		"all have the stop":                  {cut.Survey{showing(9, 5), showing(9, 5)}, goal{stops: true, at: at(8)}, takeStep, 8},
+		"all show the stop":                  {cut.Survey{showing(9, 8), showing(9, 8)}, goal{stops: true, at: at(8)}, rest, 8},
+	} {
+		if got, step := decide(c.survey, c.goal); got != c.want || !reflect.DeepEqual(step, at(c.step)) {
+			t.Errorf("%s: verdict %d with %+v, want %d with %d", name, got, step, c.want, c.step)
+		}
+	}
+}

@@ -1,3 +1,0 @@
-// Package codec holds what the formats of region/group share, on disk and on the wire: the checksum, the check of a version and
-// its errors, and the bytes of a log entry.
-package codec

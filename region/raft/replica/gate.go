@@ -1,0 +1,23 @@
+package replica
+
+import (
+	"context"
+
+	"github.com/watershed-db/watershed/region/base/backpressure"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// awaitGate holds back an Advance of this region's workers, while its job has too many rows to emit.
+func (r *Replica) awaitGate(ctx context.Context, c shard.Command) error {
+	a, ok := c.(*shard.Advance)
+	if !ok || a.Origin != r.o.Shard.Self || len(a.Deltas) == 0 {
+		return nil
+	}
+	marks := func(outlet string) int {
+		if g := r.State().Generation(a.Generation); g != nil {
+			return g.PendingOf(outlet)
+		}
+		return 0
+	}
+	return r.o.Gate.Await(ctx, backpressure.Input{Generation: a.Generation, Shard: r.id}, marks, r.Changed)
+}

@@ -1,4 +1,0 @@
-// Package service serves a node's ports: the gRPC services for clients, workers and nodes of any region, and the HTTP pages.
-// It guards and translates calls, and forwards them to the node that can answer. Reads of jobs' rows are in region/internal/read,
-// and operations that span regions in region/workflow.
-package service

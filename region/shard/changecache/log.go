@@ -1,0 +1,180 @@
+package changecache
+
+import (
+	"slices"
+	"sort"
+	"sync"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
+	"github.com/watershed-db/watershed/keyspace"
+)
+
+// A log that outgrows its bound stops until the next pass. An outlet comes back soon. On a follower only small commands make passes, and
+// none may come for long.
+const outletLogBytes, followerLogBytes = 64 << 20, 4 << 20
+
+// deltaBytes is about what a delta takes in the log and in a pass, beside its key and cells.
+const deltaBytes = 320
+
+// Write is what a command does to the slots of one copy. The log keeps its deltas, so they must never change.
+type Write struct {
+	Copy   keyspace.Copy // as it is stored
+	Deltas []crdt.Delta
+	// Replaces says that the deltas take the place of their slots, or delete them if they have no cell. Otherwise they are added.
+	Replaces bool
+	// Exchanges says that, besides, each slot is the only one of its record, and that Was has those that existed before, in order.
+	Exchanges bool
+	Was       []crdt.Delta
+}
+
+// step is a Write as the stage sees it.
+type step struct {
+	Write
+	index uint64
+	copy  int // its place in Stage.Copies
+	bytes int
+}
+
+// appendSteps appends what the writes of a command do to the slots of one time in some copies.
+func appendSteps(steps []step, index uint64, time int64, copies []keyspace.Copy, writes []Write) []step {
+	for _, w := range writes {
+		i := slices.IndexFunc(copies, func(c keyspace.Copy) bool { return c.Stored() == w.Copy })
+		if i < 0 {
+			continue
+		}
+		w.Deltas = copies[i].Sees(ofTime(w.Deltas, time))
+		if len(w.Deltas) > 0 {
+			steps = append(steps, step{Write: w, index: index, copy: i})
+		}
+	}
+	return steps
+}
+
+// ofTime returns those of some sorted deltas that have a time.
+func ofTime(deltas []crdt.Delta, time int64) []crdt.Delta {
+	deltas = deltas[sort.Search(len(deltas), func(i int) bool { return deltas[i].Slot.Time >= time }):]
+	return deltas[:sort.Search(len(deltas), func(i int) bool { return deltas[i].Slot.Time > time })]
+}
+
+func sizeOf(deltas []crdt.Delta) (bytes int) {
+	for i := range deltas {
+		bytes += len(deltas[i].Slot.Key) + len(deltas[i].Cell)
+	}
+	return bytes
+}
+
+// log has the steps that the tables lack.
+type log struct {
+	mu     sync.Mutex
+	state  logState
+	copies []keyspace.Copy
+	time   int64  // of the slots
+	since  uint64 // no step after this index is missing, while it runs
+	taken  uint64 // the tables need no step up to this index
+	steps  []step
+	gap    bool // steps were lost since the last pass began
+	most   int
+	memory budget.Reservation
+}
+
+type logState uint8
+
+const (
+	stopped logState = iota
+	wanted           // it runs from the next command on
+	running
+	closed
+)
+
+// Command is one that the replica applies.
+type Command struct {
+	After, Index uint64 // of the command before it, and its own
+	Bytes        int    // of its encoding, which its deltas keep alive
+	Writes       []Write
+}
+
+// Note takes a command, before any view has it. It must get each one that writes to the stage's generation. copies returns Stage.Copies.
+func (c *Carry) Note(command Command, copies func() []keyspace.Copy) {
+	l := &c.log
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.state == wanted {
+		l.state, l.since, l.copies = running, command.After, copies()
+	}
+	if l.state != running || command.Index <= l.taken {
+		return
+	}
+	had := len(l.steps)
+	l.steps = appendSteps(l.steps, command.Index, l.time, l.copies, command.Writes)
+	for i := had; i < len(l.steps); i++ {
+		s := &l.steps[i]
+		s.bytes = max(command.Bytes, sizeOf(s.Deltas)+sizeOf(s.Was)) + deltaBytes*len(s.Deltas)
+		if int(l.memory.Bytes())+s.bytes > l.most || !l.memory.Grow(s.bytes) {
+			l.stop()
+			c.cached.Clear()
+			return
+		}
+	}
+}
+
+// Forget is for a command after which nothing that is known of the stage holds.
+func (c *Carry) Forget() {
+	c.log.mu.Lock()
+	defer c.log.mu.Unlock()
+	c.log.stop()
+	c.cached.Clear()
+}
+
+func (l *log) stop() {
+	if l.state != closed {
+		l.state = stopped
+	}
+	l.steps, l.gap = nil, true
+	l.memory.Release()
+}
+
+func (l *log) close() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.state = closed
+	l.stop()
+}
+
+// news is what a pass finds in the log.
+type news struct {
+	steps []step
+	// unbroken says that they are all steps after both indexes, up to the last command.
+	unbroken     bool
+	since, taken uint64
+	gap          bool
+}
+
+// read begins a pass, and has the log run from now on, for the slots of a time.
+func (l *log) read(most int, time int64) news {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if time != l.time {
+		l.stop()
+		l.time = time
+	}
+	n := news{steps: l.steps, unbroken: l.state == running, since: l.since, taken: l.taken, gap: l.gap}
+	l.gap, l.most = false, max(l.most, most)
+	if l.state == stopped {
+		l.state = wanted
+	}
+	return n
+}
+
+// release ends a pass that has brought the tables to an index. It reports whether the log can lead them on from there.
+func (l *log) release(index uint64) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.taken = max(l.taken, index)
+	n := 0
+	for ; n < len(l.steps) && l.steps[n].index <= index; n++ {
+		l.memory.Shrink(l.steps[n].bytes)
+	}
+	l.steps = slices.Delete(l.steps, 0, n)
+	return !l.gap && l.state != closed
+}

@@ -1,0 +1,57 @@
+package changecache
+
+import (
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/rows"
+)
+
+// Side is a Pass in one of its states.
+type Side struct {
+	pass    *Pass
+	earlier bool
+}
+
+// At returns the side for the state at an index, if the pass has one. The pass may be nil, or have ended.
+func (p *Pass) At(index uint64) (_ Side, ok bool) {
+	if p == nil || p.tables == nil || (index != p.present && index != p.stored.Index) {
+		return Side{}, false
+	}
+	return Side{p, index != p.present}, true
+}
+
+// Covers reports whether the rows of a span are made only of the slots that it knows.
+func (s Side) Covers(span rows.Span) bool {
+	time := s.pass.stage.Time
+	return time == crdt.MaxTime || (span.From == time-1 && span.To == time)
+}
+
+// Split returns the slots of those of some sorted keys that it can, and the other keys. The stage is no join, and the keys are whole.
+func (s Side) Split(keys [][]byte) (slots rows.Stream, left [][]byte) {
+	c := &cursor{time: s.pass.stage.Time, groups: make([]keyed, 0, len(keys))}
+	var spare group
+	for _, key := range keys {
+		if g, ok := s.pass.find(s.earlier, 0, key, key, &spare); ok {
+			c.groups = append(c.groups, keyed{key, g})
+		} else {
+			left = append(left, key)
+		}
+	}
+	return c, left
+}
+
+// Recall returns the slots of a join, for one reader.
+func (s Side) Recall() rows.Recall { return &recall{Side: s, cursor: cursor{time: s.pass.stage.Time}} }
+
+type recall struct {
+	Side
+	cursor
+	spare group
+}
+
+// Select implements rows.Recall.
+func (r *recall) Select(input int, prefix, only []byte) bool {
+	r.spare = r.spare[:0]
+	g, ok := r.pass.find(r.earlier, input, prefix, only, &r.spare)
+	r.groups = append(r.groups[:0], keyed{prefix, g})
+	return ok
+}

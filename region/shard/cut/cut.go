@@ -1,0 +1,142 @@
+// Package cut says which records the rows of a consistent job are made of, and chooses the next such set. It is pure.
+// region/flow/consistency/DESIGN.md describes the protocol.
+package cut
+
+import (
+	"cmp"
+	"encoding/binary"
+	"slices"
+
+	"github.com/zeebo/xxh3"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+)
+
+// Cut is the records that are below their partition's offset, and no later than their origin's time. It is immutable. The zero Cut has none.
+//
+// Offsets make it the same set on all shards, whenever records reach them. Times keep together what has happened together.
+type Cut struct {
+	Offsets catalog.Offsets
+	Times   Times
+}
+
+// ID names a Cut by its content, so no leader and no restore can give one name to two cuts. It is never 0.
+type ID uint64
+
+// ID returns the cut's name.
+func (c Cut) ID() ID { return ID(max(xxh3.Hash(c.AppendTo(nil)), 1)) }
+
+// Has reports whether a record belongs to the cut.
+func (c Cut) Has(source crdt.Source, offset, time int64) bool {
+	end, ok := c.Offsets.Of(source)
+	return ok && offset < end && time <= c.Times.Of(source.Region)
+}
+
+// Covers reports whether the cut has all records of another one, whatever the logs hold.
+func (c Cut) Covers(other Cut) bool {
+	return c.Times.Cover(other.Times) && lists.All(other.Offsets, func(at catalog.LogOffset) bool {
+		end, ok := c.Offsets.Of(at.Log)
+		return ok && end >= at.Offset
+	})
+}
+
+// Max returns the least cut that covers both.
+func (c Cut) Max(other Cut) Cut { return Cut{c.Offsets.Max(other.Offsets), c.Times.Max(other.Times)} }
+
+// Without returns the cut without the records of an origin.
+func (c Cut) Without(origin crdt.RegionID) Cut {
+	return Cut{lists.Filter(c.Offsets, func(at catalog.LogOffset) bool { return at.Log.Region != origin }), c.Times.Without(origin)}
+}
+
+// AppendTo appends the encoding.
+func (c Cut) AppendTo(b []byte) []byte { return c.Times.AppendTo(c.Offsets.AppendTo(b)) }
+
+// Read decodes what AppendTo wrote.
+func Read(r *catalog.Reader) Cut { return Cut{r.Offsets(), ReadTimes(r)} }
+
+// Times has a time for each of some origins, in their order. It is immutable.
+type Times []Time
+
+// Time is one origin's.
+type Time struct {
+	Origin crdt.RegionID
+	At     int64
+}
+
+// maxOrigins bounds Times, and the origins of a Standing.
+const maxOrigins = 1 << 10
+
+func compareOrigins(a, b Time) int { return cmp.Compare(a.Origin, b.Origin) }
+
+// Find returns an origin's time, if it has one.
+func (t Times) Find(origin crdt.RegionID) (at int64, ok bool) {
+	i, ok := slices.BinarySearchFunc(t, Time{Origin: origin}, compareOrigins)
+	if !ok {
+		return crdt.MinTime, false
+	}
+	return t[i].At, true
+}
+
+// Of returns an origin's time, or crdt.MinTime.
+func (t Times) Of(origin crdt.RegionID) int64 {
+	at, _ := t.Find(origin)
+	return at
+}
+
+// With returns the times with another one for an origin.
+func (t Times) With(origin crdt.RegionID, at int64) Times {
+	next := append(t.Without(origin), Time{origin, at})
+	slices.SortFunc(next, compareOrigins)
+	return next
+}
+
+// Without returns the times of the other origins.
+func (t Times) Without(origin crdt.RegionID) Times {
+	return slices.DeleteFunc(slices.Clone(t), func(x Time) bool { return x.Origin == origin })
+}
+
+// Cover reports whether none of the times is before its origin's in others.
+func (t Times) Cover(others Times) bool {
+	return lists.All(others, func(x Time) bool { return t.Of(x.Origin) >= x.At })
+}
+
+// Max returns each origin's later time.
+func (t Times) Max(others Times) Times {
+	for _, x := range others {
+		if at, ok := t.Find(x.Origin); !ok || at < x.At {
+			t = t.With(x.Origin, x.At)
+		}
+	}
+	return t
+}
+
+// Latest returns the greatest time, or crdt.MinTime.
+func (t Times) Latest() int64 {
+	latest := int64(crdt.MinTime)
+	for _, x := range t {
+		latest = max(latest, x.At)
+	}
+	return latest
+}
+
+// Earliest returns the least time, or crdt.MaxTime.
+func (t Times) Earliest() int64 {
+	earliest := int64(crdt.MaxTime)
+	for _, x := range t {
+		earliest = min(earliest, x.At)
+	}
+	return earliest
+}
+
+// AppendTo appends the encoding.
+func (t Times) AppendTo(b []byte) []byte {
+	return wire.AppendList(b, t, func(x Time, b []byte) []byte { return binary.AppendVarint(wire.AppendBytes(b, x.Origin), x.At) })
+}
+
+// ReadTimes decodes what Times.AppendTo wrote.
+func ReadTimes(r *catalog.Reader) Times {
+	return wire.List(&r.Reader, maxOrigins, func() Time { return Time{r.Region(), r.Varint()} }, compareOrigins)
+}

@@ -1,0 +1,82 @@
+package cut
+
+import (
+	"reflect"
+	"testing"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+)
+
+var east, west = crdt.Source{Region: "east", Topic: "t"}, crdt.Source{Region: "west", Topic: "t"}
+
+func offsets(e, w int64) catalog.Offsets {
+	return catalog.Offsets{{Log: east, Offset: e}, {Log: west, Offset: w}}
+}
+
+func times(e, w int64) Times { return Times{{"east", e}, {"west", w}} }
+
+// standing returns that of a shard with some records, by which both regions have reached some times.
+func standing(has catalog.Offsets, reached Times) *Standing {
+	return &Standing{Offsets: has, Newest: 1000, Origins: []Origin{{Holder: east, Reached: reached[0].At}, {Holder: west, Reached: reached[1].At}}}
+}
+
+func TestTheLatestCutHasWhatAllShardsAndPartitionsHaveReached(t *testing.T) {
+	v := Survey{standing(offsets(9, 4), times(90, 50)), standing(offsets(7, 5), times(70, 40))}
+	if got, ok := v.Latest(); !ok || !reflect.DeepEqual(got, Cut{offsets(7, 4), times(40, 40)}) || v.Holder().Holder != west {
+		t.Errorf("%+v, %t, held back by %v", got, ok, v.Holder())
+	}
+	v[0].Origins[1].Excused = true
+	if got, _ := v.Latest(); !reflect.DeepEqual(got.Times, times(70, 40)) || v.Holder().Holder != east {
+		t.Errorf("without the west: %+v, held back by %v", got, v.Holder())
+	}
+}
+
+func TestNoCutIsOfferedThatLacksWhatAShardHasMerged(t *testing.T) {
+	for name, merged := range map[string]Cut{"a record": {offsets(8, 4), times(40, 40)}, "a time": {offsets(7, 4), times(41, 40)}} {
+		v := Survey{standing(offsets(9, 4), times(90, 50)), standing(offsets(7, 5), times(70, 40))}
+		v[0].Needs = merged
+		if got, ok := v.Latest(); ok {
+			t.Errorf("%+v lacks %s", got, name)
+		}
+	}
+}
+
+func TestTimeStaysWhenAnExcusedRegionReturns(t *testing.T) {
+	s := standing(offsets(9, 4), times(90, 50))
+	s.Step, s.Stepping = Cut{offsets(8, 3), times(80, 30)}, true
+	if got, ok := (Survey{s}).Latest(); !ok || !reflect.DeepEqual(got.Times, times(80, 50)) {
+		t.Errorf("%+v, %t", got, ok)
+	}
+}
+
+func TestOnlyALaterTimeOrALateRecordIsWorthAStep(t *testing.T) {
+	s, last := standing(offsets(9, 4), times(40, 40)), Cut{offsets(7, 4), times(40, 40)}
+	next, _ := Survey{s}.Latest()
+	for oldest, worth := range map[int64]bool{40: true, 41: false} {
+		s.Oldest = Times{{"east", oldest}}
+		if (Survey{s}).Gains(next, last) != worth {
+			t.Errorf("a record at %d is worth a step: want %t", oldest, worth)
+		}
+	}
+}
+
+func FuzzDecodeStanding(f *testing.F) {
+	s := standing(offsets(9, 4), times(90, crdt.MaxTime))
+	s.Origins[1].Holder = crdt.Source{Region: "west"}
+	s.Oldest, s.Step, s.Needs, s.Stepping, s.Shown = times(1, 2), Cut{offsets(1, 2), times(3, 4)}, Cut{offsets(5, 6), times(7, 8)}, true, true
+	if got, err := DecodeStanding(s.AppendTo(nil)); err != nil || !reflect.DeepEqual(got, s) {
+		f.Fatalf("%+v came back as %+v, %v", s, got, err)
+	}
+	f.Add(s.AppendTo(nil))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		s, err := DecodeStanding(b)
+		if err != nil {
+			return
+		}
+		Survey{s, s}.Latest()
+		if again, err := DecodeStanding(s.AppendTo(nil)); err != nil || !reflect.DeepEqual(again, s) {
+			t.Errorf("%+v came back as %+v, %v", s, again, err)
+		}
+	})
+}
