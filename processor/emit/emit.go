@@ -113,7 +113,7 @@ type Opener interface {
 // concurrent use.
 //
 // Rows of one identity (window and key) rank by generation, epoch, revision, and whether they are complete or retracted. A row may
-// come again with a rank that the sink has, or a lower one, when the region has forgotten what it sent: see Reader.
+// come again with a rank that the sink has, or a lower one, when the region has forgotten what it sent.
 //
 // The generations of a job that share a sink write side by side, each through its own outlet. Their rows name one generation, and so rank
 // among each other. A retraction may be of a row that another one has sent, even if the job has no having.
@@ -142,21 +142,6 @@ type MinInterval interface {
 type CursorPrefetcher interface {
 	// PrefetchCursor says which cursor Commit will get. It does not wait, and the cursor counts no sooner.
 	PrefetchCursor(ctx context.Context, cursor string)
-}
-
-// Reader is an Outlet that can read its rows back. A region that was started from an old copy of its disks asks it, and leaves out
-// what the sink has. Any other outlet gets those rows again, and skips them or repeats them.
-type Reader interface {
-	// Sent calls see with each version of a row that names the generation (see Spec.Named), those of other shards too.
-	Sent(ctx context.Context, see func(Sent)) error
-}
-
-// Sent is a version of a row that a sink holds.
-type Sent struct {
-	Start, End      int64
-	Key             []byte // as rows.JSON.AppendKey writes it; valid during the call
-	Epoch, Revision uint64
-	Final           bool // complete or retracted
 }
 
 var (

@@ -58,7 +58,6 @@ type feeder struct {
 		stop       bool
 		deferrals  deferrals
 		suspended  map[uint16]suspension // by input
-		expired    map[crdt.Source]expiry
 		omitted    map[omissionKind]Omission
 		fieldStats map[crdt.Source]*fieldstats.Stats
 		changes    map[crdt.Source]map[string]noticedChange // by What
@@ -85,21 +84,6 @@ type sourceProgress struct {
 	fails      bool // waits is an error
 }
 
-// expiry counts a source's records that were counted when their windows were gone. A record that is read again counts once.
-// It serves regions whose format is too old for the shards to keep the count.
-type expiry struct {
-	records uint64
-	next    int64 // offset after the last one
-}
-
-func (f *feeder) expire(s crdt.Source, offset int64) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if e := f.mu.expired[s]; offset >= e.next {
-		f.mu.expired[s] = expiry{e.records + 1, offset + 1}
-	}
-}
-
 func newFeeder(w *Worker, j *plan.Plan, a Assigned) *feeder {
 	f := &feeder{w: w, job: j, id: a.Generation, origin: a.Origin, log: w.log(a.Origin), file: a.File, suffix: a.Suffix,
 		shards: job.ShardsOf(a.Pinned, w.config.Shards), logger: w.logger.With("job", j.Name), rejoined: make(chan struct{}, 1)}
@@ -107,7 +91,7 @@ func newFeeder(w *Worker, j *plan.Plan, a Assigned) *feeder {
 	if f.copied() {
 		f.logger = f.logger.With("of", a.Origin)
 	}
-	f.mu.deferrals, f.mu.expired, f.mu.suspended = deferrals{}, make(map[crdt.Source]expiry), make(map[uint16]suspension)
+	f.mu.deferrals, f.mu.suspended = deferrals{}, make(map[uint16]suspension)
 	f.sides.Store(&a.Sides)
 	f.setStops(a.Stops)
 	f.mu.changed, f.mu.answered = make(chan struct{}), make(map[key]int64)
@@ -151,7 +135,6 @@ func (f *feeder) assign(a Assigned) bool {
 			if _, ok := sources[s]; !ok {
 				delete(f.mu.at, s)
 				delete(f.mu.reads, s)
-				delete(f.mu.expired, s)
 				f.resumeLocked(s)
 			}
 		}
@@ -373,7 +356,7 @@ func (f *feeder) report(out []Report) []Report {
 	f.forgetFieldStatsLocked()
 	for s := range f.mu.sources {
 		r := Report{Generation: f.id, Source: s, LogEnd: -1, Reads: f.mu.reads[s],
-			Expired: f.mu.expired[s].records, Omitted: f.omittedLocked(s), Answered: f.mu.answered[key{int(s.Input), partition(s)}]}
+			Omitted: f.omittedLocked(s), Answered: f.mu.answered[key{int(s.Input), partition(s)}]}
 		if why := f.mu.stopped[s]; why != nil {
 			r.Stopped, r.Cause = why.Error(), log.CauseOf(why)
 		}

@@ -27,13 +27,6 @@ func TestWhatComesBelowTheHorizonGoesAside(t *testing.T) {
 	if n := b.aside(expired); n != 10 {
 		t.Errorf("%d records are aside, want the 10 whose windows are gone", n)
 	}
-	b.await("the reports count them", func() bool {
-		n := uint64(0)
-		for _, r := range b.region.reports {
-			n += r.Expired
-		}
-		return n == 10
-	})
 }
 
 // When a horizon rises, that affects the next record that is read, not only those a second later.

@@ -403,9 +403,6 @@ func (t *task) fold(s *source, f *fetched, records []log.Record) error {
 				last[v.Outcome].cause = s.fieldStats.Cause
 			}
 		}
-		if v.Expired {
-			t.f.expire(s.ID, r.Offset)
-		}
 		if s.fieldStats != nil {
 			s.fieldStats.Sample(r)
 		}

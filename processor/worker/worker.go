@@ -151,7 +151,6 @@ type Report struct {
 	LogEnd     int64     // -1 while unknown
 	Idle       bool      // silent for idle_after, as its log confirms
 	Waits      string    // why it is not idle
-	Expired    uint64    // records that were counted when their windows were gone
 	Reads      bool      // the log fits and is being read
 	Stopped    string    // why the source can't be worked: its log does not fit the point
 	Cause      log.Cause // of Stopped

@@ -207,20 +207,11 @@ func catchUp(c *contract) {
 	c.want(all...)
 }
 
-// repeats acts as a region that was started from old disks: the sink either reports the rows it has, or skips them.
+// repeats acts as a region that was started from old disks: a sink that ranks its rows skips those that it has.
 func repeats(c *contract) {
 	rows := []Row{version(0, "x", 1), version(0, "x", 2), version(1, "y", 1)}
 	c.must(c.send(c.open(c.spec), "2", rows...))
 	o := c.open(c.spec)
-	if reader, ok := o.(emit.Reader); ok {
-		found := false
-		c.must(reader.Sent(c.Context(), func(s emit.Sent) {
-			found = found || string(s.Key) == `{"k":"x"}` && s.Start == start && s.End == start+minute && s.Epoch == epoch && s.Revision == 2 && s.Final
-		}))
-		if !found {
-			c.Error("the outlet does not read back the last version of a row")
-		}
-	}
 	if c.Ranks {
 		c.must(c.send(o, "1", rows[0], rows[2]))
 		c.want(rows...)

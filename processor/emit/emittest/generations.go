@@ -52,12 +52,6 @@ func correction(c *contract) {
 	}
 	all = append(all, corrected...)
 	c.want(all...)
-	if reader, ok := after.(emit.Reader); ok {
-		read := 0
-		if c.must(reader.Sent(c.Context(), func(emit.Sent) { read++ })); read != len(all) {
-			c.Errorf("the outlet reads back %d versions of both generations, want %d", read, len(all))
-		}
-	}
 	undone := []Row{version(0, "both", twice+7), retraction(0, "new", twice), version(0, "old", twice+3)}
 	c.must(c.send(before, "old 3", undone...))
 	c.want(append(all, undone...)...)

@@ -11,7 +11,6 @@ import (
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/encode"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -26,9 +25,7 @@ const formatHeader = "format"
 type formats struct {
 	rows    map[int]*encode.Rows // by the number of the sink in outlet.ranked
 	headers map[int][]byte       // of Confluent's wire format
-	readers map[schema.Format]*decode.Binary
-	shard   string // what the rows of a later stage call it
-	shared  bool   // readers ask the registry
+	shard   string               // what the rows of a later stage call it
 }
 
 // register registers the schema of each sink that has one, in the subject TOPIC-value, and gets its id.
@@ -106,50 +103,4 @@ func formatOf(r *log.Record) schema.Format {
 		}
 	}
 	return 0
-}
-
-var sentFields = [][]string{{"window_start"}, {"window_end"}, {"revision"}, {"complete"}, {"retracted"}}
-
-// completeSent completes what was read back of a row. Its schema follows from the job, so no registry is asked, unless another generation
-// may have written it.
-func (o *outlet) completeSent(ctx context.Context, format schema.Format, r *log.Record, row emit.Sent) (emit.Sent, error) {
-	f := &o.formats
-	if id, framed := schema.IDOf(r.Value); framed && f.shared {
-		if err := o.opener.Registry.LookUp(ctx, id); err != nil {
-			return row, fmt.Errorf("look up the schema of a row in the sink's topic: %w", err)
-		}
-	}
-	if f.readers[format] == nil {
-		rows, err := encode.NewRows(o.spec.Stage, format)
-		if err != nil {
-			return row, err
-		}
-		var writers schema.Writers = singleSchema{rows.Schema}
-		if f.shared {
-			writers = o.opener.Registry
-		}
-		d, err := decode.NewBinary(decode.Schemas{Format: format, Writers: writers}, sentFields)
-		if err != nil {
-			return row, err
-		}
-		f.readers = map[schema.Format]*decode.Binary{format: d}
-	}
-	fields := decode.NewRow(len(sentFields))
-	if err := f.readers[format].Decode(r.Value, fields); err != nil {
-		return row, fmt.Errorf("decode a row in the sink's topic: %w", err)
-	}
-	v := fields.Values
-	row.Start, row.End = crdt.MinTime, crdt.MaxTime
-	if !v[0].IsNull() && !v[1].IsNull() {
-		row.Start, row.End = v[0].Int(), v[1].Int()
-	}
-	row.Key, row.Revision, row.Final = r.Key, uint64(v[2].Int()), v[3].Bool() || v[4].Bool()
-	return row, nil
-}
-
-type singleSchema struct{ schema *schema.Schema }
-
-// Known implements schema.Writers.
-func (e singleSchema) Known(int32) (schema.Registered, bool) {
-	return schema.Registered{Schema: e.schema}, true
 }

@@ -19,8 +19,7 @@ import (
 	"github.com/watershed-db/watershed/processor/schemaregistry"
 )
 
-// Nothing is written until the registry has taken the schema, and rows are read back whatever format the sink had then.
-func TestRowsWaitForTheirSchemaToBeRegisteredAndAreReadBack(t *testing.T) {
+func TestRowsWaitForTheirSchemaToBeRegistered(t *testing.T) {
 	k, _ := newKafka(t)
 	s := spec(t)
 	s.Sinks = []sinks.Sink{sinks.KafkaSink{Topic: "out", Format: recordformat.Avro}}
@@ -49,27 +48,32 @@ func TestRowsWaitForTheirSchemaToBeRegisteredAndAreReadBack(t *testing.T) {
 		}
 	}
 	status.Store(http.StatusOK)
-	var o emit.Outlet
+	open(t, k, s)
+	status.Store(http.StatusServiceUnavailable) // the id is known already
+	succeeds(t, emittest.Send(t, k, s, "cursor", row(1)...))
+}
+
+func TestRowsAreReadBackWhateverFormatTheSinkHadThen(t *testing.T) {
+	k, _ := newKafka(t)
+	withRegistry(t, k)
+	s := spec(t)
 	var want []string
 	for i, format := range []recordformat.Format{recordformat.Avro, recordformat.JSON, recordformat.Protobuf, recordformat.Avro} {
-		if i == 3 {
-			status.Store(http.StatusServiceUnavailable) // the id is known already
-		}
 		s.Sinks = []sinks.Sink{sinks.KafkaSink{Topic: "out", Format: format}}
-		o = open(t, k, s)
+		o := open(t, k, s)
 		rows := slices.Concat(row(i), row(i))
 		rows[0].Complete, rows[1].Complete, rows[1].Hidden, rows[1].Revision = false, false, true, 3
 		if err := errors.Join(o.Write(t.Context(), rows), o.Commit(t.Context(), "cursor")); err != nil {
 			t.Fatal(err)
 		}
-		want = append(want, fmt.Sprintf(`0 1000 {"k":%d} 2 false`, i), fmt.Sprintf(`0 1000 {"k":%d} 3 true`, i))
+		want = append(want, fmt.Sprintf("0 1000 %d 2 false", i), fmt.Sprintf("0 1000 %d 3 true", i))
 	}
 	var got []string
-	err = o.(emit.Reader).Sent(t.Context(), func(r emit.Sent) {
-		got = append(got, fmt.Sprintf("%d %d %s %d %t", r.Start, r.End, r.Key, r.Revision, r.Final))
-	})
-	if err != nil || !slices.Equal(got, want) {
-		t.Errorf("read back %q, %v; want %q", got, err, want)
+	for _, h := range held(t, k, s) {
+		got = append(got, fmt.Sprintf("%d %d %d %d %t", h.Start, h.End, h.KeyValues[0].Int(), h.Revision, h.Complete || h.Hidden))
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("read back %q, want %q", got, want)
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/hex"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
@@ -136,42 +135,4 @@ func (o *outlet) writeSweep(ctx context.Context, sweep rows.Row) error {
 func (o *outlet) generation() string {
 	id, _ := o.spec.Named()
 	return hex.EncodeToString(id[:])
-}
-
-// parseSent reads a record back. It is not ours if it is not a row, or names another generation.
-func (o *outlet) parseSent(ctx context.Context, r *log.Record) (row emit.Sent, ours bool, err error) {
-	for _, h := range r.Headers {
-		switch h.Key {
-		case rowheader.Generation:
-			ours = string(h.Value) == o.generation()
-		case rowheader.Epoch:
-			row.Epoch, err = strconv.ParseUint(string(h.Value), 10, 64)
-			if err != nil {
-				return row, false, nil
-			}
-		}
-	}
-	if !ours {
-		return row, false, nil
-	}
-	if format := formatOf(r); format != 0 {
-		row, err = o.completeSent(ctx, format, r, row)
-		return row, err == nil, err
-	}
-	var value struct {
-		Start     *time.Time `json:"window_start"`
-		End       *time.Time `json:"window_end"`
-		Revision  uint64     `json:"revision"`
-		Complete  bool       `json:"complete"`
-		Retracted bool       `json:"retracted"`
-	}
-	if err := json.Unmarshal(r.Value, &value); err != nil {
-		return row, false, fmt.Errorf("decode a row in the sink's topic: %w", err)
-	}
-	row.Start, row.End = crdt.MinTime, crdt.MaxTime
-	if value.Start != nil && value.End != nil {
-		row.Start, row.End = value.Start.UnixMilli(), value.End.UnixMilli()
-	}
-	row.Key, row.Revision, row.Final = r.Key, value.Revision, value.Complete || value.Retracted
-	return row, true, nil
 }

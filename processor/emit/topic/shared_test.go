@@ -77,9 +77,11 @@ func TestRowsOfAGenerationWithAnotherSchemaAreReadBack(t *testing.T) {
 			t.Fatalf("%s: %v", format, err)
 		}
 		var got []string
-		err = open(t, k, second).(emit.Reader).Sent(t.Context(), func(r emit.Sent) { got = append(got, fmt.Sprintf("%s %d %t", r.Key, r.Revision, r.Final)) })
-		if want := []string{`{"k":"old"} 3 true`, `{"k":"old"} 1000000000000 true`, `{"k":"new"} 1000000000001 true`}; err != nil || !slices.Equal(got, want) {
-			t.Errorf("%s: read back %q, %v; want %q", format, got, err, want)
+		for _, h := range held(t, k, second) {
+			got = append(got, fmt.Sprintf("%s %d %t", h.KeyValues[0].Text(), h.Revision, h.Complete || h.Hidden))
+		}
+		if want := []string{"old 3 true", "old 1000000000000 true", "new 1000000000001 true"}; !slices.Equal(got, want) {
+			t.Errorf("%s: read back %q, want %q", format, got, want)
 		}
 	}
 }

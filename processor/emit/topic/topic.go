@@ -186,40 +186,6 @@ func (o *outlet) Commit(ctx context.Context, cursor string) error {
 	return nil
 }
 
-// fetchBytes is how much of a topic Sent reads at once.
-const fetchBytes = 1 << 20
-
-// Sent implements emit.Reader. It reads the first topic: the others have the same rows.
-func (o *outlet) Sent(ctx context.Context, see func(emit.Sent)) error {
-	cluster := o.opener.cluster
-	o.formats.readers, o.formats.shared = nil, o.spec.Shared() && o.opener.Registry != nil
-	spans, err := cluster.Spans(ctx, o.sinks[0].Topic)
-	if err != nil {
-		return err
-	}
-	for p, span := range spans {
-		for at := span.Start; at < span.End; {
-			records, next, err := cluster.Fetch(ctx, p, at, fetchBytes)
-			if err != nil {
-				return fmt.Errorf("read %s at %d: %w", p, at, err)
-			}
-			if next <= at {
-				break // the rest is not committed
-			}
-			for i := range records {
-				switch row, ours, err := o.parseSent(ctx, &records[i]); {
-				case err != nil:
-					return fmt.Errorf("read %s at %d: %w", p, records[i].Offset, err)
-				case ours:
-					see(row)
-				}
-			}
-			at = next
-		}
-	}
-	return nil
-}
-
 // Close implements emit.Outlet.
 func (o *outlet) Close() {
 	o.opener.watcher.remove(o.watch)

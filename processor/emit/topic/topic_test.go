@@ -68,6 +68,19 @@ func open(t *testing.T, k *Opener, s emit.Spec) emit.Outlet {
 	return o
 }
 
+// held returns the versions that a repair finds in a sink's topic, without their sums.
+func held(t *testing.T, k *Opener, s emit.Spec) (versions []emit.Held) {
+	t.Helper()
+	target, err := k.Read(t.Context(), s)
+	succeeds(t, err)
+	defer target.Close()
+	succeeds(t, target.Scan(t.Context(), crdt.MinTime, func(h *emit.Held) error {
+		versions = append(versions, emit.Held{Row: *h.Clone(), Epoch: h.Epoch})
+		return nil
+	}))
+	return versions
+}
+
 func row(k int) []rows.Row {
 	return []rows.Row{{End: 1000, KeyValues: []crdt.Value{crdt.Int(int64(k))}, Values: []crdt.Value{crdt.Int(2)}, Revision: 2, Complete: true}}
 }
@@ -121,15 +134,13 @@ func TestRowsAreReadBack(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	found := map[string]int{}
-	if err := open(t, k, s).(emit.Reader).Sent(t.Context(), func(row emit.Sent) {
-		if row.End == 1000 && row.Epoch == 65537 && row.Revision == 2 && row.Final {
-			found[strings.Trim(string(row.Key), `{"k:}`)]++
+	found := map[int64]int{}
+	for _, h := range held(t, k, s) {
+		if h.End == 1000 && h.Epoch == 65537 && h.Revision == 2 && h.Complete && !h.Guessed {
+			found[h.KeyValues[0].Int()]++
 		}
-	}); err != nil {
-		t.Fatal(err)
 	}
-	if len(found) != rows || found["0"] != 1 || found[fmt.Sprint(rows/2)] != 0 || found[fmt.Sprint(rows)] != 1 {
+	if len(found) != rows || found[0] != 1 || found[rows/2] != 0 || found[rows] != 1 {
 		t.Errorf("%d rows are found, want %d: %v", len(found), rows, found)
 	}
 	records, next, err := k.cluster.Fetch(t.Context(), log.Partition{Topic: "out"}, 0, 1<<20)
@@ -162,9 +173,8 @@ func TestAnyNumberOfOutletsSend(t *testing.T) {
 	if err := all.Wait(); err != nil {
 		t.Fatal(err)
 	}
-	rows := 0
-	if err := outlets[0].(emit.Reader).Sent(ctx, func(emit.Sent) { rows++ }); err != nil || rows != len(outlets) {
-		t.Errorf("the topic has %d rows of %d outlets: %v", rows, len(outlets), err)
+	if rows := len(held(t, k, s)); rows != len(outlets) {
+		t.Errorf("the topic has %d rows of %d outlets", rows, len(outlets))
 	}
 }
 

@@ -157,7 +157,7 @@ type sink struct {
 	mu      sync.Mutex
 	values  []string // committed
 	epochs  []uint64 // of each
-	rows    []emit.Sent
+	rows    []told
 	cursors []string // the last one, if any
 	owner   *outlet
 	fail    error
@@ -175,7 +175,7 @@ type outlet struct {
 	spec    emit.Spec
 	values  []string
 	epochs  []uint64
-	rows    []emit.Sent
+	rows    []told
 	expects string
 }
 
@@ -241,18 +241,9 @@ func (o *outlet) Write(ctx context.Context, rows []rows.Row) error {
 		return s.fail
 	}
 	for _, r := range rows {
-		o.values, o.epochs = append(o.values, short(asSent(o.spec, &r))), append(o.epochs, o.spec.Epoch)
-		o.rows = append(o.rows, emit.Sent{Start: r.Start, End: r.End, Key: o.spec.AppendKey(nil, r.KeyValues), Epoch: o.spec.Epoch,
-			Revision: r.Revision, Final: r.Complete || r.Hidden})
-	}
-	return nil
-}
-
-func (o *outlet) Sent(_ context.Context, see func(emit.Sent)) error {
-	o.s.mu.Lock()
-	defer o.s.mu.Unlock()
-	for _, r := range o.s.rows {
-		see(r)
+		text := short(asSent(o.spec, &r))
+		o.values, o.epochs = append(o.values, text), append(o.epochs, o.spec.Epoch)
+		o.rows = append(o.rows, told{string(o.spec.AppendKey(nil, r.KeyValues)), r.Start, r.End, o.spec.Epoch, r.Revision, strings.Contains(text, "retracted"), text})
 	}
 	return nil
 }

@@ -144,9 +144,7 @@ func (v told) below(o told) bool {
 func (p *pair) told() (all []told) {
 	for _, s := range p.sinks {
 		s.mu.Lock()
-		for i, r := range s.rows {
-			all = append(all, told{string(r.Key), r.Start, r.End, r.Epoch, r.Revision, strings.Contains(s.values[i], "retracted"), s.values[i]})
-		}
+		all = append(all, s.rows...)
 		s.mu.Unlock()
 	}
 	return all

@@ -272,7 +272,7 @@ func (l *Link) encode(revision uint64, reports []worker.Report) *regionv1.Worker
 	for _, r := range reports {
 		m.Sources = append(m.Sources, &regionv1.SourceReport{Generation: r.Generation[:],
 			Source: crdt.AppendSource(nil, r.Source), LogEnd: r.LogEnd, Idle: r.Idle, Reads: r.Reads, Offset: r.Offset, Read: r.Read, Waits: strings.ToValidUTF8(r.Waits, ""),
-			Expired: r.Expired, Suspect: r.Suspect, Unanswered: r.Unanswered, Answered: r.Answered,
+			Suspect: r.Suspect, Unanswered: r.Unanswered, Answered: r.Answered,
 			Fails: r.Fails, Halt: haltOf(r), LeftOut: lists.Map(r.Omitted, leftOut), Sight: fieldStats(r.FieldStats),
 			Stopped: strings.ToValidUTF8(r.Stopped[:min(len(r.Stopped), shard.MaxReason)], ""), StopCause: string(r.Cause)})
 	}

@@ -2852,7 +2852,6 @@ type SourceReport struct {
 	Read          int64                  `protobuf:"varint,7,opt,name=read,proto3" json:"read,omitempty"`                            // how far the log was read, past the transaction markers that follow the record before offset; 0: not reported
 	Reads         bool                   `protobuf:"varint,8,opt,name=reads,proto3" json:"reads,omitempty"`                          // the log matches the point and is being read
 	Waits         string                 `protobuf:"bytes,9,opt,name=waits,proto3" json:"waits,omitempty"`                           // why it is not idle although it may have no records
-	Expired       uint64                 `protobuf:"varint,10,opt,name=expired,proto3" json:"expired,omitempty"`                     // records that were counted after retention had removed their windows
 	Suspect       *int64                 `protobuf:"varint,11,opt,name=suspect,proto3,oneof" json:"suspect,omitempty"`               // the offset of a record that is proved to crash the processor
 	Unanswered    bool                   `protobuf:"varint,12,opt,name=unanswered,proto3" json:"unanswered,omitempty"`               // it waits for its function
 	LeftOut       []*v1.LeftOut          `protobuf:"bytes,13,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"`       // those of the worker's latest that are of this source; they don't name it
@@ -2956,13 +2955,6 @@ func (x *SourceReport) GetWaits() string {
 		return x.Waits
 	}
 	return ""
-}
-
-func (x *SourceReport) GetExpired() uint64 {
-	if x != nil {
-		return x.Expired
-	}
-	return 0
 }
 
 func (x *SourceReport) GetSuspect() int64 {
@@ -4420,7 +4412,7 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"takesParts\"D\n" +
 	"\x0eWorkerFunction\x12\x1c\n" +
 	"\tsignature\x18\x01 \x01(\tR\tsignature\x12\x14\n" +
-	"\x05build\x18\x02 \x01(\tR\x05build\"\xa7\x04\n" +
+	"\x05build\x18\x02 \x01(\tR\x05build\"\x93\x04\n" +
 	"\fSourceReport\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\fR\n" +
@@ -4432,9 +4424,7 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x06offset\x18\x06 \x01(\x03R\x06offset\x12\x12\n" +
 	"\x04read\x18\a \x01(\x03R\x04read\x12\x14\n" +
 	"\x05reads\x18\b \x01(\bR\x05reads\x12\x14\n" +
-	"\x05waits\x18\t \x01(\tR\x05waits\x12\x18\n" +
-	"\aexpired\x18\n" +
-	" \x01(\x04R\aexpired\x12\x1d\n" +
+	"\x05waits\x18\t \x01(\tR\x05waits\x12\x1d\n" +
 	"\asuspect\x18\v \x01(\x03H\x00R\asuspect\x88\x01\x01\x12\x1e\n" +
 	"\n" +
 	"unanswered\x18\f \x01(\bR\n" +
@@ -4447,7 +4437,8 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"stop_cause\x18\x11 \x01(\tR\tstopCause\x12&\n" +
 	"\x04halt\x18\x12 \x01(\v2\x12.watershed.v1.HaltR\x04haltB\n" +
 	"\n" +
-	"\b_suspect\"w\n" +
+	"\b_suspectJ\x04\b\n" +
+	"\x10\v\"w\n" +
 	"\x05Sight\x12\x18\n" +
 	"\arecords\x18\x01 \x01(\x04R\arecords\x12\x14\n" +
 	"\x05whole\x18\x02 \x01(\bR\x05whole\x12>\n" +
