@@ -24,5 +24,5 @@ const (
 // RegionID names a region of a deployment, [a-z0-9-]{1,63}.
 type RegionID string
 
-// GenerationID names one life of a job: the (epoch, position) of its registry entry, big-endian, 16 bytes.
+// GenerationID names one life of a job: the (epoch, position) of its catalog entry, big-endian, 16 bytes.
 type GenerationID [16]byte

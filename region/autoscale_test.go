@@ -52,7 +52,7 @@ func TestAJobStartsOnOneShardIfItsParallelismIsAuto(t *testing.T) {
 
 // shardsOf returns the range of a job's serving generation.
 func (c *cluster) shardsOf(name string) keyspace.ShardRange {
-	r := c.nodes[0].node.local.Get(0).State().Registry()
+	r := c.nodes[0].node.local.Get(0).State().Catalog()
 	e, _ := r.Serving(name)
 	return r.ShardsOf(e.Generation, c.config.Shards)
 }

@@ -155,7 +155,7 @@ func TestAReadOfANewJobWaitsForABusyShardToReceiveIt(t *testing.T) {
 		_, _ = watershedv1.NewJobServiceClient(w.conn(0)).Apply(ctx, &watershedv1.ApplyJobRequest{File: []byte(file)})
 	})
 	until(t, "the catalog to have the job", func(context.Context) error {
-		if _, ok := w.nodes[0].node.env.Router.State(0).Registry().Job("new"); !ok {
+		if _, ok := w.nodes[0].node.env.Router.State(0).Catalog().Job("new"); !ok {
 			return errors.New("it has not")
 		}
 		return nil

@@ -26,10 +26,10 @@ func (n *Node) leadCatalog(first *replica.Replica, leads *coordinator.Coordinato
 	}
 }
 
-// keepRegistry connects the registry with the owned log of shard 0.
-func (n *Node) keepRegistry(first *replica.Replica, log *owner.Shard) {
+// keepCatalog connects the catalog with the owned log of shard 0.
+func (n *Node) keepCatalog(first *replica.Replica, log *owner.Shard) {
 	r := catalogsync.New(catalogsync.Options{Replica: first, Log: log, Submit: n.server.Workflows.Submit, Logger: n.o.Logger})
-	first.SetRegistrar(r)
+	first.SetCatalogSyncer(r)
 	first.Lead(r.Run)
 	first.Lead(r.Offer)
 }
@@ -91,7 +91,7 @@ func (n *Node) awaitTold(ctx context.Context, r *replica.Replica, until time.Tim
 	ctx, cancel := context.WithDeadline(ctx, until)
 	defer cancel()
 	for range clock.Rounds(ctx, 10*time.Millisecond) {
-		reg := n.env.Router.State(0).Registry()
+		reg := n.env.Router.State(0).Catalog()
 		if coordinator.Settled(reg, []*shard.State{r.State()}) == reg.Position() {
 			return
 		}

@@ -57,7 +57,7 @@ func (n *Node) openCheckpoints() (*service.Checkpoints, error) {
 
 // holders lists the nodes that should hold a shard.
 func (n *Node) holders(shard int) []string {
-	if table, _, err := n.carrier.Table(); err == nil && table != nil {
+	if table, _, err := n.reassigner.Table(); err == nil && table != nil {
 		return table.Shards[shard]
 	}
 	return n.admission.FirstTable().Shards[shard]

@@ -73,7 +73,7 @@ func convertsAgain(t *testing.T, copier crdt.RegionID) {
 		c.expect(0, &watershedv1.ScanRequest{Selection: &watershedv1.Selection{Job: "toy-v2"}}, want[:2])
 	}
 	until(t, "the new cutover, and the warning about z", func(ctx context.Context) error {
-		l, _ := owner.env.Router.State(0).Registry().Lineage("toy")
+		l, _ := owner.env.Router.State(0).Catalog().Lineage("toy")
 		shown, err := watershedv1.NewJobServiceClient(regions[0].conn(0)).Show(ctx, &watershedv1.ShowJobRequest{Name: "toy-v2"})
 		warnings := strings.Join(shown.GetJob().GetWarnings(), "; ")
 		if err == nil && (l.Inheritances[0].CutoverOf(b.source) != b.next.Offset || !strings.Contains(warnings, "failed on stored records (1 ")) {

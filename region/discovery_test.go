@@ -81,7 +81,7 @@ func TestARegionStillReachesAPeerWhoseNodesWereAllReplaced(t *testing.T) {
 	f.send(i, 700, "y")
 	want[1] = "1000 y n=2 s=4 r=2 false"
 	b.expect(0, local, want)
-	b.apply(0, strings.Replace(toyJob, "name: toy", "name: other", 1)) // which a's registry takes
+	b.apply(0, strings.Replace(toyJob, "name: toy", "name: other", 1)) // which a's catalog takes
 	until(t, "the topology of both", func(ctx context.Context) error {
 		top, err := watershedv1.NewClusterServiceClient(b.conn(0)).Topology(ctx, &watershedv1.TopologyRequest{})
 		if err != nil {

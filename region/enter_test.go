@@ -92,7 +92,7 @@ func TestNobodyFoundsBesideALateNode(t *testing.T) {
 			t.Errorf("n%d takes part in a region that was founded anew", i)
 		}
 	}
-	if jobs := c.nodes[2].node.local.Get(0).State().Registry().Jobs(); len(jobs) != 1 {
+	if jobs := c.nodes[2].node.local.Get(0).State().Catalog().Jobs(); len(jobs) != 1 {
 		t.Errorf("n2 has %d jobs left", len(jobs))
 	}
 	if why := c.nodes[0].node.notReady(); !strings.Contains(why, "shard 0") {

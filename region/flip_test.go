@@ -87,7 +87,7 @@ func TestAFlipThereAndBackLeavesRegionsAgreedOnOwnerAndState(t *testing.T) {
 }
 
 // What is meant to be entered while shard 0 goes to and fro is taken by whoever owns it, at the first try, and stays.
-func TestTheRegistryIsHandedOver(t *testing.T) {
+func TestTheCatalogIsHandedOver(t *testing.T) {
 	t.Parallel()
 	regions, _ := newPair(t, 1, func(*Options) {})
 	a := regions[0]
@@ -121,7 +121,7 @@ func TestTheRegistryIsHandedOver(t *testing.T) {
 	t.Logf("%d flips", flips)
 	for _, c := range regions {
 		until(t, "the jobs in "+c.config.Region, func(context.Context) error {
-			if n := c.nodes[0].node.local.Get(0).State().Registry().Live(); n != 25 {
+			if n := c.nodes[0].node.local.Get(0).State().Catalog().Live(); n != 25 {
 				return fmt.Errorf("%d jobs", n)
 			}
 			return nil

@@ -23,7 +23,7 @@ type Folds interface {
 func (n *Node) newFolding(r *replica.Replica, p *peer.Shard) *folding.Folding {
 	return folding.New(folding.Config{Replica: r, Functions: n.o.Parts.Folds, CrashIsolator: n.o.Parts.Folds, Sinks: taggingOpener{n}, Tell: r.SetBlocked, Warn: r.WarnOfFold,
 		DeadLetters: n.o.Parts.DeadLetters, Memory: n.bufferMemory, Metrics: n.foldMetrics, Meter: n.env.Meter, Logger: n.o.Logger,
-		Gone: func(id crdt.GenerationID, job string) bool { return n.env.Router.State(0).Registry().Gone(id, job) },
+		Gone: func(id crdt.GenerationID, job string) bool { return n.env.Router.State(0).Catalog().Gone(id, job) },
 		Told: func(id crdt.GenerationID) map[crdt.RegionID]crdt.Frontier {
 			all := map[crdt.RegionID]crdt.Frontier{}
 			for _, v := range p.Peers() {

@@ -129,7 +129,7 @@ func TestUntilTheRaiseNoJobFileIsWritten(t *testing.T) {
 			t.Errorf("%d unchanged files give %v, %v", len(files), out, err)
 		}
 	}
-	if entries := lists.Filter(c.nodes[0].node.env.Router.State(0).Registry().After(0), func(e catalog.Entry) bool { return e.File != nil }); len(entries) != 2 {
+	if entries := lists.Filter(c.nodes[0].node.env.Router.State(0).Catalog().After(0), func(e catalog.Entry) bool { return e.File != nil }); len(entries) != 2 {
 		t.Errorf("%d entries have a file, want the first two", len(entries))
 	}
 

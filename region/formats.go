@@ -40,7 +40,7 @@ func Formats() map[string]int {
 	return all
 }
 
-// found implements carrier.Options.Found.
+// found implements reassignment.Options.Found.
 func (n *Node) found(ctx context.Context) error {
 	inForce := n.o.foundingFormat
 	if inForce == 0 {

@@ -55,12 +55,12 @@ func TestARegionIsNotFoundedAgain(t *testing.T) {
 	a.found(0)
 	b.found(0)
 	until(t, "a to know of b", func(context.Context) error {
-		if !a.nodes[0].node.carrier.Met("b", 2) {
+		if !a.nodes[0].node.reassigner.Met("b", 2) {
 			return errors.New("it does not")
 		}
 		return nil
 	})
-	if a.nodes[0].node.carrier.Met("b", 3) {
+	if a.nodes[0].node.reassigner.Met("b", 3) {
 		t.Error("b can't begin under its next number")
 	}
 	b.start(0, b.lose())

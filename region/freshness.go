@@ -46,14 +46,14 @@ func (n *Node) observeFreshness(ctx context.Context) freshness.Observation {
 // progressOf measures a state of shard 0. It leaves out what regions need not agree on: regional jobs, sealed partitions,
 // and replays and copies that serve no reader yet.
 func progressOf(st *shard.State) logwatch.Progress {
-	p := logwatch.Progress{Catalog: st.Registry().Position()}
+	p := logwatch.Progress{Catalog: st.Catalog().Position()}
 	for _, g := range st.Generations() {
 		if l := st.Lineage(g); g.Regional() || (l != nil && l.Serving().ID != g.ID) {
 			continue
 		}
 		for _, origin := range g.Origins() {
 			for s := range g.Sources(origin) {
-				if st.Registry().Seal(catalog.LogOf(s.Source)) == nil {
+				if st.Catalog().Seal(catalog.LogOf(s.Source)) == nil {
 					p.Offsets += uint64(s.Point.Offset)
 				}
 			}

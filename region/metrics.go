@@ -29,5 +29,5 @@ func (n *Node) makeTaskMetrics() {
 	n.foldMetrics = folding.NewMetrics(n.metrics.Node)
 	n.emissionMetrics = emission.NewMetrics(n.metrics.Node)
 	n.feedingMetrics = feeding.NewMetrics(n.metrics.Node)
-	n.steppingMetrics = consistency.NewMetrics(n.metrics.Node)
+	n.consistencyMetrics = consistency.NewMetrics(n.metrics.Node)
 }

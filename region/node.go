@@ -147,44 +147,44 @@ type Node struct {
 	readers  *limit.Readers
 	poller   clock.Poller // for the shards that are idle
 	memories
-	host            *group.Host
-	admission       *admission.Node
-	replicas        *replicaset.Set
-	local           *router.Local
-	carrier         *reassignment.Carrier
-	replicaTasks    sync.WaitGroup // tasks that open replicas, or admit them
-	expelled        chan struct{}  // closed when another node says that this one was removed
-	grpc            net.Listener
-	http            net.Listener
-	httpConnections *limit.Limit
-	httpAPI         *httpapi.API // nil without http.api
-	sql             net.Listener // nil without listen.sql
-	sqlServer       *pgwire.Server
-	peers           *peering.Peers
-	owners          *owners
-	emissions       sync.Map // by shard, of the replicas that are here
-	sinkWatch       *stepdown.Watch
-	handovers       *prometheus.CounterVec
-	scans           *repair.Scans
-	emissionMetrics *emission.Metrics
-	courier         *feeding.Courier
-	gate            *backpressure.Gate
-	transactions    *beat.Quota // of all Kafka sinks
-	feedingMetrics  *feeding.Metrics
-	steppingMetrics *consistency.Metrics
-	foldMetrics     *folding.Metrics
-	stalls          *stall.Board
-	logs            logwatch.Watch
-	freshness       freshness.Monitor
-	objects         objects.Store // of checkpoints; nil without
-	prober          *probe.Prober
-	slack           overload.Slack
-	stopProbing     func() // ends the prober
-	server          *service.Server
-	pages           *service.Pages
-	compared        comparison
-	closing         sync.Once
-	closed          error
+	host               *group.Host
+	admission          *admission.Node
+	replicas           *replicaset.Set
+	local              *router.Local
+	reassigner         *reassignment.Reassigner
+	replicaTasks       sync.WaitGroup // tasks that open replicas, or admit them
+	expelled           chan struct{}  // closed when another node says that this one was removed
+	grpc               net.Listener
+	http               net.Listener
+	httpConnections    *limit.Limit
+	httpAPI            *httpapi.API // nil without http.api
+	sql                net.Listener // nil without listen.sql
+	sqlServer          *pgwire.Server
+	peers              *peering.Peers
+	owners             *owners
+	emissions          sync.Map // by shard, of the replicas that are here
+	sinkWatch          *stepdown.Watch
+	handovers          *prometheus.CounterVec
+	scans              *repair.Scans
+	emissionMetrics    *emission.Metrics
+	courier            *feeding.Courier
+	gate               *backpressure.Gate
+	transactions       *beat.Quota // of all Kafka sinks
+	feedingMetrics     *feeding.Metrics
+	consistencyMetrics *consistency.Metrics
+	foldMetrics        *folding.Metrics
+	stalls             *stall.Board
+	logs               logwatch.Watch
+	freshness          freshness.Monitor
+	objects            objects.Store // of checkpoints; nil without
+	prober             *probe.Prober
+	slack              overload.Slack
+	stopProbing        func() // ends the prober
+	server             *service.Server
+	pages              *service.Pages
+	compared           comparison
+	closing            sync.Once
+	closed             error
 }
 
 // Open acquires the node's folder and ports and starts its replicas. Nothing is served yet. Every error is one line, and
@@ -259,14 +259,14 @@ func (n *Node) wire() (err error) {
 	if err := n.openProbe(); err != nil {
 		return err
 	}
-	n.carrier = reassignment.New(reassignment.Options{
+	n.reassigner = reassignment.New(reassignment.Options{
 		Deployment: c.Deployment, Self: c.Node, Router: n.env.Router, Conns: n.env.Conns, Founding: founded, Restored: n.admission.Restored(),
 		Found: n.found,
 		Unfit: n.unfitToLead, Log: n.reachesLog, Logger: n.o.Logger.Named("carrier"),
 	})
 	leads := n.newCoordinator(first)
 	o := service.Options{
-		Config: c, Version: n.o.Version, Router: n.env.Router, Conns: n.env.Conns, Coordinator: leads, Carrier: n.carrier,
+		Config: c, Version: n.o.Version, Router: n.env.Router, Conns: n.env.Conns, Coordinator: leads, Reassigner: n.reassigner,
 		Logger: n.o.Logger.Named("service"), Registerer: n.metrics.Node, Readers: n.readers, Bounds: n.bounds, Admission: n.admission,
 		Functions: n.o.Parts.Functions, Folds: n.o.Parts.Folds, Targets: n.o.Parts.checkSink, Fits: n.o.Parts.fitSink,
 		CancelStatement: n.cancelStatement, Places: n.o.Parts.placeOf, Guard: n.env.Guard, ProbeKey: n.prober.Key(), Stalls: n.openStalls(first, leads), Memory: n.bufferMemory,
@@ -281,7 +281,7 @@ func (n *Node) wire() (err error) {
 	if err != nil {
 		return err
 	}
-	n.admission.Connect(admission.Region{Router: n.env.Router, Carrier: n.carrier, Peers: n.peers, Store: n.objects, Dead: n.dead})
+	n.admission.Connect(admission.Region{Router: n.env.Router, Reassigner: n.reassigner, Peers: n.peers, Store: n.objects, Dead: n.dead})
 	first.Lead(n.admission.RecordFoundedRegions)
 	n.owners = newOwners(n.env, n.peers, n.o.Clock, &n.slack)
 	o.Owners = n.owners
@@ -295,7 +295,7 @@ func (n *Node) wire() (err error) {
 	n.courier = feeding.NewCourier(n.env.Router)
 	n.makeTaskMetrics()
 	n.server = service.New(o)
-	first.Lead(n.carrier.Run) // it founds the region through the server
+	first.Lead(n.reassigner.Run) // it founds the region through the server
 	if !c.Witness() {
 		first.Lead(leads.Run) // it asks other regions through the server
 	}
@@ -317,7 +317,7 @@ func (n *Node) newCoordinator(first *replica.Replica) *coordinator.Coordinator {
 	return coordinator.New(coordinator.Options{
 		Deployment: c.Deployment, Region: c.RegionID(), Members: c.RegionIDs(), Shards: n.env.Router, Logs: n.o.Parts.Logs,
 		TakeoverAfter: c.Peers.TakeoverAfter.D(), Unreadable: n.unreadable, Resident: c.Residency.Keeps,
-		Logger: n.o.Logger.Named("coordinator"), Changed: first.Changed, Dead: n.dead, Slack: &n.slack, Isolated: n.carrier.Isolated,
+		Logger: n.o.Logger.Named("coordinator"), Changed: first.Changed, Dead: n.dead, Slack: &n.slack, Isolated: n.reassigner.Isolated,
 		Witnesses: c.Witnesses(),
 		Nodes:     n.nodeIDs,
 		Clusters:  n.peers,
@@ -374,7 +374,7 @@ func (n *Node) Run(ctx context.Context) error {
 	n.replicaTasks.Add(2)
 	running.Go(func() error {
 		defer n.replicaTasks.Done()
-		return n.replicas.Reconcile(ctx, n.env.Router, n.carrier, n.expelled)
+		return n.replicas.Reconcile(ctx, n.env.Router, n.reassigner, n.expelled)
 	})
 	running.Go(func() error {
 		defer n.replicaTasks.Done()

@@ -114,7 +114,7 @@ func TestARegionOfThreeServesFromEveryNodeAndOutlivesItsLeader(t *testing.T) {
 	c.expect(leader, toyScan(watershedv1.Consistency_CONSISTENCY_LINEARIZABLE), want)
 }
 
-// A job that is applied where the registry is not owned reaches all regions, and what one region takes the other has.
+// A job that is applied where the catalog is not owned reaches all regions, and what one region takes the other has.
 func TestJobsAndRecordsOfOneRegionReachTheOther(t *testing.T) {
 	t.Parallel()
 	regions := newClusters(t, 1, 2, "a", "b")
@@ -153,7 +153,7 @@ func TestJobsAndRecordsOfOneRegionReachTheOther(t *testing.T) {
 	}
 	a.stop(0)
 	if _, err := jobs.Apply(t.Context(), &watershedv1.ApplyJobRequest{File: []byte(toyJob)}); status.Code(err) != codes.Unavailable {
-		t.Fatalf("the registry's region is gone: %v", err)
+		t.Fatalf("the catalog's region is gone: %v", err)
 	}
 }
 

@@ -74,7 +74,7 @@ func (n *Node) readLogs() ([]string, []log.Partition) {
 func (n *Node) askAboutLogs(ctx context.Context, region crdt.RegionID) (*peerv1.LogsResponse, error) {
 	first := n.local.Get(0)
 	st := first.State()
-	if st.Removed() || st.Registry().Live() == 0 || !slices.Contains(st.Members(first.Config()), region) {
+	if st.Removed() || st.Catalog().Live() == 0 || !slices.Contains(st.Members(first.Config()), region) {
 		return nil, nil
 	}
 	needsEnds := func(r *replica.Replica) bool { return absence.NeedsEnds(r.State(), region) }
@@ -95,7 +95,7 @@ func (n *Node) unreadable(s crdt.Source) bool {
 	return s.Region != n.o.Config.RegionID() && n.logs.Of(s.Region).Silence(time.Now(), s) >= logwatch.Noticed
 }
 
-// reachesLog implements carrier.Options.Log.
+// reachesLog implements reassignment.Options.Log.
 func (n *Node) reachesLog() (reaches, lacks bool) {
 	report, now := n.logs.Of(n.o.Config.RegionID()), time.Now()
 	reaches, _ = report.Reach(now)

@@ -7,7 +7,7 @@ func (n *Node) notReady() string {
 	if why := n.admission.Waiting(); why != "" {
 		return why
 	}
-	table, _, err := n.carrier.Table()
+	table, _, err := n.reassigner.Table()
 	if err != nil {
 		return err.Error()
 	}

@@ -43,7 +43,7 @@ func TestAForcedRemovalSealsTheRegionsLogsAndSaysWhatIsLost(t *testing.T) {
 	for _, c := range cs[1:] {
 		log := crdt.Source{Region: "c", Topic: "events"}
 		until(t, "seal the log", func(context.Context) error {
-			if seal := c.nodes[0].node.local.Get(0).State().Registry().Seal(log); seal == nil || seal.Top() != 7 {
+			if seal := c.nodes[0].node.local.Get(0).State().Catalog().Seal(log); seal == nil || seal.Top() != 7 {
 				return fmt.Errorf("it is %+v", seal)
 			}
 			return nil

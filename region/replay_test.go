@@ -131,7 +131,7 @@ func TestAReplayBeginsOnceAndOnlyIfEveryRegionCanRunIt(t *testing.T) {
 			return nil
 		}
 	}, "a", "b")
-	b := regions[1] // it does not own the registry
+	b := regions[1] // it does not own the catalog
 	calls := func(version int) []byte {
 		return []byte(strings.Replace(toyJob, "max_future: none", fmt.Sprintf("process: {call: p.f, version: %d, takes: {v: int}, gives: {w: int}}", version), 1))
 	}

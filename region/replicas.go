@@ -88,14 +88,14 @@ func (n *Node) attach(r *replica.Replica) {
 	n.emissions.Store(r.Shard(), rows)
 	owned := n.owners.attach(r, owner.Senders{Windows: rows, Folds: folds})
 	if r.Shard() == 0 && !n.o.Config.Witness() {
-		n.keepRegistry(r, owned)
+		n.keepCatalog(r, owned)
 	}
 	feeders := feeding.New(feeding.Config{Replica: r, Shards: n.env.Router, Courier: n.courier, Pacer: n.env.Pacer, Gate: n.gate,
 		Memory: n.feedMemory, Cache: n.caches, Logger: n.o.Logger, Metrics: n.feedingMetrics, Meter: n.env.Meter})
 	r.Lead(func(ctx context.Context) { n.priceCommands(ctx, r) })
 	flips := n.newAutoflip(r, owned)
 	n.watchAbsence(r, peers, flips)
-	steps := consistency.New(consistency.Config{Replica: r, Shards: n.env.Router, Logger: n.o.Logger, Metrics: n.steppingMetrics})
+	steps := consistency.New(consistency.Config{Replica: r, Shards: n.env.Router, Logger: n.o.Logger, Metrics: n.consistencyMetrics})
 	n.watchStalls(r, rows.Due, feeders.Due, steps.Due, folds.Due, peers.Due)
 	sends := &sender{n, r, flips, func() []stall.Observation { return append(rows.Due(), folds.Due()...) }}
 	r.Lead(func(ctx context.Context) { n.sinkWatch.Follow(ctx, sends) })
@@ -135,8 +135,8 @@ func (n *Node) upkeep(r *replica.Replica, peers *peer.Shard) upkeep.Options {
 			now, err := r.Membership()
 			return err == nil && len(now.Seats) == 1
 		},
-		Registry: func() *catalog.Registry { return n.env.Router.State(0).Registry() },
-		Replica:  r, Peers: peers, CheckEvery: n.o.CheckEvery, UnreachableAfter: n.o.Config.Peers.UnreachableAfter.D(),
+		Catalog: func() *catalog.Catalog { return n.env.Router.State(0).Catalog() },
+		Replica: r, Peers: peers, CheckEvery: n.o.CheckEvery, UnreachableAfter: n.o.Config.Peers.UnreachableAfter.D(),
 		LeaderUptime: r.LeaderUptime, Wall: n.owners.wall.Settled, Poller: &n.poller, Logger: n.o.Logger.Named("upkeep"),
 	}
 }

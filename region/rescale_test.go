@@ -26,7 +26,7 @@ func (c *cluster) rescale(in *watershedv1.RescaleRequest) (*watershedv1.RescaleR
 func (c *cluster) awaitRescale(phase catalog.Phase) (r *catalog.Rescale) {
 	c.t.Helper()
 	until(c.t, "the rescale to be "+phase.String(), func(context.Context) error {
-		l, _ := c.nodes[0].node.local.Get(0).State().Registry().Lineage("toy")
+		l, _ := c.nodes[0].node.local.Get(0).State().Catalog().Lineage("toy")
 		if r = l.Rescale; r == nil || r.Phase != phase {
 			return fmt.Errorf("it is %+v", r)
 		}

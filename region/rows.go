@@ -45,7 +45,7 @@ func (n *Node) newEmission(r *replica.Replica, p *peer.Shard) *emission.Emission
 
 // beginning implements emission.Config.Beginning. It covers the ids of the topics, since one that was made anew begins at 0 again.
 func (n *Node) beginning(id crdt.GenerationID) (sum uint64) {
-	for _, d := range n.env.Router.State(0).Registry().Decided(id) {
+	for _, d := range n.env.Router.State(0).Catalog().Decided(id) {
 		sum = xxh3.HashSeed(d.AppendTo(nil), sum)
 	}
 	return sum
@@ -55,7 +55,7 @@ func (n *Node) beginning(id crdt.GenerationID) (sum uint64) {
 // the generations that share the sink, and the memory for its buffers.
 type taggingOpener struct{ n *Node }
 
-// errNoEntry says that this node has not received the job's registry entry yet, which has the name for the job's transactions.
+// errNoEntry says that this node has not received the job's catalog entry yet, which has the name for the job's transactions.
 var errNoEntry = errors.New("the job has not yet reached this node's copy of the catalog; this is temporary")
 
 // Open implements emit.Opener.
@@ -86,12 +86,12 @@ func (s taggingOpener) Read(ctx context.Context, spec emit.Spec) (emit.Target, e
 	return readable.Read(ctx, spec)
 }
 
-// registryWith waits a moment for a generation's entry, since another shard may hear of a new job before this node's replica of shard 0.
-func (s taggingOpener) registryWith(ctx context.Context, id crdt.GenerationID) (*catalog.Registry, error) {
+// catalogWith waits a moment for a generation's entry, since another shard may hear of a new job before this node's replica of shard 0.
+func (s taggingOpener) catalogWith(ctx context.Context, id crdt.GenerationID) (*catalog.Catalog, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	for range clock.Rounds(ctx, 10*time.Millisecond) {
-		r := s.n.env.Router.State(0).Registry()
+		r := s.n.env.Router.State(0).Catalog()
 		if _, known := r.Tag(id); known {
 			return r, nil
 		}
@@ -112,7 +112,7 @@ func (s taggingOpener) complete(ctx context.Context, spec *emit.Spec) error {
 	if err := s.checkResidency(*spec); err != nil {
 		return err
 	}
-	r, err := s.registryWith(ctx, spec.Generation)
+	r, err := s.catalogWith(ctx, spec.Generation)
 	if err != nil {
 		return err
 	}
@@ -131,7 +131,7 @@ func (s taggingOpener) complete(ctx context.Context, spec *emit.Spec) error {
 	}
 	spec.Siblings = func() []*plan.Stage {
 		st := s.n.env.Router.State(0)
-		return sharing.In(st, st.Registry().LineageOf(catalog.Entry{Generation: id})).SinkSiblings(id, outlet)
+		return sharing.In(st, st.Catalog().LineageOf(catalog.Entry{Generation: id})).SinkSiblings(id, outlet)
 	}
 	spec.Deployment, spec.Tag = s.n.o.Config.Deployment, tag.Suffix()+spec.Tag
 	spec.Memory = s.n.bufferMemory

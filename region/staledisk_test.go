@@ -184,7 +184,7 @@ func testAnOldCopyElectsNobody(t *testing.T, powerCut bool) {
 	})
 	until(t, "be ready", func(context.Context) error { return c.ready(1) })
 	for i := range 3 {
-		if jobs := c.nodes[i].node.local.Get(0).State().Registry().Jobs(); len(jobs) != 1 {
+		if jobs := c.nodes[i].node.local.Get(0).State().Catalog().Jobs(); len(jobs) != 1 {
 			t.Errorf("n%d has %d jobs", i, len(jobs))
 		}
 	}
@@ -216,7 +216,7 @@ func TestAnOperatorCanLetAnOldCopyOfAFolderVote(t *testing.T) {
 	for i := 1; i < 3; i++ {
 		until(t, "be ready", func(context.Context) error { return c.ready(i) })
 	}
-	if jobs := c.nodes[1].node.local.Get(0).State().Registry().Jobs(); len(jobs) != 1 {
+	if jobs := c.nodes[1].node.local.Get(0).State().Catalog().Jobs(); len(jobs) != 1 {
 		t.Errorf("%d jobs", len(jobs))
 	}
 }

@@ -18,7 +18,7 @@ import (
 func (n *Node) openStalls(first *replica.Replica, leads *coordinator.Coordinator) *stall.Board {
 	n.stalls = &stall.Board{Region: n.o.Config.Region, After: n.o.StallAfter, Logger: n.o.Logger.Named("stall"), Jobs: func() map[crdt.GenerationID]string {
 		names := map[crdt.GenerationID]string{}
-		reg := n.env.Router.State(0).Registry()
+		reg := n.env.Router.State(0).Catalog()
 		for _, e := range reg.Jobs() {
 			names[e.Generation] = reg.LineageOf(e).NameOf(e.Generation)
 		}

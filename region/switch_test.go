@@ -124,7 +124,7 @@ func newSwitchRig(t *testing.T) *switchRig {
 }
 
 func (r *switchRig) lineage(c *cluster) catalog.Lineage {
-	l, _ := c.nodes[0].node.env.Router.State(0).Registry().Lineage("toy")
+	l, _ := c.nodes[0].node.env.Router.State(0).Catalog().Lineage("toy")
 	return l
 }
 
@@ -168,7 +168,7 @@ func (r *switchRig) must(c *cluster, in *watershedv1.SwitchRequest) (out *waters
 	return out
 }
 
-// await waits until a region's registry and all its shards have a Lineage that is as wanted.
+// await waits until a region's catalog and all its shards have a Lineage that is as wanted.
 func (r *switchRig) await(c *cluster, what string, wanted func(catalog.Lineage) bool) {
 	r.t.Helper()
 	until(r.t, what+" in "+c.config.Region, func(context.Context) error {
@@ -203,7 +203,7 @@ func (r *switchRig) holdBoth(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	reg := r.a.nodes[0].node.env.Router.State(0).Registry()
+	reg := r.a.nodes[0].node.env.Router.State(0).Catalog()
 	if _, err := r.b.nodes[0].node.env.Router.Propose(ctx, 0, &catalog.Merge{Entries: reg.All()[:reg.PositionOf(held.At)]}); err != nil {
 		return err
 	}
@@ -313,7 +313,7 @@ func TestARegionThatIsCutOffWhileItHoldsSaysSoAndSwitchesWhenItIsBack(t *testing
 	r.closed(r.b, "old", "new")
 }
 
-func TestARegionThatTakesOverTheRegistryEndsAHold(t *testing.T) {
+func TestARegionThatTakesOverTheCatalogEndsAHold(t *testing.T) {
 	t.Parallel()
 	r := newSwitchRig(t)
 	r.readBoth(500, 1500)

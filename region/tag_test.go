@@ -17,7 +17,7 @@ func TestNewJobsHaveTags(t *testing.T) {
 	var tags []catalog.Tag
 	for _, c := range regions {
 		until(t, "the region to know the job", func(context.Context) error {
-			tag, known := c.nodes[0].node.env.Router.State(0).Registry().Tag(id)
+			tag, known := c.nodes[0].node.env.Router.State(0).Catalog().Tag(id)
 			if !known {
 				return errors.New("it does not")
 			}

@@ -191,7 +191,7 @@ func (w *twins) keyOn(id keyspace.ShardID) string {
 	return keys[slices.IndexFunc(keys, func(k string) bool { return keyspace.ShardOf(crdt.Text(k).AppendKey(nil), w.config.Shards) == id })]
 }
 
-// holdBack makes a node's copy of the registry stand still until release is called. It uses a key of shard 0.
+// holdBack makes a node's copy of the catalog stand still until release is called. It uses a key of shard 0.
 func (w *twins) holdBack(node int) (release func()) {
 	held, released := make(chan struct{}), make(chan struct{})
 	hold := sync.OnceFunc(func() { close(held) })
@@ -240,7 +240,7 @@ func TestANodeAndAShardAnswerOnlyFromOneTimeline(t *testing.T) {
 
 	// A shard that never hears of the next switch, since it takes what it has for later.
 	r := w.nodes[0].node.env.Router
-	stuck := &catalog.TellLineages{At: catalog.GenerationOf(1<<63, 1), Lineages: r.State(0).Registry().Lineages()}
+	stuck := &catalog.TellLineages{At: catalog.GenerationOf(1<<63, 1), Lineages: r.State(0).Catalog().Lineages()}
 	until(t, "a tell", func(ctx context.Context) error { _, err := r.Propose(ctx, 1, stuck); return err })
 	w.give(0, crdt.MinTime, w.next[0])
 	until(t, "the shard to refuse", func(ctx context.Context) error {

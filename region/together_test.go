@@ -113,7 +113,7 @@ func TestAJobIsEnteredWithThePipeThatCopiesItsTopicOrNotAtAll(t *testing.T) {
 		want  codes.Code
 	}{{"cars", codes.OK}, {"vans", codes.ResourceExhausted}} {
 		_, err := jobs.Apply(t.Context(), &watershedv1.ApplyJobRequest{FileName: "x.sql", File: fmt.Appendf(nil, script, x.topic)})
-		if live := c.nodes[0].node.env.Router.State(0).Registry().Live(); status.Code(err) != x.want || live != 2 {
+		if live := c.nodes[0].node.env.Router.State(0).Catalog().Live(); status.Code(err) != x.want || live != 2 {
 			t.Errorf("%s: %v, with %d jobs and pipes; want %v and 2", x.topic, err, live, x.want)
 		}
 	}

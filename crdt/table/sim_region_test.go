@@ -85,7 +85,7 @@ func (w *world) admit(r *region) {
 	}
 }
 
-// adopt raises a region's floor to the registry's.
+// adopt raises a region's floor to the catalog's.
 func (w *world) adopt(r *region) bool {
 	if !r.tips.Covers(w.need, r.sessions.Floor()) {
 		return false
@@ -94,7 +94,7 @@ func (w *world) adopt(r *region) bool {
 	return true
 }
 
-// raise is what a connected region does with the registry: it tells its tip, has departed actors sealed, raises the
+// raise is what a connected region does with the catalog: it tells its tip, has departed actors sealed, raises the
 // floor as far as all members allow, and its own with it.
 func (w *world) raise(r *region) {
 	if r.cutAt != 0 {

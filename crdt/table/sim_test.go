@@ -75,7 +75,7 @@ type world struct {
 	lost    map[ID]bool
 	stats   map[string]int
 
-	// What the registry holds, an owned table that only connected regions read and write.
+	// What the catalog holds, an owned table that only connected regions read and write.
 	numbers  uint16 // that were given to members
 	members  []Actor
 	departed []Actor // not sealed yet

@@ -20,7 +20,7 @@ const (
 	MaxTTL    = 1 << 46                   // ms
 )
 
-// TableID names a table forever: epoch and position of its registry entry.
+// TableID names a table forever: epoch and position of its catalog entry.
 type TableID [16]byte
 
 // Session is a client's session, which numbers its operations on the shard's owned tables from 1.

@@ -149,18 +149,18 @@ func (d Def) Diff(other Def) (names []string) {
 	return names
 }
 
-// ID names a table forever: the (epoch, position) of the registry entry that made it, big-endian. A table that was dropped
+// ID names a table forever: the (epoch, position) of the catalog entry that made it, big-endian. A table that was dropped
 // and recreated gets a new one. It is comparable.
 type ID [16]byte
 
-// IDOf returns the id of the table that the registry entry at (epoch, position) made.
+// IDOf returns the id of the table that the catalog entry at (epoch, position) made.
 func IDOf(epoch, position uint64) (id ID) {
 	binary.BigEndian.PutUint64(id[:8], epoch)
 	binary.BigEndian.PutUint64(id[8:], position)
 	return id
 }
 
-// Position returns the position of the registry entry that made the table.
+// Position returns the position of the catalog entry that made the table.
 func (id ID) Position() uint64 { return binary.BigEndian.Uint64(id[8:]) }
 
 // String returns the id for messages.

@@ -9,7 +9,7 @@ import (
 
 // CrashIsolator finds out whether an event is what crashes a processor.
 type CrashIsolator interface {
-	// Try asks fresh processes about a witness and then about the suspect, and returns the reply to the suspect if one
+	// Try asks fresh processes about a canary and then about the suspect, and returns the reply to the suspect if one
 	// comes. It fails with ErrProved if the suspect crashes all of them.
 	Try(ctx context.Context, j *plan.Plan, c Case) ([]Reply, error)
 }
@@ -18,14 +18,14 @@ type CrashIsolator interface {
 type Case struct {
 	Suspect Part
 	Failed  error
-	Others  []Part // what comes next for other keys: witnesses
+	Others  []Part // what comes next for other keys: canaries
 }
 
 var (
 	// ErrProved says that a suspect crashes processes that answer other events.
 	ErrProved = errors.New("the event crashes or hangs the UDF process, and is skipped")
-	// ErrNoWitness says that no witness is available to show that the processor is healthy. A longer step may have one.
-	ErrNoWitness = errors.New("it is not known yet whether this event or the UDF server is at fault. The event is not skipped yet: the job retries, and needs another event to test the server with")
+	// ErrNoCanary says that no canary is available to show that the processor is healthy. A longer step may have one.
+	ErrNoCanary = errors.New("it is not known yet whether this event or the UDF server is at fault. The event is not skipped yet: the job retries, and needs another event to test the server with")
 )
 
 // maxOthers bounds Case.Others.

@@ -180,7 +180,7 @@ func (q *invocation) sendBatch(ctx context.Context, batch *sheet.Sheet, deadline
 		out, err := checkResponse(a.response, q.gives, batch.Rows)
 		if err == nil {
 			q.p.observeLatency(q.process.Function, batch.Rows, a.took)
-			q.p.keepWitness(q.process.Function, batch, out)
+			q.p.keepCanary(q.process.Function, batch, out)
 		}
 		return out, err
 	case <-ctx.Done():

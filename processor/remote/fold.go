@@ -100,10 +100,10 @@ func (p *Processor) CallFold(ctx context.Context, j *plan.Plan, parts []fold.Par
 	}
 	replies, err := p.fold(ctx, j, f, parts)
 	if err == nil && len(replies) > 0 && replies[0].Taken > 0 && len(replies[0].Refusals) == 0 {
-		if witness, err := foldRequest(j, Fields(f.Takes), []fold.Part{parts[0].First()}); err == nil {
+		if canary, err := foldRequest(j, Fields(f.Takes), []fold.Part{parts[0].First()}); err == nil {
 			p.mu.Lock()
 			defer p.mu.Unlock()
-			p.mu.foldWitnesses[f.Name] = witness
+			p.mu.foldCanaries[f.Name] = canary
 		}
 	}
 	return replies, err

@@ -20,15 +20,15 @@ func (p *Processor) Try(ctx context.Context, j *plan.Plan, c fold.Case) (replies
 	if err != nil {
 		return nil, err
 	}
-	witnesses, err := p.foldWitnesses(j, f, c.Others)
+	canaries, err := p.foldCanaries(j, f, c.Others)
 	if err != nil {
 		return nil, err
 	}
-	if len(witnesses) == 0 {
-		return nil, fmt.Errorf("%w; %w", c.Failed, fold.ErrNoWitness)
+	if len(canaries) == 0 {
+		return nil, fmt.Errorf("%w; %w", c.Failed, fold.ErrNoCanary)
 	}
 	proved, err := p.prove(ctx, f.Name, true, func(fresh *Processor) (ended bool, err error) {
-		if !slices.ContainsFunc(witnesses, func(r *processorv1.FoldRequest) bool { return fresh.answers(ctx, r) }) {
+		if !slices.ContainsFunc(canaries, func(r *processorv1.FoldRequest) bool { return fresh.answers(ctx, r) }) {
 			return false, fmt.Errorf("the UDF server fails on other events too, so this event is not skipped: %w", c.Failed)
 		}
 		replies, err = fresh.fold(ctx, j, f, []fold.Part{c.Suspect})
@@ -40,10 +40,10 @@ func (p *Processor) Try(ctx context.Context, j *plan.Plan, c fold.Case) (replies
 	return replies, err
 }
 
-// foldWitnesses returns the requests to send before the suspect's: one that the fold has answered, and those of other keys.
-func (p *Processor) foldWitnesses(j *plan.Plan, f *processorv1.Function, others []fold.Part) (list []*processorv1.FoldRequest, _ error) {
+// foldCanaries returns the requests to send before the suspect's: one that the fold has answered, and those of other keys.
+func (p *Processor) foldCanaries(j *plan.Plan, f *processorv1.Function, others []fold.Part) (list []*processorv1.FoldRequest, _ error) {
 	p.mu.Lock()
-	known := p.mu.foldWitnesses[f.Name]
+	known := p.mu.foldCanaries[f.Name]
 	p.mu.Unlock()
 	if known != nil {
 		list = append(list, known)

@@ -86,9 +86,9 @@ type Processor struct {
 		serving   int   // processes
 		down      error // why the most recent process failed to start
 		paces     map[string]int
-		witnesses map[string]*sheet.Sheet // by function: a record that it has answered
-		// foldWitnesses holds, for each fold, a request of one event that it has answered.
-		foldWitnesses map[string]*processorv1.FoldRequest
+		canaries  map[string]*sheet.Sheet // by function: a record that it has answered
+		// foldCanaries holds, for each fold, a request of one event that it has answered.
+		foldCanaries map[string]*processorv1.FoldRequest
 	}
 }
 
@@ -99,8 +99,8 @@ func Start(cfg Config) *Processor {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	p := &Processor{cfg: cfg, calls: make(chan *call), folds: make(chan *foldCall), trials: make(chan struct{}, 1), stop: stop}
-	p.mu.changed, p.mu.paces, p.mu.witnesses = make(chan struct{}), make(map[string]int), make(map[string]*sheet.Sheet)
-	p.mu.foldWitnesses, p.passed = make(map[string]*processorv1.FoldRequest), make(map[string][]time.Time)
+	p.mu.changed, p.mu.paces, p.mu.canaries = make(chan struct{}), make(map[string]int), make(map[string]*sheet.Sheet)
+	p.mu.foldCanaries, p.passed = make(map[string]*processorv1.FoldRequest), make(map[string][]time.Time)
 	for range max(cfg.Processes, 1) {
 		p.all.Go(func() { p.supervise(ctx) })
 	}

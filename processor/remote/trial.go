@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// maxWitnesses is how many other records a trial tries as its witness.
-	maxWitnesses = 3
+	// maxCanaries is how many other records a trial tries as its canary.
+	maxCanaries = 3
 	// maxPassed is how many records of a pipe's function, or events of a fold, may be proved to crash it within an hour.
 	// Beyond that the processor itself counts as broken. For jobs, the registry keeps a similar bound.
 	maxPassed = 10
@@ -23,14 +23,14 @@ func (q *invocation) try(ctx context.Context, record *sheet.Sheet, number int, f
 	named := func(why error) error {
 		return &sheet.Fault{Record: number, What: fmt.Sprintf("the processor does not answer this record, even when it is sent alone: %v", why)}
 	}
-	witnesses := q.witnesses(number)
-	if q.p.cfg.Socket != "" || len(witnesses) == 0 || q.process.Recorded && isTransient(failed) {
+	canaries := q.canaries(number)
+	if q.p.cfg.Socket != "" || len(canaries) == 0 || q.process.Recorded && isTransient(failed) {
 		return nil, named(failed)
 	}
 	proved, err := q.p.prove(ctx, q.process.Function, q.process.Recorded, func(fresh *Processor) (ended bool, err error) {
 		alone := *q
 		alone.p = fresh
-		a, ended, err = alone.trial(ctx, record, witnesses)
+		a, ended, err = alone.trial(ctx, record, canaries)
 		return ended && unanswered(err), err
 	})
 	switch {
@@ -51,7 +51,7 @@ func isTransient(err error) bool {
 
 // prove reports whether a record is at fault. A shared process proves nothing: another job's batch may have crashed it, or
 // it may crash on any input. So the record must crash maxTries fresh processes, each of which has just answered another
-// record, the witness; trial reports whether it crashed one. A function whose answers are recorded may call a service, so
+// record, the canary; trial reports whether it crashed one. A function whose answers are recorded may call a service, so
 // an exit that blames the service proves nothing. The error is the last trial's.
 func (p *Processor) prove(ctx context.Context, function string, recorded bool, trial func(fresh *Processor) (ended bool, err error)) (_ bool, err error) {
 	select {
@@ -80,16 +80,16 @@ func (p *Processor) prove(ctx context.Context, function string, recorded bool, t
 	return true, err
 }
 
-// witnesses returns the records to send before the one with the given number: one that the function has answered, and
+// canaries returns the records to send before the one with the given number: one that the function has answered, and
 // others of the same call.
-func (q *invocation) witnesses(number int) (list []*sheet.Sheet) {
+func (q *invocation) canaries(number int) (list []*sheet.Sheet) {
 	q.p.mu.Lock()
-	known := q.p.mu.witnesses[q.process.Function]
+	known := q.p.mu.canaries[q.process.Function]
 	q.p.mu.Unlock()
 	if known != nil {
 		list = append(list, known)
 	}
-	for row := q.records.Rows - 1; row >= 0 && len(list) < maxWitnesses; row -= max(1, q.records.Rows/maxWitnesses) {
+	for row := q.records.Rows - 1; row >= 0 && len(list) < maxCanaries; row -= max(1, q.records.Rows/maxCanaries) {
 		if row != number {
 			list = append(list, q.records.Pick([]int{row}))
 		}
@@ -97,11 +97,11 @@ func (q *invocation) witnesses(number int) (list []*sheet.Sheet) {
 	return list
 }
 
-// trial asks a fresh process about a witness, and then about the record. witnessed is false if it did not get past the
-// witnesses.
-func (q *invocation) trial(ctx context.Context, record *sheet.Sheet, witnesses []*sheet.Sheet) (a *sheet.Answer, witnessed bool, err error) {
-	for _, witness := range witnesses {
-		if a, err = q.sendBatch(ctx, witness, q.p.cfg.Deadline); err == nil && a.Refused(0) == "" { // an SDK may refuse without calling the function
+// trial asks a fresh process about a canary, and then about the record. healthy is false if it did not get past the
+// canaries.
+func (q *invocation) trial(ctx context.Context, record *sheet.Sheet, canaries []*sheet.Sheet) (a *sheet.Answer, healthy bool, err error) {
+	for _, canary := range canaries {
+		if a, err = q.sendBatch(ctx, canary, q.p.cfg.Deadline); err == nil && a.Refused(0) == "" { // an SDK may refuse without calling the function
 			a, err = q.sendBatch(ctx, record, q.p.cfg.Deadline)
 			return a, true, err
 		}
@@ -115,14 +115,14 @@ func (q *invocation) trial(ctx context.Context, record *sheet.Sheet, witnesses [
 	return nil, false, fmt.Errorf("the UDF server fails on other records too, so this record is not skipped: %w", err)
 }
 
-// keepWitness remembers a record of a batch that the function has answered.
-func (p *Processor) keepWitness(function string, batch *sheet.Sheet, a *sheet.Answer) {
+// keepCanary remembers a record of a batch that the function has answered.
+func (p *Processor) keepCanary(function string, batch *sheet.Sheet, a *sheet.Answer) {
 	for row := range batch.Rows {
 		if a.Refused(row) == "" {
-			witness := batch.Copy(row)
+			canary := batch.Copy(row)
 			p.mu.Lock()
 			defer p.mu.Unlock()
-			p.mu.witnesses[function] = witness
+			p.mu.canaries[function] = canary
 			return
 		}
 	}

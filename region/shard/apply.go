@@ -37,7 +37,7 @@ type Config struct {
 	Joins bool
 	// Witness marks the region as a witness, even before the owned log's configuration does.
 	Witness bool
-	// Witnesses are the other regions that are witnesses. The registry records their removal; otherwise the shard ignores
+	// Witnesses are the other regions that are witnesses. The catalog records their removal; otherwise the shard ignores
 	// them.
 	Witnesses []crdt.RegionID
 	// Marks and PeerEntries replace KeptSourceMarks and KeptPeerEntries in tests.
@@ -105,8 +105,8 @@ type storeReader interface {
 	Stretches(*StageView) keyspace.Stretches
 	// SetCache returns what is cached of a global window's sets in View, or nil.
 	SetCache(*StageView) rows.SetCache
-	// Carry returns what is cached for an outlet.
-	Carry(*OutletView) *changecache.Carry
+	// ChangeCache returns what is cached for an outlet.
+	ChangeCache(*OutletView) *changecache.Cache
 	// Fail tells the Machine that the stored data is unusable.
 	Fail(err error)
 }
@@ -115,17 +115,17 @@ type storeReader interface {
 type applier struct {
 	storeReader
 	Writes
-	cfg            *Config
-	before         *State
-	st             *State // the next state; what it shares with the last is cloned before it changes
-	index          uint64
-	raw            []byte // the command's encoding
-	edited         map[crdt.GenerationID]*Generation
-	touched        map[touchedOrigin]*originState
-	registryEdited bool
-	headChanged    bool
-	near           place  // of the source that was looked up last
-	records        []byte // keys and values of sources, so that each needs no buffer of its own
+	cfg           *Config
+	before        *State
+	st            *State // the next state; what it shares with the last is cloned before it changes
+	index         uint64
+	raw           []byte // the command's encoding
+	edited        map[crdt.GenerationID]*Generation
+	touched       map[touchedOrigin]*originState
+	catalogEdited bool
+	headChanged   bool
+	near          place  // of the source that was looked up last
+	records       []byte // keys and values of sources, so that each needs no buffer of its own
 
 	res    Result
 	change Change
@@ -240,11 +240,11 @@ func (a *applier) origin(g *Generation, region crdt.RegionID) *originState {
 	return origin
 }
 
-func (a *applier) editRegistry() *catalog.Registry {
-	if !a.registryEdited {
-		a.st.registry, a.registryEdited = a.st.registry.Clone(), true
+func (a *applier) editCatalog() *catalog.Catalog {
+	if !a.catalogEdited {
+		a.st.catalog, a.catalogEdited = a.st.catalog.Clone(), true
 	}
-	return a.st.registry
+	return a.st.catalog
 }
 
 // PeerEntryKind says what kind of command a PeerEntry stands for. Only commands that changed what regions share have one: a

@@ -148,18 +148,18 @@ func (c *Reach) ReadBody(r *catalog.Reader) {
 		func(a, b Exclusion) int { return bytes.Compare(a.Generation[:], b.Generation[:]) })
 }
 
-func (c *StageBegin) AppendBody(b []byte) []byte {
+func (c *StagingBegin) AppendBody(b []byte) []byte {
 	return wire.AppendBytes(append(b, c.Generation[:]...), c.Origin)
 }
 
-func (c *StageBegin) ReadBody(r *catalog.Reader) { c.Generation, c.Origin = r.Take16(), r.Region() }
+func (c *StagingBegin) ReadBody(r *catalog.Reader) { c.Generation, c.Origin = r.Take16(), r.Region() }
 
-func (c *StageChunk) AppendBody(b []byte) []byte {
+func (c *StagingChunk) AppendBody(b []byte) []byte {
 	b = appendUvarint(appendUvarint(b, uint64(c.Copy)), uint64(c.Number))
 	return (&crdt.Advance{Generation: c.Generation, Origin: c.Origin, Deltas: c.Deltas}).AppendTo(b)
 }
 
-func (c *StageChunk) ReadBody(r *catalog.Reader) {
+func (c *StagingChunk) ReadBody(r *catalog.Reader) {
 	c.Copy, c.Number = r.Uint32(), r.Uint32()
 	a, err := crdt.DecodeAdvance(r.Rest())
 	r.Check(err)
@@ -172,11 +172,11 @@ func (c *StageChunk) ReadBody(r *catalog.Reader) {
 	c.Generation, c.Origin, c.Deltas = a.Generation, a.Origin, a.Deltas
 }
 
-func (c *StageAbandon) AppendBody(b []byte) []byte {
+func (c *StagingAbandon) AppendBody(b []byte) []byte {
 	return appendUvarint(wire.AppendBytes(append(b, c.Generation[:]...), c.Origin), uint64(c.Copy))
 }
 
-func (c *StageAbandon) ReadBody(r *catalog.Reader) {
+func (c *StagingAbandon) ReadBody(r *catalog.Reader) {
 	c.Generation, c.Origin, c.Copy = r.Take16(), r.Region(), r.Uint32()
 }
 
@@ -195,11 +195,11 @@ func (c *Install) ReadBody(r *catalog.Reader) {
 	}
 }
 
-func (c *RegistryCopy) AppendBody(b []byte) []byte {
+func (c *CatalogCopy) AppendBody(b []byte) []byte {
 	return wire.AppendList(b, c.Entries, catalog.Entry.AppendTo)
 }
 
-func (c *RegistryCopy) ReadBody(r *catalog.Reader) {
+func (c *CatalogCopy) ReadBody(r *catalog.Reader) {
 	c.Entries = wire.List(&r.Reader, catalog.MaxSources, r.Entry, nil)
 }
 

@@ -7,7 +7,7 @@ import (
 	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
-// Bounds of commands, beside those of the registry. Decoding refuses more with ErrCommand.
+// Bounds of commands, beside those of the catalog. Decoding refuses more with ErrCommand.
 const (
 	MaxReason   = 1 << 10 // bytes of a reason
 	commandHead = 2       // kind and format precede every command's body
@@ -32,15 +32,15 @@ const (
 	KindHorizon
 	KindIdle
 	KindReach
-	KindStageBegin
-	KindStageChunk
-	KindStageAbandon
+	KindStagingBegin
+	KindStagingChunk
+	KindStagingAbandon
 	KindInstall
 	KindPlan
 	KindDone
 	_
 	_
-	KindRegistryCopy
+	KindCatalogCopy
 	KindSourcesDecided
 	KindSourceStopped
 	KindCheck
@@ -89,7 +89,7 @@ type SourceMark struct {
 	Mark   crdt.Mark
 }
 
-// AddGeneration tells the shard of a live generation in its region's registry; a shard accepts Advances only for those.
+// AddGeneration tells the shard of a live generation in its region's catalog; a shard accepts Advances only for those.
 // Repeating it changes nothing. A different file under the same id is refused.
 type AddGeneration struct {
 	ID      crdt.GenerationID
@@ -155,15 +155,15 @@ type Exclusion struct {
 	Regions    []crdt.RegionID
 }
 
-// StageBegin opens a new copy of an origin, to be filled by chunks; one that was open before is dropped. The result's
+// StagingBegin opens a new copy of an origin, to be filled by chunks; one that was open before is dropped. The result's
 // Copy is its number.
-type StageBegin struct {
+type StagingBegin struct {
 	Generation crdt.GenerationID
 	Origin     crdt.RegionID
 }
 
-// StageChunk adds cells to the open copy. Chunks are numbered from 0, and each is accepted once, in order.
-type StageChunk struct {
+// StagingChunk adds cells to the open copy. Chunks are numbered from 0, and each is accepted once, in order.
+type StagingChunk struct {
 	Generation crdt.GenerationID
 	Origin     crdt.RegionID
 	Copy       uint32
@@ -171,8 +171,8 @@ type StageChunk struct {
 	Deltas     []crdt.Delta
 }
 
-// StageAbandon drops the open copy, if it has that number.
-type StageAbandon struct {
+// StagingAbandon drops the open copy, if it has that number.
+type StagingAbandon struct {
 	Generation crdt.GenerationID
 	Origin     crdt.RegionID
 	Copy       uint32
@@ -189,8 +189,8 @@ type Install struct {
 	Failures uint32
 }
 
-// RegistryCopy copies the owner's registry entries, in order of position.
-type RegistryCopy struct{ Entries []catalog.Entry }
+// CatalogCopy copies the owner's catalog entries, in order of position.
+type CatalogCopy struct{ Entries []catalog.Entry }
 
 // SourcesDecided records on shard 0 the first points of this region's sources, before any shard is told: they are decided
 // once.

@@ -82,8 +82,8 @@ func (c *Conversion) State() *State { return c.st }
 type Variant struct {
 	// NoInline leaves all changes to the feeders, whose Feeds follow in the log.
 	NoInline bool
-	// CutRegistry is 0, or the position from which the registry's copied entries are taken back first.
-	CutRegistry uint64
+	// CutCatalog is 0, or the position from which the catalog's copied entries are taken back first.
+	CutCatalog uint64
 }
 
 // Apply applies a command, whose encoding is raw.
@@ -94,8 +94,8 @@ func (c *Conversion) Apply(index uint64, raw []byte, cmd Command, v Variant) (Re
 				g.edges[i].inline = !v.NoInline && feedsInline(g.Plan, g.edges[i].Edge, g.Shards.Count)
 			}
 		}
-		if v.CutRegistry > 0 {
-			a.takeEntriesBack(v.CutRegistry)
+		if v.CutCatalog > 0 {
+			a.takeEntriesBack(v.CutCatalog)
 		}
 		rules[kind(cmd)].apply(a, cmd)
 		a.feedInline()
@@ -104,7 +104,7 @@ func (c *Conversion) Apply(index uint64, raw []byte, cmd Command, v Variant) (Re
 
 // takeEntriesBack removes the copied entries from a position on, and what the region has recorded of the jobs that they began.
 func (a *applier) takeEntriesBack(from uint64) {
-	old, kept := a.st.registry, catalog.New()
+	old, kept := a.st.catalog, catalog.New()
 	for _, e := range old.After(0)[:from-1] {
 		kept.Enter(e)
 		if e.Op == catalog.JobAdded && old.HasDecided(e.Generation) {
@@ -112,7 +112,7 @@ func (a *applier) takeEntriesBack(from uint64) {
 			kept.Stop(e.Generation, old.Stopped(e.Generation))
 		}
 	}
-	a.st.registry, a.registryEdited = kept, true
+	a.st.catalog, a.catalogEdited = kept, true
 	for _, e := range old.After(from - 1) {
 		a.Set(entryKey(e.Position), nil)
 		if e.Op == catalog.JobAdded {
@@ -199,6 +199,6 @@ func (c *Conversion) edit(index uint64, raw []byte, change func(*applier)) (Resu
 // uncachedRows is a storeReader that keeps nothing between commands.
 type uncachedRows struct{ storedRows }
 
-func (*uncachedRows) Stretches(*StageView) keyspace.Stretches { return nil }
-func (*uncachedRows) SetCache(*StageView) rows.SetCache       { return nil }
-func (*uncachedRows) Carry(*OutletView) *changecache.Carry    { return changecache.New(nil, nil) }
+func (*uncachedRows) Stretches(*StageView) keyspace.Stretches    { return nil }
+func (*uncachedRows) SetCache(*StageView) rows.SetCache          { return nil }
+func (*uncachedRows) ChangeCache(*OutletView) *changecache.Cache { return changecache.New(nil, nil) }

@@ -7,15 +7,15 @@ import (
 	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
-// A registry may begin with entries that are not in the owned log, but in this shard's alone. While it has no others, it is Copied, and
+// A catalog may begin with entries that are not in the owned log, but in this shard's alone. While it has no others, it is Copied, and
 // the commands of this file add to it. Only a leader of the previous release proposes them.
 
-// registryCopy appends those of another region's entries that follow the last local one. Registries that have diverged are left to Merge.
-func (a *applier) registryCopy(c *RegistryCopy) {
-	if !a.holdsRegistry() {
+// catalogCopy appends those of another region's entries that follow the last local one. Catalogs that have diverged are left to Merge.
+func (a *applier) catalogCopy(c *CatalogCopy) {
+	if !a.holdsCatalog() {
 		return
 	}
-	r, fresh := a.st.registry, c.Entries
+	r, fresh := a.st.catalog, c.Entries
 	for len(fresh) > 0 && fresh[0].Position > 0 && r.Holds(fresh[0].Epoch, fresh[0].Position) {
 		fresh = fresh[1:]
 	}
@@ -39,7 +39,7 @@ func (a *applier) registryCopy(c *RegistryCopy) {
 		a.end(Duplicate, "the registry here stands")
 		return
 	}
-	r = a.editRegistry()
+	r = a.editCatalog()
 	for _, e := range fresh {
 		e.File = bytes.Clone(e.File)
 		a.enter(r, e)
@@ -47,28 +47,28 @@ func (a *applier) registryCopy(c *RegistryCopy) {
 	a.end(Applied, "")
 }
 
-func (a *applier) enter(r *catalog.Registry, e catalog.Entry) {
+func (a *applier) enter(r *catalog.Catalog, e catalog.Entry) {
 	r.Enter(e)
 	a.Set(entryKey(e.Position), e.AppendTo(nil))
 }
 
-// addEntry applies a registry command, if this shard and region write the registry, and that is Copied.
+// addEntry applies a catalog command, if this shard and region write the catalog, and that is Copied.
 func (a *applier) addEntry(c catalog.Command) {
-	if !a.holdsRegistry() {
+	if !a.holdsCatalog() {
 		return
 	}
 	if !a.st.Owns() {
 		a.end(Elsewhere, "another region owns the registry")
 		return
 	}
-	if !a.st.registry.Copied() {
+	if !a.st.catalog.Copied() {
 		a.end(Elsewhere, "the registry is written through the owned log")
 		return
 	}
-	e, followers, err := catalog.Entries(c, a.st.registry, a.cfg.Deployment())
+	e, followers, err := catalog.Entries(c, a.st.catalog, a.cfg.Deployment())
 	a.res.Generation = e.Generation
 	var same catalog.NoChange
-	last, _ := a.st.registry.Last()
+	last, _ := a.st.catalog.Last()
 	switch {
 	case errors.As(err, &same):
 		a.end(Duplicate, "%s", same.Reason)
@@ -77,7 +77,7 @@ func (a *applier) addEntry(c catalog.Command) {
 	case e.Epoch < last: // no other region would take the entry
 		a.end(Elsewhere, "a later owner has added to the registry")
 	default:
-		r := a.editRegistry()
+		r := a.editCatalog()
 		a.enter(r, e)
 		for _, next := range followers {
 			a.enter(r, next)

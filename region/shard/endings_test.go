@@ -65,8 +65,8 @@ func (s *oneJob) advance(region string, watermark int64, events map[string]int64
 
 func (s *oneJob) install(region string, watermark int64, events map[string]int64) {
 	x, deltas := s.step(region, watermark, events)
-	number := s.must(&StageBegin{Generation: s.id, Origin: x.Source.Region}).Copy
-	s.must(&StageChunk{Generation: s.id, Origin: x.Source.Region, Copy: number, Deltas: deltas})
+	number := s.must(&StagingBegin{Generation: s.id, Origin: x.Source.Region}).Copy
+	s.must(&StagingChunk{Generation: s.id, Origin: x.Source.Region, Copy: number, Deltas: deltas})
 	s.must(&Install{Install: crdt.Install{Generation: s.id, Origin: x.Source.Region, Copy: number, Horizon: crdt.MinTime, To: crdt.Frontier{x.Source: x.To}},
 		Chunks: 1, Confirmed: []SourceMark{{Source: x.Source, Mark: x.From}}})
 }

@@ -307,7 +307,7 @@ func TestAnOutboxAccountsOnlyForWholeViewsOfItsOwnSinceTheLastDone(t *testing.T)
 	want(false, early)
 
 	s := sourceOf("a", 0)
-	number := x.do(Applied, &StageBegin{x.id, "a"}).Copy
+	number := x.do(Applied, &StagingBegin{x.id, "a"}).Copy
 	x.do(Applied, &Install{Install: crdt.Install{Generation: x.id, Origin: "a", Copy: number, To: crdt.Frontier{s: pointOf(s, "", 1, 0)}}})
 	want(false, done, later)
 }

@@ -4,7 +4,7 @@ package shard
 
 import "github.com/watershed-db/watershed/internal/format"
 
-// Format is the highest format that this build knows; see registry.ErrNewer.
+// Format is the highest format that this build knows; see catalog.ErrNewer.
 const Format = format.Newest
 
 // firstCommands lists the commands that a shard is given when a format comes into force. They are idempotent.

@@ -29,7 +29,7 @@ func (s *State) Founded() bool { return s.Format >= format.Previous }
 // NeedsFounding reports whether a command acts by the format in force, even in a shard without jobs.
 func NeedsFounding(c Command) bool {
 	switch c.(type) {
-	case *AddGeneration, *SourcesDecided, *RegistryCopy, catalog.Command, *tables.Begin:
+	case *AddGeneration, *SourcesDecided, *CatalogCopy, catalog.Command, *tables.Begin:
 		return true
 	}
 	return false

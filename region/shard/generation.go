@@ -77,7 +77,7 @@ func (a *applier) updateGeneration(c *UpdateGeneration) {
 		a.end(Malformed, "%v", err)
 		return
 	}
-	if j.Scope.Regional != g.Regional() { // whatever hash the registry gives the file
+	if j.Scope.Regional != g.Regional() { // whatever hash the catalog gives the file
 		a.end(Refused, "another scope is another generation")
 		return
 	}
@@ -179,7 +179,7 @@ func (c *Config) Validate(s *State, cmd Command) error {
 		return s.checkPins(cmd.Pins())
 	case *AddGeneration:
 		return s.checkPins(cmd.Name, cmd.Pinned)
-	case *RegistryCopy:
+	case *CatalogCopy:
 		return s.CheckEntries(cmd.Entries)
 	case *catalog.Merge:
 		return s.CheckEntries(cmd.Entries)
@@ -198,7 +198,7 @@ func (c *Config) Validate(s *State, cmd Command) error {
 				return err
 			}
 		}
-	case *StageChunk:
+	case *StagingChunk:
 		return c.validateDeltas(s, &crdt.Advance{Generation: cmd.Generation, Origin: cmd.Origin, Deltas: cmd.Deltas})
 	case *AddSources:
 		g := s.generations[cmd.Generation]

@@ -13,7 +13,7 @@ import (
 // room.
 func Grows(c Command) bool {
 	switch c := c.(type) {
-	case *Advance, *StageBegin, *StageChunk, *tables.Stage, *tables.Chunk:
+	case *Advance, *StagingBegin, *StagingChunk, *tables.Stage, *tables.Chunk:
 		return true
 	case *tables.Write:
 		return adds(c.Op.Kind)
@@ -30,7 +30,7 @@ func (s *State) Grows(c Command) bool {
 	}
 	files := catalog.FilesOf(c)
 	return len(files) == 0 || slices.ContainsFunc(files, func(f *catalog.JobApply) bool {
-		live, runs := s.Registry().Serving(f.Name)
+		live, runs := s.Catalog().Serving(f.Name)
 		return !runs || live.Meaning != f.Meaning
 	})
 }

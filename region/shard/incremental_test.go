@@ -74,9 +74,9 @@ func (w *incrementalShard) install() {
 		held = append(held, crdt.Delta{Slot: slot, Cell: bytes.Clone(cell)})
 		return true
 	}))
-	number := w.m.Apply(snap.Index+1, Encode(&StageBegin{w.id, "b"})).(Result).Copy
-	w.apply(&StageChunk{w.id, "b", number, 0, held})
-	w.apply(&StageChunk{w.id, "b", number, 1, a.Deltas})
+	number := w.m.Apply(snap.Index+1, Encode(&StagingBegin{w.id, "b"})).(Result).Copy
+	w.apply(&StagingChunk{w.id, "b", number, 0, held})
+	w.apply(&StagingChunk{w.id, "b", number, 1, a.Deltas})
 	from, _ := g.Point(source)
 	to, _ := w.feeds["b"].Point(source)
 	w.apply(&Install{Install: crdt.Install{Generation: w.id, Origin: "b", Copy: number, To: crdt.Frontier{source: to}, Horizon: g.Horizon},

@@ -21,7 +21,7 @@ import (
 // as the feeder's round would have. Every replica computes the rows, and none waits for a commit. Whatever is large or unusual is marked
 // for the feeder instead.
 //
-// Replicas must agree on which of both happens. So the rules and bounds of this file, and what the readers ask of the carry, change only
+// Replicas must agree on which of both happens. So the rules and bounds of this file, and what the readers ask of the change cache, change only
 // with a format.
 const (
 	// MaxInlineSlots bounds the slots of one stage that such a command changes. Beyond that, a round costs less than computing on each replica.
@@ -141,7 +141,7 @@ func (a *applier) feedOf(g *Generation, e plan.Edge, changed []crdt.Delta) (feed
 		Watermark: from.Watermark, Settled: crdt.MinTime, Ahead: true, PartialWatermark: from.Partial}
 	command := changecache.Command{After: a.before.Index, Index: a.index, Writes: a.carried(g.ID)}
 	stage := changecache.Stage{Spec: from.Spec, Time: crdt.MaxTime, Copies: from.copies()}
-	pass := a.Carry(from).BeginWithin(stage, changecache.State{Index: a.before.Index, View: a.View}, command)
+	pass := a.ChangeCache(from).BeginWithin(stage, changecache.State{Index: a.before.Index, View: a.View}, command)
 
 	r := newInlineRound(a, from, pass)
 	var marks outbox.MarkList
@@ -158,7 +158,7 @@ func (a *applier) feedOf(g *Generation, e plan.Edge, changed []crdt.Delta) (feed
 	return feed, nil
 }
 
-// inlineRound gives a relay the rows that a command changes. It reads only through the carry.
+// inlineRound gives a relay the rows that a command changes. It reads only through the change cache.
 type inlineRound struct {
 	stage         *StageView
 	before, after changecache.Side

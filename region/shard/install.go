@@ -23,7 +23,7 @@ func (a *applier) stagedOrigin(id crdt.GenerationID, region crdt.RegionID) (*Gen
 	return g, a.origin(g, region)
 }
 
-func (a *applier) stageBegin(c *StageBegin) {
+func (a *applier) stagingBegin(c *StagingBegin) {
 	g, origin := a.stagedOrigin(c.Generation, c.Origin)
 	if g == nil {
 		return
@@ -43,7 +43,7 @@ func (a *applier) unstage(g *Generation, region crdt.RegionID, origin *originSta
 	}
 }
 
-func (a *applier) stageChunk(c *StageChunk) {
+func (a *applier) stagingChunk(c *StagingChunk) {
 	g, origin := a.stagedOrigin(c.Generation, c.Origin)
 	switch {
 	case g == nil:
@@ -66,7 +66,7 @@ func (a *applier) stageChunk(c *StageChunk) {
 	}
 }
 
-func (a *applier) stageAbandon(c *StageAbandon) {
+func (a *applier) stagingAbandon(c *StagingAbandon) {
 	g, origin := a.stagedOrigin(c.Generation, c.Origin)
 	switch {
 	case g == nil:

@@ -58,8 +58,8 @@ func TestEachWayOfInvalidationReachesTheCachesThatItConcerns(t *testing.T) {
 		{"an advance", windows, 0, func(s *oneJob) { s.advance("a", 50, nil) }, ""},
 		{"a horizon", windows, 0, func(s *oneJob) { s.must(&Horizon{Generation: s.id, H: 10}) }, ""},
 		{"a staged copy that is given up", windows, 0, func(s *oneJob) {
-			s.must(&StageBegin{Generation: s.id, Origin: "b"})
-			s.must(&StageBegin{Generation: s.id, Origin: "b"})
+			s.must(&StagingBegin{Generation: s.id, Origin: "b"})
+			s.must(&StagingBegin{Generation: s.id, Origin: "b"})
 		}, ""},
 		{"an install", windows, 0, func(s *oneJob) { s.install("b", 50, nil) }, replaced + " tap"},
 		{"a seal that discards an origin", windows, 0, func(s *oneJob) {

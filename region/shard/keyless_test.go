@@ -65,7 +65,7 @@ func TestOnlyShardZeroStaysKeylessInASplit(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := keyspace.ShardRange{First: 3, Count: 6}
-	if has, pinned := parts[0].Generation(narrowID).Shards, parts[0].Registry().ShardsOf(narrowID, 12); has != want || pinned != want {
+	if has, pinned := parts[0].Generation(narrowID).Shards, parts[0].Catalog().ShardsOf(narrowID, 12); has != want || pinned != want {
 		t.Errorf("the generation has %v, and its entry %v, want %v", has, pinned, want)
 	}
 	if parts[1].Generation(narrowID) != nil || parts[2].Generation(narrowID) != nil {

@@ -17,7 +17,7 @@ type rule struct {
 	name   string // a metric label, so it must not change; "" means the kind's number
 	blank  func() Command
 	apply  func(a *applier, c Command)
-	grows  bool // of a registry command; see Grows
+	grows  bool // of a catalog command; see Grows
 }
 
 // command is a pointer to a type of command.
@@ -56,7 +56,7 @@ func onOutbox[C any, P interface {
 	return ruleFor(1, name, func(a *applier, c P) { a.onOutlet("", c) })
 }
 
-// rules has a line for each kind of command; init adds those of the registry. A command keeps its body, and what it does
+// rules has a line for each kind of command; init adds those of the catalog. A command keeps its body, and what it does
 // to the state in format.Previous: a change needs a new kind, or must check State.Format.
 var rules = [Kinds]rule{
 	KindAddGeneration:    ruleFor(1, "add_generation", (*applier).addGeneration),
@@ -68,13 +68,13 @@ var rules = [Kinds]rule{
 	KindIdle:             ruleFor(1, "idle", (*applier).idle),
 	KindReach:            ruleFor(1, "reach", (*applier).reach),
 	KindAbsent:           ruleFor(13, "absent", (*applier).absent),
-	KindStageBegin:       ruleFor(1, "stage_begin", (*applier).stageBegin),
-	KindStageChunk:       ruleFor(1, "stage_chunk", (*applier).stageChunk),
-	KindStageAbandon:     ruleFor(1, "stage_abandon", (*applier).stageAbandon),
+	KindStagingBegin:     ruleFor(1, "stage_begin", (*applier).stagingBegin),
+	KindStagingChunk:     ruleFor(1, "stage_chunk", (*applier).stagingChunk),
+	KindStagingAbandon:   ruleFor(1, "stage_abandon", (*applier).stagingAbandon),
 	KindInstall:          ruleFor(1, "install", (*applier).install),
 	KindPlan:             onOutbox[outbox.Batch]("plan"),
 	KindDone:             onOutbox[outbox.Done]("done"),
-	KindRegistryCopy:     ruleFor(1, "registry_copy", (*applier).registryCopy),
+	KindCatalogCopy:      ruleFor(1, "registry_copy", (*applier).catalogCopy),
 	KindSourcesDecided:   ruleFor(1, "sources_decided", (*applier).sourcesDecided),
 	KindSourceStopped:    ruleFor(1, "source_stopped", (*applier).sourceStopped),
 	KindCheck:            ruleFor(1, "check", func(a *applier, _ *Check) { a.end(Applied, "") }),

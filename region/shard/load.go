@@ -78,14 +78,14 @@ func load(cfg *Config, v *keyspace.View) (*State, error) {
 	l.scan(nameSteps, l.steps)
 	l.scan(namePart, l.part)
 	outbox.LoadDirtyRows(l.scanName, func(name *catalog.Reader) outbox.Set { return l.of(name).outboxes })
-	l.scanRegistry()
+	l.scanCatalog()
 	l.scan(nameNote, l.note)
 	l.tells()
 	st.regions, st.seals = members.Load(l.scanName), seals.Load(l.scanName)
 	st.removed = st.regions.Removed(cfg.Self)
 	st.tables = tables.Load(l.scanName)
 	l.finishGenerations()
-	st.registry.Sort()
+	st.catalog.Sort()
 	return st, l.err
 }
 
@@ -114,8 +114,8 @@ type loader struct {
 // scan calls f with each value of a kind, and the rest of its name after the kind.
 func (l *loader) scan(kind byte, f func(name, value *catalog.Reader)) { l.scanName(name(kind), f) }
 
-// scanRegistry loads the registry's entries, and what the region has recorded beside them.
-func (l *loader) scanRegistry() {
+// scanCatalog loads the catalog's entries, and what the region has recorded beside them.
+func (l *loader) scanCatalog() {
 	l.scan(nameEntry, l.entry)
 	var merged []catalog.Entry
 	l.scan(nameMerged, func(name, value *catalog.Reader) {
@@ -123,7 +123,7 @@ func (l *loader) scanRegistry() {
 		merged = append(merged, value.LinkedEntry())
 	})
 	if l.err == nil {
-		l.st.registry, _ = l.st.registry.Merged(merged)
+		l.st.catalog, _ = l.st.catalog.Merged(merged)
 	}
 	l.scan(nameDecided, l.decided)
 	l.scan(nameStopped, l.stopped)
@@ -196,7 +196,7 @@ func (l *loader) source(name, value *catalog.Reader) {
 func (l *loader) entry(name, value *catalog.Reader) {
 	e := value.Entry()
 	name.Take(8)
-	if r := l.st.registry; value.Err == nil && e.Position == r.Position()+1 {
+	if r := l.st.catalog; value.Err == nil && e.Position == r.Position()+1 {
 		r.Enter(e)
 		return
 	}
@@ -207,12 +207,12 @@ func (l *loader) decided(name, value *catalog.Reader) {
 	id := crdt.GenerationID(name.Take16())
 	if len(name.B) == 0 { // it sorts before the sources that were decided later
 		value.RecordVersion()
-		l.st.registry.Decide(id, nil)
+		l.st.catalog.Decide(id, nil)
 		return
 	}
 	d := catalog.Decided{SourcePoint: crdt.SourcePoint{Source: name.Source()}}
 	d.Read(value)
-	l.st.registry.Decide(id, append(l.st.registry.Decided(id), d))
+	l.st.catalog.Decide(id, append(l.st.catalog.Decided(id), d))
 }
 
 func (l *loader) stopped(name, value *catalog.Reader) {
@@ -223,5 +223,5 @@ func (l *loader) stopped(name, value *catalog.Reader) {
 		x.Cause = value.Text(MaxCause)
 	}
 	x.Reason = string(value.Rest())
-	l.st.registry.Stop(id, append(l.st.registry.Stopped(id), x))
+	l.st.catalog.Stop(id, append(l.st.catalog.Stopped(id), x))
 }

@@ -63,18 +63,18 @@ type Machine struct {
 	applied atomic.Uint64
 	dirty   budget.Reservation // for the dirty rows of state
 
-	reading   sync.WaitGroup // snapshots
-	suspects  suspects
-	everFound foundCaveats
-	leftOut   leftOut
-	arrivals  arrivals
-	endings   *endings      // replaced under mu, with a state that commands have not led to
-	sets      *triggerSets  // the same
-	views     *batchViews   // the same
-	filters   *joinFilters  // the same
-	frames    *frameCaches  // the same
-	carries   *carries      // the same
-	totals    *totals.Cache // likewise
+	reading      sync.WaitGroup // snapshots
+	suspects     suspects
+	everFound    foundCaveats
+	leftOut      leftOut
+	arrivals     arrivals
+	endings      *endings      // replaced under mu, with a state that commands have not led to
+	sets         *triggerSets  // the same
+	views        *batchViews   // the same
+	filters      *joinFilters  // the same
+	frames       *frameCaches  // the same
+	changeCaches *changeCaches // the same
+	totals       *totals.Cache // likewise
 
 	observing sync.Mutex // held from before a change until Observe has heard of it; taken before mu
 
@@ -94,7 +94,7 @@ func Open(o Options) (*Machine, error) {
 	if o.Store == nil || o.Fatal == nil {
 		return nil, errors.New("internal error: a shard was opened without the required options Store and Fatal")
 	}
-	m := &Machine{o: o, views: new(batchViews), filters: new(joinFilters), frames: new(frameCaches), carries: new(carries),
+	m := &Machine{o: o, views: new(batchViews), filters: new(joinFilters), frames: new(frameCaches), changeCaches: new(changeCaches),
 		dirty: budget.In(o.SinkMemory)}
 	if err := m.reload(); err != nil {
 		return nil, fmt.Errorf("open shard %d: %w", o.Shard, err)
@@ -123,8 +123,8 @@ func (m *Machine) reload() error {
 	m.filters = &joinFilters{memory: m.o.TotalsMemory, applied: st.Index, of: map[stageID]*rows.Filters{}}
 	m.frames.close()
 	m.frames = &frameCaches{memory: m.o.TotalsMemory, applied: st.Index, of: map[framesID]*over.FrameCache{}}
-	m.carries.close()
-	m.carries = &carries{buffers: m.o.SinkMemory, caches: m.o.TotalsMemory}
+	m.changeCaches.close()
+	m.changeCaches = &changeCaches{buffers: m.o.SinkMemory, caches: m.o.TotalsMemory}
 	m.peerLog.reset(st.Index)
 	m.publish(st, nil)
 	return nil
@@ -187,7 +187,7 @@ func (m *Machine) apply(index uint64, raw []byte) (Result, Change, error) {
 	if !st.takes(c) {
 		return Result{}, Change{}, st.errOlder(c)
 	}
-	stored := storedRows{store: m.o.Store, state: st, totals: m.totals, sets: m.sets, carries: m.carries}
+	stored := storedRows{store: m.o.Store, state: st, totals: m.totals, sets: m.sets, changeCaches: m.changeCaches}
 	next, w, res, change := apply(&m.o.Config, st, &stored, index, raw, c)
 	stale := newInvalidation(st, next, &w, &change)
 	m.noteTotals(&stale, &stored)
@@ -218,7 +218,7 @@ func (m *Machine) apply(index uint64, raw []byte) (Result, Change, error) {
 	m.endings.note(&stale, &change)
 	m.filters.note(&stale)
 	m.frames.note(&stale)
-	m.carries.note(&stale, len(raw))
+	m.changeCaches.note(&stale, len(raw))
 	if res.Code == Applied {
 		m.arrivals.note(st, next, c, &change, m.o.Now)
 	}
@@ -307,7 +307,7 @@ func (m *Machine) snapshot() (*Snapshot, error) {
 		m.reading.Done()
 	})
 	return &Snapshot{State: m.state.Load(), cfg: &m.o.Config, view: v, suspects: &m.suspects, leftOut: &m.leftOut, chainAt: m.ChainAt,
-		everFound: &m.everFound, endings: m.endings, machine: m, views: m.views, filters: m.filters, frames: m.frames, carries: m.carries,
+		everFound: &m.everFound, endings: m.endings, machine: m, views: m.views, filters: m.filters, frames: m.frames, changeCaches: m.changeCaches,
 		memory: m.o.Memory, totals: m.totals, closed: closed}, nil
 }
 
@@ -397,7 +397,7 @@ func (m *Machine) Close() error {
 	m.sets.close()
 	m.filters.close()
 	m.frames.close()
-	m.carries.close()
+	m.changeCaches.close()
 	m.dirty.Release()
 	return errors.Join(err, m.o.Store.Close())
 }

@@ -313,7 +313,7 @@ func TestValidateRefusesCommandsThatDoNotFitTheJobOrShard(t *testing.T) {
 		"a broken cell":               broken,
 		"a key of another shard":      step(t, j, 0, stray),
 		"a source of no input":        &AddSources{catalog.GenerationOf(1, 1), "a", []crdt.SourcePoint{{Source: s, Point: crdt.FirstPoint(s, 0)}}},
-		"a chunk of a foreign schema": &StageChunk{Generation: catalog.GenerationOf(1, 1), Origin: "a", Deltas: step(t, other, 0, key).Deltas},
+		"a chunk of a foreign schema": &StagingChunk{Generation: catalog.GenerationOf(1, 1), Origin: "a", Deltas: step(t, other, 0, key).Deltas},
 	} {
 		if err := m.Validate(c); !errors.Is(err, ErrInvalid) {
 			t.Errorf("%s: %v", name, err)

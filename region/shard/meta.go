@@ -30,8 +30,8 @@ import (
 //	'H' generation region era (8) [count (8)] marks that sources stood at
 //	'F' generation stage shard                what a later stage was fed by a shard
 //	'd' ..., 'D' ..., 'M' ...                 of region/shard/outbox
-//	'r' position (8)                          registry entry that was copied
-//	'm' id                                    registry entry that was merged
+//	'r' position (8)                          catalog entry that was copied
+//	'm' id                                    catalog entry that was merged
 //	'c' generation                            the region has begun without sources
 //	'c' generation source                     first point, decided here, and the topic's id
 //	't' generation source                     why the source was stopped; see hasCause
@@ -119,7 +119,7 @@ func entryKey(position uint64) []byte {
 
 func mergedKey(id crdt.GenerationID) []byte { return name(nameMerged, id[:]) }
 
-// generationPrefixes lists the name prefixes of all of a generation's records, except those of the registry, its dirty rows, parts and eras.
+// generationPrefixes lists the name prefixes of all of a generation's records, except those of the catalog, its dirty rows, parts and eras.
 func generationPrefixes(id crdt.GenerationID) [][]byte {
 	var list [][]byte
 	for _, kind := range [...]byte{nameGeneration, nameFile, nameOrigin, nameSource, nameMark} {

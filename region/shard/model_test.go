@@ -246,12 +246,12 @@ func (f *fuzzer) horizon() {
 // install stages a copy of an origin at points above the present ones and installs it, some steps left out now and then.
 func (f *fuzzer) install() {
 	origin := rapid.SampledFrom([]crdt.RegionID{"a", "b"}).Draw(f.rt, "origin")
-	staged := f.apply(&StageBegin{f.id, origin})
+	staged := f.apply(&StagingBegin{f.id, origin})
 	c := &Install{Install: crdt.Install{Generation: f.id, Origin: origin, Copy: staged.Copy, To: crdt.Frontier{}, Horizon: f.int("horizon", -10, 60)}}
 	var all []crdt.Delta
 	for range f.int("chunks", 0, 2) {
 		deltas := f.deltas()
-		f.apply(&StageChunk{f.id, origin, c.Copy, c.Chunks, deltas})
+		f.apply(&StagingChunk{f.id, origin, c.Copy, c.Chunks, deltas})
 		c.Chunks++
 		all = append(all, deltas...)
 	}
@@ -269,7 +269,7 @@ func (f *fuzzer) install() {
 	want := Applied
 	switch {
 	case f.int("abandon", 0, 5) == 0:
-		f.apply(&StageAbandon{f.id, origin, c.Copy})
+		f.apply(&StagingAbandon{f.id, origin, c.Copy})
 		want = Refused
 	case len(c.Confirmed) > 0 && c.Confirmed[0].Mark.Offset > 0 && f.int("unconfirmed", 0, 5) == 0: // where a source begins needs no proof
 		c.Confirmed, want = c.Confirmed[1:], Refused

@@ -18,7 +18,7 @@ func (s *State) Ownership() ownedlog.State { return s.own }
 func (s *Snapshot) Owned() (*ownedtable.Reader, error) { return ownedlog.Read(s.view) }
 
 // Owns reports whether this region owns the shard by what it has promised and holds. Serving tables also needs a lease.
-// Emission and the registry of jobs need none: sinks keep the row of the highest epoch, and no two generations share state.
+// Emission and the catalog of jobs need none: sinks keep the row of the highest epoch, and no two generations share state.
 func (s *State) Owns() bool { return !s.restored && !s.removed && s.own.Record.Owns() }
 
 // Epoch returns the highest epoch that the region has promised; where it Owns the shard, its own.

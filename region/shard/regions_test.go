@@ -88,11 +88,11 @@ func TestARemovedRegionHoldsNothing(t *testing.T) {
 	for _, stage := range []catalog.Stage{catalog.Leaving, catalog.Removed} {
 		w.do(Applied, &catalog.ChangeRegion{Epoch: 1 << 16, Region: "b", Stage: stage})
 		w.do(Duplicate, &catalog.ChangeRegion{Epoch: 1 << 16, Region: "b", Stage: stage})
-		w.do(Applied, members.NewTell(w.m.State().Registry()))
+		w.do(Applied, members.NewTell(w.m.State().Catalog()))
 	}
-	w.do(Duplicate, members.NewTell(w.m.State().Registry()))
+	w.do(Duplicate, members.NewTell(w.m.State().Catalog()))
 	w.do(Refused, &catalog.ChangeRegion{Epoch: 1 << 16, Region: "b", Stage: catalog.Member})
-	w.do(Refused, &catalog.ChangeRegion{Epoch: 1 << 16, Region: "a", Stage: catalog.Leaving}) // it owns the registry
+	w.do(Refused, &catalog.ChangeRegion{Epoch: 1 << 16, Region: "a", Stage: catalog.Leaving}) // it owns the catalog
 	closeMachine(t, w.m)
 	cfg := twoRegions()
 	w.m = openMachine(t, cfg, fs)
@@ -101,7 +101,7 @@ func TestARemovedRegionHoldsNothing(t *testing.T) {
 	if g := st.Generation(w.id); g.Watermark != 1000 || w.floor() != 990 {
 		t.Errorf("watermark %d, floor %d: b holds one of them", g.Watermark, w.floor())
 	}
-	if list := st.Members(&cfg); !slices.Equal(list, []crdt.RegionID{"a"}) || st.Regions().Before(st.Registry().RegionAt()) {
+	if list := st.Members(&cfg); !slices.Equal(list, []crdt.RegionID{"a"}) || st.Regions().Before(st.Catalog().RegionAt()) {
 		t.Errorf("members %v", list)
 	}
 	w.move(Applied, "b", 5, 6, 200)
@@ -122,7 +122,7 @@ func TestALeavingRegionTakesNothing(t *testing.T) {
 }
 
 // TestARemovedRegionOwnsNothing: the owner of the shard hears that it was removed under a later epoch. Neither it nor its next leader
-// emits, enters anything into the registry or takes a record, and what nobody else may have of its log is in the ledger. What an
+// emits, enters anything into the catalog or takes a record, and what nobody else may have of its log is in the ledger. What an
 // earlier epoch says changes nothing; a later one takes the word back.
 func TestARemovedRegionOwnsNothing(t *testing.T) {
 	fs, cfg := vfs.NewMem(), twoRegions()
@@ -202,7 +202,7 @@ func TestAnAddedRegionCounts(t *testing.T) {
 	add := &AddSources{w.id, "c", []crdt.SourcePoint{{Source: s, Point: crdt.FirstPoint(s, 0)}}}
 	w.do(Malformed, add)
 	w.do(Applied, &catalog.ChangeRegion{Epoch: 1 << 16, Region: "c", Stage: catalog.Member})
-	w.do(Applied, members.NewTell(w.m.State().Registry()))
+	w.do(Applied, members.NewTell(w.m.State().Catalog()))
 	w.move(Applied, "a", 0, 5, 1000)
 	w.move(Applied, "b", 0, 5, 1000)
 	if g := w.m.State().Generation(w.id); g.Watermark != crdt.MinTime {
@@ -223,7 +223,7 @@ func TestALeavingWitnessHoldsNothing(t *testing.T) {
 	defer func() { closeMachine(t, w.m) }()
 	for _, stage := range []catalog.Stage{catalog.Leaving, catalog.Member} {
 		w.do(Applied, &catalog.ChangeRegion{Epoch: 1 << 16, Region: "tie", Stage: stage})
-		w.do(Applied, members.NewTell(w.m.State().Registry()))
+		w.do(Applied, members.NewTell(w.m.State().Catalog()))
 	}
 	w.move(Applied, "a", 0, 5, 1000)
 	w.move(Applied, "b", 0, 5, 1000)
@@ -232,12 +232,12 @@ func TestALeavingWitnessHoldsNothing(t *testing.T) {
 	}
 }
 
-// The region has copied an entry of its successor, and has yet to hear that it no longer owns the registry.
+// The region has copied an entry of its successor, and has yet to hear that it no longer owns the catalog.
 func TestADeposedOwnerAddsNoEntryAfterItsSuccessors(t *testing.T) {
 	own, later := uint64(election.EpochOf(1, 1)), uint64(election.EpochOf(2, 2))
 	w := &regionWorld{t: t, m: openMachine(t, twoRegions(), vfs.NewMem())}
 	t.Cleanup(func() { _ = w.m.Close() })
 	theirs := catalog.Entry{Epoch: later, Position: 1, Op: catalog.JobAdded, Name: "theirs", Generation: catalog.GenerationOf(later, 1)}
-	w.do(Applied, &RegistryCopy{[]catalog.Entry{theirs}})
+	w.do(Applied, &CatalogCopy{[]catalog.Entry{theirs}})
 	w.do(Elsewhere, &catalog.ChangeRegion{Epoch: own, Region: "b", Stage: catalog.Leaving})
 }

@@ -17,7 +17,7 @@ const (
 	Duplicate                 // all of it was there already; nothing changed
 	Refused                   // it does not fit; Result.Points are the shard's points
 	Mismatch                  // Result.Sources have a different history at the same offset
-	Unknown                   // no such generation here; the registry has not told this shard of it
+	Unknown                   // no such generation here; the catalog has not told this shard of it
 	Malformed                 // it contradicts itself or the configuration: its proposer's bug
 	Elsewhere                 // another region owns the shard
 )
@@ -40,7 +40,7 @@ type Result struct {
 	Reason     string             // for people, where the code does not say all
 	Points     []crdt.SourcePoint // Refused: the points of the named sources, omitting those that the shard lacks
 	Sources    []crdt.Source      // Mismatch: which sources
-	Copy       uint32             // StageBegin: the number of the copy
+	Copy       uint32             // StagingBegin: the number of the copy
 	Generation crdt.GenerationID
 	Entries    [][]byte       // Own: the answer to each entry that it added to the log, in order
 	Refusal    tables.Refusal // TableWrite refused: why

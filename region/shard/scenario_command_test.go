@@ -67,7 +67,7 @@ func (sc *scenario) command(verb string, a *args) Command {
 	if c := tableCommand(verb, a); c != nil {
 		return c
 	}
-	return sc.registry(verb, a)
+	return sc.catalog(verb, a)
 }
 
 func (sc *scenario) generation(verb string, a *args) Command {
@@ -128,14 +128,14 @@ func (sc *scenario) advance(a *args) Command {
 func (sc *scenario) staging(verb string, a *args) Command {
 	switch verb {
 	case "stage":
-		return &StageBegin{a.generation(), crdt.RegionID(a.next())}
+		return &StagingBegin{a.generation(), crdt.RegionID(a.next())}
 	case "chunk": // chunk G origin copy number slots=...
-		c := &StageChunk{Generation: a.generation(), Origin: crdt.RegionID(a.next())}
+		c := &StagingChunk{Generation: a.generation(), Origin: crdt.RegionID(a.next())}
 		c.Copy, c.Number = uint32(a.int(a.next())), uint32(a.int(a.next()))
 		c.Deltas = a.deltas(sc.jobFor(c.Generation), a.named["slots"])
 		return c
 	case "abandon":
-		return &StageAbandon{a.generation(), crdt.RegionID(a.next()), uint32(a.int(a.next()))}
+		return &StagingAbandon{a.generation(), crdt.RegionID(a.next()), uint32(a.int(a.next()))}
 	case "install": // install G origin copy chunks=n horizon=h [confirmed=partition:point,...] partition:to...
 		c := &Install{}
 		c.Generation, c.Origin, c.Copy = a.generation(), crdt.RegionID(a.next()), uint32(a.int(a.next()))
@@ -160,7 +160,7 @@ func tableOf(name, kind string) table.Def {
 	return d
 }
 
-func (sc *scenario) registry(verb string, a *args) Command {
+func (sc *scenario) catalog(verb string, a *args) Command {
 	switch verb {
 	case "apply": // apply name window=... [sink]
 		name, file := a.next(), sc.jobOf(a)
@@ -172,7 +172,7 @@ func (sc *scenario) registry(verb string, a *args) Command {
 	case "delete":
 		return &catalog.JobDelete{Epoch: 1, Name: a.next()}
 	case "copy": // copy position[@epoch]:op:name...
-		c := &RegistryCopy{}
+		c := &CatalogCopy{}
 		for _, w := range a.words {
 			f := strings.Split(w, ":")
 			position, epoch, given := strings.Cut(f[0], "@")

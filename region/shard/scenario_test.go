@@ -177,7 +177,7 @@ func (a *args) deltas(j *plan.Plan, text string) (list []crdt.Delta) {
 //
 //	shard [self=a] [regions=a,b] [owner=false]       a fresh shard
 //	restart                                          close it and open it from its store
-//	state | rows G [key=K] | floor G | out N | stood G origin partition:position | registry | ownership | owned | values | value type key
+//	state | rows G [key=K] | floor G | out N | stood G origin partition:position | catalog | ownership | owned | values | value type key
 //	job G window=... lateness=.. retention=.. sink max_session=..
 //	and one line for each command, see run
 func (sc *scenario) run(line string) string {
@@ -317,7 +317,7 @@ func (sc *scenario) read(verb string, a *args) (text string) {
 			fmt.Fprintf(&b, "%s %s %s\n", t.ID, t.Def.Name, t.Def.Type)
 		}
 	case "registry":
-		return dumpRegistry(s.Registry())
+		return dumpCatalog(s.Catalog())
 	case "owned":
 		text, err = dumpOwned(s)
 		return text
@@ -337,7 +337,7 @@ func (sc *scenario) read(verb string, a *args) (text string) {
 	return b.String()
 }
 
-func dumpRegistry(r *catalog.Registry) string {
+func dumpCatalog(r *catalog.Catalog) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "position %d\n", r.Position())
 	for _, e := range r.Jobs() {

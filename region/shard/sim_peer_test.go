@@ -76,10 +76,10 @@ func (sh *simShard) stateJoin(y *simShard, origin crdt.RegionID, now bool) bool 
 		return true
 	})
 	w.need(err == nil, "slots: %v", err)
-	c.Copy = sh.submit(&StageBegin{w.gen, origin}).Copy
+	c.Copy = sh.submit(&StagingBegin{w.gen, origin}).Copy
 	for len(all) > 0 {
 		n := w.rng.IntN(len(all)) + 1
-		sh.submit(&StageChunk{w.gen, origin, c.Copy, c.Chunks, all[:n]})
+		sh.submit(&StagingChunk{w.gen, origin, c.Copy, c.Chunks, all[:n]})
 		all, c.Chunks = all[n:], c.Chunks+1
 	}
 	w.stats["state join"]++

@@ -176,7 +176,7 @@ func (s *simSeals) produce(src crdt.Source, n int) bool {
 	return true
 }
 
-func (s *simSeals) registry() *catalog.Registry { return s.w.shards[0][0].m.State().Registry() }
+func (s *simSeals) catalog() *catalog.Catalog { return s.w.shards[0][0].m.State().Catalog() }
 
 // step does one thing about logs that break off.
 func (s *simSeals) step() {
@@ -235,14 +235,14 @@ func (s *simSeals) breakOff(src crdt.Source) {
 // sealable reports whether an operator would propose a seal in region x: the source is stopped, or its region is gone.
 func (s *simSeals) sealable(x int, src crdt.Source) bool {
 	w, origin := s.w, s.w.region(src)
-	return s.broken[src] != nil && s.registry().Seal(src) == nil && x != w.down &&
+	return s.broken[src] != nil && s.catalog().Seal(src) == nil && x != w.down &&
 		(w.stopped[simStop{origin, src}] || !w.up(x, origin))
 }
 
 // ask has a region take what its copy of the log holds, promise to take no more, and say where it stands. The answer may be lost.
 func (s *simSeals) ask(b *simBallot, y int) {
 	w := s.w
-	if !w.up(b.by, y) || b.asked[y] || s.registry().Seal(b.log) != nil {
+	if !w.up(b.by, y) || b.asked[y] || s.catalog().Seal(b.log) != nil {
 		return
 	}
 	if y != w.region(b.log) && !s.held(y, b.log) {
@@ -284,7 +284,7 @@ func (s *simSeals) takeCopy(y int, src crdt.Source) {
 	}
 }
 
-// enter has the registry take a seal that enough regions agree on. It reports whether one stands.
+// enter has the catalog take a seal that enough regions agree on. It reports whether one stands.
 func (s *simSeals) enter(b *simBallot) bool {
 	w, origin := s.w, s.w.region(b.log)
 	if !b.HasMajority(len(w.names)) || !w.up(b.by, 0) {
@@ -312,7 +312,7 @@ func (s *simSeals) enter(b *simBallot) bool {
 
 // begin has a region decide where its log goes on behind a seal.
 func (s *simSeals) begin(src crdt.Source) {
-	w, x, seal, b := s.w, s.w.region(src), s.registry().Seal(src), s.broken[src]
+	w, x, seal, b := s.w, s.w.region(src), s.catalog().Seal(src), s.broken[src]
 	if seal == nil || b.over || !w.up(x, 0) {
 		return
 	}
@@ -335,10 +335,10 @@ func (s *simSeals) begin(src crdt.Source) {
 	w.stats["goes on"]++
 }
 
-// tell brings a shard up to the registry, and to the first points that its region has decided.
+// tell brings a shard up to the catalog, and to the first points that its region has decided.
 func (s *simSeals) tell(sh *simShard) {
 	w := s.w
-	for _, c := range sh.m.State().Untold(s.registry()) {
+	for _, c := range sh.m.State().Untold(s.catalog()) {
 		if w.up(sh.region, 0) {
 			sh.submit(c)
 		}
@@ -369,7 +369,7 @@ func (s *simSeals) alone(sh, y *simShard) bool { return s != nil && s.quiet == [
 // sealed, and two regions of which each had more of one.
 func (s *simSeals) gaveUp(before, after crdt.Frontier) {
 	for src, p := range before {
-		if s.registry().Seal(src) != nil && after[src].Offset < p.Offset {
+		if s.catalog().Seal(src) != nil && after[src].Offset < p.Offset {
 			s.given[src] = true
 			s.w.stats["given up"]++
 		}
@@ -408,7 +408,7 @@ func (s *simSeals) finish() {
 		if s.broken[src] == nil {
 			continue
 		}
-		for tries := 0; s.registry().Seal(src) == nil; tries++ {
+		for tries := 0; s.catalog().Seal(src) == nil; tries++ {
 			w.need(tries < 100, "%v can't be sealed", src)
 			b := &simBallot{by: 0, log: src, asked: map[int]bool{}, least: make([]int64, len(w.shards[0]))}
 			for y := range w.names {
@@ -458,7 +458,7 @@ func (s *simSeals) account(sh *simShard) {
 	}
 	for _, src := range w.all {
 		whole := crdt.MaxTime
-		if seal := s.registry().Seal(src); seal != nil {
+		if seal := s.catalog().Seal(src); seal != nil {
 			whole = seal.Whole
 			st, _ := sh.generation().SourceState(src)
 			w.need(s.given[src] || st.Point.Offset >= s.least[src][sh.shard], "%s: a region had taken %v up to %d, and %d is left", sh.name(), src,

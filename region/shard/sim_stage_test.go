@@ -304,8 +304,8 @@ func (w *chainWorld) install(x *chainShard, origin, to int) {
 	source := sourceOf(string(chainRegions[origin]), 0)
 	if at, _ := w.generation(x).Point(source); int(at.Offset) < to {
 		deltas, next := w.cells(x, origin, 0, to)
-		number := w.must(x, &StageBegin{w.id, source.Region}).Copy
-		w.must(x, &StageChunk{w.id, source.Region, number, 0, deltas})
+		number := w.must(x, &StagingBegin{w.id, source.Region}).Copy
+		w.must(x, &StagingChunk{w.id, source.Region, number, 0, deltas})
 		w.must(x, &Install{crdt.Install{Generation: w.id, Origin: source.Region, Copy: number, To: crdt.Frontier{source: next}, Horizon: crdt.MinTime},
 			1, []SourceMark{{source, at.Mark()}}, 0})
 		w.stats["installs"]++

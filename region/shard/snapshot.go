@@ -24,19 +24,19 @@ type Snapshot struct {
 	shares atomic.Int32 // users beside the first
 	closed func()       // tells the machine
 
-	suspects  *suspects
-	found     foundCaveats
-	everFound *foundCaveats // the machine's
-	leftOut   *leftOut
-	endings   *endings
-	machine   *Machine
-	views     *batchViews
-	filters   *joinFilters
-	frames    *frameCaches
-	carries   *carries
-	totals    *totals.Cache
-	memory    budget.Memory // may be nil
-	chainAt   func(index uint64) (crdt.Hash, bool)
+	suspects     *suspects
+	found        foundCaveats
+	everFound    *foundCaveats // the machine's
+	leftOut      *leftOut
+	endings      *endings
+	machine      *Machine
+	views        *batchViews
+	filters      *joinFilters
+	frames       *frameCaches
+	changeCaches *changeCaches
+	totals       *totals.Cache
+	memory       budget.Memory // may be nil
+	chainAt      func(index uint64) (crdt.Hash, bool)
 }
 
 // ErrUnknownGeneration marks a read of a generation that the shard does not hold.

@@ -197,7 +197,7 @@ func (s *Split) Small(key, value []byte, put func(part int, key, value []byte)) 
 		e := readerOf(value).LinkedEntry() // it was loaded
 		e.Pinned = s.pins(e.Pinned)
 		put(0, key, e.AppendLinked(nil))
-	case slices.Contains(ofTheRegistry, kind):
+	case slices.Contains(ofTheCatalog, kind):
 		put(0, key, value)
 	case kind == namePart || outbox.IsDirtyRow(kind):
 	case ownedlog.Has(key):
@@ -224,7 +224,7 @@ func (s *Split) Small(key, value []byte, put func(part int, key, value []byte)) 
 // Kinds of small values that a split does not change. 'e' is of the package members, 's' and 'x' of seals.
 var (
 	sameInAllParts = []byte{nameNote, nameFormat, nameReach, nameAbsence, nameHidden, nameQueried, nameOldest, nameSteps, nameFile, nameOrigin, nameMark, nameEra, 'e', 's', 'x'}
-	ofTheRegistry  = []byte{nameDecided, nameStopped, nameWhole}
+	ofTheCatalog   = []byte{nameDecided, nameStopped, nameWhole}
 )
 
 // ofKeyless reports whether a name is that of a record of a Keyless generation, which only the new shard 0 keeps.

@@ -126,8 +126,8 @@ func checkParts(t *testing.T, whole *Snapshot, parts []*Snapshot) {
 	var got []string
 	for i, part := range parts {
 		got = append(got, byKeys(t, part)...)
-		if i == 0 && dumpRegistry(part.Registry()) != dumpRegistry(whole.Registry()) || i > 0 && part.Registry().Position() > 0 {
-			t.Errorf("part %d has the registry\n%s", i, dumpRegistry(part.Registry()))
+		if i == 0 && dumpCatalog(part.Catalog()) != dumpCatalog(whole.Catalog()) || i > 0 && part.Catalog().Position() > 0 {
+			t.Errorf("part %d has the catalog\n%s", i, dumpCatalog(part.Catalog()))
 		}
 		own, was := part.Ownership().Record, whole.Ownership().Record
 		if part.Index != whole.Index || own.LastID() != was.LastID() || own.Base != own.Last || dumpTables(part.tables) != dumpTables(whole.tables) ||

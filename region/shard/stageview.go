@@ -21,7 +21,7 @@ type StageView struct {
 	Working func() error
 	// Withholds, if set, is told of the rows that exceed a limit, among those that are read.
 	Withholds func(rows.Withheld)
-	// Carried is nil, or has the slots of changed keys; see Snapshot.Carry.
+	// Carried is nil, or has the slots of changed keys; see Snapshot.UseChangeCache.
 	Carried *changecache.Pass
 
 	withheld bool         // see For

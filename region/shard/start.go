@@ -52,19 +52,19 @@ func (c *WholeFrom) ReadBody(r *catalog.Reader) { c.Generation, c.From = r.Take1
 func wholeKey(id crdt.GenerationID) []byte { return name(nameWhole, id[:]) }
 
 func (a *applier) wholeFrom(c *WholeFrom) {
-	if !a.holdsRegistry() {
+	if !a.holdsCatalog() {
 		return
 	}
-	if from, _ := a.st.registry.WholeFrom(c.Generation); c.From <= from {
+	if from, _ := a.st.catalog.WholeFrom(c.Generation); c.From <= from {
 		a.end(Duplicate, "")
 		return
 	}
-	a.editRegistry().SetWholeFrom(c.Generation, c.From)
+	a.editCatalog().SetWholeFrom(c.Generation, c.From)
 	a.Set(wholeKey(c.Generation), appendVarint([]byte{catalog.RecordVersion}, c.From))
 	a.end(Applied, "")
 }
 
 func (l *loader) whole(name, value *catalog.Reader) {
 	value.RecordVersion()
-	l.st.registry.SetWholeFrom(name.Take16(), value.Varint())
+	l.st.catalog.SetWholeFrom(name.Take16(), value.Varint())
 }

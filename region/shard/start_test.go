@@ -34,7 +34,7 @@ func TestAGenerationsStartAndFromWhenItIsWholeOutlastARestore(t *testing.T) {
 		t.Fatal(err)
 	}
 	g := m.State().Generation(id)
-	whole, _ := m.State().Registry().WholeFrom(id)
+	whole, _ := m.State().Catalog().WholeFrom(id)
 	if first := m.State().Started(g).First().FirstEvent(); first != 100 || g.Horizon != 120 || whole != 150 {
 		t.Errorf("it takes events from %d on, its horizon is %d, and it is whole from %d on", first, g.Horizon, whole)
 	}

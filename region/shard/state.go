@@ -35,7 +35,7 @@ type State struct {
 	generations map[crdt.GenerationID]*Generation
 	ids         []crdt.GenerationID               // of the generations, in order; replaced, never changed
 	shelf       map[crdt.GenerationID]*Generation // see Shelved; replaced, never changed
-	registry    *catalog.Registry
+	catalog     *catalog.Catalog
 	regions     *members.State
 	seals       *seals.State
 	tells       []catalog.Tell      // the latest of each kind in catalog.Tells; replaced, never changed
@@ -123,7 +123,7 @@ func (s *SourceState) Superseded() bool { return s.superseded }
 func (s *SourceState) Unread() bool { return s.First != nil && s.Point == *s.First }
 
 func newState() *State {
-	return &State{Format: format.Newest, generations: map[crdt.GenerationID]*Generation{}, registry: catalog.New(), regions: &members.State{},
+	return &State{Format: format.Newest, generations: map[crdt.GenerationID]*Generation{}, catalog: catalog.New(), regions: &members.State{},
 		seals: &seals.State{}, tables: tables.New(), tells: lists.Map(catalog.Tells, func(k catalog.TellKind) catalog.Tell { return k.New() })}
 }
 
@@ -152,8 +152,8 @@ func byID(generations map[crdt.GenerationID]*Generation) []*Generation {
 // Generation returns a live generation, nil for an unknown one.
 func (s *State) Generation(id crdt.GenerationID) *Generation { return s.generations[id] }
 
-// Registry returns the region's copy of the registry. It is empty on every shard but 0.
-func (s *State) Registry() *catalog.Registry { return s.registry }
+// Catalog returns the region's copy of the catalog. It is empty on every shard but 0.
+func (s *State) Catalog() *catalog.Catalog { return s.catalog }
 
 // Told returns the tables that the shard was told of.
 func (s *State) Told() *tables.Told { return s.tables.Told }

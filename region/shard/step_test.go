@@ -183,9 +183,9 @@ func TestACopiedStateIsShownOnlyByACutThatCoversIt(t *testing.T) {
 	x.arrive("b", timedKey{"k", 10}, timedKey{"k", 20})
 	x.finish(x.stepAt(0, 1, 10))
 
-	staged := x.do(Applied, &StageBegin{x.id, "b"}).Copy
+	staged := x.do(Applied, &StagingBegin{x.id, "b"}).Copy
 	slot := crdt.Slot{Time: crdt.MaxTime, Key: keyOf("k")}
-	x.do(Applied, &StageChunk{x.id, "b", staged, 0, []crdt.Delta{{Slot: slot, Cell: cellOf(t, x.job.Last(), 10, 20, 30)}}})
+	x.do(Applied, &StagingChunk{x.id, "b", staged, 0, []crdt.Delta{{Slot: slot, Cell: cellOf(t, x.job.Last(), 10, 20, 30)}}})
 	source := sourceOf("b", 0)
 	x.do(Applied, &Install{Install: crdt.Install{Generation: x.id, Origin: "b", Copy: staged, To: crdt.Frontier{source: pointOf(source, "", 3, 30)}, Horizon: crdt.MinTime},
 		Chunks: 1, Confirmed: []SourceMark{{source, x.points["b"].Mark()}}})

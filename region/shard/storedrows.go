@@ -16,13 +16,13 @@ type storedRows struct {
 	view  *keyspace.View // nil until it is asked for
 	err   error
 
-	state   *State // that the store has
-	totals  *totals.Cache
-	sets    *triggerSets
-	carries *carries
+	state        *State // that the store has
+	totals       *totals.Cache
+	sets         *triggerSets
+	changeCaches *changeCaches
 }
 
-func (r *storedRows) Carry(g *OutletView) *changecache.Carry { return r.carries.get(g) }
+func (r *storedRows) ChangeCache(g *OutletView) *changecache.Cache { return r.changeCaches.get(g) }
 
 func (r *storedRows) SetCache(g *StageView) rows.SetCache { return r.sets.in(g) }
 

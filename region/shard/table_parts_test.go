@@ -37,7 +37,7 @@ func TestCommandsWithPartsDecode(t *testing.T) {
 		&tables.Merge{From: []byte{0}, To: row, Keys: [][]byte{row}},
 		&tables.Tell{At: large.ID, Live: []tables.Live{large}},
 		&catalog.RegisterTable{File: entry.File, Def: large.Def},
-		&RegistryCopy{Entries: []catalog.Entry{entry}},
+		&CatalogCopy{Entries: []catalog.Entry{entry}},
 	} {
 		if got, err := Decode(Encode(c)); err != nil || !reflect.DeepEqual(got, c) {
 			t.Errorf("%T came back as %+v, %v", c, got, err)

@@ -38,7 +38,7 @@ func TestAJobKeepsTheTagOfTheCommandThatBeganIt(t *testing.T) {
 	if at := m.AppliedIndex(); at < index {
 		t.Fatalf("the store holds the commands up to %d of %d", at, index)
 	}
-	r := m.State().Registry()
+	r := m.State().Catalog()
 	if tag, known := r.Tag(tagged); !known || tag != (catalog.Tag{1}) {
 		t.Errorf("the tag is %x, known: %v", tag, known)
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/watershed-db/watershed/region/shard/tables"
 )
 
-// Untold lists the commands that tell the shard what a registry says beside jobs, where that has changed since the shard was told.
-func (s *State) Untold(r *catalog.Registry) (list []Command) {
+// Untold lists the commands that tell the shard what a catalog says beside jobs, where that has changed since the shard was told.
+func (s *State) Untold(r *catalog.Catalog) (list []Command) {
 	if catalog.Earlier(s.tables.Told.At(), r.TableAt()) {
 		if r.Copied() {
 			list = append(list, tables.NewTell(r))
@@ -33,8 +33,8 @@ func (s *State) Untold(r *catalog.Registry) (list []Command) {
 	return list
 }
 
-// TellAll lists the commands that tell a shard all that a registry says beside jobs.
-func TellAll(r *catalog.Registry) []Command { return newState().Untold(r) }
+// TellAll lists the commands that tell a shard all that a catalog says beside jobs.
+func TellAll(r *catalog.Catalog) []Command { return newState().Untold(r) }
 
 // LastTell returns the latest command of a type in catalog.Tells that a shard has applied, an empty one if there was none.
 func LastTell[T catalog.Tell](s *State) T {

@@ -84,8 +84,8 @@ func (r *triggerReplica) advanceAndSend(region string) {
 // replaceOrigin installs other cells for region b. Region a goes on while they are staged.
 func (r *triggerReplica) replaceOrigin() {
 	x, deltas := r.events("b")
-	number := r.must(&StageBegin{Generation: r.id, Origin: "b"}).Copy
-	r.must(&StageChunk{Generation: r.id, Origin: "b", Copy: number, Deltas: deltas})
+	number := r.must(&StagingBegin{Generation: r.id, Origin: "b"}).Copy
+	r.must(&StagingChunk{Generation: r.id, Origin: "b", Copy: number, Deltas: deltas})
 	r.advanceAndSend("a")
 	r.must(&Install{Install: crdt.Install{Generation: r.id, Origin: "b", Copy: number, Horizon: crdt.MinTime, To: crdt.Frontier{x.Source: x.To}},
 		Chunks: 1, Confirmed: []SourceMark{{Source: x.Source, Mark: x.From}}})

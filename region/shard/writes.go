@@ -86,7 +86,7 @@ type Replace struct {
 	Copy       uint32
 	Deltas     []crdt.Delta
 
-	// These are for carries; see carry.Write. The hash chain leaves them out.
+	// These are for change caches; see changecache.Write. The hash chain leaves them out.
 	exchanges bool
 	was       []crdt.Delta
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
-// Dialect is what differs among the dialects, beside the rules in package meaning: where relations come from, and what a query's
+// Dialect is what differs among the dialects, beside the rules in package transpile: where relations come from, and what a query's
 // clauses imply for its sources and sinks. There is one for each job.
 type Dialect interface {
 	// Read returns the table or the view that FROM names.

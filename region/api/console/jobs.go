@@ -97,7 +97,7 @@ func loadJobs(v *visit) (view, error) {
 	var noCosts []string
 	var calls sync.WaitGroup
 	calls.Go(func() { spent, noCosts = v.costs("") })
-	names, tables := l.readRegistry(v)
+	names, tables := l.readCatalog(v)
 	o, err := v.jobOverviews(names...)
 	calls.Wait()
 	if err != nil {
@@ -146,8 +146,8 @@ func changedViews(j *watershedv1.Job) []string {
 	return lists.Map(changed, (*watershedv1.Dependency).GetJob)
 }
 
-// readRegistry returns the names of the page's jobs and pipes, and all tables. It notes what the node can't say.
-func (l *jobList) readRegistry(v *visit) (names []string, _ []*watershedv1.Table) {
+// readCatalog returns the names of the page's jobs and pipes, and all tables. It notes what the node can't say.
+func (l *jobList) readCatalog(v *visit) (names []string, _ []*watershedv1.Table) {
 	ctx, cancel := context.WithTimeout(v.ctx, partWait)
 	defer cancel()
 	var tables *watershedv1.ListTablesResponse

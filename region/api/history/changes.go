@@ -11,8 +11,8 @@ import (
 // Observation is what a node sees at one moment, of the things whose changes are events.
 type Observation struct {
 	Shards map[uint32]Shard // its replicas
-	// Registry is nil until the node has caught up with its region: until then it sees old changes again.
-	Registry *Registry
+	// Catalog is nil until the node has caught up with its region: until then it sees old changes again.
+	Catalog *Catalog
 }
 
 // Shard is what a replica knows.
@@ -22,8 +22,8 @@ type Shard struct {
 	Owner string
 }
 
-// Registry is what every node of a region sees, each thing by its name.
-type Registry struct {
+// Catalog is what every node of a region sees, each thing by its name.
+type Catalog struct {
 	Jobs   map[string]Job
 	Tables map[string]string // their ids
 	Nodes  map[string]string // their states
@@ -38,16 +38,16 @@ type Job struct {
 	Pipe       bool
 	State      string
 	Generation string // its name
-	Position   uint64 // of its file in the registry
+	Position   uint64 // of its file in the catalog
 }
 
 // Changes returns what has changed between two observations of a node.
 func Changes(region, node string, was, is Observation) []Change {
-	list := shardChanges(region, node, was.Shards, is.Shards, was.Registry != nil)
-	if was.Registry == nil || is.Registry == nil {
+	list := shardChanges(region, node, was.Shards, is.Shards, was.Catalog != nil)
+	if was.Catalog == nil || is.Catalog == nil {
 		return list
 	}
-	a, b := was.Registry, is.Registry
+	a, b := was.Catalog, is.Catalog
 	if a.Blank && b.Copied { // a region that came back empty catches up; of real news the owner tells
 		a = new(*a)
 		a.Jobs = b.Jobs

@@ -123,33 +123,33 @@ func TestTwoObservationsGiveTheChangesBetweenThem(t *testing.T) {
 	observation := func() Observation {
 		return Observation{
 			Shards: map[uint32]Shard{0: {Leads: true, Term: 1, Owner: "b"}, 1: {Owner: "b"}, 2: {Owner: "b"}},
-			Registry: &Registry{
+			Catalog: &Catalog{
 				Jobs:   map[string]Job{"j": {State: "running", Generation: "j-v1", Position: 1}, "j-v2": {State: "replaying", Generation: "j-v2", Position: 2}},
 				Tables: map[string]string{"t": "1"}, Nodes: map[string]string{"n0": "active", "n1": "active"}, Dead: map[string]bool{}, Apart: map[string]bool{},
 			},
 		}
 	}
-	for want, change := range map[string]func(s Observation, r *Registry){
-		"": func(Observation, *Registry) {},
-		"Node n0 of a has become the leader of shards 0 and 1.": func(s Observation, _ *Registry) {
+	for want, change := range map[string]func(s Observation, r *Catalog){
+		"": func(Observation, *Catalog) {},
+		"Node n0 of a has become the leader of shards 0 and 1.": func(s Observation, _ *Catalog) {
 			s.Shards[0], s.Shards[1] = Shard{true, 3, "b"}, Shard{true, 1, "b"}
 		},
-		"Region a has replaced b as the owner of shard 0.": func(s Observation, _ *Registry) { s.Shards[0], s.Shards[2] = Shard{true, 1, "a"}, Shard{Owner: "a"} },
-		"Pipe p has started.":                              func(_ Observation, r *Registry) { r.Jobs["p"] = Job{Pipe: true, State: "running"} },
-		"Job j is paused.":                                 func(_ Observation, r *Registry) { r.Jobs["j"] = Job{false, "paused", "j-v1", 1} },
-		"Job j has a new file.":                            func(_ Observation, r *Registry) { r.Jobs["j"] = Job{false, "running", "j-v1", 3} },
-		"Job j-v2 was deleted.":                            func(_ Observation, r *Registry) { delete(r.Jobs, "j-v2") },
-		"Job j has switched to j-v2. Job j-v1 is replaced. Job j-v2 serves as j.": func(_ Observation, r *Registry) {
+		"Region a has replaced b as the owner of shard 0.": func(s Observation, _ *Catalog) { s.Shards[0], s.Shards[2] = Shard{true, 1, "a"}, Shard{Owner: "a"} },
+		"Pipe p has started.":                              func(_ Observation, r *Catalog) { r.Jobs["p"] = Job{Pipe: true, State: "running"} },
+		"Job j is paused.":                                 func(_ Observation, r *Catalog) { r.Jobs["j"] = Job{false, "paused", "j-v1", 1} },
+		"Job j has a new file.":                            func(_ Observation, r *Catalog) { r.Jobs["j"] = Job{false, "running", "j-v1", 3} },
+		"Job j-v2 was deleted.":                            func(_ Observation, r *Catalog) { delete(r.Jobs, "j-v2") },
+		"Job j has switched to j-v2. Job j-v1 is replaced. Job j-v2 serves as j.": func(_ Observation, r *Catalog) {
 			r.Jobs = map[string]Job{"j": {false, "running", "j-v2", 2}, "j-v1": {false, "replaced", "j-v1", 1}}
 		},
-		"Table t was dropped. Table u was created.": func(_ Observation, r *Registry) { r.Tables = map[string]string{"u": "2"} },
-		"Node n1 of a is draining.":                 func(_ Observation, r *Registry) { r.Nodes["n1"] = "draining" },
-		"Node n1 of a is removed.":                  func(_ Observation, r *Registry) { delete(r.Nodes, "n1"); r.Dead["n1"] = true },
-		"Node n1 of a has fallen silent.":           func(_ Observation, r *Registry) { r.Dead["n1"] = true },
-		"Region a has lost its link to b.":          func(_ Observation, r *Registry) { r.Apart["b"] = true },
+		"Table t was dropped. Table u was created.": func(_ Observation, r *Catalog) { r.Tables = map[string]string{"u": "2"} },
+		"Node n1 of a is draining.":                 func(_ Observation, r *Catalog) { r.Nodes["n1"] = "draining" },
+		"Node n1 of a is removed.":                  func(_ Observation, r *Catalog) { delete(r.Nodes, "n1"); r.Dead["n1"] = true },
+		"Node n1 of a has fallen silent.":           func(_ Observation, r *Catalog) { r.Dead["n1"] = true },
+		"Region a has lost its link to b.":          func(_ Observation, r *Catalog) { r.Apart["b"] = true },
 	} {
 		is := observation()
-		change(is, is.Registry)
+		change(is, is.Catalog)
 		var h Events
 		for _, c := range slices.Backward(Changes("a", "n0", observation(), is)) {
 			h.Add(1, c)
@@ -196,9 +196,9 @@ func TestRatesAreOfTheLastTwoReadings(t *testing.T) {
 
 func TestARegionThatCatchesUpDoesNotSayThatJobsHaveStarted(t *testing.T) {
 	for copied, want := range map[bool]int{true: 0, false: 1} {
-		now := Observation{Registry: &Registry{Copied: copied, Jobs: map[string]Job{"fares": {State: "running"}}}}
-		if got := Changes("a", "a-1", Observation{Registry: &Registry{Blank: true}}, now); len(got) != want {
-			t.Errorf("another region owns the registry: %t; changes: %v", copied, got)
+		now := Observation{Catalog: &Catalog{Copied: copied, Jobs: map[string]Job{"fares": {State: "running"}}}}
+		if got := Changes("a", "a-1", Observation{Catalog: &Catalog{Blank: true}}, now); len(got) != want {
+			t.Errorf("another region owns the catalog: %t; changes: %v", copied, got)
 		}
 	}
 }

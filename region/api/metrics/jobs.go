@@ -164,7 +164,7 @@ func absent(out chan<- prometheus.Metric, c *shard.Config, st *shard.State) {
 // paused exports which jobs and pipes are paused, and their rate limits. A generation that is stopped for good waits for nobody.
 func paused(out chan<- prometheus.Metric, st *shard.State) {
 	byName, limits := map[string]float64{}, map[string]int64{}
-	for _, l := range st.Registry().Lineages() {
+	for _, l := range st.Catalog().Lineages() {
 		for _, g := range l.Generations {
 			value := 0.0
 			if g.Rate == 0 && !g.StoppedForGood() {
@@ -198,9 +198,9 @@ func parallelism(out chan<- prometheus.Metric, st *shard.State) {
 func verdicts(out chan<- prometheus.Metric, st *shard.State) {
 	type series struct{ job, finding string }
 	counts := map[series]float64{}
-	for _, e := range st.Registry().Jobs() {
-		for _, v := range st.Registry().VerdictsOf(e.Generation) {
-			counts[series{st.Registry().LineageOf(e).NameOf(e.Generation), v.Finding.String()}]++
+	for _, e := range st.Catalog().Jobs() {
+		for _, v := range st.Catalog().VerdictsOf(e.Generation) {
+			counts[series{st.Catalog().LineageOf(e).NameOf(e.Generation), v.Finding.String()}]++
 		}
 	}
 	for of, n := range counts {

@@ -30,7 +30,7 @@ const (
 	ttl      = "WITH (ttl = '$ns')"
 )
 
-// A carry reads a constant number of slots ahead for each miss, until it has the whole stage. With these scales it does so in both states.
+// A change cache reads a constant number of slots ahead for each miss, until it has the whole stage. With these scales it does so in both states.
 var (
 	manyKeys    = map[string]int{moreKeys: 16}
 	manyAppends = map[string]int{"appends/" + longerTime: 24}

@@ -57,9 +57,9 @@ type proposal struct {
 // newLeader starts a job.
 func newLeader(t *testing.T, j *plan.Plan) *leader { return newLeaderWith(t, j, true) }
 
-func newLeaderWith(t *testing.T, j *plan.Plan, carries bool) *leader {
+func newLeaderWith(t *testing.T, j *plan.Plan, changeCaches bool) *leader {
 	l := &leader{t: t, id: catalog.GenerationOf(1, 1), job: j, proposed: make(chan struct{}, 1), observer: func(shard.Change) {}}
-	l.open(carries)
+	l.open(changeCaches)
 	l.addJob()
 	l.start(feeding.New(feeding.Config{Replica: l, Shards: ownShard{l}}).Run)
 	l.start(func(ctx context.Context) {
@@ -68,18 +68,18 @@ func newLeaderWith(t *testing.T, j *plan.Plan, carries bool) *leader {
 	return l
 }
 
-func (l *leader) open(carries bool) {
+func (l *leader) open(changeCaches bool) {
 	fatal := func(err error) { l.t.Errorf("fatal: %v", err) }
 	ample := limit.New("memory", "bytes", 1<<30, time.Second)
 	forLogs := ample
-	if !carries {
+	if !changeCaches {
 		forLogs = limit.New("memory", "bytes", 1, time.Second)
 	}
 	var err error
 	l.store, err = keyspace.Open(keyspace.Options{Dir: "store", FS: vfs.NewMem(), MaxAge: 24 * time.Hour, Fatal: fatal})
 	l.must(err)
 	l.Machine, err = shard.Open(shard.Options{Store: l.store, Fatal: fatal, Observe: l.notify, Memory: ample, TotalsMemory: ample,
-		SinkMemory: forLogs, Config: shard.Config{Self: "a", Regions: []crdt.RegionID{"a"}, Shards: 1, Owner: true, Rounds: !carries}})
+		SinkMemory: forLogs, Config: shard.Config{Self: "a", Regions: []crdt.RegionID{"a"}, Shards: 1, Owner: true, Rounds: !changeCaches}})
 	l.must(err)
 	l.t.Cleanup(func() { l.must(l.Close()) })
 }

@@ -93,9 +93,9 @@ var (
 )
 
 // play builds a history's state, and returns the work of further events in each phase.
-func play(t *testing.T, j *plan.Plan, h history, spikes, carries bool) (costs []work) {
+func play(t *testing.T, j *plan.Plan, h history, spikes, changeCaches bool) (costs []work) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLeaderWith(t, j, carries)
+		l := newLeaderWith(t, j, changeCaches)
 		l.run(h, phase{flushes: 2, events: h.events / 2, weight: backfill.weight})
 		if len(j.Emit.Sinks) == 0 {
 			l.start(l.watch)
@@ -155,19 +155,19 @@ func compile(t *testing.T, f form, o output, h history) *plan.Plan {
 	return j
 }
 
-// cliffsOf logs the work of each phase, and returns those in which it grows with the state. A small state may fit in a carry, and then
-// reads next to nothing. So it is also played without carries.
+// cliffsOf logs the work of each phase, and returns those in which it grows with the state. A small state may fit in a change cache, and then
+// reads next to nothing. So it is also played without change caches.
 func cliffsOf(t *testing.T, f form, o output, g growth) (cliffs []string) {
-	workAt := func(times int, carries bool) []work {
+	workAt := func(times int, changeCaches bool) []work {
 		h := g.at(times * max(f.scale[g.name], f.scale[o.name+"/"+g.name], 1))
-		return play(t, compile(t, f, o, h), h, f.spikes, carries)
+		return play(t, compile(t, f, o, h), h, f.spikes, changeCaches)
 	}
 	small, large := workAt(1, true), workAt(factor, true)
 	stored := sync.OnceValue(func() []work { return workAt(1, false) })
 	for i, p := range phases {
 		text := fmt.Sprintf("%s: %v, then %v", p.name, small[i], large[i])
 		if large[i].exceeds(small[i], p) {
-			text += fmt.Sprintf("; the small state without carries: %v", stored()[i])
+			text += fmt.Sprintf("; the small state without change caches: %v", stored()[i])
 			if large[i].exceeds(stored()[i], p) {
 				cliffs = append(cliffs, text)
 			}

@@ -281,7 +281,7 @@ func (s *Server) OwnEnds(ctx context.Context, in *watershedv1.SourcesRequest) (*
 	if n := len(in.GetEndsOf()); n > maxEndsOf {
 		return nil, status.Errorf(codes.InvalidArgument, "the request asks for the end offsets of %d topics, and the limit is %d", n, maxEndsOf)
 	}
-	if err := s.SyncRegistry(ctx, "which logs have stopped"); err != nil {
+	if err := s.SyncCatalog(ctx, "which logs have stopped"); err != nil {
 		return nil, err
 	}
 	ends, err := s.o.Coordinator.Ends(ctx, in.GetEndsOf())

@@ -57,7 +57,7 @@ func (s *Server) withQuery(ctx context.Context, scan *watershedv1.ScanRequest, r
 		case plans == maxPlans:
 			return errBeginAgain
 		}
-		if err := s.SyncRegistry(ctx, "which timeline the job has"); err != nil {
+		if err := s.SyncCatalog(ctx, "which timeline the job has"); err != nil {
 			return err
 		}
 	}

@@ -59,7 +59,7 @@ func (s *Server) Find(ctx context.Context, what, name string, look func(*shard.S
 	if Await(ctx, s.o.Router.Replica(0), knownWithin, look) == nil {
 		return nil
 	}
-	if err := s.SyncRegistry(ctx, fmt.Sprintf("whether there is a %s %q", what, name)); err != nil {
+	if err := s.SyncCatalog(ctx, fmt.Sprintf("whether there is a %s %q", what, name)); err != nil {
 		return err
 	}
 	if look(s.o.Router.State(0)) {
@@ -68,9 +68,9 @@ func (s *Server) Find(ctx context.Context, what, name string, look func(*shard.S
 	return status.Errorf(codes.NotFound, "there is no %s %q", what, name)
 }
 
-// SyncRegistry returns when this node's replica of shard 0 holds everything that the region acknowledged before the call. If that
+// SyncCatalog returns when this node's replica of shard 0 holds everything that the region acknowledged before the call. If that
 // can't be reached it fails with Unavailable, since this node can't answer the question.
-func (s *Server) SyncRegistry(ctx context.Context, asked string) error {
+func (s *Server) SyncCatalog(ctx context.Context, asked string) error {
 	if err := s.o.Router.Patiently(ctx, 0, SurelyWithin, s.o.Workflows.Calls.CatchUp); err != nil {
 		return status.Errorf(codes.Unavailable, "this node can't determine %s: %s", asked, status.Convert(s.o.Router.Status(err)).Message())
 	}
@@ -287,9 +287,9 @@ func (s *Server) findLeader(ctx context.Context, id keyspace.ShardID, q *query) 
 	ask := func(try context.Context, here *replica.Replica, there *grpc.ClientConn) error {
 		stream = nil
 		if here != nil {
-			return s.prepareLinearizable(try, here, q, func() error { return here.LinearizableFor(try, group.Witness{}) })
+			return s.prepareLinearizable(try, here, q, func() error { return here.LinearizableFor(try, group.TermProof{}) })
 		}
-		reading, stop := context.WithCancel(router.AttachWitness(ctx, s.o.Router.Replica(id)))
+		reading, stop := context.WithCancel(router.AttachTermProof(ctx, s.o.Router.Replica(id)))
 		inTime := context.AfterFunc(try, stop)
 		var err error
 		stream, err = regionv1.NewShardServiceClient(there).Read(reading, &regionv1.ReadRequest{

@@ -159,7 +159,7 @@ func (s *Server) Shard(r *replica.Replica, in *regionv1.ReadRequest, stream regi
 	defer cancel()
 	err := s.withQuery(ctx, in.GetScan(), func(q *query) error {
 		if !q.sel.local {
-			if err := s.prepareLinearizable(ctx, r, q, func() error { return r.LinearizableFor(ctx, router.Witness(ctx)) }); err != nil {
+			if err := s.prepareLinearizable(ctx, r, q, func() error { return r.LinearizableFor(ctx, router.TermProof(ctx)) }); err != nil {
 				return err
 			}
 		}

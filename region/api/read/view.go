@@ -125,12 +125,12 @@ func (s *Server) view(ctx context.Context, name string) (v view, err error) {
 		return s.viewElsewhere(name)
 	}
 	known := func(st *shard.State) bool {
-		l, only, ok := st.Registry().Resolve(name)
+		l, only, ok := st.Catalog().Resolve(name)
 		v = newView(l, only, st)
 		return ok && v.knownTo(st)
 	}
 	err = s.Find(ctx, "job", name, known)
-	if _, _, there := s.o.Router.State(0).Registry().Resolve(name); there && status.Code(err) == codes.NotFound {
+	if _, _, there := s.o.Router.State(0).Catalog().Resolve(name); there && status.Code(err) == codes.NotFound {
 		if err = s.awaitJob(ctx, s.o.Router.Replica(0), known); err != nil {
 			return v, status.Errorf(codes.Unavailable, "shard 0 has not yet received job %q from the catalog: try again", name)
 		}

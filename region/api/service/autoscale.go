@@ -78,7 +78,7 @@ func (a *Autoscaler) current() scalings {
 // round widens one job at most, and only while no other is rescaled, since copies compete for the same spare cores and disks.
 func (a *Autoscaler) round(ctx context.Context) scalings {
 	st := a.o.Router.State(0)
-	lineages := st.Registry().Lineages()
+	lineages := st.Catalog().Lineages()
 	jobs := lists.Filter(lineages, func(l catalog.Lineage) bool { return a.mayWiden(st.Generation(l.Serving().ID)) })
 	if len(jobs) == 0 {
 		return nil
@@ -189,7 +189,7 @@ func (a *Autoscaler) Collect(out chan<- prometheus.Metric) {
 // reportLoad returns the node's part in the decisions.
 func (r *Reporter) reportLoad() *reportv1.Load {
 	load := &reportv1.Load{Cores: float64(runtime.GOMAXPROCS(0)), Overloaded: r.o.Gauges.Overloaded()}
-	lineages := r.o.Router.State(0).Registry().Lineages()
+	lineages := r.o.Router.State(0).Catalog().Lineages()
 	for _, here := range r.o.Router.Local().All() {
 		if !here.IsLeader() || here.Shard() == 0 { // it has no keys of a narrow job
 			continue

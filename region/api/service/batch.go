@@ -90,7 +90,7 @@ func (b batch) introduce(ctx context.Context) (int, error) {
 		m.service.together = together
 	}
 	for _, p := range plans {
-		if _, runs := b.o.Router.State(0).Registry().Serving(p.Name); !runs {
+		if _, runs := b.o.Router.State(0).Catalog().Serving(p.Name); !runs {
 			begins[p.Name] = true
 		}
 	}
@@ -98,7 +98,7 @@ func (b batch) introduce(ctx context.Context) (int, error) {
 }
 
 func (s *Server) isReplaying(name string) bool {
-	l, runs := s.o.Router.State(0).Registry().Lineage(name)
+	l, runs := s.o.Router.State(0).Catalog().Lineage(name)
 	if !runs {
 		return false
 	}
@@ -167,12 +167,12 @@ func (b batch) apply(ctx context.Context) (*watershedv1.ApplyJobResponse, error)
 	return all, err
 }
 
-// admit checks all members, also for what the registry would refuse.
+// admit checks all members, also for what the catalog would refuse.
 func (b batch) admit(ctx context.Context) error {
 	if slices.ContainsFunc(b.members, func(m *batchMember) bool { return m.service.replay }) {
 		return status.Error(codes.InvalidArgument, "the field `replay` is supported only by Validate: to start a replay, call Replay")
 	}
-	if err := b.reads.SyncRegistry(ctx, "which jobs there are"); err != nil {
+	if err := b.reads.SyncCatalog(ctx, "which jobs there are"); err != nil {
 		return err
 	}
 	begins, err := b.introduce(ctx)
@@ -184,7 +184,7 @@ func (b batch) admit(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		live, _ := b.o.Router.State(0).Registry().Serving(j.Name)
+		live, _ := b.o.Router.State(0).Catalog().Serving(j.Name)
 		m.before = live.File
 		m.plan = j
 		m.warnings, m.beginning = found.warnings, found.beginning

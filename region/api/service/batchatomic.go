@@ -15,7 +15,7 @@ import (
 	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
-// enterAtomically gives the registry all members, and the pipes that copy their topics, in one command. So nothing is left to do if
+// enterAtomically gives the catalog all members, and the pipes that copy their topics, in one command. So nothing is left to do if
 // this node dies. It does nothing, and returns false, if the files are too large.
 func (b batch) enterAtomically(ctx context.Context) (entered bool, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, phaseWithin)
@@ -36,12 +36,12 @@ func (b batch) enterAtomically(ctx context.Context) (entered bool, _ error) {
 		}
 	}
 	var proposed catalog.Command = command
-	if expected != nil { // the registry refuses one that is too large
+	if expected != nil { // the catalog refuses one that is too large
 		proposed = &catalog.JobSwap{JobBatch: *command, Expected: expected}
 	} else if !command.Fits() || b.o.InPhases {
 		return false, nil
 	}
-	before := b.o.Router.State(0).Registry()
+	before := b.o.Router.State(0).Catalog()
 	result, err := b.Workflows.ApplyBatch(ctx, proposed)
 	switch {
 	case err != nil:
@@ -49,7 +49,7 @@ func (b batch) enterAtomically(ctx context.Context) (entered bool, _ error) {
 	case result.Code != shard.Applied && result.Code != shard.Duplicate:
 		return false, b.reworded(nothingApplied, b.refusal(result), "")
 	}
-	now := b.o.Router.State(0).Registry()
+	now := b.o.Router.State(0).Catalog()
 	for _, m := range b.members {
 		was, _ := before.Serving(m.plan.Name)
 		m.out, err = m.service.entered(m.plan, was, resultOfMember(now, result, m.plan.Name), m.warnings)
@@ -72,7 +72,7 @@ func (s jobService) applyWithCopies(ctx context.Context, j *plan.Plan, found fin
 		return nil, nil
 	}
 	fresh := lists.Filter(plans, func(p *plan.Plan) bool {
-		_, runs := s.o.Router.State(0).Registry().Serving(p.Name)
+		_, runs := s.o.Router.State(0).Catalog().Serving(p.Name)
 		return !runs
 	})
 	if err := s.roomForAll(len(fresh)); err != nil {
@@ -112,7 +112,7 @@ func (b batch) withAdmittedCopies(ctx context.Context) ([]*plan.Plan, map[*batch
 	return plans, notes, nil
 }
 
-// refusal says why the registry has refused the batch.
+// refusal says why the catalog has refused the batch.
 func (b batch) refusal(result shard.Result) error {
 	if err := b.each(func(m *batchMember) error { return b.sureRefusal(m.plan) }); err != nil {
 		return err
@@ -120,8 +120,8 @@ func (b batch) refusal(result shard.Result) error {
 	return status.Error(codes.FailedPrecondition, result.Reason)
 }
 
-// resultOfMember returns what a batch has done to one of its jobs, by a registry that has the batch.
-func resultOfMember(r *catalog.Registry, ofBatch shard.Result, name string) shard.Result {
+// resultOfMember returns what a batch has done to one of its jobs, by a catalog that has the batch.
+func resultOfMember(r *catalog.Catalog, ofBatch shard.Result, name string) shard.Result {
 	live, runs := r.Serving(name)
 	switch {
 	case !runs:

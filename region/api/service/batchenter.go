@@ -19,11 +19,11 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// A batch that the registry can't take as one command is entered in two phases. The first does all that can be refused, and can be taken
+// A batch that the catalog can't take as one command is entered in two phases. The first does all that can be refused, and can be taken
 // back, since new jobs read nothing yet. The second starts those.
 
 const (
-	// phaseWithin is how long a node goes on with a phase. That outlasts a takeover of the registry.
+	// phaseWithin is how long a node goes on with a phase. That outlasts a takeover of the catalog.
 	phaseWithin = 45 * time.Second
 	// takenBackWithin lets a caller that waits a minute hear what stands.
 	takenBackWithin = 10 * time.Second
@@ -33,7 +33,7 @@ const (
 	nothingApplied = "nothing was applied: "
 )
 
-// enter gives the registry all members or none, even if the caller leaves. If it can do neither, its error says what stands.
+// enter gives the catalog all members or none, even if the caller leaves. If it can do neither, its error says what stands.
 func (b batch) enter(ctx context.Context) error {
 	if lists.All(b.members, func(m *batchMember) bool { return m.unchanged }) {
 		return b.each(func(m *batchMember) (err error) {
@@ -63,7 +63,7 @@ func (b batch) enter(ctx context.Context) error {
 }
 
 func (b batch) enterInPhases(ctx context.Context) error {
-	position := b.o.Router.State(0).Registry().Position()
+	position := b.o.Router.State(0).Catalog().Position()
 	if err := b.prepare(ctx); err != nil {
 		b.takeBack(ctx, position)
 		return b.account(err)
@@ -106,7 +106,7 @@ func (b batch) triesAgain(ctx context.Context, err error) bool {
 
 func (m *batchMember) prepare(ctx context.Context) error {
 	s := m.service
-	before, _ := s.o.Router.State(0).Registry().Serving(m.plan.Name)
+	before, _ := s.o.Router.State(0).Catalog().Serving(m.plan.Name)
 	result, err := s.Workflows.Prepare(ctx, m.plan)
 	unknown := err != nil && status.Code(err) != codes.InvalidArgument && !bytes.Equal(m.before, m.plan.File)
 	switch {
@@ -150,12 +150,12 @@ func (b batch) start(ctx context.Context) error {
 	})
 }
 
-// takeBack undoes what the batch has entered after a position of the registry.
+// takeBack undoes what the batch has entered after a position of the catalog.
 func (b batch) takeBack(ctx context.Context, position uint64) {
 	ctx, cancel := context.WithTimeout(ctx, takenBackWithin)
 	defer cancel()
 	_ = b.each(func(m *batchMember) error { // each notes its own failure
-		switch l, _ := b.o.Router.State(0).Registry().Lineage(m.plan.Name); {
+		switch l, _ := b.o.Router.State(0).Catalog().Lineage(m.plan.Name); {
 		case m.stands != "" && m.out != nil:
 			m.takeBack(ctx, position)
 		case l.Prepared():

@@ -24,7 +24,7 @@ func (s *Server) abroad(ctx context.Context) bool {
 
 func (s *Server) border() border.Border {
 	regional := func(e catalog.Entry) bool { return job.PinsAScope(e.Pinned) }
-	return border.Border{Region: s.o.Region, Guarded: slices.ContainsFunc(s.o.Router.State(0).Registry().After(0), regional)}
+	return border.Border{Region: s.o.Region, Guarded: slices.ContainsFunc(s.o.Router.State(0).Catalog().After(0), regional)}
 }
 
 // atBorder returns a unary call's answer as its caller may get it.

@@ -58,13 +58,13 @@ func newBounds(c config.Limits, shown *limit.Set) *bounds {
 
 // show exports the server's bounds that have no limit.Limit.
 func (s *Server) show(shown *limit.Set) {
-	shown.Show("jobs", func() int64 { return s.bounds.jobs }, func() int64 { return int64(s.o.Router.State(0).Registry().Live()) },
+	shown.Show("jobs", func() int64 { return s.bounds.jobs }, func() int64 { return int64(s.o.Router.State(0).Catalog().Live()) },
 		s.bounds.refusedJobs.Load)
 }
 
 // roomForJob is roomForAnother for a job with a new name.
 func (s *Server) roomForJob(name string) error {
-	if _, there := s.o.Router.State(0).Registry().Serving(name); there {
+	if _, there := s.o.Router.State(0).Catalog().Serving(name); there {
 		return nil
 	}
 	return s.roomForAnother()
@@ -73,7 +73,7 @@ func (s *Server) roomForJob(name string) error {
 // roomForAnother refuses a generation if there are as many as allowed. Those that begin at the same moment may exceed the limit a
 // little. The refusal names no time to wait, since only people can make room.
 func (s *Server) roomForAnother() error {
-	r := s.o.Router.State(0).Registry()
+	r := s.o.Router.State(0).Catalog()
 	if int64(r.Live()) < s.bounds.jobs {
 		return nil
 	}
@@ -83,7 +83,7 @@ func (s *Server) roomForAnother() error {
 
 // roomForAll refuses some generations unless there is room for all.
 func (s *Server) roomForAll(n int) error {
-	live := s.o.Router.State(0).Registry().Live()
+	live := s.o.Router.State(0).Catalog().Live()
 	if n == 0 || int64(live+n) <= s.bounds.jobs {
 		return nil
 	}

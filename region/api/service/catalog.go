@@ -30,7 +30,7 @@ var errNoDDL = status.Error(codes.FailedPrecondition, "this node neither stores 
 
 // List implements the service.
 func (s catalogService) List(ctx context.Context, in *watershedv1.ListCatalogRequest) (*watershedv1.ListCatalogResponse, error) {
-	if err := s.reads.SyncRegistry(ctx, "which sources and views there are"); err != nil {
+	if err := s.reads.SyncCatalog(ctx, "which sources and views there are"); err != nil {
 		return nil, err
 	}
 	if in.GetLatest() {
@@ -40,7 +40,7 @@ func (s catalogService) List(ctx context.Context, in *watershedv1.ListCatalogReq
 	}
 	out := &watershedv1.ListCatalogResponse{}
 	var size answer.Page
-	for _, d := range definitionsOf(s.o.Router.State(0).Registry()) {
+	for _, d := range definitionsOf(s.o.Router.State(0).Catalog()) {
 		if d.kind+"/"+d.name <= in.GetAfter() || !d.visibleTo(access.RightsOf(ctx)) {
 			continue
 		}
@@ -64,7 +64,7 @@ type definition struct {
 const declarationKind = "declaration"
 
 // definitionsOf lists them by kind and name.
-func definitionsOf(r *catalog.Registry) []definition {
+func definitionsOf(r *catalog.Catalog) []definition {
 	var all, pipes []definition
 	for _, name := range r.Declarations() {
 		all = append(all, definition{declarationKind, name, r.Declaration(name)})
@@ -108,7 +108,7 @@ func (d definition) message() *watershedv1.Definition {
 // catalogFor implements project.Project.Catalog for the caller.
 func (s *Server) catalogFor(ctx context.Context) *project.Catalog {
 	var all []project.Definition
-	for _, d := range definitionsOf(s.o.Router.State(0).Registry()) {
+	for _, d := range definitionsOf(s.o.Router.State(0).Catalog()) {
 		if d.visibleTo(access.RightsOf(ctx)) {
 			all = append(all, project.Definition{Name: d.name, SQL: d.message().GetSql(), Job: d.kind == "job", Pipe: d.kind == "pipe"})
 		}
@@ -141,7 +141,7 @@ func (s catalogService) Declare(ctx context.Context, in *watershedv1.DeclareRequ
 	if result.Code != shard.Applied { // this node may have yet to hear of the entry that made it so
 		return out, s.Workflows.Sync(ctx)
 	}
-	_, out.Missing = s.Workflows.AwaitEntry(ctx, func(r *catalog.Registry) uint64 { return r.PositionOf(result.Generation) })
+	_, out.Missing = s.Workflows.AwaitEntry(ctx, func(r *catalog.Catalog) uint64 { return r.PositionOf(result.Generation) })
 	return out, nil
 }
 

@@ -23,7 +23,7 @@ func (g *grants) clearance(name string) (c redact.Clearance) {
 	if g == nil || g.ReadsAll() {
 		return everything
 	}
-	l, _, known := g.registry.Resolve(name)
+	l, _, known := g.catalog.Resolve(name)
 	readsTopics, onlyLogs := known, known
 	for _, of := range l.Generations {
 		generation := g.generation(of.ID)
@@ -49,7 +49,7 @@ func (g *grants) clearance(name string) (c redact.Clearance) {
 	return c
 }
 
-// clearanceOfJob is clearance for a job that another node may have described, whose registry is ahead of this one's.
+// clearanceOfJob is clearance for a job that another node may have described, whose catalog is ahead of this one's.
 func (g *grants) clearanceOfJob(j *watershedv1.Job) redact.Clearance {
 	c := g.clearance(j.GetName())
 	if id := j.GetGeneration(); !g.ReadsAll() && len(id) == len(crdt.GenerationID{}) && g.generation(crdt.GenerationID(id)) == nil {

@@ -136,7 +136,7 @@ func (s *Server) OwnRegion(ctx context.Context) *watershedv1.Region {
 			}
 		}
 	}
-	if table, _, _ := s.o.Carrier.Table(); table != nil && out.Placement != nil {
+	if table, _, _ := s.o.Reassigner.Table(); table != nil && out.Placement != nil {
 		out.Placement.Moving = uint32(lists.Count(out.Shards, func(sh *watershedv1.Shard) bool { return !table.Placed(int(sh.GetShard()), sh.GetVoters()) }))
 	}
 	return out
@@ -173,7 +173,7 @@ func (s *Server) otherRegion(ctx context.Context, r config.Region) *watershedv1.
 
 // stageOf returns the region's stage in joining or leaving the deployment.
 func (s *Server) stageOf(r config.Region) string {
-	stage, known := s.o.Router.State(0).Registry().Region(crdt.RegionID(r.Name))
+	stage, known := s.o.Router.State(0).Catalog().Region(crdt.RegionID(r.Name))
 	switch {
 	case r.Name == s.o.Region && s.o.Router.State(0).Removed():
 		return catalog.Removed.String()

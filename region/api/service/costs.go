@@ -45,7 +45,7 @@ func (s *Server) askOwnRegion(in *reportv1.ReportRequest) (_ *reportv1.RegionRep
 func (r *Reporter) reportCosts(name string, end int64) *watershedv1.CostsResponse {
 	jobs := r.costedJobs()
 	if name != "" {
-		ref, known := refTo(r.o.Router.State(0).Registry(), name)
+		ref, known := refTo(r.o.Router.State(0).Catalog(), name)
 		jobs = lists.Filter(jobs, func(j cost.Job) bool { return known && j.ID == ref.generation.ID })
 	}
 	costs := r.book.Recent(r.withSizes(jobs))
@@ -60,7 +60,7 @@ func (r *Reporter) reportCosts(name string, end int64) *watershedv1.CostsRespons
 // costedJobs lists the generations of jobs and pipes that this region runs.
 func (r *Reporter) costedJobs() (jobs []cost.Job) {
 	first := r.o.Router.State(0)
-	for _, ref := range refsOf(first.Registry(), true) {
+	for _, ref := range refsOf(first.Catalog(), true) {
 		if g := first.Generation(ref.generation.ID); g != nil && !g.Dormant() {
 			jobs = append(jobs, cost.Job{ID: g.ID, Name: ref.name(), Stages: lists.Map(g.Plan.Stages, (*plan.Stage).Label)})
 		}

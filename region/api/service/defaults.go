@@ -21,7 +21,7 @@ func (s lifecycleService) Defaults(ctx context.Context, _ *watershedv1.DefaultsR
 	if err := s.CatchUp(ctx); err != nil {
 		return nil, err
 	}
-	return s.describeDefaults(s.o.Router.State(0).Registry().Defaults()), nil
+	return s.describeDefaults(s.o.Router.State(0).Catalog().Defaults()), nil
 }
 
 // SetDefaults implements the service.
@@ -43,7 +43,7 @@ func (s lifecycleService) SetDefaults(ctx context.Context, in *watershedv1.SetDe
 	out := s.describeDefaults(d)
 	out.Changed = result.Code == shard.Applied
 	if out.Changed {
-		_, out.Missing = s.Workflows.AwaitEntry(ctx, func(r *catalog.Registry) uint64 { return r.PositionOf(result.Generation) })
+		_, out.Missing = s.Workflows.AwaitEntry(ctx, func(r *catalog.Catalog) uint64 { return r.PositionOf(result.Generation) })
 	}
 	return out, nil
 }
@@ -56,7 +56,7 @@ func (s *Server) describeDefaults(d catalog.Defaults) *watershedv1.DefaultsRespo
 
 // namesOfJobs returns the names of the serving jobs that match, with those of folds apart.
 func namesOfJobs(first *shard.State, match func(*plan.Plan) bool) (jobs, folds []string) {
-	for _, ref := range refsOf(first.Registry(), false) {
+	for _, ref := range refsOf(first.Catalog(), false) {
 		switch g := first.Generation(ref.generation.ID); {
 		case g == nil || !match(g.Plan):
 		case absence.Folds(g.Plan):
@@ -70,7 +70,7 @@ func namesOfJobs(first *shard.State, match func(*plan.Plan) bool) (jobs, folds [
 
 // waitingSinks returns the sinks that would wait for a lost region, although nobody has chosen that, and the setting that lets them go on.
 func (s *Server) waitingSinks(j *plan.Plan) (names, advice string) {
-	choice := absence.ChoiceOf(j, s.o.Router.State(0).Registry().Defaults())
+	choice := absence.ChoiceOf(j, s.o.Router.State(0).Catalog().Defaults())
 	if choice.Partial || j.SaysUnreachable() || len(s.Workflows.Holders()) < 2 || j.Scope.Regional {
 		return "", ""
 	}

@@ -21,7 +21,7 @@ import (
 
 // addDependencies adds the views that a job reads, and those that read it.
 func addDependencies(out *watershedv1.Job, st *shard.State, l catalog.Lineage) {
-	reg, g := st.Registry(), st.Generation(l.Serving().ID)
+	reg, g := st.Catalog(), st.Generation(l.Serving().ID)
 	if g == nil {
 		return
 	}
@@ -56,7 +56,7 @@ func readsOf(st *shard.State, l catalog.Lineage) []*watershedv1.Dependency {
 
 // readersOf returns the jobs that have a copy of a view's definition.
 func readersOf(st *shard.State, job string) []catalog.Lineage {
-	return lists.Filter(st.Registry().Lineages(), func(other catalog.Lineage) bool {
+	return lists.Filter(st.Catalog().Lineages(), func(other catalog.Lineage) bool {
 		reader := st.Generation(other.Serving().ID)
 		return reader != nil && slices.Contains(reader.Plan.SourceMap().Upstreams(), job)
 	})
@@ -104,7 +104,7 @@ func (s *Server) checkReaders(ctx context.Context, to *plan.Plan, in *watershedv
 // no part of a file's validation, since `job apply --replace` validates all files before it replaces the readers.
 func (s jobService) checkFormerReaders(ctx context.Context, j *plan.Plan) error {
 	st := s.o.Router.State(0)
-	if _, runs := st.Registry().Serving(j.Name); runs || s.pipes {
+	if _, runs := st.Catalog().Serving(j.Name); runs || s.pipes {
 		return nil
 	}
 	behind := leftBehind(st, j, s.together)
@@ -130,7 +130,7 @@ func (s *Server) visibleJobs(ctx context.Context, jobs []string) string {
 // checkReadersOf is checkReaders for the generation that a request names. The switch itself refuses one that does not exist.
 func (s *Server) checkReadersOf(ctx context.Context, in *watershedv1.SwitchRequest) error {
 	st := s.o.Router.State(0)
-	l, _ := st.Registry().Lineage(in.GetName())
+	l, _ := st.Catalog().Lineage(in.GetName())
 	to, _ := lists.Find(l.Generations, func(g catalog.Generation) bool {
 		return g.Label() == in.GetTo() || (in.GetUndo() && g.ID == l.Undo.Generation)
 	})
@@ -142,7 +142,7 @@ func (s *Server) checkReadersOf(ctx context.Context, in *watershedv1.SwitchReque
 
 // viewOf returns the SQL of a running job, or nil if there is no such job.
 func viewOf(st *shard.State, name string) *project.View {
-	e, _ := st.Registry().Serving(name)
+	e, _ := st.Catalog().Serving(name)
 	g := st.Generation(e.Generation)
 	if g == nil {
 		return nil

@@ -66,7 +66,7 @@ func (s *Server) missingFunctionsHere(ctx context.Context, j *plan.Plan) (f find
 // callsAlready reports whether a job already runs with a file's functions. Only a function whose answers are recorded can change.
 func (s jobService) callsAlready(j *plan.Plan) bool {
 	state := s.o.Router.State(0)
-	live, runs := state.Registry().Serving(j.Name)
+	live, runs := state.Catalog().Serving(j.Name)
 	runs = runs && !s.replay
 	f := j.Sources()[0].Process
 	if !runs || f == nil || !f.Recorded {

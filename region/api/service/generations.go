@@ -23,7 +23,7 @@ type jobRef struct {
 }
 
 // refTo looks up the name of a job, of a pipe or of a generation.
-func refTo(r *catalog.Registry, name string) (jobRef, bool) {
+func refTo(r *catalog.Catalog, name string) (jobRef, bool) {
 	l, only, ok := r.Resolve(name)
 	switch {
 	case !ok:
@@ -34,13 +34,13 @@ func refTo(r *catalog.Registry, name string) (jobRef, bool) {
 	return newRef(r, l, l.Serving(), false), true
 }
 
-func newRef(r *catalog.Registry, l catalog.Lineage, g catalog.Generation, only bool) jobRef {
+func newRef(r *catalog.Catalog, l catalog.Lineage, g catalog.Generation, only bool) jobRef {
 	e, _ := r.Job(g.Name)
 	return jobRef{l, g, e, only}
 }
 
 // refsOf lists all jobs and pipes by name. With others it adds the generations that do not serve.
-func refsOf(r *catalog.Registry, others bool) (list []jobRef) {
+func refsOf(r *catalog.Catalog, others bool) (list []jobRef) {
 	for _, l := range r.Lineages() {
 		for _, g := range l.Generations {
 			if serves := g.ID == l.Serving().ID; serves || others {
@@ -55,7 +55,7 @@ func refsOf(r *catalog.Registry, others bool) (list []jobRef) {
 // findJob is refTo for a name that this node may have yet to hear of.
 func (s jobService) findJob(ctx context.Context, name string) (ref jobRef, err error) {
 	err = s.reads.Find(ctx, s.kind(), name, func(st *shard.State) (ok bool) {
-		ref, ok = refTo(st.Registry(), name)
+		ref, ok = refTo(st.Catalog(), name)
 		return ok
 	})
 	return ref, err

@@ -19,10 +19,10 @@ import (
 	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
-// grants applies a call's rights to the registry's names. Every port reaches the services through gRPC, so this is the only check.
+// grants applies a call's rights to the catalog's names. Every port reaches the services through gRPC, so this is the only check.
 type grants struct {
 	*access.Rights
-	registry   *catalog.Registry
+	catalog    *catalog.Catalog
 	generation func(crdt.GenerationID) *shard.Generation // nil for one that this node does not know
 }
 
@@ -33,7 +33,7 @@ func (s *Server) grantsOf(ctx context.Context) *grants {
 		return nil
 	}
 	first := s.o.Router.State(0)
-	return &grants{rights, first.Registry(), first.Generation}
+	return &grants{rights, first.Catalog(), first.Generation}
 }
 
 // errNoRule keeps teams from a method that check or narrow has not been taught.
@@ -108,7 +108,7 @@ var generationSuffix = regexp.MustCompile(`-v[0-9]+$`)
 // hasJob reports whether the caller has a role on the job that a name means. A generation belongs to its job, whatever it is called. An
 // unknown NAME-v2 may become a job or a generation during the call, so it needs the grants for both.
 func (g *grants) hasJob(role secure.Role, name string) bool {
-	if l, _, known := g.registry.Resolve(name); known {
+	if l, _, known := g.catalog.Resolve(name); known {
 		return g.Has(role, access.Jobs, l.Job)
 	}
 	return g.Has(role, access.Jobs, name) && g.Has(role, access.Jobs, generationSuffix.ReplaceAllString(name, ""))

@@ -20,7 +20,7 @@ import (
 // relation tells what another region is to this one.
 func (s *Server) relation(region string) access.Relation {
 	r, member := s.o.Member(region)
-	switch stage, _ := s.o.Router.State(0).Registry().Region(crdt.RegionID(region)); {
+	switch stage, _ := s.o.Router.State(0).Catalog().Region(crdt.RegionID(region)); {
 	case stage == catalog.Removed:
 		return access.Removed
 	case !member:

@@ -29,7 +29,7 @@ func unreadable(st *shard.State, g *shard.Generation) []crdt.RegionID {
 func (c replayCall) borrow(ctx context.Context, j *plan.Plan, id crdt.GenerationID) (all []catalog.Borrowed) {
 	st := c.o.Router.State(0)
 	serving := st.Generation(id)
-	if serving == nil { // the job has changed, so the registry refuses the replay
+	if serving == nil { // the job has changed, so the catalog refuses the replay
 		return nil
 	}
 	for _, origin := range unreadable(st, serving) {
@@ -54,7 +54,7 @@ func (c replayCall) borrow(ctx context.Context, j *plan.Plan, id crdt.Generation
 // those copies for rows that are no longer its own, and the region's removal would lose their records.
 func (s *Server) checkBorrowed(ctx context.Context, in *watershedv1.SwitchRequest) error {
 	st := s.o.Router.State(0)
-	l, _ := st.Registry().Lineage(in.GetName())
+	l, _ := st.Catalog().Lineage(in.GetName())
 	replay, replays := l.Replay()
 	if !replays || replay.Label() != in.GetTo() || in.GetForce() {
 		return nil

@@ -32,7 +32,7 @@ import (
 	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
-// jobService serves the registry of jobs: its jobs, or its pipes.
+// jobService serves the catalog of jobs: its jobs, or its pipes.
 type jobService struct {
 	watershedv1.UnsafeJobServiceServer
 	watershedv1.UnsafePipeServiceServer
@@ -185,7 +185,7 @@ func (s jobService) Apply(ctx context.Context, in *watershedv1.ApplyJobRequest) 
 	return s.apply(ctx, in.GetFileName(), in.GetFile())
 }
 
-// admit checks all that the registry does not, except for room.
+// admit checks all that the catalog does not, except for room.
 func (s jobService) admit(ctx context.Context, name string, file []byte) (*plan.Plan, findings, error) {
 	j, found := s.check(ctx, name, file)
 	if j == nil {
@@ -200,7 +200,7 @@ func (s jobService) admit(ctx context.Context, name string, file []byte) (*plan.
 	if err := s.missingFunctionsElsewhere(ctx, name, j).refusal(codes.FailedPrecondition); err != nil {
 		return nil, found, err
 	}
-	if e, runs := s.o.Router.State(0).Registry().Serving(j.Name); runs && !slices.Equal(e.File, j.File) && e.Means(j) {
+	if e, runs := s.o.Router.State(0).Catalog().Serving(j.Name); runs && !slices.Equal(e.File, j.File) && e.Means(j) {
 		found.warnings = append(found.warnings, s.widenForChange(ctx, j)...)
 		s.yieldRescale(ctx, j.Name)
 	}
@@ -231,7 +231,7 @@ func (s jobService) apply(ctx context.Context, name string, file []byte) (*water
 	if out, err := s.applyWithCopies(ctx, j, found); out != nil || err != nil {
 		return out, err
 	}
-	before, _ := s.o.Router.State(0).Registry().Serving(j.Name)
+	before, _ := s.o.Router.State(0).Catalog().Serving(j.Name)
 	result, err := s.Workflows.Apply(ctx, j)
 	if err != nil {
 		return nil, err
@@ -241,7 +241,7 @@ func (s jobService) apply(ctx context.Context, name string, file []byte) (*water
 		return nil, err
 	}
 	// A duplicate may be of a prepared job that this node has yet to hear of, or that has just been taken back.
-	if l, _ := s.o.Router.State(0).Registry().Lineage(j.Name); l.Prepared() || result.Code == shard.Duplicate {
+	if l, _ := s.o.Router.State(0).Catalog().Lineage(j.Name); l.Prepared() || result.Code == shard.Duplicate {
 		if err := s.startPrepared(ctx, out); err != nil {
 			return nil, err
 		}
@@ -253,7 +253,7 @@ func (s jobService) apply(ctx context.Context, name string, file []byte) (*water
 	return out, nil
 }
 
-// entered returns the answer for a file that the registry was given. before is the job's entry until then.
+// entered returns the answer for a file that the catalog was given. before is the job's entry until then.
 func (s jobService) entered(j *plan.Plan, before catalog.Entry, result shard.Result, warnings []string) (*watershedv1.ApplyJobResponse, error) {
 	switch result.Code {
 	case shard.Applied, shard.Duplicate:
@@ -292,7 +292,7 @@ func noteCopies(out *watershedv1.ApplyJobResponse, notes []string) {
 // awaitRegions waits until the regions that answer have an entered job, and completes its answer.
 func (s jobService) awaitRegions(ctx context.Context, j *plan.Plan, out *watershedv1.ApplyJobResponse) {
 	id := crdt.GenerationID(out.Job.Generation)
-	out.Regions, out.Missing = s.Workflows.AwaitEntry(ctx, func(r *catalog.Registry) uint64 {
+	out.Regions, out.Missing = s.Workflows.AwaitEntry(ctx, func(r *catalog.Catalog) uint64 {
 		e, ok := r.Serving(j.Name)
 		if !ok || e.Generation != id || !sourcemap.Same(e.File, j.File) {
 			return 0
@@ -300,7 +300,7 @@ func (s jobService) awaitRegions(ctx context.Context, j *plan.Plan, out *watersh
 		return max(e.Position, r.PositionOf(r.LineageOf(e).At))
 	})
 	out.Regions = running(j, out.Regions)
-	if s.o.Router.State(0).Registry().Paused(id) {
+	if s.o.Router.State(0).Catalog().Paused(id) {
 		out.Job.State = "paused"
 		out.Warnings = append(out.Warnings, fmt.Sprintf("it stays paused: watershed %s resume %s", s.kind(), j.Name))
 	}
@@ -308,7 +308,7 @@ func (s jobService) awaitRegions(ctx context.Context, j *plan.Plan, out *watersh
 
 // refused says why a changed file was refused for a live job.
 func (s *Server) refused(j *plan.Plan, result shard.Result) error {
-	live, ok := s.o.Router.Replica(0).State().Registry().Serving(j.Name)
+	live, ok := s.o.Router.Replica(0).State().Catalog().Serving(j.Name)
 	old, err := job.Load(j.Name, live.File, live.Pinned)
 	if !ok || live.Generation != result.Generation || err != nil {
 		return status.Errorf(codes.FailedPrecondition, "job %s: %s", j.Name, result.Reason)
@@ -327,7 +327,7 @@ func (s jobService) Delete(ctx context.Context, in *watershedv1.DeleteJobRequest
 	if err := s.mayDelete(ctx, in.GetName()); err != nil {
 		return nil, err
 	}
-	if ref, _ := refTo(s.o.Router.State(0).Registry(), in.GetName()); ref.only && !ref.plain() {
+	if ref, _ := refTo(s.o.Router.State(0).Catalog(), in.GetName()); ref.only && !ref.plain() {
 		return s.deleteGeneration(ctx, in.GetName(), in.GetForce())
 	}
 	if err := s.grantsOf(ctx).needJob(in.GetName()); err != nil { // an operator of the deployment deletes only generations

@@ -14,7 +14,7 @@ import (
 
 // sourcesOf returns how far all shards have come in each source of a generation, and what the coordinator knows of the work on it.
 func (s *Server) sourcesOf(e catalog.Entry, states []*shard.State, stands map[keyspace.ShardID]*regionv1.StandResponse) (list []*watershedv1.JobSource) {
-	stopped, expired := states[0].Registry().Stopped(e.Generation), expiredOf(e.Generation, states, stands)
+	stopped, expired := states[0].Catalog().Stopped(e.Generation), expiredOf(e.Generation, states, stands)
 	there := leastElsewhere(stands)
 	for _, at := range leastPoints(states, e.Generation) {
 		src := &watershedv1.JobSource{Point: answer.Point(at.Source, at.Point), LogEnd: -1, Idle: at.Idle}
@@ -25,7 +25,7 @@ func (s *Server) sourcesOf(e catalog.Entry, states []*shard.State, stands map[ke
 		src.Worker, src.LogEnd, src.Waits, src.Stopped, src.Copied = work.Worker, work.LogEnd, work.Waits, work.Stopped, work.Copied
 		src.StopCause = string(work.Cause)
 		if work.Halt != nil {
-			name := states[0].Registry().LineageOf(e).NameOf(e.Generation)
+			name := states[0].Catalog().LineageOf(e).NameOf(e.Generation)
 			src.Halt, src.Stopped, src.StopCause = work.Halt, haltedAt(name, at.Source, work.Halt.GetOffset()), string(log.BadRecord)
 		}
 		src.Troubled = (!work.Reads || work.Fails) && work.Waits != ""
@@ -41,7 +41,7 @@ func (s *Server) sourcesOf(e catalog.Entry, states []*shard.State, stands map[ke
 				src.StopCause = x.Cause
 			}
 		}
-		src.Sealed = states[0].Registry().Seal(catalog.LogOf(at.Source)) != nil
+		src.Sealed = states[0].Catalog().Seal(catalog.LogOf(at.Source)) != nil
 		if src.Sealed {
 			src.Worker, src.Waits, src.Stopped, src.Idle = "", "", "", false
 			src.StopCause, src.Halt = "", nil

@@ -20,13 +20,13 @@ func (s jobService) List(ctx context.Context, in *watershedv1.ListJobsRequest) (
 			out, err = there.List(ctx, in, answer.TakesAny)
 			return err
 		}
-		if err := s.reads.SyncRegistry(ctx, "which "+s.kind()+"s there are"); err != nil {
+		if err := s.reads.SyncCatalog(ctx, "which "+s.kind()+"s there are"); err != nil {
 			return err
 		}
 		out = &watershedv1.ListJobsResponse{}
 		states := s.states()
 		var size answer.Page
-		for _, ref := range refsFor(states[0].Registry(), in) {
+		for _, ref := range refsFor(states[0].Catalog(), in) {
 			e := ref.entry
 			if ref.name() <= in.GetAfter() || !s.serves(e) && (s.pipes || !in.GetWithPipes()) {
 				continue
@@ -52,7 +52,7 @@ func (s jobService) List(ctx context.Context, in *watershedv1.ListJobsRequest) (
 			size.Add(j)
 		}
 		s.addPauses(ctx, out.Jobs...)
-		if stage, _ := states[0].Registry().Region(crdt.RegionID(s.o.Region)); stage > catalog.Member {
+		if stage, _ := states[0].Catalog().Region(crdt.RegionID(s.o.Region)); stage > catalog.Member {
 			addLogEnds(out.Jobs, s.o.Region, s.o.Coordinator.Reaches(ctx))
 		}
 		return nil
@@ -61,7 +61,7 @@ func (s jobService) List(ctx context.Context, in *watershedv1.ListJobsRequest) (
 }
 
 // refsFor returns the jobs that a request lists.
-func refsFor(r *catalog.Registry, in *watershedv1.ListJobsRequest) []jobRef {
+func refsFor(r *catalog.Catalog, in *watershedv1.ListJobsRequest) []jobRef {
 	if in.GetOnly() == "" {
 		return refsOf(r, in.GetGenerations())
 	}

@@ -62,7 +62,7 @@ func (s *Server) logStarts(ctx context.Context, j *plan.Plan, without []crdt.Reg
 		}
 		for _, x := range answer.Value.GetStarts() {
 			log := crdt.Source{Region: regions[i], Topic: x.GetTopic(), Partition: x.GetPartition()}
-			log.Incarnation = st.Registry().Current(log)
+			log.Incarnation = st.Catalog().Current(log)
 			starts = append(starts, backfill.LogStart{LogOffset: catalog.LogOffset{Log: log, Offset: x.GetOffset()}, Timestamp: x.GetTimestampMs()})
 		}
 	}

@@ -29,8 +29,8 @@ const fullestLimits = 5
 func (r *Reporter) look() *reportv1.NodeReport {
 	now, rates, limits := time.Now().UnixMilli(), r.rates.Load(), r.o.Bounds.Uses()
 	first := r.o.Router.Replica(0)
-	table, _, _ := r.o.Carrier.Table() // the node is not ready without one, and says why
-	out := &reportv1.Status{OwnedTables: hasOwnedTables(first.State().Registry())}
+	table, _, _ := r.o.Reassigner.Table() // the node is not ready without one, and says why
+	out := &reportv1.Status{OwnedTables: hasOwnedTables(first.State().Catalog())}
 	jobs := r.lookAtJobs(first, now, rates)
 	observation := history.Observation{Shards: map[uint32]history.Shard{}}
 	for _, here := range r.o.Router.Local().All() {
@@ -40,7 +40,7 @@ func (r *Reporter) look() *reportv1.NodeReport {
 	for _, l := range out.Links {
 		l.BytesPerSecond = rates.Of(summary.PeerBytes, l.GetPeer())
 	}
-	for _, e := range first.State().Registry().Tables() {
+	for _, e := range first.State().Catalog().Tables() {
 		out.Tables = append(out.Tables, &watershedv1.TableOverview{Name: e.Name, WritesPerSecond: rates.Of(summary.Writes, e.Name)})
 	}
 	for _, l := range limits {
@@ -55,8 +55,8 @@ func (r *Reporter) look() *reportv1.NodeReport {
 	for _, d := range out.Damaged {
 		d.File, d.What = "", summary.Clip(d.What)
 	}
-	if r.seen.Registry != nil || r.hasReplayed(first) {
-		observation.Registry = r.observeRegistry(first.State())
+	if r.seen.Catalog != nil || r.hasReplayed(first) {
+		observation.Catalog = r.observeCatalog(first.State())
 	}
 	for _, c := range history.Changes(r.o.Region, r.o.Node, r.seen, observation) {
 		r.events.Add(now, c)
@@ -139,7 +139,7 @@ func (r *Reporter) conflictsOf(here *replica.Replica, owned *owner.Shard) uint64
 	return uint64(sizes.Conflicts)
 }
 
-func hasOwnedTables(r *catalog.Registry) bool {
+func hasOwnedTables(r *catalog.Catalog) bool {
 	return slices.ContainsFunc(r.Tables(), func(e catalog.Entry) bool { return e.Table.Type == keytable.Owned })
 }
 
@@ -156,18 +156,18 @@ func (r *Reporter) hasReplayed(first *replica.Replica) bool {
 	return s.Applied >= r.replayTo || still
 }
 
-// observeRegistry returns what a state of shard 0 says, and which nodes are silent.
-func (r *Reporter) observeRegistry(first *shard.State) *history.Registry {
-	out := &history.Registry{
+// observeCatalog returns what a state of shard 0 says, and which nodes are silent.
+func (r *Reporter) observeCatalog(first *shard.State) *history.Catalog {
+	out := &history.Catalog{
 		Jobs: map[string]history.Job{}, Tables: map[string]string{}, Nodes: map[string]string{}, Dead: map[string]bool{}, Apart: map[string]bool{},
-		Blank: first.Registry().Position() == 0, Copied: !first.Owns(),
+		Blank: first.Catalog().Position() == 0, Copied: !first.Owns(),
 	}
-	for _, ref := range refsOf(first.Registry(), true) {
+	for _, ref := range refsOf(first.Catalog(), true) {
 		out.Jobs[ref.name()] = history.Job{
 			Pipe: ref.isPipe(), State: stateOf(ref.lineage, ref.generation), Generation: ref.generation.Label(), Position: ref.entry.Position,
 		}
 	}
-	for _, e := range first.Registry().Tables() {
+	for _, e := range first.Catalog().Tables() {
 		id := e.TableID()
 		out.Tables[e.Name] = string(id[:])
 	}

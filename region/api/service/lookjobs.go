@@ -35,15 +35,15 @@ func (r *Reporter) lookAtJobs(first *replica.Replica, now int64, rates *history.
 	st := first.State()
 	look, still := &jobLook{byGeneration: map[crdt.GenerationID]*reportv1.JobStatus{}}, map[crdt.GenerationID]standstill{}
 	halts := r.o.Coordinator.Halts()
-	for _, ref := range refsOf(st.Registry(), true) {
+	for _, ref := range refsOf(st.Catalog(), true) {
 		id, name := ref.generation.ID, ref.name()
 		j := &reportv1.JobStatus{Job: &watershedv1.JobOverview{
 			Name: name, State: stateOf(ref.lineage, ref.generation), Pipe: ref.isPipe(), Regional: regionalOf(st, ref.entry),
 			RecordsPerSecond: rates.Of(summary.Records, name), RowsPerSecond: rates.Of(summary.Rows, name),
 		}}
 		look.all, look.byGeneration[id] = append(look.all, j), j
-		for _, x := range st.Registry().Stopped(id) {
-			if st.Registry().Seal(catalog.LogOf(x.Source)) == nil {
+		for _, x := range st.Catalog().Stopped(id) {
+			if st.Catalog().Seal(catalog.LogOf(x.Source)) == nil {
 				j.Stopped = append(j.Stopped, &reportv1.StoppedSource{Source: logName(x.Source), Reason: summary.Clip(x.Reason)})
 			}
 		}
@@ -102,7 +102,7 @@ func (r *Reporter) whyHeld(first *shard.State, id crdt.GenerationID, source crdt
 		return fmt.Sprintf("region %s can't be reached", source.Region)
 	}
 	work := r.o.Coordinator.Status(coordinator.Task{Generation: id, Source: source})
-	return first.Registry().Generation(id).NoteLimit(summary.Clip(cmp.Or(work.Stopped, work.Waits)))
+	return first.Catalog().Generation(id).NoteLimit(summary.Clip(cmp.Or(work.Stopped, work.Waits)))
 }
 
 // addShard adds a shard that the node leads.

@@ -26,7 +26,7 @@ func (s shardService) Observe(_ context.Context, in *regionv1.ObserveRequest) (*
 	if err := s.checkDeployment(in.GetDeployment()); err != nil {
 		return nil, err
 	}
-	return s.o.Carrier.OwnView(), nil
+	return s.o.Reassigner.OwnView(), nil
 }
 
 // Alter implements the service.
@@ -52,14 +52,14 @@ func (s shardService) Placement(ctx context.Context, in *regionv1.PlacementReque
 	if err := s.o.Admission.RecordEmpty(in.GetBlank()); err != nil {
 		return nil, err
 	}
-	out := &regionv1.PlacementResponse{Holds: s.o.Admission.HasData(), Starts: s.o.Carrier.LeaderStartCount(ctx, in.GetStarts())}
+	out := &regionv1.PlacementResponse{Holds: s.o.Admission.HasData(), Starts: s.o.Reassigner.LeaderStartCount(ctx, in.GetStarts())}
 	if out.Holds {
 		out.Founded = s.o.Admission.Genesis()
 	}
 	if s.o.Admission.AwaitsOperator(in.GetPermit()) {
 		out.Holds, out.Awaits = true, true
 	}
-	if table, _, err := s.o.Carrier.Table(); err != nil || table != nil { // the first table of a restored region is its predecessor's
+	if table, _, err := s.o.Reassigner.Table(); err != nil || table != nil { // the first table of a restored region is its predecessor's
 		out.Table = s.o.Router.State(0).Note(reassignment.Note).Value
 	}
 	return out, nil
@@ -115,7 +115,7 @@ func (s clusterService) Replicate(ctx context.Context, in *watershedv1.Replicate
 			out, err = watershedv1.NewClusterServiceClient(conn).Replicate(ctx, in)
 			return err
 		}
-		table, err := s.o.Carrier.Change(ctx, func(t *placement.Table, _ placement.Observed) (*placement.Table, error) {
+		table, err := s.o.Reassigner.Change(ctx, func(t *placement.Table, _ placement.Observed) (*placement.Table, error) {
 			return t.Replicate(int(in.GetReplication()))
 		})
 		if err != nil {
@@ -137,7 +137,7 @@ func changeNodes[In interface{ GetId() string }](ctx context.Context, s clusterS
 			out, err = there(watershedv1.NewClusterServiceClient(conn), ctx, in)
 			return err
 		}
-		table, err := s.o.Carrier.Change(ctx, change)
+		table, err := s.o.Reassigner.Change(ctx, change)
 		if err != nil {
 			return s.nodeError(err)
 		}
@@ -179,7 +179,7 @@ func toPlacement(t *placement.Table) *watershedv1.Placement {
 // nodes lists the region's nodes, without removed ones. They come from the placement table, or from the configuration as long
 // as there is no table.
 func (s *Server) nodes() ([]*watershedv1.Node, *watershedv1.Placement) {
-	table, _, err := s.o.Carrier.Table()
+	table, _, err := s.o.Reassigner.Table()
 	var out []*watershedv1.Node
 	if err != nil || table == nil {
 		for _, n := range s.o.Nodes {

@@ -52,7 +52,7 @@ func granted(t *testing.T, grant string) *grants {
 	header := metadata.Pairs("authorization", "Bearer "+token)
 	ctx, err := guard.Admit(secure.ConnContext(t.Context(), overTLS{}), watershedv1.JobService_List_FullMethodName, header, false, nil)
 	must(err)
-	return &grants{access.RightsOf(ctx), &catalog.Registry{}, nil}
+	return &grants{access.RightsOf(ctx), &catalog.Catalog{}, nil}
 }
 
 func answering(out any) func(context.Context, any) (any, error) {

@@ -72,7 +72,7 @@ func (s clusterService) RegionAway(ctx context.Context, in *watershedv1.RegionAw
 	out := &watershedv1.RegionAwayResponse{From: s.o.Region, Shards: s.stranded(ctx, region)}
 	out.Jobs, out.Folds = namesOfJobs(first, func(j *plan.Plan) bool {
 		concerned := !j.Scope.Regional || region == s.o.RegionID()
-		return concerned && absence.Stops(j) && (!absence.ChoiceOf(j, first.Registry().Defaults()).Partial || absence.HasWaitingSinks(j))
+		return concerned && absence.Stops(j) && (!absence.ChoiceOf(j, first.Catalog().Defaults()).Partial || absence.HasWaitingSinks(j))
 	})
 	return out, nil
 }
@@ -133,7 +133,7 @@ func (s *Server) outageOf(first *shard.State, g *shard.Generation) *watershedv1.
 		if slices.Contains(absence.Away(first), region) {
 			out.Away = append(out.Away, string(region))
 		}
-		if g.Without(region) && absence.FollowsVerdicts(g.Plan, first.Registry().Defaults()) {
+		if g.Without(region) && absence.FollowsVerdicts(g.Plan, first.Catalog().Defaults()) {
 			if v, _ := s.o.Liveness.Verdict(region); v.Reason != "" {
 				out.Reasons = append(out.Reasons, absence.Explain(region, v))
 			}

@@ -21,8 +21,8 @@ func (s *Server) liveJobs(name string) (same *plan.Plan, others []*plan.Plan) {
 	if state == nil {
 		return nil, nil
 	}
-	serving, _ := state.Registry().Serving(name)
-	for _, e := range state.Registry().Jobs() {
+	serving, _ := state.Catalog().Serving(name)
+	for _, e := range state.Catalog().Jobs() {
 		switch g := state.Generation(e.Generation); {
 		case g == nil:
 		case e.Generation == serving.Generation:

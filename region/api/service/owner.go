@@ -116,7 +116,7 @@ func (s *Server) Ledger(ctx context.Context, id keyspace.ShardID, in *watershedv
 	if err != nil {
 		return nil, err
 	}
-	out = &watershedv1.ConflictsResponse{Conflicts: s.versionConflicts(snap.Registry(), in)}
+	out = &watershedv1.ConflictsResponse{Conflicts: s.versionConflicts(snap.Catalog(), in)}
 	add := func(c ownedtable.Conflict, whole bool) error {
 		if c.Settled && !in.GetSettled() && !whole {
 			return nil
@@ -166,7 +166,7 @@ func (s *Server) toConflict(id keyspace.ShardID, c ownedtable.Conflict, whole bo
 	}
 	out.Operation, out.TimeMs, out.TableId = c.Op.Kind.String(), c.Op.Time, c.Op.Table[:]
 	out.ValueBytes, out.HadBefore = uint64(len(c.Op.Value)), c.HadBefore
-	for _, e := range s.o.Router.State(0).Registry().Tables() {
+	for _, e := range s.o.Router.State(0).Catalog().Tables() {
 		if of := e.TableID(); bytes.Equal(of[:], c.Op.Table[:]) {
 			out.Table = e.Name
 		}

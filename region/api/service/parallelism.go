@@ -21,7 +21,7 @@ const widenForChangeWithin = 30 * time.Second
 
 // checkParallelism compares what a file asks for with the shards that its job gets, in a deployment with that many.
 func checkParallelism(st *shard.State, j *plan.Plan, shards int) (warnings []string, err error) {
-	live, runs := st.Registry().Serving(j.Name)
+	live, runs := st.Catalog().Serving(j.Name)
 	has := job.ShardsOf(live.Pinned, shards)
 	switch why := j.NeedsAllShards(); {
 	case has.Narrow() && why != "" && !mayNeedAllShards(st.Generation(live.Generation), shards):
@@ -37,7 +37,7 @@ func checkParallelism(st *shard.State, j *plan.Plan, shards int) (warnings []str
 
 // runningShards returns on how many of the deployment's shards a job runs, or 0 if it is new.
 func runningShards(st *shard.State, name string, shards int) int {
-	live, runs := st.Registry().Serving(name)
+	live, runs := st.Catalog().Serving(name)
 	if !runs {
 		return 0
 	}
@@ -80,7 +80,7 @@ func mayNeedAllShards(g *shard.Generation, shards int) bool {
 // such a job is right on any number of shards, but can never get more.
 func (s *Server) widenForChange(ctx context.Context, changed *plan.Plan) (warnings []string) {
 	serving := func(st *shard.State) *shard.Generation {
-		e, _ := st.Registry().Serving(changed.Name)
+		e, _ := st.Catalog().Serving(changed.Name)
 		return st.Generation(e.Generation)
 	}
 	g, why := serving(s.o.Router.State(0)), changed.NeedsAllShards()
@@ -96,7 +96,7 @@ func (s *Server) widenForChange(ctx context.Context, changed *plan.Plan) (warnin
 		failure = status.Convert(err).Message()
 	} else {
 		_ = read.Await(ctx, s.o.Router.Replica(0), within, func(st *shard.State) bool { // the outcome is read below
-			l, _ := st.Registry().Lineage(changed.Name)
+			l, _ := st.Catalog().Lineage(changed.Name)
 			return !l.Rescale.Pending()
 		})
 	}

@@ -35,14 +35,14 @@ func (s peerService) Summary(ctx context.Context, in *peerv1.SummaryRequest) (*p
 		return nil, err
 	}
 	out := &peerv1.SummaryResponse{Region: region}
-	registry, states := s.o.Router.Replica(0).State().Registry(), s.states()
-	out.Registry = s.settledRemote(ctx, coordinator.Settled(registry, states))
-	out.RegistryEpoch = registry.Fingerprint(out.Registry)
-	if !registry.Copied() {
-		last := registry.LastID()
+	catalog, states := s.o.Router.Replica(0).State().Catalog(), s.states()
+	out.Registry = s.settledRemote(ctx, coordinator.Settled(catalog, states))
+	out.RegistryEpoch = catalog.Fingerprint(out.Registry)
+	if !catalog.Copied() {
+		last := catalog.LastID()
 		out.LastEntry = last[:]
 	}
-	for _, e := range registry.Jobs() {
+	for _, e := range catalog.Jobs() {
 		everywhere := lists.All(states, func(st *shard.State) bool { return st == nil || st.Generation(e.Generation) != nil })
 		if everywhere && out.Registry >= e.Position {
 			out.Jobs = append(out.Jobs, e.Generation[:])
@@ -57,8 +57,8 @@ func (s peerService) Nodes(ctx context.Context, in *peerv1.NodesRequest) (*peerv
 		return nil, err
 	}
 	out := &peerv1.NodesResponse{Region: s.o.Region, Kafka: s.o.Peers.Cluster()}
-	out.Met = s.o.Carrier.Met(in.GetHello().GetRegion(), in.GetHello().GetMember())
-	if table, revision, err := s.o.Carrier.Table(); err == nil && table != nil {
+	out.Met = s.o.Reassigner.Met(in.GetHello().GetRegion(), in.GetHello().GetMember())
+	if table, revision, err := s.o.Reassigner.Table(); err == nil && table != nil {
 		out.Revision = revision
 	}
 	nodes, _ := s.nodes()

@@ -14,7 +14,7 @@ import (
 	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
-// Jobs and pipes share one registry. This file has the differences between their services.
+// Jobs and pipes share one catalog. This file has the differences between their services.
 
 // kind returns what the service serves.
 func (s jobService) kind() string {
@@ -62,7 +62,7 @@ func (s jobService) parse(ctx context.Context, name string, file []byte) (*plan.
 	if err := s.checkFile(ctx, j); err != nil {
 		return nil, err
 	}
-	switch ref, taken := refTo(s.o.Router.State(0).Registry(), j.Name); {
+	switch ref, taken := refTo(s.o.Router.State(0).Catalog(), j.Name); {
 	case ref.only && !ref.plain():
 		return nil, fmt.Errorf("%s: the name %s refers to a version of job %s: choose another name", name, j.Name, ref.lineage.Job)
 	case taken && !ref.only && !s.serves(ref.entry):
@@ -75,11 +75,11 @@ func (s jobService) parse(ctx context.Context, name string, file []byte) (*plan.
 // unknown name, so a pipe must be known.
 func (s jobService) mayDelete(ctx context.Context, name string) error {
 	if s.pipes {
-		if err := s.reads.SyncRegistry(ctx, fmt.Sprintf("whether there is a pipe %q", name)); err != nil {
+		if err := s.reads.SyncCatalog(ctx, fmt.Sprintf("whether there is a pipe %q", name)); err != nil {
 			return err
 		}
 	}
-	switch ref, known := refTo(s.o.Router.State(0).Registry(), name); {
+	switch ref, known := refTo(s.o.Router.State(0).Catalog(), name); {
 	case known && !s.serves(ref.entry):
 		return status.Error(codes.FailedPrecondition, otherKind(ref, "delete"))
 	case !known && s.pipes:

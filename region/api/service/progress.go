@@ -50,7 +50,7 @@ func (s *Server) progress(ctx context.Context, l catalog.Lineage, g catalog.Gene
 		}
 	}
 	st := s.o.Router.State(0)
-	if from, decided := st.Registry().WholeFrom(g.ID); decided {
+	if from, decided := st.Catalog().WholeFrom(g.ID); decided {
 		if known := st.Generation(g.ID); known != nil {
 			from = max(from, switching.ThroughStages(known.Plan, switching.UnreadUntil(st, known)))
 		}
@@ -129,7 +129,7 @@ func (s *Server) reading(ctx context.Context, g catalog.Generation) (r reading) 
 	r.self = s.o.Region
 	states := s.states()
 	stands, _ := s.remoteStates(ctx, g.ID)
-	e, _ := states[0].Registry().Job(g.Name)
+	e, _ := states[0].Catalog().Job(g.Name)
 	r.sources = s.sourcesOf(e, states, stands)
 	r.furthest = furthestOffsets(g.ID, states, stands)
 	first := states[0].Generation(g.ID)

@@ -15,7 +15,7 @@ import (
 
 // checkUnchanged returns workflow.ErrNotRaised unless a job runs with a plan's file.
 func (s *Server) checkUnchanged(j *plan.Plan) error {
-	if live, runs := s.o.Router.State(0).Registry().Serving(j.Name); !runs || !sourcemap.Same(live.File, j.File) {
+	if live, runs := s.o.Router.State(0).Catalog().Serving(j.Name); !runs || !sourcemap.Same(live.File, j.File) {
 		return workflow.ErrNotRaised
 	}
 	return nil
@@ -23,7 +23,7 @@ func (s *Server) checkUnchanged(j *plan.Plan) error {
 
 // applyUnchanged answers the apply of a file before the raise. It only starts a job that an earlier call has left prepared.
 func (s jobService) applyUnchanged(ctx context.Context, j *plan.Plan, warnings []string) (*watershedv1.ApplyJobResponse, error) {
-	live, runs := s.o.Router.State(0).Registry().Serving(j.Name)
+	live, runs := s.o.Router.State(0).Catalog().Serving(j.Name)
 	if !runs {
 		return nil, workflow.ErrNotRaised
 	}

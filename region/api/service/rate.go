@@ -13,7 +13,7 @@ import (
 	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
-// SetRate implements the service. It enters the rate even if this region has it already: the registry's owner may have a later one.
+// SetRate implements the service. It enters the rate even if this region has it already: the catalog's owner may have a later one.
 func (s lifecycleService) SetRate(ctx context.Context, in *watershedv1.SetRateRequest) (*watershedv1.SetRateResponse, error) {
 	rate := int64(catalog.Unlimited)
 	if in.Rate != nil {
@@ -45,7 +45,7 @@ const pausesWithin = time.Second
 
 // addPauses says of the sources of paused generations why they wait, and how far this region's logs go: no worker reports that.
 func (s *Server) addPauses(ctx context.Context, jobs ...*watershedv1.Job) {
-	reg := s.o.Router.State(0).Registry()
+	reg := s.o.Router.State(0).Catalog()
 	paused := slices.DeleteFunc(slices.Clone(jobs), func(j *watershedv1.Job) bool {
 		return len(j.GetSources()) == 0 || !reg.Paused(crdt.GenerationID(j.GetGeneration()))
 	})

@@ -73,7 +73,7 @@ func (s *Server) takeoverChecks() (checks []standby.Check) {
 		return checks
 	}
 	var reading []*shard.Generation
-	for _, ref := range refsOf(st.Registry(), true) {
+	for _, ref := range refsOf(st.Catalog(), true) {
 		g := st.Generation(ref.generation.ID)
 		if g == nil || ref.generation.StoppedForGood() || g.Regional() { // nobody takes over a regional job
 			continue

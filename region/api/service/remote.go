@@ -45,7 +45,7 @@ func (s *Server) shardStatus(r *replica.Replica, id crdt.GenerationID, omitPoint
 	}
 	st := r.State()
 	out := &regionv1.StandResponse{
-		Registry:    coordinator.Settled(s.o.Router.State(0).Registry(), []*shard.State{st}),
+		Registry:    coordinator.Settled(s.o.Router.State(0).Catalog(), []*shard.State{st}),
 		Waits:       strings.ToValidUTF8(r.Blocked()[id], "?"),
 		Stalls:      s.o.Stalls.Of(uint32(r.Shard()), id),
 		Repairs:     s.repairsOf(r, id, nil),
@@ -144,7 +144,7 @@ func (s *Server) askLeaders(ctx context.Context, id crdt.GenerationID, shards []
 	return out, all
 }
 
-// settledRemote returns the lowest registry position that the shards without a replica here have reached, but at most
+// settledRemote returns the lowest catalog position that the shards without a replica here have reached, but at most
 // position.
 func (s *Server) settledRemote(ctx context.Context, position uint64) uint64 {
 	stands, all := s.remoteStates(ctx, crdt.GenerationID{})

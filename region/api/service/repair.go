@@ -100,7 +100,7 @@ func (before blockages) giveUp(list []*watershedv1.SinkRepair, now time.Time) bl
 func (s *Server) repairOrders(in *watershedv1.RepairRequest) (orders []repairOrder, regions []string, err error) {
 	first := s.o.Router.Replica(0)
 	st := first.State()
-	ref, known := refTo(st.Registry(), in.GetName())
+	ref, known := refTo(st.Catalog(), in.GetName())
 	if !known || ref.isPipe() {
 		return nil, nil, status.Errorf(codes.NotFound, "there is no job %.64q", in.GetName())
 	}

@@ -199,7 +199,7 @@ func (c replayCall) translatedAnew(ctx context.Context, serving *plan.Plan) (*sq
 
 // needless reports whether the request wants a replay only for a new meaning, and the file has none. It then fills in the answer.
 func (c replayCall) needless(l catalog.Lineage) bool {
-	e, _ := c.o.Router.State(0).Registry().Job(l.Serving().Name)
+	e, _ := c.o.Router.State(0).Catalog().Job(l.Serving().Name)
 	if !c.in.GetIfChanged() {
 		return false
 	}
@@ -286,7 +286,7 @@ func (c replayCall) addBacklog(ctx context.Context, j *plan.Plan, g catalog.Gene
 func (c replayCall) ask(ctx context.Context, l catalog.Lineage) (replayAsk, error) {
 	a := replayAsk{in: c.in, now: time.Now().UnixMilli()}
 	if err := read.Await(ctx, c.o.Router.Replica(0), read.SurelyWithin, func(st *shard.State) bool {
-		a.reg, a.serving = st.Registry(), st.Generation(l.Serving().ID)
+		a.reg, a.serving = st.Catalog(), st.Generation(l.Serving().ID)
 		return a.serving != nil
 	}); err != nil {
 		return a, status.Errorf(codes.Unavailable, "job %s has not started in %s yet: try again later", l.Job, c.o.Region)

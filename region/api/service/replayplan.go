@@ -24,7 +24,7 @@ type replayAsk struct {
 	job      *plan.Plan        // the new file
 	serving  *shard.Generation // as shard 0 has it
 	anew     *plan.Plan        // the newest translation of the serving generation's SQL, or nil
-	reg      *catalog.Registry
+	reg      *catalog.Catalog
 	now      int64
 	inherits bool // the job keeps records that only a copy can give a replay
 }

@@ -16,10 +16,10 @@ import (
 
 const hourMs = 3_600_000
 
-// replayWorld is a registry in which replays are planned.
+// replayWorld is a catalog in which replays are planned.
 type replayWorld struct {
 	t       *testing.T
-	reg     *catalog.Registry
+	reg     *catalog.Catalog
 	serving *shard.Generation
 }
 

@@ -102,7 +102,7 @@ func (c replayCall) forecast(l catalog.Lineage, j *plan.Plan, wholeFrom int64) e
 		if g.Keyless { // it stands in for the shards that have the keys
 			addTimes(&x, st, g)
 		}
-		x.WholeFrom, _ = st.Registry().WholeFrom(g.ID)
+		x.WholeFrom, _ = st.Catalog().WholeFrom(g.ID)
 		extents[g.ID] = x
 	}
 	return c.Workflows.ForecastSwitch(l, j, wholeFrom, extents, c.in.GetThenSwitch())

@@ -155,14 +155,14 @@ func (r *Reporter) report(ctx context.Context, in *reportv1.ReportRequest) (*rep
 
 // counts reads all counters, and forgets those of dropped tables.
 func (r *Reporter) counts() map[history.Counter]float64 {
-	counts, registry := r.o.Gauges.Counts(), r.o.Router.State(0).Registry()
+	counts, catalog := r.o.Gauges.Counts(), r.o.Router.State(0).Catalog()
 	counts[history.Counter{Figure: summary.Cores}] = cputime.Used().Seconds()
 	for _, l := range r.o.Bounds.Uses() {
 		counts[history.Counter{Figure: summary.Refusals, Of: l.Name}] = float64(l.Refused)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	maps.DeleteFunc(r.writes, func(name string, _ float64) bool { _, live := registry.Table(name); return !live })
+	maps.DeleteFunc(r.writes, func(name string, _ float64) bool { _, live := catalog.Table(name); return !live })
 	for name, n := range r.writes {
 		counts[history.Counter{Figure: summary.Writes, Of: name}] = n
 	}

@@ -24,7 +24,7 @@ import (
 	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
-// A call only begins a rescale. workflow.Runner.KeepLineages does the rest, in whichever region owns the registry.
+// A call only begins a rescale. workflow.Runner.KeepLineages does the rest, in whichever region owns the catalog.
 
 // cleanUpWithin is how long a change of a job waits for a rescale that has switched to delete the old generation.
 const cleanUpWithin = 10 * time.Second
@@ -225,13 +225,13 @@ func (a replayAsk) stored() int64 {
 // yields reports whether a rescale gives way to a user's change of the job.
 func yields(r *catalog.Rescale) bool { return r.Pending() && r.Reason != "" }
 
-// yieldRescale makes way for a change of a job. If that fails, the registry refuses the change, and says why.
+// yieldRescale makes way for a change of a job. If that fails, the catalog refuses the change, and says why.
 func (s *Server) yieldRescale(ctx context.Context, job string) {
-	if l, _ := s.o.Router.State(0).Registry().Lineage(job); yields(l.Rescale) {
+	if l, _ := s.o.Router.State(0).Catalog().Lineage(job); yields(l.Rescale) {
 		_, _ = s.rescale(ctx, &watershedv1.RescaleRequest{Name: job, Cancel: true}, "")
 	}
 	_ = read.Await(ctx, s.o.Router.Replica(0), cleanUpWithin, func(st *shard.State) bool {
-		l, _ := st.Registry().Lineage(job)
+		l, _ := st.Catalog().Lineage(job)
 		return !l.Rescaling() || l.Rescale.Pending()
 	})
 }

@@ -116,10 +116,10 @@ func (s *Server) CatchUp(ctx context.Context) error {
 	return s.o.Router.Replica(0).WaitApplied(ctx, at.Index)
 }
 
-// Settled reports whether every shard of this region has reached a position of the registry.
+// Settled reports whether every shard of this region has reached a position of the catalog.
 func (s *Server) Settled(ctx context.Context, position uint64) bool {
-	registry := s.o.Router.State(0).Registry()
-	return coordinator.Settled(registry, s.states()) >= position && s.settledRemote(ctx, position) >= position
+	catalog := s.o.Router.State(0).Catalog()
+	return coordinator.Settled(catalog, s.states()) >= position && s.settledRemote(ctx, position) >= position
 }
 
 // Room refuses an operation that would make an owner's state here grow while there is no room for it.

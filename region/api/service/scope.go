@@ -82,7 +82,7 @@ func (s jobService) checkTargets(live, j *plan.Plan, regions []*watershedv1.Regi
 
 // checkMove refuses a file after which the generations of a job would run in different places. live may be nil.
 func (s jobService) checkMove(live, j *plan.Plan) error {
-	l, _ := s.o.Router.State(0).Registry().Lineage(j.Name)
+	l, _ := s.o.Router.State(0).Catalog().Lineage(j.Name)
 	switch {
 	case live == nil:
 	case live.Scope.Regional != j.Scope.Regional:
@@ -90,7 +90,7 @@ func (s jobService) checkMove(live, j *plan.Plan) error {
 	case slices.Equal(live.Scope.Regions, j.Scope.Regions):
 	case s.replay:
 		return fmt.Errorf("a replay runs in the same regions as its job, %s: change the regions in a separate step, with watershed job apply", live.Scope.Where())
-	case l.Copying() || s.o.Router.State(0).Registry().CheckUnread(j.Name, l.Generations) != nil:
+	case l.Copying() || s.o.Router.State(0).Catalog().CheckUnread(j.Name, l.Generations) != nil:
 		return fmt.Errorf("the regions of job %s can't change while it copies the state of a view, or a view copies its own: try again later", j.Name)
 	case len(l.Generations) > 1:
 		return fmt.Errorf("the regions of job %s can change only while it has one version: first delete its other versions, which `watershed job show %[1]s` lists", j.Name)

@@ -118,12 +118,12 @@ type Options struct {
 	// Check tries the services that the configuration in force names. It may be nil.
 	Check func(context.Context) *reportv1.Checks
 	// Places returns where a sink's target is, as emit.Locator does. It may be nil.
-	Places    func(sinks.Sink) string
-	Carrier   *reassignment.Carrier
-	Admission Admission
-	Peers     Peers
-	Owners    Owners
-	Exchange  Exchange
+	Places     func(sinks.Sink) string
+	Reassigner *reassignment.Reassigner
+	Admission  Admission
+	Peers      Peers
+	Owners     Owners
+	Exchange   Exchange
 	// Compressor compresses the connections of nodes that offer it. It may be nil.
 	Compressor *compression.Compressor
 	// Addresses returns the current addresses of another region's nodes, in the order to try them, or nil to use the

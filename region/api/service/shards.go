@@ -58,7 +58,7 @@ func (s shardService) Points(ctx context.Context, in *regionv1.PointsRequest) (*
 	if err != nil {
 		return nil, err
 	}
-	at, err := s.o.Router.LeaderProgress(ctx, r, id, router.Witness(ctx))
+	at, err := s.o.Router.LeaderProgress(ctx, r, id, router.TermProof(ctx))
 	if err != nil {
 		return nil, err
 	}
@@ -115,7 +115,7 @@ func (s shardService) Advance(ctx context.Context, in *regionv1.AdvanceRequest) 
 
 // foreign lists commands that only tasks on a shard's leader propose. Other nodes may not send them.
 var foreign = []shard.Kind{
-	shard.KindCheck, shard.KindHorizon, shard.KindReach, shard.KindStageBegin, shard.KindStageChunk, shard.KindStageAbandon,
+	shard.KindCheck, shard.KindHorizon, shard.KindReach, shard.KindStagingBegin, shard.KindStagingChunk, shard.KindStagingAbandon,
 	shard.KindInstall, shard.KindPlan, shard.KindDone, shard.KindInherit, shard.KindUnsent, shard.KindPinEras,
 }
 

@@ -75,11 +75,11 @@ func (s *Server) fit(ctx context.Context, files sharing.Files, id crdt.Generatio
 }
 
 // checkApplied refuses a new file for a job's serving generation that clashes with the sinks of the job's other generations. A file
-// with another meaning is left to the registry, which refuses it.
+// with another meaning is left to the catalog, which refuses it.
 func (s *Server) checkApplied(j *plan.Plan) error {
 	st := s.o.Router.State(0)
-	l, ok := st.Registry().Lineage(j.Name)
-	if e, _ := st.Registry().Serving(j.Name); !ok || len(l.Generations) == 1 || !e.Means(j) {
+	l, ok := st.Catalog().Lineage(j.Name)
+	if e, _ := st.Catalog().Serving(j.Name); !ok || len(l.Generations) == 1 || !e.Means(j) {
 		return nil
 	}
 	files, id := sharing.In(st, l), l.Serving().ID

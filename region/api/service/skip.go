@@ -30,7 +30,7 @@ func (s lifecycleService) Skip(ctx context.Context, in *watershedv1.SkipRequest)
 	if !ok {
 		return nil, status.Errorf(codes.NotFound, "job %s does not read %.300q; expected REGION/TOPIC/PARTITION, as `watershed source show` lists it", ref.name(), in.GetSource())
 	}
-	if in.GetOffset() < 0 || in.GetOffset() >= state.Registry().SkipsBelow(id, source) {
+	if in.GetOffset() < 0 || in.GetOffset() >= state.Catalog().SkipsBelow(id, source) {
 		if err := s.checkHalted(ctx, ref, source, in.GetOffset()); err != nil {
 			return nil, err
 		}

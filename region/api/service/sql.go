@@ -25,7 +25,7 @@ import (
 
 // translate returns the jobs and pipes of SQL.
 func (s jobService) translate(ctx context.Context, name string, text []byte) ([]*sqljob.File, error) {
-	catalog := s.o.Router.State(0).Registry()
+	catalog := s.o.Router.State(0).Catalog()
 	d := sqljob.Deployment{Replay: s.replay}
 	d.Running = func(name string, _ bool) ([]byte, error) {
 		live, _ := catalog.Serving(name)
@@ -59,7 +59,7 @@ func (s *Server) deployedSQL(ctx context.Context, name string) (string, error) {
 	if g := s.grantsOf(ctx); g != nil && !g.hasJob(secure.Reader, name) {
 		return "", g.Refuse(secure.Reader, access.Jobs, name)
 	}
-	live, runs := s.o.Router.State(0).Registry().Serving(name)
+	live, runs := s.o.Router.State(0).Catalog().Serving(name)
 	if text := sourcemap.Of(live.File).Text(); text != "" || !runs {
 		return text, nil
 	}
@@ -98,9 +98,9 @@ func (s jobService) applySQL(ctx context.Context, name string, text []byte) (*wa
 	return out, err
 }
 
-// sureRefusal returns why a valid file can't be applied, as far as this node's registry tells.
+// sureRefusal returns why a valid file can't be applied, as far as this node's catalog tells.
 func (s *Server) sureRefusal(j *plan.Plan) error {
-	if live, runs := s.o.Router.State(0).Registry().Serving(j.Name); runs && !live.Means(j) {
+	if live, runs := s.o.Router.State(0).Catalog().Serving(j.Name); runs && !live.Means(j) {
 		return s.refused(j, shard.Result{Generation: live.Generation, Reason: reasonOtherMeaning})
 	}
 	return s.checkApplied(j)

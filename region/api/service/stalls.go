@@ -44,7 +44,7 @@ func (s jobService) Show(ctx context.Context, in *watershedv1.ShowJobRequest) (*
 
 // showToRegion answers another region. If this one has no sources of the job, only its coordinator knows why.
 func (s jobService) showToRegion(ctx context.Context, in *watershedv1.ShowJobRequest) (out *watershedv1.ShowJobResponse, err error) {
-	reg := s.o.Router.State(0).Registry()
+	reg := s.o.Router.State(0).Catalog()
 	if ref, known := refTo(reg, in.GetName()); !known || len(reg.Decided(ref.generation.ID)) > 0 {
 		return s.ownStalls(ctx, in.GetName()), nil
 	}
@@ -62,7 +62,7 @@ func (s jobService) showToRegion(ctx context.Context, in *watershedv1.ShowJobReq
 // ownStalls returns what only this region knows of a job. A job that is not known here has no stalls.
 func (s jobService) ownStalls(ctx context.Context, name string) *watershedv1.ShowJobResponse {
 	j := &watershedv1.Job{Name: name}
-	if ref, known := refTo(s.o.Router.State(0).Registry(), name); known {
+	if ref, known := refTo(s.o.Router.State(0).Catalog(), name); known {
 		ctx, cancel := answer.WithHalfTimeout(ctx, read.LeaderWithin)
 		defer cancel()
 		j.Regional = regionalOf(s.o.Router.State(0), ref.entry)
@@ -123,7 +123,7 @@ func (s jobService) stallsElsewhere(ctx context.Context, name string) *watershed
 	first, all := s.o.Router.Replica(0), &watershedv1.Job{}
 	st := first.State()
 	members := st.Members(first.Config())
-	if ref, known := refTo(st.Registry(), name); known && st.Generation(ref.generation.ID).Regional() {
+	if ref, known := refTo(st.Catalog(), name); known && st.Generation(ref.generation.ID).Regional() {
 		members = lists.Filter(members, st.Generation(ref.generation.ID).Plan.Scope.RunsIn)
 		warn(all, lostHomes(members, st.Unreachable)...)
 	}

@@ -80,11 +80,11 @@ func (s *Server) RecordCutovers(ctx context.Context, changed func() <-chan struc
 	s.whileDue(ctx, changed, cutoverEvery, s.recordCutovers)
 }
 
-// whileDue calls attempt for each new registry, and again while it reports that something is due, until ctx ends.
-func (s *Server) whileDue(ctx context.Context, changed func() <-chan struct{}, every time.Duration, attempt func(context.Context, *catalog.Registry) bool) {
-	var settled *catalog.Registry // leaves nothing to do
+// whileDue calls attempt for each new catalog, and again while it reports that something is due, until ctx ends.
+func (s *Server) whileDue(ctx context.Context, changed func() <-chan struct{}, every time.Duration, attempt func(context.Context, *catalog.Catalog) bool) {
+	var settled *catalog.Catalog // leaves nothing to do
 	for ctx.Err() == nil {
-		next, reg := changed(), s.o.Router.State(0).Registry()
+		next, reg := changed(), s.o.Router.State(0).Catalog()
 		if reg != settled && attempt(ctx, reg) {
 			clock.Sleep(ctx, every)
 			continue
@@ -95,7 +95,7 @@ func (s *Server) whileDue(ctx context.Context, changed func() <-chan struct{}, e
 }
 
 // recoverCopies looks for the converted state of this region that its shards lack, and reports whether there is any.
-func (s *Server) recoverCopies(ctx context.Context, reg *catalog.Registry) (due bool) {
+func (s *Server) recoverCopies(ctx context.Context, reg *catalog.Catalog) (due bool) {
 	ctx, cancel := context.WithTimeout(ctx, cutoverWithin)
 	defer cancel()
 	for _, l := range reg.Lineages() {
@@ -121,7 +121,7 @@ func (s *Server) recoverCopies(ctx context.Context, reg *catalog.Registry) (due 
 }
 
 // recordCutovers makes one attempt at each that is due, and reports whether any is.
-func (s *Server) recordCutovers(ctx context.Context, reg *catalog.Registry) (due bool) {
+func (s *Server) recordCutovers(ctx context.Context, reg *catalog.Catalog) (due bool) {
 	for _, l := range reg.Lineages() {
 		for _, h := range l.Inheritances {
 			for _, c := range h.Copiers {

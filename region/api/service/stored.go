@@ -11,7 +11,7 @@ import (
 
 // asStored loads a checked file as its generation will have it. A change in place keeps the plan.Stored of the running job.
 func (s jobService) asStored(name string, j *plan.Plan) (*plan.Plan, error) {
-	live, runs := s.o.Router.State(0).Registry().Serving(j.Name)
+	live, runs := s.o.Router.State(0).Catalog().Serving(j.Name)
 	if runs && !s.replay {
 		changed, err := job.Load(name, j.File, live.Pinned)
 		if err != nil {
@@ -46,7 +46,7 @@ func ofSharedSinks(serving, replay *plan.Plan) (kept plan.Stored) {
 
 // keepTopics is job.KeepTopics for the generation that serves under a plan's name, if there is one.
 func (s *Server) keepTopics(name string, changed *plan.Plan) (*plan.Plan, error) {
-	live, runs := s.o.Router.State(0).Registry().Serving(changed.Name)
+	live, runs := s.o.Router.State(0).Catalog().Serving(changed.Name)
 	if !runs {
 		return changed, nil
 	}

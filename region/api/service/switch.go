@@ -65,7 +65,7 @@ func (s *Server) OwnSurvey(ctx context.Context, in *peerv1.SurveyRequest) (*peer
 }
 
 func (s *Server) survey(ctx context.Context, in *peerv1.SurveyRequest) (*peerv1.SurveyResponse, error) {
-	reg := s.o.Router.State(0).Registry()
+	reg := s.o.Router.State(0).Catalog()
 	l, ok := reg.Lineage(in.GetJob())
 	if !ok || !bytes.Equal(l.At[:], in.GetLineage()) {
 		return nil, status.Error(codes.Unavailable, "the region has not yet received the latest change to the job: try again")
@@ -90,7 +90,7 @@ func (s *Server) survey(ctx context.Context, in *peerv1.SurveyRequest) (*peerv1.
 }
 
 // wholeFrom returns Extent.WholeFrom for this region. If no generation has a source here, as without the topic, none lacks a record.
-func wholeFrom(reg *catalog.Registry, l catalog.Lineage, id crdt.GenerationID) int64 {
+func wholeFrom(reg *catalog.Catalog, l catalog.Lineage, id crdt.GenerationID) int64 {
 	from, decided := reg.WholeFrom(id)
 	if _, reads := reg.WholeFrom(l.Serving().ID); reads && !decided {
 		return switching.NotBegun

@@ -64,7 +64,7 @@ func (s shardService) ReadTable(ctx context.Context, in *regionv1.ReadTableReque
 		return nil, status.Errorf(codes.InvalidArgument, "malformed read request: the table id has %d bytes, expected %d", len(in.GetTable()), len(table.ID{}))
 	}
 	if !in.GetLocal() {
-		if err := r.LinearizableFor(ctx, router.Witness(ctx)); err != nil {
+		if err := r.LinearizableFor(ctx, router.TermProof(ctx)); err != nil {
 			return nil, err
 		}
 	}
@@ -95,7 +95,7 @@ func (s *Server) readTable(ctx context.Context, d table.Def, in *regionv1.ReadTa
 			if here == nil {
 				return ask(ctx, there)
 			}
-			if err = here.LinearizableFor(ctx, group.Witness{}); err == nil {
+			if err = here.LinearizableFor(ctx, group.TermProof{}); err == nil {
 				out, err = s.readTableHere(ctx, here, d, in)
 			}
 			return err

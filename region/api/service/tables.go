@@ -16,7 +16,7 @@ import (
 	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
-// tableService serves the registry of tables.
+// tableService serves the catalog of tables.
 type tableService struct {
 	watershedv1.UnsafeTableServiceServer
 	*Server
@@ -59,7 +59,7 @@ func (s tableService) Apply(ctx context.Context, in *watershedv1.ApplyTableReque
 	}
 	out := &watershedv1.ApplyTableResponse{Changed: result.Code == shard.Applied}
 	made := catalog.Entry{Name: d.Name, Generation: result.Generation, File: in.GetFile(), Table: d}
-	out.Regions, out.Missing = s.Workflows.AwaitEntry(ctx, func(r *catalog.Registry) uint64 {
+	out.Regions, out.Missing = s.Workflows.AwaitEntry(ctx, func(r *catalog.Catalog) uint64 {
 		e, ok := r.Table(d.Name)
 		if !ok || e.Generation != result.Generation {
 			return 0
@@ -73,7 +73,7 @@ func (s tableService) Apply(ctx context.Context, in *watershedv1.ApplyTableReque
 
 // refusedTable says why a table was refused: a live table has another meaning, or there are too many.
 func (s *Server) refusedTable(d table.Def, result shard.Result) error {
-	live, ok := s.o.Router.State(0).Registry().Table(d.Name)
+	live, ok := s.o.Router.State(0).Catalog().Table(d.Name)
 	switch {
 	case result.Generation == shard.Result{}.Generation:
 		return status.Errorf(codes.ResourceExhausted, "table %s: %s", d.Name, result.Reason)
@@ -93,11 +93,11 @@ func (s tableService) Drop(ctx context.Context, in *watershedv1.DropTableRequest
 
 // List implements the service.
 func (s tableService) List(ctx context.Context, _ *watershedv1.ListTablesRequest) (*watershedv1.ListTablesResponse, error) {
-	if err := s.reads.SyncRegistry(ctx, "which tables there are"); err != nil {
+	if err := s.reads.SyncCatalog(ctx, "which tables there are"); err != nil {
 		return nil, err
 	}
 	out := &watershedv1.ListTablesResponse{}
-	for _, e := range s.o.Router.State(0).Registry().Tables() {
+	for _, e := range s.o.Router.State(0).Catalog().Tables() {
 		t := toTable(e)
 		t.File = nil
 		out.Tables = append(out.Tables, t)
@@ -117,7 +117,7 @@ func (s tableService) Show(ctx context.Context, in *watershedv1.ShowTableRequest
 // table finds a table by name. It waits a moment for a table that was just applied and may not have reached this node.
 func (s *Server) table(ctx context.Context, name string) (found catalog.Entry, err error) {
 	err = s.reads.Find(ctx, "table", name, func(st *shard.State) (ok bool) {
-		found, ok = st.Registry().Table(name)
+		found, ok = st.Catalog().Table(name)
 		return ok
 	})
 	return found, err

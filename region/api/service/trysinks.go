@@ -21,7 +21,7 @@ import (
 func (s *Server) TryOutlet(ctx context.Context, o stepdown.Outlet) error {
 	st := s.o.Router.State(0)
 	g := st.Generation(o.Generation)
-	ref, ok := lists.Find(refsOf(st.Registry(), true), func(ref jobRef) bool { return ref.generation.ID == o.Generation })
+	ref, ok := lists.Find(refsOf(st.Catalog(), true), func(ref jobRef) bool { return ref.generation.ID == o.Generation })
 	if !ok || g == nil || g.Regional() || s.o.TrySink == nil || len(g.Plan.Emit.SinksOf(o.Name)) == 0 {
 		return fmt.Errorf("can't test the sink %.64q: this node does not know the job or its sink; check the job with `watershed job show`", o.Name)
 	}

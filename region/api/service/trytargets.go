@@ -23,7 +23,7 @@ func (s *Server) tryTargets(ctx context.Context, name string, j *plan.Plan) (pro
 		return nil, nil
 	}
 	st := s.o.Router.State(0)
-	live, _ := st.Registry().Serving(j.Name)
+	live, _ := st.Catalog().Serving(j.Name)
 	var running []string
 	changed := false
 	if g := st.Generation(live.Generation); g != nil {

@@ -59,7 +59,7 @@ func (b beginning) enter(c *catalog.JobBegin) {
 
 // begin decides the beginning of a valid job, unless that runs already, and adds its warnings to what was found.
 func (s jobService) begin(ctx context.Context, j *plan.Plan, found *findings) error {
-	reg := s.o.Router.State(0).Registry()
+	reg := s.o.Router.State(0).Catalog()
 	if s.pipes || s.replay {
 		return nil
 	}
@@ -108,7 +108,7 @@ func (s jobService) begin(ctx context.Context, j *plan.Plan, found *findings) er
 // acceptHistory lets the regions begin a running job whose tables they have found incomplete, if the caller accepts that.
 func (s jobService) acceptHistory(ctx context.Context, j *plan.Plan) error {
 	st := s.o.Router.State(0)
-	if l, runs := st.Registry().Lineage(j.Name); !runs || !s.acceptsMissingHistory || l.AcceptsLoss || !readsTables(j) || st.Format < format.Newest {
+	if l, runs := st.Catalog().Lineage(j.Name); !runs || !s.acceptsMissingHistory || l.AcceptsLoss || !readsTables(j) || st.Format < format.Newest {
 		return nil
 	}
 	_, err := s.Workflows.EditLineage(ctx, j.Name, func(l *catalog.Lineage, _ *catalog.Generation) error {
@@ -237,17 +237,17 @@ func needsUpstream(st *shard.State, l catalog.Lineage, g *shard.Generation, self
 	return !h.CopierOf(self).Done || slices.ContainsFunc(original.Origins(), awaited) || isBeforeCutover(st, g, h)
 }
 
-// awaitReaders waits a while for the jobs that are copying a job. If they still are, the registry refuses its deletion, and says why.
+// awaitReaders waits a while for the jobs that are copying a job. If they still are, the catalog refuses its deletion, and says why.
 func (s *Server) awaitReaders(ctx context.Context, name string) {
 	_ = read.Await(ctx, s.o.Router.Replica(0), copiedWithin, func(st *shard.State) bool {
-		l, _ := st.Registry().Lineage(name)
-		return st.Registry().CheckUnread(name, l.Generations) == nil
+		l, _ := st.Catalog().Lineage(name)
+		return st.Catalog().CheckUnread(name, l.Generations) == nil
 	})
 }
 
 // historyWarnings says which records a job has never had, in any region, since Kafka had deleted them when it was applied.
 func historyWarnings(st *shard.State, g *shard.Generation) (warnings []string) {
-	began, _ := st.Registry().Original(g.ID)
+	began, _ := st.Catalog().Original(g.ID)
 	l := catalog.PlainLineage(began.Name, began.Generation)
 	if began.Lineage != nil {
 		l = *began.Lineage

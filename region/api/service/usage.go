@@ -30,7 +30,7 @@ func (u *usage) ofRead(in any) *jobUse {
 	if !ok {
 		return nil
 	}
-	l, _, known := u.router.State(0).Registry().Resolve(selects.GetSelection().GetJob())
+	l, _, known := u.router.State(0).Catalog().Resolve(selects.GetSelection().GetJob())
 	if !known {
 		return nil
 	}
@@ -56,7 +56,7 @@ func (u *usage) Describe(out chan<- *prometheus.Desc) {
 func (u *usage) Collect(out chan<- prometheus.Metric) {
 	for key, value := range u.jobs.Range {
 		name := key.(string)
-		if _, live := u.router.State(0).Registry().Lineage(name); !live {
+		if _, live := u.router.State(0).Catalog().Lineage(name); !live {
 			u.jobs.Delete(name)
 			continue
 		}

@@ -10,7 +10,7 @@ import (
 )
 
 // versionConflicts lists the versions of jobs and tables that a fork has set aside, as far as a request asks for them.
-func (s *Server) versionConflicts(r *catalog.Registry, in *watershedv1.ConflictsRequest) (list []*watershedv1.Conflict) {
+func (s *Server) versionConflicts(r *catalog.Catalog, in *watershedv1.ConflictsRequest) (list []*watershedv1.Conflict) {
 	for _, c := range r.Conflicts() {
 		id := workflow.VersionConflictID(c.ID)
 		text := describeVersion(c.Version)
@@ -34,7 +34,7 @@ func (s *Server) versionConflicts(r *catalog.Registry, in *watershedv1.Conflicts
 }
 
 // describeVersion returns the files of a job or table as they were applied, for an operator who chooses between two versions.
-func describeVersion(r *catalog.Registry) string {
+func describeVersion(r *catalog.Catalog) string {
 	var parts []string
 	for _, e := range r.Tables() {
 		parts = append(parts, string(e.File))

@@ -18,7 +18,7 @@ import (
 const usualIdle = 30 * time.Second
 
 // Due lists the generations whose records wait for a cut.
-func (s *Stepping) Due() (list []stall.Observation) {
+func (s *Steppers) Due() (list []stall.Observation) {
 	for _, id := range s.wanted() {
 		x, ok := s.steppers.Runner(id)
 		g := s.c.Replica.State().Generation(id)

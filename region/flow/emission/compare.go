@@ -56,7 +56,7 @@ func (w *writer) sendCompared(present *shard.Snapshot) (err error) {
 
 // sendAfter is send with what the shard has carried since the last batch, and with that batch's view if the outlet is Compared.
 func (w *writer) sendAfter(snap *shard.Snapshot, doubts bool) (err error) {
-	end := snap.Carry(w.g)
+	end := snap.UseChangeCache(w.g)
 	defer func() { err = errors.Join(err, end()) }()
 	if !w.g.Delivery.Compared {
 		return w.send(snap)

@@ -387,7 +387,7 @@ func TestAStateJoinRepeatsNothingThatWasSettled(t *testing.T) {
 // join replaces what a region contributes by nothing, up to a later point with watermark w.
 func (m *machine) join(r crdt.RegionID, w int64) {
 	m.t.Helper()
-	res, err := m.Propose(context.Background(), &shard.StageBegin{Generation: m.id, Origin: r})
+	res, err := m.Propose(context.Background(), &shard.StagingBegin{Generation: m.id, Origin: r})
 	if err != nil {
 		m.t.Fatal(err)
 	}

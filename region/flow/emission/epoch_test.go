@@ -27,7 +27,7 @@ func newFixedScript(t *testing.T) simScript {
 	return simScript{w, w.regions[0], w.regions[1], w.versions[0], w.versions[1]}
 }
 
-// emitFrom gives a generation a file with the option, or without it, and takes its fixed epoch as the registry does.
+// emitFrom gives a generation a file with the option, or without it, and takes its fixed epoch as the catalog does.
 func (s simScript) emitFrom(r *simRegion, v *simVersion, option string) {
 	r.must(&shard.UpdateGeneration{ID: v.id, File: []byte(strings.Replace(string(v.job.File), everyRegion, option, 1)), Meaning: v.job.Meaning()})
 }

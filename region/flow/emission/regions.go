@@ -29,7 +29,7 @@ func writesOwnTopics(g *shard.OutletView) bool {
 
 // rowEpoch returns the epoch that an outlet sends rows under, given the highest one in its sink's cursors. Regions hear of a new owner at
 // different times, so under the owner's epoch one region's older version could outrank another's last one. Hence a fixed epoch, unless
-// the sink has passed it: after a restore or a rollback, the registry may not know that an owner has emitted the job.
+// the sink has passed it: after a restore or a rollback, the catalog may not know that an owner has emitted the job.
 func rowEpoch(st *shard.State, g *shard.OutletView, found uint64) election.Epoch {
 	if !catalog.HasFixedEpoch(g.Pinned) {
 		return ownerEpoch(st, g)

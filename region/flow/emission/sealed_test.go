@@ -54,13 +54,13 @@ func TestWhatAStateJoinHidesIsTakenBack(t *testing.T) {
 // install puts a whole state of what a region contributes in place of the current one.
 func (m *machine) install(r crdt.RegionID, to crdt.Point, deltas ...crdt.Delta) {
 	m.t.Helper()
-	res, err := m.Propose(context.Background(), &shard.StageBegin{Generation: m.id, Origin: r})
+	res, err := m.Propose(context.Background(), &shard.StagingBegin{Generation: m.id, Origin: r})
 	if err != nil {
 		m.t.Fatal(err)
 	}
 	s := source(r)
 	at, _ := m.State().Generation(m.id).SourceState(s)
-	m.must(&shard.StageChunk{Generation: m.id, Origin: r, Copy: res.Copy, Deltas: deltas})
+	m.must(&shard.StagingChunk{Generation: m.id, Origin: r, Copy: res.Copy, Deltas: deltas})
 	m.must(&shard.Install{Install: crdt.Install{Generation: m.id, Origin: r, Copy: res.Copy, Horizon: crdt.MinTime,
 		To: crdt.Frontier{s: to}}, Chunks: 1, Confirmed: []shard.SourceMark{{Source: s, Mark: at.Point.Mark()}}})
 }

@@ -24,7 +24,7 @@ type simRegion struct {
 	name    crdt.RegionID
 	other   *simRegion
 	fs      *vfs.MemFS
-	lineage catalog.Lineage // as its copy of the registry has it
+	lineage catalog.Lineage // as its copy of the catalog has it
 
 	e         *Emission
 	runners   map[crdt.GenerationID]*runner
@@ -95,7 +95,7 @@ func (r *simRegion) try(c shard.Command) {
 	}
 }
 
-// tell passes the region's copy of the registry on to the shard.
+// tell passes the region's copy of the catalog on to the shard.
 func (r *simRegion) tell() {
 	r.try(&catalog.TellLineages{At: r.lineage.At, Lineages: []catalog.Lineage{r.lineage}})
 }

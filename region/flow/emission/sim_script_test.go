@@ -30,7 +30,7 @@ func (s simScript) work(r *simRegion) {
 	}
 }
 
-// correct gives all windows to a generation in a region's registry, and tells its shard.
+// correct gives all windows to a generation in a region's catalog, and tells its shard.
 func (s simScript) correct(r *simRegion, v *simVersion) {
 	l := r.lineage
 	l.Timeline = l.Timeline.Switched(crdt.MinTime, v.id)

@@ -126,7 +126,7 @@ func runSeed(t *testing.T, job string, day simDay, sink simSink, seed uint64) {
 	newSimWorld(t, simJobs[job], day, sink, seed<<32|uint64(crc32.ChecksumIEEE([]byte(job)))).run()
 }
 
-// simWorld is two regions, and a registry that the shard's owner edits.
+// simWorld is two regions, and a catalog that the shard's owner edits.
 type simWorld struct {
 	t        *testing.T
 	rng      *rand.Rand
@@ -242,7 +242,7 @@ func (v *simVersion) name() string {
 
 // add gives the shard a generation, with both regions' sources.
 func (m *machine) add(v *simVersion) {
-	// As in the registry, a job has a fixed epoch in all its generations or in none.
+	// As in the catalog, a job has a fixed epoch in all its generations or in none.
 	pins, others := job.PinsOf(v.job), m.State().Generations()
 	if !catalog.HasFixedEpoch(pins) || slices.ContainsFunc(others, func(g *shard.Generation) bool { return !catalog.HasFixedEpoch(g.Pinned) }) {
 		pins = catalog.SetFixedEpoch(pins, false)
@@ -298,7 +298,7 @@ func (w *simWorld) run() {
 		{15, (*simRegion).work},
 		{1, (*simRegion).land},
 		{3, w.hurry},
-		{4, func(r *simRegion, _ *simVersion) { w.copyRegistry(r) }},
+		{4, func(r *simRegion, _ *simVersion) { w.copyCatalog(r) }},
 		{4, func(r *simRegion, _ *simVersion) { r.tell() }},
 		{.5, w.hold},
 		{4, func(r *simRegion, _ *simVersion) { w.decide(r) }},
@@ -364,7 +364,7 @@ func (w *simWorld) switchAtOnce(r *simRegion, v *simVersion) {
 		_ = r.send(serving) || r.take(serving, r) && r.other.take(serving, r.other) && r.take(serving, r.other)
 	}
 	for _, x := range w.regions {
-		w.copyRegistry(x)
+		w.copyCatalog(x)
 		x.tell()
 	}
 	if w.decide(r); w.rng.IntN(3) > 0 {
@@ -391,14 +391,14 @@ func (w *simWorld) hurry(r *simRegion, v *simVersion) {
 	}
 }
 
-// enter adds a Lineage to the registry of a region that owns it.
+// enter adds a Lineage to the catalog of a region that owns it.
 func (w *simWorld) enter(r *simRegion, l catalog.Lineage) {
 	w.entries++
 	l.At = catalog.GenerationOf(uint64(r.State().Epoch()), w.entries)
 	r.lineage = l
 }
 
-func (w *simWorld) copyRegistry(r *simRegion) {
+func (w *simWorld) copyCatalog(r *simRegion) {
 	if !w.cut && catalog.Earlier(r.lineage.At, r.other.lineage.At) {
 		r.lineage = r.other.lineage
 	}
@@ -445,7 +445,7 @@ func (w *simWorld) decide(r *simRegion) {
 	w.enter(r, l)
 }
 
-// flip hands the shard and the registry over as planned. The successor's shard may know another timeline than its predecessor's.
+// flip hands the shard and the catalog over as planned. The successor's shard may know another timeline than its predecessor's.
 func (w *simWorld) flip() {
 	from, to := w.owner, w.owner.other
 	if w.cut || slices.ContainsFunc(w.versions, func(v *simVersion) bool { return from.runners[v.id].inherits(from.State()) }) {
@@ -455,7 +455,7 @@ func (w *simWorld) flip() {
 		from.lead()
 		clear(from.flying)
 	}
-	w.copyRegistry(to)
+	w.copyCatalog(to)
 	begins := to.begin(from.State().Epoch())
 	from.change(begins)
 	w.owner = to
@@ -499,10 +499,10 @@ func (w *simWorld) settle() {
 		if round == 1000 {
 			w.t.Fatalf("something is left to do:\n%s%s", w.regions[0].outboxes(), w.regions[1].outboxes())
 		}
-		busy = round < 4 // for the registry
+		busy = round < 4 // for the catalog
 		for _, r := range w.regions {
 			if round < 4 {
-				w.copyRegistry(r)
+				w.copyCatalog(r)
 				r.tell()
 				w.decide(r)
 			}

@@ -24,11 +24,11 @@ func (r *region) flushByInstall() {
 			return true
 		})
 	})
-	staged, err := r.machines[0].Propose(r.t.Context(), &shard.StageBegin{Generation: r.id, Origin: "a"})
+	staged, err := r.machines[0].Propose(r.t.Context(), &shard.StagingBegin{Generation: r.id, Origin: "a"})
 	r.must(err)
 	a := r.worker.Flush(0)
 	for i, deltas := range [][]crdt.Delta{stored, a.Deltas} {
-		r.apply(0, &shard.StageChunk{Generation: r.id, Origin: "a", Copy: staged.Copy, Number: uint32(i), Deltas: deltas})
+		r.apply(0, &shard.StagingChunk{Generation: r.id, Origin: "a", Copy: staged.Copy, Number: uint32(i), Deltas: deltas})
 	}
 	moved := a.Ranges[0]
 	r.apply(0, &shard.Install{Chunks: 2, Confirmed: []shard.SourceMark{{Source: moved.Source, Mark: moved.From}},

@@ -306,11 +306,11 @@ func (w *graphWorld) install(id keyspace.ShardID, a *crdt.Advance) {
 			return true
 		})
 	})
-	w.apply(id, &shard.StageBegin{Generation: w.id, Origin: "a"})
+	w.apply(id, &shard.StagingBegin{Generation: w.id, Origin: "a"})
 	g := w.generation(id)
 	number, _, _ := g.Staged("a")
 	for i, deltas := range [][]crdt.Delta{held, a.Deltas} {
-		w.apply(id, &shard.StageChunk{Generation: w.id, Origin: "a", Copy: number, Number: uint32(i), Deltas: deltas})
+		w.apply(id, &shard.StagingChunk{Generation: w.id, Origin: "a", Copy: number, Number: uint32(i), Deltas: deltas})
 	}
 	c := &shard.Install{Install: crdt.Install{Generation: w.id, Origin: "a", Copy: number, To: g.Points(), Horizon: g.Horizon}, Chunks: 2}
 	for _, x := range a.Ranges {

@@ -72,7 +72,7 @@ func (f *feeder) newRound(ctx context.Context, snap *shard.Snapshot, g *shard.Ou
 // run makes the round. Shards nearly always hold the same cursor. After a failure, each cursor has the rows read for it.
 func (r *round) run() (err error) {
 	defer r.work.Set(r.work.Set(meter.Feed))
-	end := r.snap.Carry(r.g)
+	end := r.snap.UseChangeCache(r.g)
 	defer func() { err = errors.Join(err, end()) }()
 	r.inline.counts = false
 	r.steps.Begin(r.g.Outbox.Last)

@@ -64,7 +64,7 @@ func (r *region) putOld() int {
 
 // install has a shard copy the state of a region whose horizon has passed oldSlice.
 func (r *region) install(id keyspace.ShardID) {
-	r.apply(id, &shard.StageBegin{Generation: r.id, Origin: "a"})
+	r.apply(id, &shard.StagingBegin{Generation: r.id, Origin: "a"})
 	g := r.generation(id)
 	number, _, _ := g.Staged("a")
 	r.apply(id, &shard.Install{Install: crdt.Install{Generation: r.id, Origin: "a", Copy: number, To: g.Points(), Horizon: oldSlice}})

@@ -55,7 +55,7 @@ type Config struct {
 	DeadLetters emit.DeadLetters
 	// Told returns the points that other regions have reported for a generation.
 	Told func(id crdt.GenerationID) map[crdt.RegionID]crdt.Frontier
-	// Gone reports whether the registry has ended a generation of a job.
+	// Gone reports whether the catalog has ended a generation of a job.
 	Gone func(id crdt.GenerationID, job string) bool
 	// Tell is called with the reason why a generation's fold or its rows wait, or "" if they don't.
 	Tell func(id crdt.GenerationID, why string)
@@ -222,7 +222,7 @@ func (f *Folding) sweepAll(ctx context.Context) (clean bool) {
 }
 
 // sweep removes as much as one entry may, and reports whether there was anything. left says that it has found the table of a generation
-// that the shard doesn't have, even if the registry has yet to end that generation.
+// that the shard doesn't have, even if the catalog has yet to end that generation.
 func (f *Folding) sweep(ctx context.Context) (more, left bool, err error) {
 	var op *ownedtable.Op
 	err = f.withSnapshot(func(snap *shard.Snapshot) error {

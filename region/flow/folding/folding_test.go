@@ -396,7 +396,7 @@ func TestADeletedJobLeavesNothing(t *testing.T) {
 	stop()
 	r.must(&shard.DropGeneration{ID: r.id})
 	if more, _, err := f.sweep(context.Background()); more || err != nil {
-		t.Fatalf("a fold is removed that the registry has not ended: %v", err)
+		t.Fatalf("a fold is removed that the catalog has not ended: %v", err)
 	}
 	r.gone.Store(true)
 	for more := true; more; {

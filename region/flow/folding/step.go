@@ -320,7 +320,7 @@ func (s *stepper) fold(ctx context.Context, work []*fold.Work, step *fold.Step, 
 		case errors.Is(err, fold.ErrTooMany) && s.span > firstSpan:
 			s.span = firstSpan
 			return nil, fmt.Errorf("%w: %w", errTransient, err)
-		case errors.Is(err, fold.ErrNoWitness):
+		case errors.Is(err, fold.ErrNoCanary):
 			s.span = min(4*s.span, lastSpan)
 			return nil, err
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// The job ends long after the last sweep, and the registry says so later still.
+// The job ends long after the last sweep, and the catalog says so later still.
 func TestSweepsGoOnAfterAnIdleTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
@@ -30,7 +30,7 @@ func TestSweepsGoOnAfterAnIdleTime(t *testing.T) {
 		rowsAfterAMinute()
 		r.must(&shard.DropGeneration{ID: r.id})
 		if rowsAfterAMinute() == 0 {
-			t.Fatal("the fold has no rows, although the registry has not ended it")
+			t.Fatal("the fold has no rows, although the catalog has not ended it")
 		}
 		r.gone.Store(true)
 		if n := rowsAfterAMinute(); n > 0 {

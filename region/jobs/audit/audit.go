@@ -92,7 +92,7 @@ func (a *Auditor) subjects(ctx context.Context, in *watershedv1.AuditRequest) (o
 	if err := a.region.Calls.CatchUp(ctx); err != nil {
 		return nil, err
 	}
-	l, only, ok := a.router.State(0).Registry().Resolve(in.GetName())
+	l, only, ok := a.router.State(0).Catalog().Resolve(in.GetName())
 	if !ok {
 		return nil, status.Errorf(codes.NotFound, "there is no job %.64q; `watershed job list` lists the jobs", in.GetName())
 	}

@@ -107,7 +107,7 @@ func (c *recount) plan(ctx context.Context) (list []reading) {
 			}
 		}
 	}
-	reg := c.router.State(0).Registry()
+	reg := c.router.State(0).Catalog()
 	for _, source := range furthest.Sources() {
 		in, at := &c.spec.Plan.Sources()[source.Input], furthest[source]
 		latest := at.Newest(in.Bound)
@@ -149,7 +149,7 @@ func (c *recount) plan(ctx context.Context) (list []reading) {
 
 // unrecountable returns the offset before which a source's records can't be recounted, and when that was recorded. They need
 // the plans of earlier generations, and must have been converted to the very bytes that single records give.
-func unrecountable(reg *catalog.Registry, id crdt.GenerationID, in *plan.Input, source crdt.Source) (cutover, at int64) {
+func unrecountable(reg *catalog.Catalog, id crdt.GenerationID, in *plan.Input, source crdt.Source) (cutover, at int64) {
 	h := reg.Inheritance(id)
 	continued := slices.ContainsFunc(h.Additions, func(a catalog.Addition) bool { return a.Input == int(source.Input) })
 	filtersPatches := in.Patches && in.Where != nil

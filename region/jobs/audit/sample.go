@@ -93,7 +93,7 @@ func (a *Auditor) passes(known map[passKey]*pass) map[passKey]*pass {
 		return nil
 	}
 	held := lists.Filter(keyspace.Shards(a.router.Shards()), func(id keyspace.ShardID) bool { return a.router.Replica(id) != nil })
-	for _, l := range st.Registry().Lineages() {
+	for _, l := range st.Catalog().Lineages() {
 		for _, g := range l.Generations {
 			s, ok := a.subjectOf(l, g)
 			if !ok || s.regional() {

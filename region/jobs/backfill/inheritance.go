@@ -14,7 +14,7 @@ import (
 // Record makes a new generation begin in the ways of its inputs. It returns the Inheritance for the catalog, and whether it needs one.
 // self decides, and regions are those that run the job.
 func (c Change) Record(inputs []Input, g *catalog.Generation, self crdt.RegionID, regions []crdt.RegionID, now int64) (h catalog.Inheritance, needed bool) {
-	reg := c.State.Registry()
+	reg := c.State.Catalog()
 	before := reg.Inheritance(c.Serving.ID)
 	h.At = now
 	for i, in := range inputs {

@@ -101,7 +101,7 @@ func (c Change) lossOf(in Input) (loss, error) {
 func (c Change) forgetsFiltered(in Input) bool {
 	stage, input := c.Serving.Plan.ReaderOf(in.From)
 	patching := stage.Patching(input)
-	copied := c.State.Registry().Inheritance(c.Serving.ID).Converts(in.From)
+	copied := c.State.Catalog().Inheritance(c.Serving.ID).Converts(in.From)
 	return stage.Inputs[input].Where != nil && (patching == nil || !patching.MarksFiltered || (copied && in.Widens))
 }
 
@@ -122,7 +122,7 @@ func (c Change) deletedUntil(in *plan.Input, start LogStart) int64 {
 	switch {
 	case in.Table && had:
 		return catalog.NeverWhole
-	case in.Table, known && !had && c.Start >= c.State.Registry().Generation(c.Serving.ID).Start:
+	case in.Table, known && !had && c.Start >= c.State.Catalog().Generation(c.Serving.ID).Start:
 		return crdt.MinTime // the job has never had them
 	case in.Startup.Mode == plan.FromTimestamp && in.Startup.Timestamp > start.Timestamp, in.Startup.Transient() && !known:
 		return crdt.MinTime

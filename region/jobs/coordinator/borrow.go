@@ -63,7 +63,7 @@ func (c *Coordinator) copyStart(ctx context.Context, has *shard.SourceState) (in
 	if has.First != nil {
 		first = has.First.Offset
 	}
-	seal := c.registry().Seal(catalog.LogOf(has.Source))
+	seal := c.catalog().Seal(catalog.LogOf(has.Source))
 	switch span, err := copies.CopySpan(ctx, has.Source); {
 	case err != nil:
 		return 0, err
@@ -77,7 +77,7 @@ func (c *Coordinator) copyStart(ctx context.Context, has *shard.SourceState) (in
 }
 
 // addBorrowed lists the commands that declare the sources which a generation borrows of other regions. g is nil if the shard may know none.
-func addBorrowed(reg *catalog.Registry, e catalog.Entry, g *shard.Generation, self crdt.RegionID) (todo []shard.Command) {
+func addBorrowed(reg *catalog.Catalog, e catalog.Entry, g *shard.Generation, self crdt.RegionID) (todo []shard.Command) {
 	for origin, first := range reg.LineageOf(e).BorrowedBy(e.Generation) {
 		if origin != self && (g == nil || (!g.Declared(origin) && !g.Discarded(origin))) {
 			todo = append(todo, &shard.AddSources{Generation: e.Generation, Origin: origin, Sources: first})
@@ -87,7 +87,7 @@ func addBorrowed(reg *catalog.Registry, e catalog.Entry, g *shard.Generation, se
 }
 
 // decideBorrowed takes the first points that others have chosen while this region was lost. It returns the remaining missing sources.
-func (c *Coordinator) decideBorrowed(ctx context.Context, reg *catalog.Registry, g *shard.Generation, known map[string]log.Topic,
+func (c *Coordinator) decideBorrowed(ctx context.Context, reg *catalog.Catalog, g *shard.Generation, known map[string]log.Topic,
 	missing []crdt.Source,
 ) []crdt.Source {
 	l, _ := reg.Lineage(g.Plan.Name)

@@ -96,10 +96,10 @@ type Coordinator struct {
 		members  map[string]*worker
 		assigned map[Task]string
 		revision uint64
-		registry *catalog.Registry // the registry that the assignment is based on
-		format   uint32            // that was in force then
-		away     []crdt.RegionID   // the unreachable regions that it is based on
-		current  time.Time         // until when the assignment needs no look, unless one of those changes; zero once workers have changed
+		catalog  *catalog.Catalog // the catalog that the assignment is based on
+		format   uint32           // that was in force then
+		away     []crdt.RegionID  // the unreachable regions that it is based on
+		current  time.Time        // until when the assignment needs no look, unless one of those changes; zero once workers have changed
 		reported map[Task]SourceStatus
 		upstream map[Task][]upstream // as the assignment tells it
 		takeover *takeover
@@ -108,11 +108,11 @@ type Coordinator struct {
 	}
 }
 
-// upToDate names a state of a shard that lacked nothing of a registry.
+// upToDate names a state of a shard that lacked nothing of a catalog.
 type upToDate struct {
-	registry *catalog.Registry
-	index    uint64
-	chain    crdt.Hash
+	catalog *catalog.Catalog
+	index   uint64
+	chain   crdt.Hash
 }
 
 // New returns a Coordinator that does nothing until Run or Work is called.
@@ -154,7 +154,7 @@ var notLeading = func() context.Context {
 
 func (c *Coordinator) forgetLocked() {
 	c.mu.settled, c.mu.members, c.mu.assigned = false, map[string]*worker{}, map[Task]string{}
-	c.mu.registry, c.mu.reported = nil, map[Task]SourceStatus{}
+	c.mu.catalog, c.mu.reported = nil, map[Task]SourceStatus{}
 	c.mu.takeover = newTakeover(c.o.Region, c.o.TakeoverAfter)
 }
 
@@ -185,7 +185,7 @@ func (c *Coordinator) Run(ctx context.Context) {
 	tasks.Go(func() { c.tickLoop(ctx) })
 	tasks.Go(func() { c.watchMirrorMaker(ctx) })
 	for {
-		changed, reg := c.o.Changed(), c.registry()
+		changed, reg := c.o.Changed(), c.catalog()
 		c.reconcile(ctx)
 		tick := clock.At(c.o.Tick)
 		for waiting := true; waiting; {
@@ -196,34 +196,34 @@ func (c *Coordinator) Run(ctx context.Context) {
 				waiting = false
 			case <-changed:
 				changed = c.o.Changed()
-				waiting = c.registry() == reg
+				waiting = c.catalog() == reg
 			}
 		}
 	}
 }
 
-func (c *Coordinator) registry() *catalog.Registry { return c.o.Shards.State(0).Registry() }
+func (c *Coordinator) catalog() *catalog.Catalog { return c.o.Shards.State(0).Catalog() }
 
-// reconcile brings the shards up to date with the registry, and the sources up to date with the log.
+// reconcile brings the shards up to date with the catalog, and the sources up to date with the log.
 func (c *Coordinator) reconcile(ctx context.Context) {
-	reg := c.registry()
+	reg := c.catalog()
 	c.updateShards(ctx, reg)
 	c.decide(ctx, reg)
 	c.storeEmptyRanges(ctx, reg)
-	if now := c.registry(); now != reg {
+	if now := c.catalog(); now != reg {
 		c.updateShards(ctx, now)
 	}
 }
 
 // updateShards sends every shard the commands that it lacks, to all shards at once.
-func (c *Coordinator) updateShards(ctx context.Context, reg *catalog.Registry) {
+func (c *Coordinator) updateShards(ctx context.Context, reg *catalog.Catalog) {
 	var shards sync.WaitGroup
 	defer shards.Wait()
 	for i := range c.o.Shards.Shards() {
 		id := keyspace.ShardID(i)
 		state := c.o.Shards.State(id)
 		if state == nil {
-			if c.told[id].registry != reg {
+			if c.told[id].catalog != reg {
 				shards.Go(func() { c.tell(ctx, id, reg) })
 			}
 			continue
@@ -242,7 +242,7 @@ func (c *Coordinator) updateShards(ctx context.Context, reg *catalog.Registry) {
 }
 
 // todo lists the commands that a shard with a copy here lacks.
-func (c *Coordinator) todo(id keyspace.ShardID, state *shard.State, reg *catalog.Registry) []shard.Command {
+func (c *Coordinator) todo(id keyspace.ShardID, state *shard.State, reg *catalog.Catalog) []shard.Command {
 	at := upToDate{reg, state.Index, state.Chain}
 	if c.level[id] == at {
 		return nil
@@ -276,10 +276,10 @@ func (c *Coordinator) propose(ctx context.Context, id keyspace.ShardID, command 
 	return false
 }
 
-// Lacking lists the commands that bring a shard up to date with the registry: generations to add, update and drop, the
-// region's own sources that were decided, and which tables are live. It drops only generations that the registry knows as
-// gone, so an older copy of the registry does no harm. It is a pure function.
-func Lacking(reg *catalog.Registry, state *shard.State, self crdt.RegionID) []shard.Command {
+// Lacking lists the commands that bring a shard up to date with the catalog: generations to add, update and drop, the
+// region's own sources that were decided, and which tables are live. It drops only generations that the catalog knows as
+// gone, so an older copy of the catalog does no harm. It is a pure function.
+func Lacking(reg *catalog.Catalog, state *shard.State, self crdt.RegionID) []shard.Command {
 	untold := state.Untold(reg)
 	var todo []shard.Command
 	for _, g := range state.Stored() {
@@ -306,7 +306,7 @@ func Lacking(reg *catalog.Registry, state *shard.State, self crdt.RegionID) []sh
 }
 
 // jobsOn lists the live generations that a shard is told of.
-func jobsOn(reg *catalog.Registry, id keyspace.ShardID) []catalog.Entry {
+func jobsOn(reg *catalog.Catalog, id keyspace.ShardID) []catalog.Entry {
 	return slices.DeleteFunc(reg.Jobs(), func(e catalog.Entry) bool { return !e.TrackedBy(id) })
 }
 
@@ -324,9 +324,9 @@ func tellsLineages(c shard.Command) bool {
 	return ok
 }
 
-// Everything lists the commands that bring a shard up to date with the registry, whatever it knows already. It is a pure
+// Everything lists the commands that bring a shard up to date with the catalog, whatever it knows already. It is a pure
 // function.
-func Everything(reg *catalog.Registry, id keyspace.ShardID, self crdt.RegionID) []shard.Command {
+func Everything(reg *catalog.Catalog, id keyspace.ShardID, self crdt.RegionID) []shard.Command {
 	tells := shard.TellAll(reg)
 	if at := reg.ChangedAt(catalog.JobSet); !reg.Copied() && lineagesOf(tells) == nil && at != (crdt.GenerationID{}) {
 		tells = append(tells, &catalog.TellLineages{At: at}) // it may bring back a generation, which takes no command until then
@@ -361,9 +361,9 @@ func lacksSources(g *shard.Generation, decided []catalog.Decided, self crdt.Regi
 	return false
 }
 
-// Settled returns the registry's position if the states of all the region's shards are up to date with it, and 0 otherwise. A
+// Settled returns the catalog's position if the states of all the region's shards are up to date with it, and 0 otherwise. A
 // region tells this to others that wait for its jobs. Shards without a state are skipped.
-func Settled(reg *catalog.Registry, states []*shard.State) uint64 {
+func Settled(reg *catalog.Catalog, states []*shard.State) uint64 {
 	behind := func(state *shard.State) bool {
 		return state != nil && (len(state.Untold(reg)) > 0 ||
 			slices.ContainsFunc(state.Stored(), func(g *shard.Generation) bool { return reg.Gone(g.ID, g.Name) }) ||

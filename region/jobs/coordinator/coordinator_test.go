@@ -217,11 +217,11 @@ func (f *fixture) settled() bool {
 	for _, m := range f.shards.machines {
 		states = append(states, m.State())
 	}
-	r := states[0].Registry()
+	r := states[0].Catalog()
 	return Settled(r, states) == r.Position()
 }
 
-func TestShardsAreBroughtUpToTheRegistry(t *testing.T) {
+func TestShardsAreBroughtUpToTheCatalog(t *testing.T) {
 	f := newFixture(t)
 	f.logs.set("events", log.Topic{ID: log.TopicID{1}, Partitions: 2})
 	id := f.apply("")
@@ -230,7 +230,7 @@ func TestShardsAreBroughtUpToTheRegistry(t *testing.T) {
 	}
 	f.run()
 	f.await("sources on all shards", func() bool { return f.sources(id) == 2 && f.settled() })
-	d := f.shards.State(0).Registry().Decided(id)[1]
+	d := f.shards.State(0).Catalog().Decided(id)[1]
 	if d.Point.Offset != 101 || d.TopicID != (log.TopicID{1}).String() || d.Point != crdt.FirstPoint(d.Source, 101) {
 		t.Fatalf("%+v", d)
 	}
@@ -253,13 +253,13 @@ func TestShardsAreBroughtUpToTheRegistry(t *testing.T) {
 	f.await("the next generation", f.settled)
 }
 
-// What an older copy of the registry does not know yet is not dropped.
+// What an older copy of the catalog does not know yet is not dropped.
 func TestLackingDropsOnlyWhatIsDeleted(t *testing.T) {
 	f := newFixture(t)
-	old := f.shards.State(0).Registry()
+	old := f.shards.State(0).Catalog()
 	id := f.apply("")
 	f.propose(&catalog.RegisterTable{Epoch: 1<<16 | 1, Def: table.Def{Name: "t", Type: table.Set, MaxBytes: 1}})
-	now := f.shards.State(0).Registry()
+	now := f.shards.State(0).Catalog()
 	for _, c := range Lacking(now, f.shards.State(1), "a") {
 		if _, err := f.shards.Propose(t.Context(), 1, c); err != nil {
 			t.Fatal(err)
@@ -417,7 +417,7 @@ func TestALeaderSplitsSourcesAmongItsOwnDeploymentsWorkers(t *testing.T) {
 		Generation: id[:], Source: crdt.AppendSource(nil, source), LogEnd: 500, Stopped: "records are gone", StopCause: string(log.OtherCause),
 	}}}
 	one.awaitSources(t, 3)
-	stopped := f.shards.State(0).Registry().Stopped(id)
+	stopped := f.shards.State(0).Catalog().Stopped(id)
 	if len(stopped) != 1 || stopped[0].Source != source || stopped[0].Reason != "records are gone" {
 		t.Fatalf("%+v", stopped)
 	}
@@ -585,7 +585,7 @@ func TestTheCodeOfAStopDecidesWhetherItsSourceIsCheckedAgain(t *testing.T) {
 	w.reports <- &regionv1.WorkerReport{Deployment: "d", Worker: "w1", Sources: []*regionv1.SourceReport{
 		stop(0, "in other words", log.Truncated), stop(1, `a record says "log was cut"`, log.OtherCause),
 	}}
-	f.await("both stops", func() bool { return len(f.shards.State(0).Registry().Stopped(id)) == 2 })
+	f.await("both stops", func() bool { return len(f.shards.State(0).Catalog().Stopped(id)) == 2 })
 	if tasks := tasksOf(f.shards.State(0)); len(tasks) != 1 || tasks[0].Source.Partition != 0 {
 		t.Errorf("these sources are checked again: %v", tasks)
 	}
@@ -613,7 +613,7 @@ func TestAStoppedSourceResumesOnceItsLogFitsAgain(t *testing.T) {
 	// The worker may have read the second one until just now.
 	w.reports <- &regionv1.WorkerReport{Deployment: "d", Worker: "w1", Sources: []*regionv1.SourceReport{reads(1), reads(0)}}
 	f.await("the source whose log fits goes on, and no other", func() bool {
-		stopped := f.shards.State(0).Registry().Stopped(id)
+		stopped := f.shards.State(0).Catalog().Stopped(id)
 		return len(stopped) == 2 && stopped[0].Source == source(1) && stopped[1].Source == source(2)
 	})
 	w.hangUp()

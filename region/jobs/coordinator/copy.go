@@ -17,7 +17,7 @@ import (
 // decideCopy gives the inputs that begin as a copy the first points of their original, whatever the logs hold now. It also returns the
 // missing sources that are left to the logs: those of the other inputs, those that are new since the original was deleted, and those that
 // continue a sealed log. It returns neither while the original has yet to begin, since a region's sources are declared at once.
-func (c *Coordinator) decideCopy(ctx context.Context, reg *catalog.Registry, g *shard.Generation, known map[string]log.Topic, missing []crdt.Source,
+func (c *Coordinator) decideCopy(ctx context.Context, reg *catalog.Catalog, g *shard.Generation, known map[string]log.Topic, missing []crdt.Source,
 ) (first []catalog.Decided, rest []crdt.Source, err error) {
 	original := c.o.Shards.State(0).Generation(reg.OriginalOf(g.ID))
 	switch {
@@ -50,7 +50,7 @@ func (c *Coordinator) decideCopy(ctx context.Context, reg *catalog.Registry, g *
 }
 
 // lacksConverted reports whether a generation has converted state of this region that a shard has yet to get back, as after a restore.
-func (c *Coordinator) lacksConverted(reg *catalog.Registry, of *shard.Generation) bool {
+func (c *Coordinator) lacksConverted(reg *catalog.Catalog, of *shard.Generation) bool {
 	had := reg.Inheritance(of.ID).HasConverted(c.o.Region)
 	return had && !of.Regional() && slices.ContainsFunc(of.Shards.Trackers(), func(shardID keyspace.ShardID) bool {
 		st := c.o.Shards.State(shardID)
@@ -64,7 +64,7 @@ func (c *Coordinator) lacksConverted(reg *catalog.Registry, of *shard.Generation
 
 // decideWithoutOriginal serves a region that was restored from before a copy whose original is deleted. The other regions' state has records
 // that its logs may have lost, so a source must not begin where its log does now. If its first point is forgotten, offset 0 is never too late.
-func (c *Coordinator) decideWithoutOriginal(reg *catalog.Registry, g *shard.Generation, known map[string]log.Topic, missing []crdt.Source,
+func (c *Coordinator) decideWithoutOriginal(reg *catalog.Catalog, g *shard.Generation, known map[string]log.Topic, missing []crdt.Source,
 ) (first []catalog.Decided, rest []crdt.Source) {
 	if reg.Generation(g.ID).CopyOf == (crdt.GenerationID{}) || g.Regional() || len(reg.Decided(g.ID)) > 0 {
 		return nil, missing
@@ -89,6 +89,6 @@ func (c *Coordinator) decideWithoutOriginal(reg *catalog.Registry, g *shard.Gene
 }
 
 // awaitsCutover reports whether no worker may read a source yet, because it is not known from where its generation evaluates it.
-func awaitsCutover(reg *catalog.Registry, t Task) bool {
+func awaitsCutover(reg *catalog.Catalog, t Task) bool {
 	return !reg.Inheritance(t.Generation).CopierOf(t.Source.Region).Done
 }

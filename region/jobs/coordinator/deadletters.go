@@ -21,7 +21,7 @@ func (c *Coordinator) checkDeadLetters(ctx context.Context, j *plan.Plan) (warni
 		return nil, nil
 	}
 	err = fmt.Errorf("in %s, %w", c.o.Region, err)
-	if _, runs := c.registry().Serving(j.Name); runs {
+	if _, runs := c.catalog().Serving(j.Name); runs {
 		return []string{err.Error()}, nil
 	}
 	return nil, err

@@ -21,17 +21,17 @@ func (c *Coordinator) Due(ctx context.Context) (list []stall.Observation) {
 	reaches := c.Reaches(ctx)
 	state := c.o.Shards.State(0)
 	for _, g := range state.Generations() {
-		if state.Registry().Paused(g.ID) || g.Dormant() {
+		if state.Catalog().Paused(g.ID) || g.Dormant() {
 			continue
 		}
-		if len(state.Registry().Decided(g.ID)) == 0 {
+		if len(state.Catalog().Decided(g.ID)) == 0 {
 			list = slices.Concat(list, c.warnings.undescribed(g), c.forbidden(g))
 		}
 		list = append(list, c.warnings.unbegun(g)...)
 		for _, origin := range g.Origins() {
 			for at := range g.Sources(origin) {
 				log, task := catalog.LogOf(at.Source), Task{g.ID, at.Source}
-				if awaitsCutover(state.Registry(), task) { // the generation's progress tells of its copy
+				if awaitsCutover(state.Catalog(), task) { // the generation's progress tells of its copy
 					continue
 				}
 				reach, told := reaches[log]
@@ -39,11 +39,11 @@ func (c *Coordinator) Due(ctx context.Context) (list []stall.Observation) {
 				if origin != c.o.Region {
 					reach, told = Reach{End: work.LogEnd}, true // only the worker of a copy knows one
 				}
-				if s, due := dueSource(g, *at, work, reach, told); due && state.Registry().Seal(log) == nil {
-					if why, _ := stopped(state.Registry(), task); why != "" {
+				if s, due := dueSource(g, *at, work, reach, told); due && state.Catalog().Seal(log) == nil {
+					if why, _ := stopped(state.Catalog(), task); why != "" {
 						s.Cause, s.Fails = "it is stopped: "+why, true
 					}
-					s.Cause = state.Registry().Generation(g.ID).NoteLimit(s.Cause)
+					s.Cause = state.Catalog().Generation(g.ID).NoteLimit(s.Cause)
 					list = append(list, s)
 				}
 			}
@@ -54,7 +54,7 @@ func (c *Coordinator) Due(ctx context.Context) (list []stall.Observation) {
 
 // takesRecords reports whether the region reads its logs, by a state of shard 0.
 func takesRecords(state *shard.State, self crdt.RegionID) bool {
-	stage, _ := state.Registry().Region(self)
+	stage, _ := state.Catalog().Region(self)
 	return stage <= catalog.Member && !state.Removed()
 }
 
@@ -117,12 +117,12 @@ func Behind(first, state *shard.State, self crdt.RegionID) (list []stall.Observa
 	}
 	for _, g := range state.Generations() {
 		ahead := first.Generation(g.ID)
-		if ahead == nil || g.Dormant() || first.Registry().Paused(g.ID) || !first.Registry().Inheritance(g.ID).CopierOf(self).Done {
+		if ahead == nil || g.Dormant() || first.Catalog().Paused(g.ID) || !first.Catalog().Inheritance(g.ID).CopierOf(self).Done {
 			continue
 		}
 		own := g.Cursor()
 		for there := range ahead.Sources(self) {
-			if here, _ := own.Point(there.Source); here.Offset < there.Point.Offset && first.Registry().Seal(catalog.LogOf(there.Source)) == nil {
+			if here, _ := own.Point(there.Source); here.Offset < there.Point.Offset && first.Catalog().Seal(catalog.LogOf(there.Source)) == nil {
 				s := observeSource(g, there.Source, here.Offset, there.Point.Offset)
 				s.Queue = string(g.ID[:])
 				list = append(list, s)

@@ -68,7 +68,7 @@ func hasSourceOf(g *shard.Generation, origin crdt.RegionID, topic string) bool {
 func expectedTopics(state *shard.State, known map[string]log.Topic) map[string]bool {
 	expected := map[string]bool{}
 	for _, g := range state.Generations() {
-		sources := liveSources(state.Registry(), g.ID)
+		sources := liveSources(state.Catalog(), g.ID)
 		for _, d := range sources {
 			expected[d.Source.Topic] = true
 		}
@@ -148,7 +148,7 @@ func localInputs(j *plan.Plan, remote map[string]bool) []plan.Input {
 }
 
 // decideNoSources records that all topics of a generation are remote, so that no window waits for this region.
-func (c *Coordinator) decideNoSources(ctx context.Context, reg *catalog.Registry, g *shard.Generation) {
+func (c *Coordinator) decideNoSources(ctx context.Context, reg *catalog.Catalog, g *shard.Generation) {
 	if !reg.HasDecided(g.ID) {
 		c.propose(ctx, 0, &shard.SourcesDecided{Generation: g.ID})
 	}
@@ -157,7 +157,7 @@ func (c *Coordinator) decideNoSources(ctx context.Context, reg *catalog.Registry
 // ReadsNothing returns a warning if the region reads none of a generation's topics, and the Warnings that explain it. It returns "" for a
 // generation that is only about to begin.
 func (c *Coordinator) ReadsNothing(id crdt.GenerationID) (warning string, causes []string) {
-	reg, g := c.registry(), c.o.Shards.State(0).Generation(id)
+	reg, g := c.catalog(), c.o.Shards.State(0).Generation(id)
 	if g == nil || g.Dormant() || len(reg.Decided(id)) > 0 {
 		return "", nil
 	}

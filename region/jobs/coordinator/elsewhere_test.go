@@ -125,7 +125,7 @@ func TestARegionWithoutSourcesReadsATopicThatAppears(t *testing.T) {
 		t.Errorf("%d sources, %q", f.sources(id), f.c.Warnings(id))
 	}
 	declares := func(c shard.Command) bool { _, ok := c.(*shard.AddSources); return ok }
-	if !slices.ContainsFunc(Everything(f.c.registry(), 0, "a"), declares) {
+	if !slices.ContainsFunc(Everything(f.c.catalog(), 0, "a"), declares) {
 		t.Error("a shard on another node is not told")
 	}
 	f.logs.set("events", log.Topic{Partitions: 3})

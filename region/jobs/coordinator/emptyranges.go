@@ -87,7 +87,7 @@ func mergeEmptyRanges(known []emptyRange, reported map[Task]SourceStatus, read m
 }
 
 // storeEmptyRanges records how far logs were read, for future workers.
-func (c *Coordinator) storeEmptyRanges(ctx context.Context, reg *catalog.Registry) {
+func (c *Coordinator) storeEmptyRanges(ctx context.Context, reg *catalog.Catalog) {
 	if time.Since(c.wrote) < emptyRangesEvery {
 		return
 	}
@@ -123,7 +123,7 @@ func (c *Coordinator) Reaches(ctx context.Context) map[crdt.Source]Reach {
 	ctx, cancel := context.WithTimeout(ctx, describeWithin)
 	defer cancel()
 	read := map[string][]crdt.Source{} // logs by topic
-	for log := range liveLogs(c.registry()) {
+	for log := range liveLogs(c.catalog()) {
 		read[log.Topic] = append(read[log.Topic], log)
 	}
 	empty := emptyRanges(c.o.Shards.State(0))
@@ -158,7 +158,7 @@ func (c *Coordinator) Reaches(ctx context.Context) map[crdt.Source]Reach {
 }
 
 // liveLogs returns the logs that any job reads and that are not sealed.
-func liveLogs(reg *catalog.Registry) map[crdt.Source]bool {
+func liveLogs(reg *catalog.Catalog) map[crdt.Source]bool {
 	logs := map[crdt.Source]bool{}
 	for _, e := range reg.Jobs() {
 		for _, d := range liveSources(reg, e.Generation) {

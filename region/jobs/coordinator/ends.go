@@ -15,7 +15,7 @@ import (
 // Ends asks where the region's logs in some topics end now. A source has all records of its log once its point has reached that
 // offset. A topic that does not exist has no logs, and a log that has stopped is left out. Any node can ask.
 func (c *Coordinator) Ends(ctx context.Context, topics []string) (map[crdt.Source]int64, error) {
-	reg, empty := c.registry(), emptyRanges(c.o.Shards.State(0))
+	reg, empty := c.catalog(), emptyRanges(c.o.Shards.State(0))
 	ends := map[crdt.Source]int64{}
 	for _, topic := range topics {
 		spans, err := c.ends(ctx, topic)
@@ -41,7 +41,7 @@ func (c *Coordinator) Ends(ctx context.Context, topics []string) (map[crdt.Sourc
 
 // stoppedLogs returns the logs that every running generation has stopped reading. They may have another history than the points. If
 // only some have stopped, retention has overtaken those.
-func stoppedLogs(reg *catalog.Registry) map[crdt.Source]bool {
+func stoppedLogs(reg *catalog.Catalog) map[crdt.Source]bool {
 	stopped, read := map[crdt.Source]bool{}, map[crdt.Source]bool{}
 	for _, e := range reg.Jobs() {
 		g, _ := reg.LineageOf(e).Generation(e.Generation)

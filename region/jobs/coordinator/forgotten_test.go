@@ -30,7 +30,7 @@ func TestASourceBeginsWhereOtherRegionsSawItBegin(t *testing.T) {
 	id := f.apply("")
 	f.run()
 	f.await("two sources", func() bool { return f.sources(id) == 2 })
-	decided := f.c.registry().Decided(id)
+	decided := f.c.catalog().Decided(id)
 	if decided[0].Point != crdt.FirstPoint(old, 7) || decided[1].Point.Offset != 101 {
 		t.Fatalf("the sources begin at %+v, not at the forgotten offset 7 and the log's start 101", decided)
 	}

@@ -55,7 +55,7 @@ func partitionOf(s crdt.Source) log.Partition {
 	return log.Partition{Topic: s.Topic, Index: s.Partition}
 }
 
-// topicID returns a topic's id as the registry stores it: in hexadecimal, or "" if it is not known.
+// topicID returns a topic's id as the catalog stores it: in hexadecimal, or "" if it is not known.
 func topicID(t log.Topic) string {
 	if t.ID == (log.TopicID{}) {
 		return ""

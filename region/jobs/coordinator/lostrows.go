@@ -17,7 +17,7 @@ import (
 // lose records before it begins. So each checks its first points again, and records none while rows would be missing.
 
 // lostRows says why the region does not record some first points of a generation, or returns "".
-func (c *Coordinator) lostRows(ctx context.Context, reg *catalog.Registry, g *shard.Generation, known map[string]log.Topic, first []catalog.Decided,
+func (c *Coordinator) lostRows(ctx context.Context, reg *catalog.Catalog, g *shard.Generation, known map[string]log.Topic, first []catalog.Decided,
 ) (string, error) {
 	st := c.o.Shards.State(0)
 	if l, _ := reg.Lineage(g.Plan.Name); l.AcceptsLoss || !g.Plan.Needs().Shards || st.Format < format.Newest {
@@ -52,7 +52,7 @@ func (c *Coordinator) lostRows(ctx context.Context, reg *catalog.Registry, g *sh
 }
 
 // startsOf is LogStarts in the terms of ways.
-func (c *Coordinator) startsOf(ctx context.Context, reg *catalog.Registry, topics []string) (starts []backfill.LogStart, _ error) {
+func (c *Coordinator) startsOf(ctx context.Context, reg *catalog.Catalog, topics []string) (starts []backfill.LogStart, _ error) {
 	if topics == nil {
 		return nil, nil
 	}

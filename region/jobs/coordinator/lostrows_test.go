@@ -14,7 +14,7 @@ import (
 
 // acceptLoss lets a job's tables begin with the fixture's logs, whose first records have offset 100.
 func (f *fixture) acceptLoss(name string) {
-	l, _ := f.c.registry().Lineage(name)
+	l, _ := f.c.catalog().Lineage(name)
 	l.AcceptsLoss = true
 	f.must(&catalog.SetLineage{Epoch: 1<<16 | 1, Lineage: l})
 }
@@ -31,7 +31,7 @@ func TestARegionBeginsATableOverATrimmedTopicOnlyOnceThatIsAccepted(t *testing.T
 			return o.Fails && strings.Contains(o.Cause, "a/users/0 before offset 100") && strings.Contains(o.Cause, "--accept-missing-history")
 		})
 	})
-	if decided := f.c.registry().Decided(id); len(decided) > 0 {
+	if decided := f.c.catalog().Decided(id); len(decided) > 0 {
 		t.Fatalf("the job begins at %v", decided)
 	}
 

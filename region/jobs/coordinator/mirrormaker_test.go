@@ -69,7 +69,7 @@ func TestCopiesThatWouldCountTwiceRejectAJobAndStopARunningOne(t *testing.T) {
 			t.Errorf("%+v: the check gives %v", c, err)
 		}
 		f.c.stopDoubled(t.Context())
-		if got := f.c.registry().Stopped(id); len(got) != c.stopped {
+		if got := f.c.catalog().Stopped(id); len(got) != c.stopped {
 			t.Errorf("%+v: it has stopped %v", c, got)
 		}
 	}

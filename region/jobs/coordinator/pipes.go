@@ -34,9 +34,9 @@ type livePipe struct {
 
 // pipesOf lists the live pipes by name.
 func pipesOf(state *shard.State) (list []livePipe) {
-	for _, e := range state.Registry().Jobs() {
+	for _, e := range state.Catalog().Jobs() {
 		if g := state.Generation(e.Generation); g != nil && !g.Plan.Needs().Shards && !g.Dormant() {
-			reg := state.Registry()
+			reg := state.Catalog()
 			remote := reg.HasDecided(g.ID) && len(reg.Decided(g.ID)) == 0
 			list = append(list, livePipe{g.ID, g.Plan, g.Plan.Forwards(), liveSources(reg, g.ID), remote})
 		}

@@ -17,13 +17,13 @@ const (
 )
 
 // unpaused removes the tasks of paused generations.
-func unpaused(reg *catalog.Registry, tasks []Task) []Task {
+func unpaused(reg *catalog.Catalog, tasks []Task) []Task {
 	return slices.DeleteFunc(tasks, func(t Task) bool { return reg.Paused(t.Generation) })
 }
 
 // shares divides each limited generation's rate among its assigned sources, mostly by what they have left to read. So they all arrive
 // at about the same time, and none runs far ahead of the watermark. It is a pure function.
-func shares(reg *catalog.Registry, assigned map[Task]string, reported map[Task]SourceStatus) map[Task]float64 {
+func shares(reg *catalog.Catalog, assigned map[Task]string, reported map[Task]SourceStatus) map[Task]float64 {
 	type total struct{ sources, left float64 }
 	out, totals := map[Task]float64{}, map[catalog.Generation]total{}
 	limited := slices.DeleteFunc(slices.Collect(maps.Keys(assigned)), func(t Task) bool { return reg.Generation(t.Generation).Rate <= 0 })

@@ -22,7 +22,7 @@ import (
 // set, it waits until half of a topic's retention has passed. It leaves out logs that don't answer. Any node can answer.
 func (c *Coordinator) RetentionWarnings(ctx context.Context, id crdt.GenerationID, always bool) (warnings []string) {
 	state := c.o.Shards.State(0)
-	g, part := state.Generation(id), state.Registry().Generation(id)
+	g, part := state.Generation(id), state.Catalog().Generation(id)
 	if g == nil || part.Rate != 0 || part.StoppedForGood() {
 		return nil
 	}
@@ -66,7 +66,7 @@ func readOffsets(state *shard.State, g *shard.Generation, self crdt.RegionID) ma
 	out, empty := map[string]map[log.Partition]int64{}, emptyRanges(state)
 	for _, at := range g.SourceStates(self) {
 		of, p := catalog.LogOf(at.Source), partitionOf(at.Source)
-		if state.Registry().Seal(of) != nil {
+		if state.Catalog().Seal(of) != nil {
 			continue
 		}
 		var reach Reach

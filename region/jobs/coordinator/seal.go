@@ -24,7 +24,7 @@ func (c *Coordinator) CopyEnd(ctx context.Context, log crdt.Source) (end int64, 
 	id, last := "", log
 	last.Incarnation--
 	if log.Incarnation > 0 {
-		if seal := c.registry().Seal(last); seal != nil {
+		if seal := c.catalog().Seal(last); seal != nil {
 			id = seal.TopicID
 		}
 	}
@@ -33,7 +33,7 @@ func (c *Coordinator) CopyEnd(ctx context.Context, log crdt.Source) (end int64, 
 
 // Log returns the state of one of the region's own logs. Any node can answer.
 func (c *Coordinator) Log(ctx context.Context, log crdt.Source) (out LogState, err error) {
-	reg := c.registry()
+	reg := c.catalog()
 	for _, e := range reg.Jobs() {
 		stopped, name := reg.Stopped(e.Generation), reg.LineageOf(e).NameOf(e.Generation)
 		reads := !reg.Generation(e.Generation).StoppedForGood() && !c.o.Shards.State(0).Generation(e.Generation).Dormant()

@@ -73,7 +73,7 @@ func (t *topics) describe(ctx context.Context, logs Logs, wanted []string, every
 }
 
 // decide records the first points of own sources that have none yet, after a new job or new partitions.
-func (c *Coordinator) decide(ctx context.Context, reg *catalog.Registry) {
+func (c *Coordinator) decide(ctx context.Context, reg *catalog.Catalog) {
 	jobs, wanted := map[crdt.GenerationID]*shard.Generation{}, map[string]bool{}
 	var plans []*plan.Plan
 	for _, e := range reg.Jobs() {
@@ -171,7 +171,7 @@ func problems(j *plan.Plan, known map[string]log.Topic, remote map[string]bool, 
 }
 
 // liveSources returns the decided sources whose logs are still read. Sealed ones have gone on as another incarnation.
-func liveSources(reg *catalog.Registry, id crdt.GenerationID) []catalog.Decided {
+func liveSources(reg *catalog.Catalog, id crdt.GenerationID) []catalog.Decided {
 	return slices.DeleteFunc(slices.Clone(reg.Decided(id)), func(d catalog.Decided) bool {
 		return reg.Seal(catalog.LogOf(d.Source)) != nil
 	})
@@ -189,7 +189,7 @@ func replaced(name string, t log.Topic, decided []catalog.Decided) bool {
 // decideJob decides the first points of a job's sources that have none: see firstOffsets. While any of the job's
 // local topics can't be read it decides nothing, since the region's sources would be declared without that topic. A sealed log is an
 // exception: its source is declared already, and continues. read has a decided source of each topic and id that is still read.
-func (c *Coordinator) decideJob(ctx context.Context, reg *catalog.Registry, g *shard.Generation,
+func (c *Coordinator) decideJob(ctx context.Context, reg *catalog.Catalog, g *shard.Generation,
 	known map[string]log.Topic, read []catalog.Decided,
 ) error {
 	id, j := g.ID, g.Plan
@@ -239,7 +239,7 @@ func (c *Coordinator) decideJob(ctx context.Context, reg *catalog.Registry, g *s
 }
 
 // decideInLogs returns the first points of sources that begin with what their logs hold.
-func (c *Coordinator) decideInLogs(ctx context.Context, reg *catalog.Registry, g *shard.Generation, known map[string]log.Topic, missing []crdt.Source,
+func (c *Coordinator) decideInLogs(ctx context.Context, reg *catalog.Catalog, g *shard.Generation, known map[string]log.Topic, missing []crdt.Source,
 ) (decided []catalog.Decided, err error) {
 	if len(missing) == 0 {
 		return nil, nil
@@ -274,7 +274,7 @@ func (c *Coordinator) decideInLogs(ctx context.Context, reg *catalog.Registry, g
 
 // sealBefore returns the seal after which a source's log continues. It returns nil if there is none, or if the generation has
 // not read the log before the seal: a newer job begins like any other.
-func sealBefore(reg *catalog.Registry, id crdt.GenerationID, s crdt.Source) *catalog.Seal {
+func sealBefore(reg *catalog.Catalog, id crdt.GenerationID, s crdt.Source) *catalog.Seal {
 	if s.Incarnation == 0 {
 		return nil
 	}
@@ -289,7 +289,7 @@ func sealBefore(reg *catalog.Registry, id crdt.GenerationID, s crdt.Source) *cat
 
 // begin decides the first point of a source in the current topic, whose partition begins at start. Unless it continues a sealed
 // log, that is offset. If ok is false, an operator has to decide.
-func begin(reg *catalog.Registry, id crdt.GenerationID, s crdt.Source, t log.Topic, start, offset int64) (d catalog.Decided, ok bool) {
+func begin(reg *catalog.Catalog, id crdt.GenerationID, s crdt.Source, t log.Topic, start, offset int64) (d catalog.Decided, ok bool) {
 	seal := sealBefore(reg, id, s)
 	if seal == nil {
 		return catalog.Decided{SourcePoint: crdt.SourcePoint{Source: s, Point: crdt.FirstPoint(s, offset)}, TopicID: topicID(t)}, true
@@ -326,7 +326,7 @@ func (c *Coordinator) Check(ctx context.Context, j *plan.Plan, before ...*plan.P
 		}
 	}
 	if why := j.Review.Loop; why != "" {
-		if _, runs := c.registry().Serving(j.Name); !runs { // a running job gets a warning instead
+		if _, runs := c.catalog().Serving(j.Name); !runs { // a running job gets a warning instead
 			return nil, errors.New(why)
 		}
 	}
@@ -351,7 +351,7 @@ func (c *Coordinator) checkInLog(parent context.Context, j *plan.Plan, before []
 		if why := unusable(known[in.Topic], c.o.Region); why != "" {
 			return nil, errors.New(why)
 		}
-		if _, runs := c.registry().Serving(j.Name); !runs {
+		if _, runs := c.catalog().Serving(j.Name); !runs {
 			if _, err := c.groupOffsets(ctx, &in); err != nil {
 				return nil, err
 			}
@@ -382,7 +382,7 @@ func (c *Coordinator) topicWarnings(ctx context.Context, j *plan.Plan, known map
 	others := lists.Filter(c.o.Elsewhere(ctx, append(topicsOf(j), sinks.RejectedTopic)), func(r RegionTopics) bool { return j.Scope.RunsIn(r.Region) })
 	remote := c.remoteTopics([]*plan.Plan{j}, known, func([]string) []RegionTopics { return others })
 	all := append([]RegionTopics{{Region: c.o.Region, Topics: known, Archived: c.o.Archived}}, others...)
-	serving, runs := c.registry().Serving(j.Name)
+	serving, runs := c.catalog().Serving(j.Name)
 	var told []string
 	if g := c.o.Shards.State(0).Generation(serving.Generation); g != nil {
 		told = topicsOf(g.Plan)

@@ -39,10 +39,10 @@ func TestAReplayIsNeverWholeIfItsTableLacksRecordsThatTheJobHasRead(t *testing.T
 		table := []string{"key: {k: k}", "key: [k]\n    table: true\n    envelope: debezium", "aggregates: {n: count()}", "", "window: {tumbling: 1s}", "select: {v: v}"}
 		serving, replay := f.begin(catalog.Generation{Start: crdt.MinTime}, table...), f.begin(catalog.Generation{Start: crdt.MinTime}, table...)
 		s := crdt.Source{Region: "a", Topic: "events"}
-		l, _ := f.c.registry().Lineage("toy")
+		l, _ := f.c.catalog().Lineage("toy")
 		f.must(&catalog.TellLineages{At: l.At, Lineages: []catalog.Lineage{l}})
 		for _, g := range l.Generations {
-			e, _ := f.c.registry().Job(g.Name)
+			e, _ := f.c.catalog().Job(g.Name)
 			f.must(&shard.AddGeneration{ID: g.ID, Name: g.Name, File: e.File, Meaning: e.Meaning, Pinned: e.Pinned})
 		}
 		f.must(&shard.AddSources{Generation: serving, Origin: "a", Sources: []crdt.SourcePoint{{Source: s, Point: crdt.FirstPoint(s, first)}}})
@@ -50,7 +50,7 @@ func TestAReplayIsNeverWholeIfItsTableLacksRecordsThatTheJobHasRead(t *testing.T
 		if err := f.c.recordLost(t.Context(), f.shards.State(0).Generation(replay), decided, map[log.Partition]log.Span{partitionOf(s): {Start: 100, End: 200}}); err != nil {
 			t.Fatal(err)
 		}
-		if got, _ := f.c.registry().WholeFrom(replay); got != want {
+		if got, _ := f.c.catalog().WholeFrom(replay); got != want {
 			t.Errorf("the job has read from offset %d, and its replay is whole from %d, want %d", first, got, want)
 		}
 	}

@@ -93,7 +93,7 @@ func (c *Coordinator) soughtOffsets(ctx context.Context, j *plan.Plan, g catalog
 // servedByOthers returns offsets that are not beyond a generation's first cutover, whether that is decided or not.
 func (c *Coordinator) servedByOthers(job string, id crdt.GenerationID) catalog.Offsets {
 	state := c.o.Shards.State(0)
-	l, ok := state.Registry().Lineage(job)
+	l, ok := state.Catalog().Lineage(job)
 	if cutover, decided := lists.Find(l.Cutovers, func(c catalog.Cutover) bool { return c.Generation == id }); decided {
 		return cutover.Offsets
 	}
@@ -181,7 +181,7 @@ func (c *Coordinator) recordWhole(ctx context.Context, g *shard.Generation, unti
 	if gap := g.Plan.SessionGap(); gap > 0 { // a lost event would have been part of a session that begins within its gap
 		until = min(until, crdt.MaxTime-gap) + gap
 	}
-	if from, _ := c.registry().WholeFrom(g.ID); until > from && !c.propose(ctx, 0, &shard.WholeFrom{Generation: g.ID, From: until}) {
+	if from, _ := c.catalog().WholeFrom(g.ID); until > from && !c.propose(ctx, 0, &shard.WholeFrom{Generation: g.ID, From: until}) {
 		return errUnrecorded
 	}
 	return nil
@@ -200,7 +200,7 @@ func (c *Coordinator) recordLost(ctx context.Context, g *shard.Generation, first
 		if g.IsClock(d.Source) {
 			continue
 		}
-		if span.Start == 0 || d.Point.Offset > span.Start || sealBefore(state.Registry(), g.ID, d.Source) != nil {
+		if span.Start == 0 || d.Point.Offset > span.Start || sealBefore(state.Catalog(), g.ID, d.Source) != nil {
 			continue
 		}
 		if state.Inheritance(g).Suffices(d.Source, span.Start) {
@@ -227,7 +227,7 @@ func (c *Coordinator) recordLost(ctx context.Context, g *shard.Generation, first
 // inheritWhole records that a generation which reads a source from the same offset as the serving one lacks the same events. A still
 // earlier generation may have those, and must keep their windows.
 func (c *Coordinator) inheritWhole(ctx context.Context, g *shard.Generation, s crdt.Source) error {
-	reg := c.registry()
+	reg := c.catalog()
 	l, ok := reg.Lineage(g.Plan.Name)
 	if !ok || g.Plan.Sources()[s.Input].Table {
 		return nil

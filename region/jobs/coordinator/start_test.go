@@ -59,7 +59,7 @@ func (f *fixture) begin(g catalog.Generation, replacements ...string) crdt.Gener
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	l, runs := f.c.registry().Lineage("toy")
+	l, runs := f.c.catalog().Lineage("toy")
 	l, g.Name, g.Number, g.Rate = l.Clone(), "toy", 1, catalog.Unlimited
 	if runs {
 		g.Name, g.Number = "toy-v2", 2
@@ -71,7 +71,7 @@ func (f *fixture) begin(g catalog.Generation, replacements ...string) crdt.Gener
 
 func (f *fixture) setRate(rate int64) {
 	f.t.Helper()
-	l, _ := f.c.registry().Lineage("toy")
+	l, _ := f.c.catalog().Lineage("toy")
 	l = l.Clone()
 	l.SetRate(nil, rate)
 	f.must(&catalog.SetLineage{Epoch: epoch, Lineage: l})
@@ -98,7 +98,7 @@ func TestFirstPointsAreAsLateAsNoRecordOfTheFirstWindowIsMissed(t *testing.T) {
 			f.await("a source", func() bool { return f.sources(id) == 1 })
 			f.logs.set("events", log.Topic{ID: log.TopicID{1}, Partitions: 2})
 			f.await("a new partition", func() bool { return f.sources(id) == 2 })
-			for p, d := range f.c.registry().Decided(id) {
+			for p, d := range f.c.catalog().Decided(id) {
 				if d.Point.Offset != max(c.want, int64(100+p)) {
 					t.Errorf("partition %d begins at %d, want %d", p, d.Point.Offset, c.want)
 				}
@@ -151,10 +151,10 @@ func TestAReplayIsWholeOnlyAfterWhatItCannotRead(t *testing.T) {
 			replay := f.begin(catalog.Generation{Start: c.start}, c.file...)
 			var from int64
 			f.await("the replay's first points", func() (decided bool) {
-				from, decided = f.c.registry().WholeFrom(replay)
+				from, decided = f.c.catalog().WholeFrom(replay)
 				return decided
 			})
-			if own, _ := f.c.registry().WholeFrom(first); from != c.want || own != crdt.MinTime {
+			if own, _ := f.c.catalog().WholeFrom(first); from != c.want || own != crdt.MinTime {
 				t.Errorf("it is whole from %d on, want %d; the first generation from %d on", from, c.want, own)
 			}
 		})
@@ -175,7 +175,7 @@ func TestAPausedJobHasNoWorkerAndNothingIsDue(t *testing.T) {
 	if due := f.c.Due(t.Context()); len(due) > 0 {
 		t.Errorf("%+v is due", due)
 	}
-	if lost := (Task{id, crdt.Source{Region: "b", Topic: "events"}}); len(unpaused(f.c.registry(), []Task{lost})) > 0 {
+	if lost := (Task{id, crdt.Source{Region: "b", Topic: "events"}}); len(unpaused(f.c.catalog(), []Task{lost})) > 0 {
 		t.Fatal("a lost region's source is still read")
 	}
 	w.awaitSources(t, 0)
@@ -197,7 +197,7 @@ func TestAPausedJobIsStillAReaderOfItsLogsUnlessItIsRetired(t *testing.T) {
 	}
 	f.setRate(0)
 	want("toy (paused: resume it)")
-	l, _ := f.c.registry().Lineage("toy")
+	l, _ := f.c.catalog().Lineage("toy")
 	l = l.Clone()
 	l.Generations[0].Retired = true
 	f.must(&catalog.SetLineage{Epoch: epoch, Lineage: l})
@@ -212,14 +212,14 @@ func TestARateIsDividedByWhatSourcesHaveLeft(t *testing.T) {
 		tasks[p] = Task{id, crdt.Source{Region: "a", Topic: "events", Partition: int32(p)}}
 		assigned[tasks[p]] = "w1"
 	}
-	if got := shares(f.c.registry(), assigned, reported); len(got) > 0 {
+	if got := shares(f.c.catalog(), assigned, reported); len(got) > 0 {
 		t.Errorf("without a limit: %v", got)
 	}
 	f.setRate(1000)
 	want := func(rates ...float64) {
 		t.Helper()
 		for p, task := range tasks {
-			if got := shares(f.c.registry(), assigned, reported)[task]; math.Abs(got-rates[p]) > 1e-6 {
+			if got := shares(f.c.catalog(), assigned, reported)[task]; math.Abs(got-rates[p]) > 1e-6 {
 				t.Errorf("partition %d may read %v a second, want %v", p, got, rates[p])
 			}
 		}

@@ -92,7 +92,7 @@ func (c *Coordinator) groupOffsets(ctx context.Context, in *plan.Input) (map[log
 // knownOffsets returns where a generation, or else the one that serves its job, has begun to read an input's topic in this region.
 func (c *Coordinator) knownOffsets(job string, id crdt.GenerationID, in *plan.Input) map[log.Partition]int64 {
 	state := c.o.Shards.State(0)
-	serving, _ := state.Registry().Serving(job)
+	serving, _ := state.Catalog().Serving(job)
 	offsets := map[log.Partition]int64{}
 	for _, g := range []*shard.Generation{state.Generation(serving.Generation), state.Generation(id)} {
 		if g == nil {

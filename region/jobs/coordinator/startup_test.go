@@ -56,7 +56,7 @@ func TestAStartupIsAnOffsetThatReplaysKeep(t *testing.T) {
 			f.await("the replay's sources", func() bool { return f.sources(replay) == 2 })
 
 			for _, id := range []crdt.GenerationID{first, replay} {
-				got := lists.Map(f.c.registry().Decided(id), func(d catalog.Decided) int64 { return d.Point.Offset })
+				got := lists.Map(f.c.catalog().Decided(id), func(d catalog.Decided) int64 { return d.Point.Offset })
 				if want := []int64{c.want, 101}; !slices.Equal(got, want) {
 					t.Errorf("generation %v begins at %v, want %v", id, got, want)
 				}

@@ -47,7 +47,7 @@ func (c *Coordinator) Halts() map[Task]*watershedv1.Halt {
 }
 
 // stopped returns why a source is stopped, or "" if it is not, and whether it resumes once its log fits again.
-func stopped(reg *catalog.Registry, t Task) (reason string, mends bool) {
+func stopped(reg *catalog.Catalog, t Task) (reason string, mends bool) {
 	s, _ := lists.Find(reg.Stopped(t.Generation), func(s catalog.Stopped) bool { return s.Source == t.Source })
 	return s.Reason, log.Cause(s.Cause).OrFrom(s.Reason).Mends()
 }
@@ -55,7 +55,7 @@ func stopped(reg *catalog.Registry, t Task) (reason string, mends bool) {
 // Unfit reports whether a job has stopped reading one of the region's logs because that no longer fits.
 func Unfit(state *shard.State, of crdt.Source) bool {
 	return slices.ContainsFunc(state.Generations(), func(g *shard.Generation) bool {
-		return slices.ContainsFunc(state.Registry().Stopped(g.ID), func(s catalog.Stopped) bool {
+		return slices.ContainsFunc(state.Catalog().Stopped(g.ID), func(s catalog.Stopped) bool {
 			return catalog.LogOf(s.Source) == of && log.Cause(s.Cause).OrFrom(s.Reason).Mends()
 		})
 	})
@@ -64,7 +64,7 @@ func Unfit(state *shard.State, of crdt.Source) bool {
 // resume restarts a source that was stopped because of its log, after its worker has found that the log fits again. (A
 // worker that has not heard of the stop yet also reports that it reads the source.)
 func (c *Coordinator) resume(ctx context.Context, t Task) {
-	reason, mends := stopped(c.registry(), t)
+	reason, mends := stopped(c.catalog(), t)
 	if !mends {
 		return
 	}
@@ -75,7 +75,7 @@ func (c *Coordinator) resume(ctx context.Context, t Task) {
 
 // stop records that a source's log does not fit its point, and logs an error.
 func (c *Coordinator) stop(ctx context.Context, t Task, reason string, cause log.Cause) {
-	if earlier, _ := stopped(c.registry(), t); earlier != "" {
+	if earlier, _ := stopped(c.catalog(), t); earlier != "" {
 		return
 	}
 	c.o.Logger.Error("a source is stopped: the partition no longer matches what was read from it", "source", t.Source, "reason", phrases.ForLog(c.o.Logger, reason))

@@ -84,7 +84,7 @@ func Unfinished(state *shard.State) (logs []crdt.Source) {
 		}
 		logs, rest = append(logs, log), left
 	}
-	return slices.DeleteFunc(logs, func(log crdt.Source) bool { return state.Registry().Seal(log) != nil })
+	return slices.DeleteFunc(logs, func(log crdt.Source) bool { return state.Catalog().Seal(log) != nil })
 }
 
 // takeoverCandidates returns how far shard 0 has come in the sources of unreachable regions and of unreadable or unfinished logs. It leaves out stopped
@@ -113,7 +113,7 @@ func takeoverCandidates(state *shard.State, unfinished []crdt.Source, unreadable
 				}
 			}
 		}
-		for _, s := range state.Registry().Stopped(g.ID) {
+		for _, s := range state.Catalog().Stopped(g.ID) {
 			delete(at, Task{g.ID, s.Source})
 		}
 	}

@@ -13,14 +13,14 @@ import (
 
 // told is what a shard without a copy here has accepted from this leader. The zero value knows nothing of the shard.
 type told struct {
-	registry *catalog.Registry
-	// commands has the hashes of that registry's commands, and of no earlier ones: a file that comes back is sent again.
+	catalog *catalog.Catalog
+	// commands has the hashes of that catalog's commands, and of no earlier ones: a file that comes back is sent again.
 	commands map[xxh3.Uint128]bool
 }
 
 // tell brings a shard without a copy here up to date. Of the commands that any shard might lack, it sends those that are new since
 // the last time.
-func (c *Coordinator) tell(ctx context.Context, id keyspace.ShardID, reg *catalog.Registry) {
+func (c *Coordinator) tell(ctx context.Context, id keyspace.ShardID, reg *catalog.Catalog) {
 	before := c.told[id]
 	c.told[id] = told{} // a command that fails may still take effect
 	list := Everything(reg, id, c.o.Region)
@@ -40,7 +40,7 @@ func (c *Coordinator) tell(ctx context.Context, id keyspace.ShardID, reg *catalo
 		}
 		commands[hash] = true
 	}
-	if was := before.registry; was != nil && (was.SealAt() != reg.SealAt() || was.RegionAt() != reg.RegionAt()) {
+	if was := before.catalog; was != nil && (was.SealAt() != reg.SealAt() || was.RegionAt() != reg.RegionAt()) {
 		return // such news can make a shard discard its sources, so the next look tells it everything
 	}
 	c.told[id] = told{reg, commands}

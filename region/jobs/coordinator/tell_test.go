@@ -90,7 +90,7 @@ func TestAShardElsewhereKeepsADeletedJobUntilThePurgeAndGetsItBack(t *testing.T)
 		t.Fatal(err)
 	}
 	// enter decides a command against one side of a fork, and checks how many generations shard 1 then has.
-	enter := func(side *catalog.Registry, c catalog.Command, live, shelved int) {
+	enter := func(side *catalog.Catalog, c catalog.Command, live, shelved int) {
 		t.Helper()
 		entries, _, err := catalog.Writer{Nonce: 1}.Decide(c, side, catalog.Deployment{Shards: 3})
 		if err != nil {
@@ -104,10 +104,10 @@ func TestAShardElsewhereKeepsADeletedJobUntilThePurgeAndGetsItBack(t *testing.T)
 			t.Fatalf("after %T, shard 1 has %d live generations and %d shelved ones", c, len(st.Generations()), len(st.Shelved()))
 		}
 	}
-	enter(f.c.registry(), &catalog.JobApply{Epoch: 1, Name: j.Name, File: j.File, Meaning: j.Meaning()}, 1, 0)
-	before := f.c.registry()
+	enter(f.c.catalog(), &catalog.JobApply{Epoch: 1, Name: j.Name, File: j.File, Meaning: j.Meaning()}, 1, 0)
+	before := f.c.catalog()
 	enter(before, &catalog.JobDelete{Epoch: 1, Name: j.Name}, 0, 1)
 	enter(before, &catalog.JobApply{Epoch: 2, Name: j.Name, File: jobFile("retention: 2h\n"), Meaning: j.Meaning()}, 1, 0)
-	enter(f.c.registry(), &catalog.JobDelete{Epoch: 2, Name: j.Name}, 0, 1)
-	enter(f.c.registry(), &catalog.Agree{Epoch: 2, Agreement: f.c.registry().Unagreed()}, 0, 0)
+	enter(f.c.catalog(), &catalog.JobDelete{Epoch: 2, Name: j.Name}, 0, 1)
+	enter(f.c.catalog(), &catalog.Agree{Epoch: 2, Agreement: f.c.catalog().Unagreed()}, 0, 0)
 }

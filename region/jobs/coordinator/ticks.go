@@ -89,7 +89,7 @@ func (c *Coordinator) boundTicks(ctx context.Context) {
 }
 
 // tickForNewJobs writes a tick before a job's first points are decided. Until then the topic may be missing, or end with an old time.
-func (c *Coordinator) tickForNewJobs(ctx context.Context, reg *catalog.Registry) {
+func (c *Coordinator) tickForNewJobs(ctx context.Context, reg *catalog.Catalog) {
 	c.warnings.mu.Lock()
 	failing := c.warnings.tickError != nil // tickLoop tries again, and holds up no other job
 	c.warnings.mu.Unlock()
@@ -110,7 +110,7 @@ func (c *Coordinator) tick(ctx context.Context) error {
 	c.ticker.mu.Lock()
 	defer c.ticker.mu.Unlock()
 	state := c.o.Shards.State(0)
-	if in := state.Registry().Current(crdt.Source{Region: c.o.Region, Topic: plan.ClockTopic}); in != c.ticker.in { // jobs may have skipped the deletes
+	if in := state.Catalog().Current(crdt.Source{Region: c.o.Region, Topic: plan.ClockTopic}); in != c.ticker.in { // jobs may have skipped the deletes
 		c.ticker.in, c.ticker.deleted = in, nil
 	}
 	deleted := slices.Clone(c.ticker.deleted)

@@ -41,7 +41,7 @@ func (c *Coordinator) Undecided(warnings map[crdt.GenerationID][]string) {
 
 // verdictWarnings says which sources wait at a record that can't be passed over.
 func (c *Coordinator) verdictWarnings(id crdt.GenerationID) (out []string) {
-	for _, v := range c.registry().VerdictsOf(id) {
+	for _, v := range c.catalog().VerdictsOf(id) {
 		if waits := c.Status(Task{id, v.Source}).Suspect; v.Finding == catalog.Dismissed && waits != nil && *waits == v.Offset {
 			out = append(out, fmt.Sprintf("record %s@%d ends its processor here, but has been answered before, so it can't be passed over: "+
 				"does this node's processor have less memory or time, or other code?", v.Source, v.Offset))
@@ -54,7 +54,7 @@ func (c *Coordinator) verdictWarnings(id crdt.GenerationID) (out []string) {
 func (c *Coordinator) PassedOver(id crdt.GenerationID) (summary, reason string) {
 	var last catalog.Verdict
 	n := 0
-	for _, v := range c.registry().VerdictsOf(id) {
+	for _, v := range c.catalog().VerdictsOf(id) {
 		if v.Finding != catalog.Passed {
 			continue
 		}

@@ -257,7 +257,7 @@ func (c *Coordinator) take(t Task, s SourceStatus) bool {
 		c.mu.reported[t] = s
 		return true
 	}
-	if !isDecided(c.registry().Decided(t.Generation), t.Source) {
+	if !isDecided(c.catalog().Decided(t.Generation), t.Source) {
 		return false
 	}
 	c.mu.Lock()
@@ -271,7 +271,7 @@ func (c *Coordinator) take(t Task, s SourceStatus) bool {
 	return true
 }
 
-// assignLoop updates the assignment whenever the registry or the workers change.
+// assignLoop updates the assignment whenever the catalog or the workers change.
 func (c *Coordinator) assignLoop(ctx context.Context) {
 	for more := true; more; more = clock.Sleep(ctx, clock.Next(min(c.o.Grace/4, 100*time.Millisecond))) {
 		c.assign()
@@ -281,7 +281,7 @@ func (c *Coordinator) assignLoop(ctx context.Context) {
 // assign makes a new assignment while this node leads. After that everything is forgotten, and workers would be told that
 // there is nothing to do. A new coordinator waits for all workers to appear, but not longer than Grace.
 func (c *Coordinator) assign() {
-	reg := c.registry()
+	reg := c.catalog()
 	dead, nodes := map[string]bool{}, c.o.Nodes()
 	for _, node := range nodes {
 		dead[node] = c.o.Dead(node)
@@ -310,16 +310,16 @@ func (c *Coordinator) assign() {
 	}
 	away := c.o.Shards.State(0).Unreachable
 	if !slices.Equal(away, c.mu.away) {
-		c.mu.registry = nil // the same one may give other stops now
+		c.mu.catalog = nil // the same one may give other stops now
 	}
-	if reg != c.mu.registry || !time.Now().Before(c.mu.current) {
+	if reg != c.mu.catalog || !time.Now().Before(c.mu.current) {
 		c.mu.current, c.mu.away = time.Now().Add(c.o.Tick), away
 		c.reassignLocked(reg)
 	}
 }
 
 // reassignLocked spreads all tasks over the workers, and wakes their sessions if that changes anything.
-func (c *Coordinator) reassignLocked(reg *catalog.Registry) {
+func (c *Coordinator) reassignLocked(reg *catalog.Catalog) {
 	state := c.o.Shards.State(0)
 	unfinished, regions := Unfinished(state), state.Members(&shard.Config{Regions: c.o.Members})
 	lost := takeoverCandidates(state, unfinished, c.o.Unreadable)
@@ -353,14 +353,14 @@ func (c *Coordinator) reassignLocked(reg *catalog.Registry) {
 		}
 	}
 	fed := upstreams(pipesOf(state), tasks, c.mu.reported)
-	same, rates := reg == c.mu.registry && state.Format == c.mu.format && maps.Equal(next, c.mu.assigned), c.mu.shares
+	same, rates := reg == c.mu.catalog && state.Format == c.mu.format && maps.Equal(next, c.mu.assigned), c.mu.shares
 	if !same || time.Since(c.mu.shared) >= shareEvery {
 		rates, c.mu.shared = shares(reg, next, c.mu.reported), time.Now()
 	}
 	if same && maps.EqualFunc(fed, c.mu.upstream, slices.Equal) && maps.Equal(rates, c.mu.shares) {
 		return
 	}
-	c.mu.registry, c.mu.assigned, c.mu.upstream, c.mu.shares = reg, next, fed, rates
+	c.mu.catalog, c.mu.assigned, c.mu.upstream, c.mu.shares = reg, next, fed, rates
 	c.mu.format = state.Format
 	c.mu.revision++
 	for _, w := range c.mu.members {
@@ -381,7 +381,7 @@ func (c *Coordinator) readersLocked() []string {
 // not fit: their workers check regularly whether it fits again, until a seal of the log is proposed.
 func tasksOf(state *shard.State) []Task {
 	var out []Task
-	reg := state.Registry()
+	reg := state.Catalog()
 	for _, e := range reg.Jobs() {
 		if !assignable(state, e) {
 			continue
@@ -403,33 +403,33 @@ func (c *Coordinator) assignment(name string, s *session) (*regionv1.Assignment,
 	if w := c.mu.members[name]; c.mu.lead.Err() == nil && (w == nil || w.session != s) {
 		return nil, false
 	}
-	if c.mu.registry == nil {
+	if c.mu.catalog == nil {
 		return nil, true
 	}
 	out := &regionv1.Assignment{Revision: c.mu.revision, LeaseMs: c.o.Lease.Milliseconds()}
 	state := c.o.Shards.State(0)
 	read, copied := emptyRanges(state), c.copiedLocked(name)
-	for _, e := range c.mu.registry.Jobs() {
+	for _, e := range c.mu.catalog.Jobs() {
 		part := &regionv1.JobAssignment{Generation: e.Generation[:], File: e.File, Suffix: e.Tag.Suffix(), Format: state.Format}
-		part.Name = c.mu.registry.LineageOf(e).NameOf(e.Generation)
-		if start := c.mu.registry.Generation(e.Generation).Start; start != crdt.MinTime {
+		part.Name = c.mu.catalog.LineageOf(e).NameOf(e.Generation)
+		if start := c.mu.catalog.Generation(e.Generation).Start; start != crdt.MinTime {
 			part.StartMs = &start
 		}
-		if ancestors := c.mu.registry.Ancestors(e.Generation); ancestors != nil {
+		if ancestors := c.mu.catalog.Ancestors(e.Generation); ancestors != nil {
 			part.Ancestors = catalog.AppendAncestors(nil, ancestors)
 		}
-		part.NamesGeneration, part.Muted = sharing.In(state, c.mu.registry.LineageOf(e)).Sides(e.Generation)
-		part.Original = originalOf(c.mu.registry, e.Generation, c.o.Shards.Shards())
+		part.NamesGeneration, part.Muted = sharing.In(state, c.mu.catalog.LineageOf(e)).Sides(e.Generation)
+		part.Original = originalOf(c.mu.catalog, e.Generation, c.o.Shards.Shards())
 		for _, p := range e.Pinned {
 			part.Pinned = append(part.Pinned, &regionv1.PinnedVersion{Name: p.Name, Version: uint32(p.Version)})
 		}
-		for _, sp := range c.mu.registry.Decided(e.Generation) {
+		for _, sp := range c.mu.catalog.Decided(e.Generation) {
 			if c.mu.assigned[Task{e.Generation, sp.Source}] == name {
 				s := &regionv1.AssignedSource{
 					Source: crdt.AppendSource(nil, sp.Source), First: crdt.AppendPoint(nil, sp.Point), TopicId: sp.TopicID,
-					Passed: c.mu.registry.Passed(e.Generation, sp.Source), Rate: c.mu.shares[Task{e.Generation, sp.Source}],
-					Stop:      stopOf(state, c.mu.registry, Task{e.Generation, sp.Source}),
-					SidesFrom: sidesFrom(state, c.mu.registry, Task{e.Generation, sp.Source}), SkipsBelow: c.mu.registry.SkipsBelow(e.Generation, sp.Source),
+					Passed: c.mu.catalog.Passed(e.Generation, sp.Source), Rate: c.mu.shares[Task{e.Generation, sp.Source}],
+					Stop:      stopOf(state, c.mu.catalog, Task{e.Generation, sp.Source}),
+					SidesFrom: sidesFrom(state, c.mu.catalog, Task{e.Generation, sp.Source}), SkipsBelow: c.mu.catalog.SkipsBelow(e.Generation, sp.Source),
 				}
 				if i, ok := slices.BinarySearchFunc(read, catalog.LogOf(sp.Source), compareEmptyRange); ok {
 					s.ReadFrom, s.ReadTo = read[i].from, read[i].to
@@ -441,8 +441,8 @@ func (c *Coordinator) assignment(name string, s *session) (*regionv1.Assignment,
 		for _, t := range slices.SortedFunc(slices.Values(copied[e.Generation]), CompareTasks) {
 			part.Sources = append(part.Sources, &regionv1.AssignedSource{
 				Source: crdt.AppendSource(nil, t.Source), First: crdt.AppendPoint(nil, crdt.Point{}),
-				Passed: c.mu.registry.Passed(e.Generation, t.Source), Rate: c.mu.shares[t], Stop: stopOf(state, c.mu.registry, t),
-				SidesFrom: sidesFrom(state, c.mu.registry, t), SkipsBelow: c.mu.registry.SkipsBelow(e.Generation, t.Source),
+				Passed: c.mu.catalog.Passed(e.Generation, t.Source), Rate: c.mu.shares[t], Stop: stopOf(state, c.mu.catalog, t),
+				SidesFrom: sidesFrom(state, c.mu.catalog, t), SkipsBelow: c.mu.catalog.SkipsBelow(e.Generation, t.Source),
 			})
 		}
 		if len(part.Sources) > 0 {

@@ -31,8 +31,8 @@ func In(st *shard.State, l catalog.Lineage) Files {
 		if g := st.Generation(id); g != nil {
 			return g.Plan
 		}
-		g, _ := l.Generation(id) // the registry has it before the shard is told
-		e, _ := st.Registry().Job(g.Name)
+		g, _ := l.Generation(id) // the catalog has it before the shard is told
+		e, _ := st.Catalog().Job(g.Name)
 		j, _ := job.Load(e.Name, e.File, e.Pinned)
 		return j
 	}}

@@ -189,7 +189,7 @@ func (x *Rescaler) resume(waits string) catalog.Lineage {
 	return next
 }
 
-// TakeOver returns the first edit of a new owner of the registry. After `owner force` it may lack an entry by which the former one has
+// TakeOver returns the first edit of a new owner of the catalog. After `owner force` it may lack an entry by which the former one has
 // switched, and then sinks have rows that the old generation's could not replace.
 func (x *Rescaler) TakeOver(now time.Time) catalog.Lineage {
 	switch r := x.lineage.Rescale; {
@@ -212,7 +212,7 @@ func Fail(l catalog.Lineage, why string, now time.Time) catalog.Lineage {
 
 // Disrupted says why a rescale can't switch any more, or returns "". Nobody could bring both generations to the same offsets in a
 // log that has been lost since it began.
-func Disrupted(reg *catalog.Registry, r *catalog.Rescale) string {
+func Disrupted(reg *catalog.Catalog, r *catalog.Rescale) string {
 	for _, e := range reg.After(reg.PositionOf(r.To)) {
 		switch e.Op {
 		case catalog.RegionLeaves, catalog.RegionRemoved:

@@ -18,19 +18,19 @@ const (
 	agreeSoon, agreeSeldom = 100 * time.Millisecond, 10 * time.Second
 )
 
-// KeepAgreeing enters a catalog.Agreement whenever every region with data has caught up with the registry. That lets shards drop what
-// was deleted. It is a task of shard 0's leader, and acts while this region owns the registry. changed returns a channel that is closed
+// KeepAgreeing enters a catalog.Agreement whenever every region with data has caught up with the catalog. That lets shards drop what
+// was deleted. It is a task of shard 0's leader, and acts while this region owns the catalog. changed returns a channel that is closed
 // when either may have changed.
 func (w *Runner) KeepAgreeing(ctx context.Context, changed func() <-chan struct{}) {
-	var agreed *catalog.Registry // the last one with nothing to agree on
+	var agreed *catalog.Catalog // the last one with nothing to agree on
 	backoff := clock.Backoff{First: agreeSoon, Last: agreeSeldom}
 	for ctx.Err() == nil {
 		next, state := changed(), w.Router.State(0)
 		acts := state.Owns()
-		if reg := state.Registry(); acts && reg != agreed && w.unagreed(state).Empty() {
+		if reg := state.Catalog(); acts && reg != agreed && w.unagreed(state).Empty() {
 			agreed = reg
 		}
-		if !acts || state.Registry() == agreed {
+		if !acts || state.Catalog() == agreed {
 			backoff = clock.Backoff{First: agreeSoon, Last: agreeSeldom}
 			_ = clock.Await(ctx, next) // the loop ends with the context
 			continue
@@ -50,23 +50,23 @@ func (w *Runner) membersOf(state *shard.State) []crdt.RegionID {
 
 // unagreed leaves out the versions of a single region, which has no other side of a fork.
 func (w *Runner) unagreed(state *shard.State) catalog.Agreement {
-	a := state.Registry().Unagreed()
+	a := state.Catalog().Unagreed()
 	if len(w.membersOf(state)) == 1 {
 		a.Versions = nil
 	}
 	return a
 }
 
-// agree enters what follows from a state's registry, if the members have all its entries and no others. One of theirs could be from the
+// agree enters what follows from a state's catalog, if the members have all its entries and no others. One of theirs could be from the
 // other side of a fork, and still use what was deleted.
 func (w *Runner) agree(ctx context.Context, state *shard.State) bool {
-	reg := state.Registry()
+	reg := state.Catalog()
 	asking, cancel := context.WithTimeout(ctx, enteredWithin)
 	defer cancel()
 	agrees := func(region crdt.RegionID) bool {
 		return string(region) == w.Region || w.awaitOther(asking, string(region), reg.Position())
 	}
-	if !lists.All(w.membersOf(state), agrees) || !w.registry().Holds(reg.Fingerprint(reg.Position()), reg.Position()) {
+	if !lists.All(w.membersOf(state), agrees) || !w.catalog().Holds(reg.Fingerprint(reg.Position()), reg.Position()) {
 		return false
 	}
 	result, err := w.Enter(ctx, &catalog.Agree{Agreement: w.unagreed(state)})

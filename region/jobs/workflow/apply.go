@@ -15,7 +15,7 @@ import (
 	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
-// Apply enters a job's file into the registry. The start of a new job is resolved here, once, and entered with it. A region that hears
+// Apply enters a job's file into the catalog. The start of a new job is resolved here, once, and entered with it. A region that hears
 // of the job later so has the same windows.
 func (w *Runner) Apply(ctx context.Context, j *plan.Plan) (shard.Result, error) {
 	count := w.parallelism(ctx, j)
@@ -49,7 +49,7 @@ func (w *Runner) ApplyBatch(ctx context.Context, batch catalog.Command) (shard.R
 	if err != nil || result.Generation == (crdt.GenerationID{}) {
 		return result, err
 	}
-	return result, w.hear(ctx, func(r *catalog.Registry) bool { return r.PositionOf(result.Generation) != 0 })
+	return result, w.hear(ctx, func(r *catalog.Catalog) bool { return r.PositionOf(result.Generation) != 0 })
 }
 
 // parallelism returns the number of shards that a job asks for, or 0 for all. The command carries it, so all builds choose the same range.
@@ -71,7 +71,7 @@ func fixedParallelism(j *plan.Plan) int {
 // automaticParallelism returns on how many shards those of some jobs start whose parallelism is auto.
 func (w *Runner) automaticParallelism(ctx context.Context, jobs ...*plan.Plan) int {
 	fresh := lists.Filter(jobs, func(j *plan.Plan) bool {
-		_, runs := w.registry().Serving(j.Name)
+		_, runs := w.catalog().Serving(j.Name)
 		return !runs
 	})
 	isSmall := func(j *plan.Plan) bool {
@@ -86,7 +86,7 @@ func (w *Runner) automaticParallelism(ctx context.Context, jobs ...*plan.Plan) i
 
 func (w *Runner) applying(j *plan.Plan, count int) catalog.JobApply {
 	pins := job.WithShards(job.PinsOf(j), keyspace.ShardRange{Count: count})
-	return catalog.JobApply{Name: j.Name, File: j.File, Meaning: w.registry().MeaningOf(j), Pinned: pins}
+	return catalog.JobApply{Name: j.Name, File: j.File, Meaning: w.catalog().MeaningOf(j), Pinned: pins}
 }
 
 // beginning returns the command that enters a new job with a rate.

@@ -53,7 +53,7 @@ func (w *Runner) mayOwn(region string) error {
 	case r.Witness:
 		return status.Errorf(codes.FailedPrecondition, "region %s is a witness: it stores no data and can't own shards", region)
 	}
-	if stage, _ := w.registry().Region(crdt.RegionID(region)); stage > catalog.Member {
+	if stage, _ := w.catalog().Region(crdt.RegionID(region)); stage > catalog.Member {
 		return status.Errorf(codes.FailedPrecondition, "region %s is %v", region, stage)
 	}
 	return nil

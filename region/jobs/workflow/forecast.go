@@ -12,7 +12,7 @@ import (
 	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
-// unbegun stands for the id of a generation that is not in the registry yet.
+// unbegun stands for the id of a generation that is not in the catalog yet.
 var unbegun = crdt.GenerationID{0xff}
 
 // ForecastSwitch returns why a switch to a Lineage's last generation would be refused, although that has yet to begin. It supposes that
@@ -45,7 +45,7 @@ func (w *Runner) ForecastSwitch(l catalog.Lineage, j *plan.Plan, wholeFrom int64
 	}
 	caughtUp := extents[l.Serving().ID]
 	caughtUp.WholeFrom, caughtUp.Horizon, caughtUp.Lacks = wholeFrom, j.From(to.Start).Last().FirstHorizon(), nil
-	shards := w.registry().ShardsOf(l.Serving().ID, w.Shards)
+	shards := w.catalog().ShardsOf(l.Serving().ID, w.Shards)
 	v.Lineage, v.Generations = l, append(v.Generations, switching.Generation{Generation: *to, Extent: caughtUp, Job: j, Shards: shards})
 	d, err := v.Decide(h, time.Now().UnixMilli())
 	if err != nil {

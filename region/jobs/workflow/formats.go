@@ -52,7 +52,7 @@ func (w *Runner) Raised(ctx context.Context) (bool, []*watershedv1.Region) {
 // checks that for the nodes of the previous release, which don't.
 func writesFileTooEarly(first *shard.State, c shard.Command) bool {
 	isNew := func(f *catalog.JobApply) bool {
-		return !slices.ContainsFunc(first.Registry().Jobs(), func(e catalog.Entry) bool { return bytes.Equal(e.File, f.File) })
+		return !slices.ContainsFunc(first.Catalog().Jobs(), func(e catalog.Entry) bool { return bytes.Equal(e.File, f.File) })
 	}
 	files := catalog.FilesOf(c)
 	if begin, ok := c.(*catalog.JobBegin); ok {

@@ -90,7 +90,7 @@ func (w *Runner) HoldLog(ctx context.Context, log crdt.Source, in *peerv1.HoldLo
 		if err != nil {
 			return nil, status.Error(codes.Unavailable, err.Error())
 		}
-		if now.Stopped != "" && len(now.Readers) > 0 && w.registry().Seal(log) == nil {
+		if now.Stopped != "" && len(now.Readers) > 0 && w.catalog().Seal(log) == nil {
 			return nil, status.Errorf(codes.FailedPrecondition, "can't seal partition %s (mark it as ended): one job has stopped reading the partition, but %s still reads it. A seal now would skip records or count them twice. Try again when all jobs have "+
 				"stopped reading it, or delete the stopped job and apply it again",
 				log, strings.Join(now.Readers, ", "))
@@ -226,7 +226,7 @@ func (w *Runner) leastOffsetIn(ctx context.Context, log crdt.Source) (least int6
 			return 0, err
 		}
 		for _, s := range stands {
-			if g := w.Router.State(0).Generation(s.Generation); g == nil || g.Plan.Needs().Shards && !w.registry().Generation(g.ID).StoppedForGood() {
+			if g := w.Router.State(0).Generation(s.Generation); g == nil || g.Plan.Needs().Shards && !w.catalog().Generation(g.ID).StoppedForGood() {
 				least = min(least, s.Point.Offset)
 			}
 		}
@@ -237,7 +237,7 @@ func (w *Runner) leastOffsetIn(ctx context.Context, log crdt.Source) (least int6
 // pausedReader returns a paused generation that has yet to read a log.
 func (w *Runner) pausedReader(log crdt.Source) (*shard.Generation, bool) {
 	return lists.Find(w.Router.State(0).Generations(), func(g *shard.Generation) bool {
-		part := w.registry().Generation(g.ID)
+		part := w.catalog().Generation(g.ID)
 		return part.Rate == 0 && !part.StoppedForGood() && slices.ContainsFunc(g.Plan.Sources(), func(in plan.Input) bool { return in.Topic == log.Topic })
 	})
 }

@@ -25,7 +25,7 @@ const movesWithin = time.Second
 func (w *Runner) allowFor(h *catalog.Hold, in *watershedv1.SwitchRequest) error {
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(in.GetDropHistory()))) {
 		_, listed := w.Member(name)
-		if _, entered := w.registry().Region(crdt.RegionID(name)); !listed && !entered {
+		if _, entered := w.catalog().Region(crdt.RegionID(name)); !listed && !entered {
 			return status.Errorf(codes.InvalidArgument, "there has never been a region %.64q, so it has no history to drop", name)
 		}
 		h.Drop = append(h.Drop, crdt.RegionID(name))
@@ -79,8 +79,8 @@ func (w *Runner) CheckSent(ctx context.Context, l catalog.Lineage, g catalog.Gen
 			return refuse("%s is still needed: %s; watershed job show %[1]s shows why, and --force deletes it anyway", g.Label(), why)
 		}
 	}
-	if now, _ := w.registry().Lineage(l.Job); now.At != l.At {
-		return nil // the registry refuses the deletion, which then begins again
+	if now, _ := w.catalog().Lineage(l.Job); now.At != l.At {
+		return nil // the catalog refuses the deletion, which then begins again
 	}
 	return refuse("not every region has confirmed that the rows of %s were emitted: delete it later, or with --force", g.Label())
 }

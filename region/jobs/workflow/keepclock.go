@@ -45,7 +45,7 @@ func (w *Runner) KeepClock(ctx context.Context) {
 func (w *Runner) sealClock(ctx context.Context, part crdt.Source) error {
 	ctx, cancel := context.WithTimeout(ctx, clockSealWithin)
 	defer cancel()
-	if err := roomForSeal(w.registry().Seals()); err != nil {
+	if err := roomForSeal(w.catalog().Seals()); err != nil {
 		return err
 	}
 	if _, err := w.Coordinator.Log(ctx, part); err != nil { // before any shard promises what only a seal ends

@@ -22,12 +22,12 @@ const retireSoon, retireSeldom = 100 * time.Millisecond, 30 * time.Second
 // copiedSeldom is the longest pause between two looks at a job that copies another, whose deletion may be waiting.
 const copiedSeldom = 2 * time.Second
 
-// KeepLineages decides the switches that were asked for, drives rescales, releases upstreams and retires replaced generations, while this region owns the registry. It is a
+// KeepLineages decides the switches that were asked for, drives rescales, releases upstreams and retires replaced generations, while this region owns the catalog. It is a
 // task of shard 0's leader. changed returns a channel that is closed when that shard has applied its next command.
 func (w *Runner) KeepLineages(ctx context.Context, changed func() <-chan struct{}) {
 	type term struct {
-		registry *catalog.Registry
-		epoch    uint64 // 0 while another region owns it
+		catalog *catalog.Catalog
+		epoch   uint64 // 0 while another region owns it
 	}
 	var (
 		last  term
@@ -37,12 +37,12 @@ func (w *Runner) KeepLineages(ctx context.Context, changed func() <-chan struct{
 	defer tasks.Wait()
 	for {
 		next, state := changed(), w.Router.State(0)
-		now := term{registry: state.Registry()}
+		now := term{catalog: state.Catalog()}
 		if state.Owns() {
 			now.epoch = uint64(state.Epoch())
 		}
 		if now != last {
-			due := dueLineages(now.registry, now.epoch)
+			due := dueLineages(now.catalog, now.epoch)
 			for at, stop := range stops {
 				if _, stays := due[at]; !stays || now.epoch != last.epoch {
 					stop()
@@ -64,8 +64,8 @@ func (w *Runner) KeepLineages(ctx context.Context, changed func() <-chan struct{
 	}
 }
 
-// dueLineages returns those that the registry's owner looks after, by id.
-func dueLineages(reg *catalog.Registry, epoch uint64) map[crdt.GenerationID]catalog.Lineage {
+// dueLineages returns those that the catalog's owner looks after, by id.
+func dueLineages(reg *catalog.Catalog, epoch uint64) map[crdt.GenerationID]catalog.Lineage {
 	due := map[crdt.GenerationID]catalog.Lineage{}
 	for _, l := range reg.Lineages() {
 		if epoch > 0 && (len(l.Generations) > 1 || l.Hold != nil || l.Copying()) {

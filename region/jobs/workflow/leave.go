@@ -59,7 +59,7 @@ func (w *Runner) regionToRemove(name string) (config.Region, error) {
 }
 
 // RemoveRegion implements the service. First the region stops taking anything new. Then the others catch up with it, it is
-// left out of the owned logs, and finally the registry records that it is gone. A call that fails can be made again.
+// left out of the owned logs, and finally the catalog records that it is gone. A call that fails can be made again.
 func (w *Runner) RemoveRegion(ctx context.Context, in *watershedv1.RemoveRegionRequest) (*watershedv1.RemoveRegionResponse, error) {
 	if in.Shard != nil {
 		return w.leaveShard(ctx, in)
@@ -154,7 +154,7 @@ func (w *Runner) drain(ctx context.Context, r config.Region, resigned bool) (lef
 	}
 	ctx, cancel := context.WithTimeout(ctx, emptyWithin)
 	defer cancel()
-	if !w.awaitOther(ctx, r.Name, w.registry().Position()) {
+	if !w.awaitOther(ctx, r.Name, w.catalog().Position()) {
 		return left, false, nil
 	}
 	from := time.Now().Add(toldAfter)
@@ -173,7 +173,7 @@ func (w *Runner) drain(ctx context.Context, r config.Region, resigned bool) (lef
 	}
 }
 
-// stage enters a region's new stage into the registry, and names the regions that have yet to hear of it.
+// stage enters a region's new stage into the catalog, and names the regions that have yet to hear of it.
 func (w *Runner) stage(ctx context.Context, region string, to catalog.Stage) (missing []string, err error) {
 	res, err := w.Submit(ctx, &catalog.ChangeRegion{Region: crdt.RegionID(region), Stage: to})
 	if err == nil && !res.Code.Accepted() {
@@ -183,9 +183,9 @@ func (w *Runner) stage(ctx context.Context, region string, to catalog.Stage) (mi
 		return nil, err
 	}
 	if r, _ := w.Member(region); res.Code == shard.Duplicate && to == catalog.Member && !r.Added {
-		return nil, nil // it is a founding region, so the registry has no entry for others to hear of
+		return nil, nil // it is a founding region, so the catalog has no entry for others to hear of
 	}
-	_, missing = w.AwaitEntry(ctx, func(r *catalog.Registry) uint64 {
+	_, missing = w.AwaitEntry(ctx, func(r *catalog.Catalog) uint64 {
 		for _, e := range slices.Backward(r.After(0)) {
 			if now, known := r.Region(crdt.RegionID(region)); known && now == to && e.Name == region && e.Op == to.Op() {
 				return e.Position
@@ -220,7 +220,7 @@ func (w *Runner) AddRegion(ctx context.Context, in *watershedv1.AddRegionRequest
 		return nil, status.Errorf(codes.FailedPrecondition, "region %.64q is not in this node's configuration file: add it to the "+
 			"files of all nodes first, with added: true", in.GetRegion())
 	}
-	if _, known := w.registry().Region(crdt.RegionID(r.Name)); r.Witness && !known {
+	if _, known := w.catalog().Region(crdt.RegionID(r.Name)); r.Witness && !known {
 		return &watershedv1.AddRegionResponse{}, nil // it votes as soon as its nodes run
 	}
 	_, err := w.stage(ctx, r.Name, catalog.Member)
@@ -232,7 +232,7 @@ const maxHeld = 2
 
 // Join asks a shard's owner to admit a region as a member of the shard's owned log.
 func (w *Runner) Join(ctx context.Context, in *peerv1.JoinRequest) (*peerv1.JoinResponse, error) {
-	if stage, _ := w.registry().Region(crdt.RegionID(in.GetHello().GetRegion())); stage > catalog.Member {
+	if stage, _ := w.catalog().Region(crdt.RegionID(in.GetHello().GetRegion())); stage > catalog.Member {
 		return nil, status.Errorf(codes.FailedPrecondition, "region %s is %v", in.GetHello().GetRegion(), stage)
 	}
 	out := &peerv1.JoinResponse{}
@@ -298,6 +298,6 @@ func (w *Runner) ended(log crdt.Source) bool {
 		return false
 	}
 	log.Incarnation--
-	seal := w.registry().Seal(log)
+	seal := w.catalog().Seal(log)
 	return seal != nil && w.nextIncarnationStart(seal) == catalog.Undecided
 }

@@ -139,7 +139,7 @@ func TestARegionThatCanNotLeaveIsTakenBack(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t, "b")
 				var stages []catalog.Stage // that b was in when it was asked
-				stage := func() catalog.Stage { at, _ := w.registry().Region("b"); return at }
+				stage := func() catalog.Stage { at, _ := w.catalog().Region("b"); return at }
 				w.play = func(region string, in proto.Message) (proto.Message, error) {
 					if at := stage(); len(stages) == 0 || stages[len(stages)-1] != at {
 						stages = append(stages, at)

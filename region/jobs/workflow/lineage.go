@@ -31,7 +31,7 @@ func (w *Runner) SwapLineage(ctx context.Context, name string,
 		return catalog.Lineage{}, err
 	}
 	for {
-		before, only, ok := w.registry().Resolve(name)
+		before, only, ok := w.catalog().Resolve(name)
 		if !ok {
 			return catalog.Lineage{}, status.Errorf(codes.NotFound, "there is no job %s", name)
 		}
@@ -59,7 +59,7 @@ func (w *Runner) SwapLineage(ctx context.Context, name string,
 func (w *Runner) awaitEdit(ctx context.Context, before catalog.Lineage) bool {
 	ctx, cancel := context.WithTimeout(ctx, editedWithin)
 	defer cancel()
-	return w.awaitRegistry(ctx, func(r *catalog.Registry) bool {
+	return w.awaitCatalog(ctx, func(r *catalog.Catalog) bool {
 		now, _ := r.Lineage(before.Job)
 		return now.At != before.At
 	})
@@ -67,6 +67,6 @@ func (w *Runner) awaitEdit(ctx context.Context, before catalog.Lineage) bool {
 
 // AwaitLineage waits until the shards of every region that answers know of an edit, and names the other regions.
 func (w *Runner) AwaitLineage(ctx context.Context, l catalog.Lineage) (missing []string) {
-	_, missing = w.AwaitEntry(ctx, func(r *catalog.Registry) uint64 { return r.PositionOf(l.At) })
+	_, missing = w.AwaitEntry(ctx, func(r *catalog.Catalog) uint64 { return r.PositionOf(l.At) })
 	return missing
 }

@@ -30,10 +30,10 @@ func (w *Runner) Prepare(ctx context.Context, j *plan.Plan) (shard.Result, error
 
 // Start lets a generation read if it is prepared, and reports whether it was.
 func (w *Runner) Start(ctx context.Context, name string, id crdt.GenerationID) (bool, error) {
-	if err := w.hear(ctx, func(r *catalog.Registry) bool { return r.PositionOf(id) != 0 }); err != nil {
+	if err := w.hear(ctx, func(r *catalog.Catalog) bool { return r.PositionOf(id) != 0 }); err != nil {
 		return false, err
 	}
-	l, _ := w.registry().Lineage(name)
+	l, _ := w.catalog().Lineage(name)
 	if _, live := l.Generation(id); !live {
 		return false, errOvertaken
 	}
@@ -46,7 +46,7 @@ func (w *Runner) Start(ctx context.Context, name string, id crdt.GenerationID) (
 		return false, err
 	}
 	var now catalog.Lineage
-	err := w.hear(ctx, func(r *catalog.Registry) bool {
+	err := w.hear(ctx, func(r *catalog.Catalog) bool {
 		now, _ = r.Lineage(name)
 		return now.At != l.At
 	})
@@ -60,7 +60,7 @@ func (w *Runner) Start(ctx context.Context, name string, id crdt.GenerationID) (
 // was new and is gone.
 func (w *Runner) TakeBack(ctx context.Context, j *plan.Plan, id crdt.GenerationID, after uint64) (earlier []byte, _ error) {
 	var own, replaced catalog.Entry
-	err := w.hear(ctx, func(r *catalog.Registry) (found bool) {
+	err := w.hear(ctx, func(r *catalog.Catalog) (found bool) {
 		own, found = lists.Find(r.After(after), func(e catalog.Entry) bool { return e.Generation == id && bytes.Equal(e.File, j.File) })
 		if found {
 			replaced, _ = r.Replaced(own)
@@ -77,7 +77,7 @@ func (w *Runner) TakeBack(ctx context.Context, j *plan.Plan, id crdt.GenerationI
 	if result.Code != shard.Applied {
 		return nil, status.Error(codes.Aborted, result.Reason)
 	}
-	w.AwaitEntry(ctx, func(r *catalog.Registry) uint64 { // so that the caller sees it
+	w.AwaitEntry(ctx, func(r *catalog.Catalog) uint64 { // so that the caller sees it
 		if live, _ := r.Serving(j.Name); live.Position == own.Position {
 			return 0
 		}
@@ -86,11 +86,11 @@ func (w *Runner) TakeBack(ctx context.Context, j *plan.Plan, id crdt.GenerationI
 	return replaced.File, nil
 }
 
-// hear waits until this node has something that the registry's owner has entered.
-func (w *Runner) hear(ctx context.Context, entered func(*catalog.Registry) bool) error {
+// hear waits until this node has something that the catalog's owner has entered.
+func (w *Runner) hear(ctx context.Context, entered func(*catalog.Catalog) bool) error {
 	ctx, cancel := context.WithTimeout(ctx, editedWithin)
 	defer cancel()
-	if !w.awaitRegistry(ctx, entered) {
+	if !w.awaitCatalog(ctx, entered) {
 		return status.Errorf(codes.Unavailable, "region %s has lost contact with the region that owns the catalog: check the connection between them, and try again", w.Region)
 	}
 	return nil

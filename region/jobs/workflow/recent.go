@@ -35,7 +35,7 @@ func (w *Runner) staysAhead(ctx context.Context, region string) bool {
 			if last == (crdt.GenerationID{}) {
 				copy(last[:], answer.GetLastEntry())
 			}
-			if last == (crdt.GenerationID{}) || w.registry().PositionOf(last) > 0 {
+			if last == (crdt.GenerationID{}) || w.catalog().PositionOf(last) > 0 {
 				return false
 			}
 		}

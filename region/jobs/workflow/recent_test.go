@@ -30,7 +30,7 @@ func TestAStartWaitsForTheLastEntryOfEachRegionThatResponds(t *testing.T) {
 			if _, err := other.Propose(t.Context(), 0, entry); err != nil {
 				t.Fatal(err)
 			}
-			last, requests := other.registry().LastID(), 0
+			last, requests := other.catalog().LastID(), 0
 			w.play = func(string, proto.Message) (proto.Message, error) {
 				if requests++; requests == x.arrivesAt {
 					w.machines = other.machines

@@ -41,7 +41,7 @@ func (w *Runner) awaitRescale(ctx context.Context, l catalog.Lineage) (next cata
 // stepRescale asks the regions once.
 func (w *Runner) stepRescale(ctx context.Context, l catalog.Lineage, x *switching.Rescaler) (next catalog.Lineage, due bool) {
 	r := l.Rescale
-	if why := switching.Disrupted(w.registry(), r); why != "" && r.Pending() {
+	if why := switching.Disrupted(w.catalog(), r); why != "" && r.Pending() {
 		return switching.Fail(l, why, time.Now()), true
 	}
 	if r.Phase == catalog.Copying {

@@ -49,7 +49,7 @@ func (w *Runner) resync(ctx context.Context, _ *watershedv1.ResyncRegionRequest)
 
 // waiveProof gives up the proof of a shard's present points.
 func (w *Runner) waiveProof(ctx context.Context, id keyspace.ShardID) error {
-	for _, j := range w.registry().Jobs() {
+	for _, j := range w.catalog().Jobs() {
 		at, err := w.Router.Points(ctx, id, j.Generation)
 		if err != nil {
 			return err

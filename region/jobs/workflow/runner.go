@@ -58,7 +58,7 @@ type Calls interface {
 	Room(keyspace.ShardID, *ownedtable.Op) error
 	// CatchUp returns when this node's replica of shard 0 has applied every command that was acknowledged before the call.
 	CatchUp(context.Context) error
-	// Settled reports whether every shard of this region is up to a position of the registry.
+	// Settled reports whether every shard of this region is up to a position of the catalog.
 	Settled(ctx context.Context, position uint64) bool
 	// OwnSurvey is this region's answer to PeerService.Survey.
 	OwnSurvey(context.Context, *peerv1.SurveyRequest) (*peerv1.SurveyResponse, error)
@@ -79,12 +79,12 @@ type Runner struct {
 	Logger      hclog.Logger
 }
 
-// registry returns the registry as this node has it.
-func (w *Runner) registry() *catalog.Registry { return w.Router.State(0).Registry() }
+// catalog returns the catalog as this node has it.
+func (w *Runner) catalog() *catalog.Catalog { return w.Router.State(0).Catalog() }
 
 // Present lists this region and all others that were not removed.
 func (w *Runner) Present() []config.Region {
-	reg := w.registry()
+	reg := w.catalog()
 	return slices.DeleteFunc(slices.Clone(w.Regions), func(r config.Region) bool {
 		stage, _ := reg.Region(crdt.RegionID(r.Name))
 		return stage == catalog.Removed && r.Name != w.Region

@@ -52,7 +52,7 @@ func (w *Runner) logsOf(text string) (logs []crdt.Source, err error) {
 	if len(parts) < 2 || len(parts) > 3 || crdt.RegionID(parts[0]).Validate() != nil || parts[1] == "" || given && len(parts) == 2 {
 		return nil, status.Errorf(codes.InvalidArgument, "%.300q is not a partition; expected REGION/TOPIC/PARTITION", text)
 	}
-	log, reg := crdt.Source{Region: crdt.RegionID(parts[0]), Topic: parts[1]}, w.registry()
+	log, reg := crdt.Source{Region: crdt.RegionID(parts[0]), Topic: parts[1]}, w.catalog()
 	if len(parts) == 2 {
 		if logs = w.partitionsOf(log); len(logs) == 0 {
 			return nil, status.Errorf(codes.NotFound, "no job reads topic %.200s in region %s", log.Topic, log.Region)
@@ -82,7 +82,7 @@ func (w *Runner) partitionsOf(topic crdt.Source) (logs []crdt.Source) {
 	for _, g := range state.Generations() {
 		for _, st := range g.SourceStates(topic.Region) {
 			log := catalog.LogOf(st.Source)
-			log.Incarnation = state.Registry().Current(log)
+			log.Incarnation = state.Catalog().Current(log)
 			if (topic.Topic == "" || log.Topic == topic.Topic) && !slices.Contains(logs, log) {
 				logs = append(logs, log)
 			}
@@ -121,7 +121,7 @@ func (w *Runner) SealSource(ctx context.Context, in *watershedv1.SealSourceReque
 	if len(out.Sources) == 0 {
 		return nil, errRuns
 	}
-	_, out.Missing = w.AwaitEntry(ctx, func(r *catalog.Registry) uint64 {
+	_, out.Missing = w.AwaitEntry(ctx, func(r *catalog.Catalog) uint64 {
 		for _, a := range sealed {
 			if a.Err == nil && (r.Seal(a.Value.Log) == nil || r.Seal(a.Value.Log).First != a.Value.First) {
 				return 0
@@ -170,7 +170,7 @@ func (w *Runner) nextIncarnationStart(seal *catalog.Seal) int64 {
 // seal makes the regions agree on where an incarnation of a log ends and the next one begins. Where they have agreed before, and the next
 // incarnation runs, it returns that seal.
 func (w *Runner) seal(ctx context.Context, log crdt.Source, in *watershedv1.SealSourceRequest) (*catalog.Seal, error) {
-	reg := w.registry()
+	reg := w.catalog()
 	if seal := reg.Seal(log); seal != nil {
 		return w.sealed(ctx, seal, in.From)
 	}
@@ -213,7 +213,7 @@ func (w *Runner) seal(ctx context.Context, log crdt.Source, in *watershedv1.Seal
 	return w.enterSeal(ctx, seal)
 }
 
-// promised reports whether this region has promised to take no more of a log. Where the registry has no seal of the log,
+// promised reports whether this region has promised to take no more of a log. Where the catalog has no seal of the log,
 // somebody began one and did not finish it. Only a seal ends the promise, even if the log runs again.
 func (w *Runner) promised(log crdt.Source) bool {
 	return slices.ContainsFunc(keyspace.Shards(w.Shards), func(id keyspace.ShardID) bool {
@@ -311,13 +311,13 @@ func (w *Runner) agreeOnSeal(ctx context.Context, regions []config.Region, log c
 		return nil, err
 	}
 	slices.Sort(seal.Silent)
-	seal.Ends, seal.Whole = ballot.Ends(func(id crdt.GenerationID) keyspace.ShardRange { return w.registry().ShardsOf(id, w.Shards) })
+	seal.Ends, seal.Whole = ballot.Ends(func(id crdt.GenerationID) keyspace.ShardRange { return w.catalog().ShardsOf(id, w.Shards) })
 	return seal, nil
 }
 
 // checkWitnessed fails unless a log may be sealed by fewer than a majority of the regions that hold data. A witness holds no points and
 // promises nothing, so it can stand in only for the log's own region. Any other seal of that log then needs a region that takes part in
-// this one. The registry's owner must take part too, since only it can enter the seal.
+// this one. The catalog's owner must take part too, since only it can enter the seal.
 func (w *Runner) checkWitnessed(ctx context.Context, log crdt.Source, regions, answering []config.Region) error {
 	has := func(name crdt.RegionID) bool {
 		return slices.ContainsFunc(answering, func(r config.Region) bool { return r.Name == string(name) })
@@ -356,7 +356,7 @@ func (w *Runner) answering(ctx context.Context, regions []config.Region) []confi
 	return out
 }
 
-// enterSeal enters a seal into the registry, and returns the one that the registry has: another call may have been faster.
+// enterSeal enters a seal into the catalog, and returns the one that the catalog has: another call may have been faster.
 func (w *Runner) enterSeal(ctx context.Context, seal *catalog.Seal) (*catalog.Seal, error) {
 	result, err := w.Submit(ctx, &catalog.SealLog{Seal: *seal})
 	if err != nil || result.Code == shard.Applied {
@@ -365,7 +365,7 @@ func (w *Runner) enterSeal(ctx context.Context, seal *catalog.Seal) (*catalog.Se
 	looking, cancel := shareOfTimeout(ctx, 2)
 	defer cancel()
 	var stands *catalog.Seal
-	if !w.awaitRegistry(looking, func(r *catalog.Registry) bool {
+	if !w.awaitCatalog(looking, func(r *catalog.Catalog) bool {
 		stands = r.Seal(seal.Log)
 		return stands != nil
 	}) {
@@ -374,7 +374,7 @@ func (w *Runner) enterSeal(ctx context.Context, seal *catalog.Seal) (*catalog.Se
 	return stands, nil
 }
 
-// sealed returns a seal of the registry. If the regions agreed on it without the log's region, it is completed as soon as that one answers.
+// sealed returns a seal of the catalog. If the regions agreed on it without the log's region, it is completed as soon as that one answers.
 func (w *Runner) sealed(ctx context.Context, seal *catalog.Seal, from *int64) (*catalog.Seal, error) {
 	first := w.nextIncarnationStart(seal)
 	if first == catalog.Undecided {

@@ -61,8 +61,8 @@ func TestALogIsSealedWhileARegionIsSilent(t *testing.T) {
 				if got.GetEnd() != 70 || got.GetFirst() != 3 || !slices.Equal(got.GetSilent(), x.silent) || !slices.Equal(out.GetMissing(), x.silent) {
 					t.Errorf("sealed: %v", out)
 				}
-				if seal := w.registry().Seal(log); seal == nil || seal.First != 3 || !w.promised(log) {
-					t.Errorf("the registry has %v", seal)
+				if seal := w.catalog().Seal(log); seal == nil || seal.First != 3 || !w.promised(log) {
+					t.Errorf("the catalog has %v", seal)
 				}
 				if _, err := w.SealSource(t.Context(), &watershedv1.SealSourceRequest{Source: "b/rides/0@0", From: new(int64)}); status.Code(err) != codes.FailedPrecondition {
 					t.Errorf("it goes on from elsewhere: %v", err)

@@ -108,7 +108,7 @@ func (w *Runner) surveyAt(ctx context.Context, there grpc.ClientConnInterface, i
 
 // emptyView returns the View to which no region has added yet.
 func (w *Runner) emptyView(l catalog.Lineage) (switching.View, error) {
-	v, reg := switching.View{Lineage: l}, w.registry()
+	v, reg := switching.View{Lineage: l}, w.catalog()
 	for _, g := range l.Generations {
 		e, _ := reg.Job(g.Name)
 		if e.Generation != g.ID {

@@ -29,7 +29,7 @@ const (
 	defaultKeep, maxKeep = time.Hour, 10 * 365 * 24 * time.Hour
 	// stepWithin is how long a fold that is behind may make no step before it counts as stuck, and how long later stages may lag.
 	stepWithin = 5 * time.Second
-	// holdsPerCall is how often a call holds a job before it gives up. A new owner of the registry ends any hold.
+	// holdsPerCall is how often a call holds a job before it gives up. A new owner of the catalog ends any hold.
 	holdsPerCall = 2
 	// reasonLags is the ErrorDetail.reason of a switch to a generation that has yet to catch up.
 	reasonLags = "lags"
@@ -129,11 +129,11 @@ func (w *Runner) unheld(ctx context.Context, name string) (l catalog.Lineage, er
 	defer cancel()
 	var only *catalog.Generation
 	var known bool
-	ended := w.awaitRegistry(waiting, func(r *catalog.Registry) bool {
+	ended := w.awaitCatalog(waiting, func(r *catalog.Catalog) bool {
 		l, only, known = r.Resolve(name)
 		return !known || l.Hold == nil
 	})
-	switch e, _ := w.registry().Serving(name); {
+	switch e, _ := w.catalog().Serving(name); {
 	case !known:
 		return l, status.Errorf(codes.NotFound, "there is no job %s", name)
 	case only != nil:
@@ -198,7 +198,7 @@ func (w *Runner) forecast(ctx context.Context, l catalog.Lineage, h catalog.Hold
 	asking, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer clock.Beside(asking, func(ctx context.Context) {
-		if w.awaitRegistry(ctx, func(r *catalog.Registry) bool { now, _ := r.Lineage(l.Job); return now.At != l.At }) {
+		if w.awaitCatalog(ctx, func(r *catalog.Catalog) bool { now, _ := r.Lineage(l.Job); return now.At != l.At }) {
 			cancel(errEdited)
 		}
 	})()
@@ -345,7 +345,7 @@ func (w *Runner) swap(ctx context.Context, next catalog.Lineage) (catalog.Lineag
 	})
 }
 
-// hold holds a job, and returns its Lineage when the registry's owner has ended the hold.
+// hold holds a job, and returns its Lineage when the catalog's owner has ended the hold.
 func (w *Runner) hold(ctx context.Context, l catalog.Lineage, h catalog.Hold) (catalog.Lineage, error) {
 	l.Hold = &h
 	held, err := w.swap(ctx, l)
@@ -354,7 +354,7 @@ func (w *Runner) hold(ctx context.Context, l catalog.Lineage, h catalog.Hold) (c
 	}
 	waiting, cancel := context.WithTimeout(ctx, surveyWithin)
 	defer cancel()
-	if !w.awaitRegistry(waiting, func(r *catalog.Registry) bool { return !catalog.Earlier(r.LastID(), held.At) }) {
+	if !w.awaitCatalog(waiting, func(r *catalog.Catalog) bool { return !catalog.Earlier(r.LastID(), held.At) }) {
 		return l, status.Errorf(codes.Unavailable, "region %s has lost contact with the region that owns the catalog, so it is not known whether job %s has switched to the other version. Check with `watershed job show %[2]s` once the regions are connected", w.Region, l.Job)
 	}
 	return w.unheld(ctx, l.Job)

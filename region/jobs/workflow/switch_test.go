@@ -52,13 +52,13 @@ func TestASwitchThatCannotBeMadeHoldsNothingAndSaysWhatToDo(t *testing.T) {
 	const file = "name: j\nsources: [{topic: in, format: json, time: {field: ts, unit: ms}, key: [k], aggregates: {n: count()}}]\nwindow: {tumbling: 1s}\n"
 	enter(new(application("j", job.LoadJob, file)))
 	enter(new(application("p", job.LoadPipe, "name: p\nfrom: {topic: in, format: json}\nprocess: {call: p.f, version: 1, takes: {k: text}, gives: {n: int}}\nto: {topic: out}\n")))
-	l, _ := w.registry().Lineage("j")
+	l, _ := w.catalog().Lineage("j")
 	l.Generations = append(l.Generations, catalog.Generation{Number: 2, Name: "j-v2", Rate: catalog.Unlimited, Start: crdt.MinTime})
 	enter(&catalog.JobBegin{JobApplyTagged: catalog.JobApplyTagged{JobApply: application("j-v2", job.LoadJob, file)}, Lineage: l})
 	w.play = func(string, proto.Message) (proto.Message, error) {
 		return nil, status.Error(codes.Internal, "it fails")
 	}
-	entries := w.registry().Position()
+	entries := w.catalog().Position()
 	for want, in := range map[string]*watershedv1.SwitchRequest{
 		"there is no job x":                   {Name: "x", To: "x-v2"},
 		"watershed job switch j --to j-v2":    {Name: "j-v2", To: "j-v2"},
@@ -76,7 +76,7 @@ func TestASwitchThatCannotBeMadeHoldsNothingAndSaysWhatToDo(t *testing.T) {
 			t.Errorf("%v: %v\nwant %s", in, err, want)
 		}
 	}
-	if got := w.registry().Position(); got != entries {
-		t.Errorf("the registry has %d more entries", got-entries)
+	if got := w.catalog().Position(); got != entries {
+		t.Errorf("the catalog has %d more entries", got-entries)
 	}
 }

@@ -152,7 +152,7 @@ func (w *Runner) unread(ctx context.Context, region string) []string {
 	if err != nil {
 		return []string{"its logs can't be asked for what was not read yet"}
 	}
-	stage, _ := w.registry().Region(crdt.RegionID(region))
+	stage, _ := w.catalog().Region(crdt.RegionID(region))
 	st := w.Router.State(0)
 	return unreadOf(jobs, region, stage == catalog.Leaving, func(topic string) bool { return coordinator.WrittenEverywhere(st, topic) })
 }

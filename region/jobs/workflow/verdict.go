@@ -53,7 +53,7 @@ func (w *Runner) KeepVerdicts(ctx context.Context, workers Suspects) {
 		for _, v := range workers.Suspects() {
 			try(v, w.openCase)
 		}
-		for _, v := range w.registry().Verdicts() {
+		for _, v := range w.catalog().Verdicts() {
 			if v.Finding == catalog.Open {
 				try(v, w.decideCase)
 			}
@@ -69,7 +69,7 @@ func (w *Runner) KeepVerdicts(ctx context.Context, workers Suspects) {
 // openCase enters a case, but only if it can be decided at once: while it is open, shards refuse the record even if the function answers it.
 func (w *Runner) openCase(ctx context.Context, v catalog.Verdict) error {
 	v.Time = time.Now().UnixMilli()
-	if err := w.registry().AdmitVerdict(v); errors.Is(err, catalog.NoChange{}) {
+	if err := w.catalog().AdmitVerdict(v); errors.Is(err, catalog.NoChange{}) {
 		return nil
 	} else if err != nil {
 		return err
@@ -96,7 +96,7 @@ func (w *Runner) enterVerdict(ctx context.Context, v catalog.Verdict) (entered b
 
 // decideCase asks every region where its shards stand, and enters the finding.
 func (w *Runner) decideCase(ctx context.Context, v catalog.Verdict) error {
-	reg, regions := w.registry(), w.Holders()
+	reg, regions := w.catalog(), w.Holders()
 	var points []crdt.Point
 	for i, a := range Each(regions, All, func(r config.Region) ([]catalog.ShardPoint, error) {
 		answer, err := w.holdAt(ctx, r.Name, catalog.LogOf(v.Source), &peerv1.HoldLogRequest{Hear: v.Case[:]})
@@ -128,7 +128,7 @@ func (w *Runner) reportCase(ctx context.Context, id []byte, from *uint32) (*peer
 		return nil, status.Error(codes.InvalidArgument, "malformed request from another region to skip a record that crashes a UDF: the id of the proposal has the wrong length. If this repeats, report a bug")
 	}
 	var tell *catalog.TellVerdicts
-	if !w.awaitRegistry(ctx, func(r *catalog.Registry) bool {
+	if !w.awaitCatalog(ctx, func(r *catalog.Catalog) bool {
 		tell = new(catalog.TellVerdicts)
 		tell.Fill(r, r.ChangedAt(catalog.VerdictEntered))
 		return r.PositionOf(crdt.GenerationID(id)) > 0
@@ -159,7 +159,7 @@ func (w *Runner) Skip(ctx context.Context, id crdt.GenerationID, s crdt.Source, 
 	if !result.Code.Accepted() {
 		return nil, status.Error(codes.FailedPrecondition, result.Reason)
 	}
-	_, missing = w.AwaitEntry(ctx, func(r *catalog.Registry) uint64 {
+	_, missing = w.AwaitEntry(ctx, func(r *catalog.Catalog) uint64 {
 		if r.SkipsBelow(id, s) <= offset {
 			return 0
 		}

@@ -19,14 +19,14 @@ import (
 // CatalogOperation is the operation of such a conflict in the API.
 const CatalogOperation = "catalog"
 
-// VersionConflictID returns what operators call the version that ends with a registry entry.
+// VersionConflictID returns what operators call the version that ends with a catalog entry.
 func VersionConflictID(id crdt.GenerationID) ConflictID {
 	return ConflictID{EntryID: election.EntryID{Epoch: election.Epoch(catalog.EpochOf(id)), Position: election.Position(binary.BigEndian.Uint64(id[8:]))}}
 }
 
-// versionOf returns the id of the registry entry that a conflict's id names.
+// versionOf returns the id of the catalog entry that a conflict's id names.
 func (w *Runner) versionOf(id ConflictID) (crdt.GenerationID, bool) {
-	reg := w.registry()
+	reg := w.catalog()
 	for _, e := range reg.After(0) {
 		if _, conflicts := reg.Conflict(e.ID()); VersionConflictID(e.ID()) == id && (conflicts || catalog.Drawn(e.ID())) {
 			return e.ID(), true
@@ -64,6 +64,6 @@ func (w *Runner) settle(ctx context.Context, id ConflictID, c *catalog.SettleCon
 	case result.Code != shard.Applied:
 		return false, nil, nil, status.Errorf(codes.FailedPrecondition, "conflict %v: %s", id, result.Reason)
 	}
-	done, missing = w.AwaitEntry(ctx, func(r *catalog.Registry) uint64 { return r.PositionOf(result.Generation) })
+	done, missing = w.AwaitEntry(ctx, func(r *catalog.Catalog) uint64 { return r.PositionOf(result.Generation) })
 	return false, done, missing, nil
 }

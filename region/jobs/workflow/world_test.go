@@ -131,7 +131,7 @@ func (c conn) Invoke(_ context.Context, _ string, in, out any, _ ...grpc.CallOpt
 		}
 	}
 	if summary, ok := out.(*peerv1.SummaryResponse); ok {
-		summary.RegistryEpoch, summary.Registry = c.w.registry().Last()
+		summary.RegistryEpoch, summary.Registry = c.w.catalog().Last()
 	}
 	return nil
 }

@@ -33,7 +33,7 @@ func (n *Node) Announce(ctx context.Context) {
 	var warned clock.LogLimiter
 	for clock.Sleep(ctx, announceEvery) {
 		known := false
-		if table, _, _ := n.region.Carrier.Table(); table != nil {
+		if table, _, _ := n.region.Reassigner.Table(); table != nil {
 			var has placement.Node
 			if has, known = table.Node(c.Node); has.Leave {
 				continue // it may be taken back

@@ -296,7 +296,7 @@ var (
 // nothing here, so that is another process, whose vote this one must not take.
 func (n *Node) hasDuplicate(ctx context.Context, id keyspace.ShardID) bool {
 	c := n.o.Config
-	table, _, _ := n.region.Carrier.Table()
+	table, _, _ := n.region.Reassigner.Table()
 	if table == nil {
 		table = n.AskTable(ctx)
 	}

@@ -144,7 +144,7 @@ func (n *Node) askRegion(ctx context.Context, r config.Region) (founded, met boo
 func (n *Node) RecordFoundedRegions(ctx context.Context) {
 	for {
 		unmet := slices.DeleteFunc(n.o.Config.Others(), func(r config.Region) bool {
-			return n.region.Carrier.Met(r.Name, uint32(r.Member)) || n.region.Peers.Removed(crdt.RegionID(r.Name))
+			return n.region.Reassigner.Met(r.Name, uint32(r.Member)) || n.region.Peers.Removed(crdt.RegionID(r.Name))
 		})
 		if len(unmet) == 0 || !clock.Sleep(ctx, askRegionsEvery) {
 			return

@@ -27,11 +27,11 @@ type Options struct {
 
 // Region is how a node whose replicas are open reaches the rest of its region and deployment.
 type Region struct {
-	Router  *router.Router
-	Carrier *reassignment.Carrier
-	Peers   *peering.Peers
-	Store   objects.Store          // of checkpoints; nil without
-	Dead    func(node string) bool // reports whether a node of the region is known not to serve
+	Router     *router.Router
+	Reassigner *reassignment.Reassigner
+	Peers      *peering.Peers
+	Store      objects.Store          // of checkpoints; nil without
+	Dead       func(node string) bool // reports whether a node of the region is known not to serve
 }
 
 // Node is a node's standing in its region. A node calls Open, OpenReplicas and Connect, in this order. Then it runs Enter,

@@ -155,7 +155,7 @@ func (n *Node) CountStarts(ctx context.Context) error {
 // an old copy.
 func (n *Node) countStart(ctx context.Context) error {
 	c := n.o.Config
-	if table, _, err := n.region.Carrier.Table(); err != nil || table == nil || n.bootstrap.pending() {
+	if table, _, err := n.region.Reassigner.Table(); err != nil || table == nil || n.bootstrap.pending() {
 		return errors.Join(err, errors.New("the region has not admitted this node yet (the node is still joining); this is retried"))
 	}
 	at, err := n.region.Router.Points(ctx, 0, crdt.GenerationID{})

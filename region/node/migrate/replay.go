@@ -99,8 +99,8 @@ func (r *replay) apply(index uint64, raw []byte) error {
 		return nil
 	}
 	variant := shard.Variant{NoInline: r.format < formatInline}
-	if c, ok := command.(*shard.RegistryCopy); ok && r.format < formatMerges && !r.shard.State().Owns() {
-		variant.CutRegistry = partsAt(r.shard.State().Registry().After(0), c.Entries)
+	if c, ok := command.(*shard.CatalogCopy); ok && r.format < formatMerges && !r.shard.State().Owns() {
+		variant.CutCatalog = partsAt(r.shard.State().Catalog().After(0), c.Entries)
 	}
 	result, err := r.shard.Apply(index, raw, command, variant)
 	if err != nil {
@@ -194,7 +194,7 @@ func outboxCommand(command shard.Command) (outlet string, c outbox.Command) {
 	return "", c
 }
 
-// partsAt returns the position from which a registry yields to entries that were copied from another region, or 0 if it stands. Two
+// partsAt returns the position from which a catalog yields to entries that were copied from another region, or 0 if it stands. Two
 // registries with the same entry are equal up to there. Where they part, the one whose last entry has the higher epoch wins.
 func partsAt(own, copied []catalog.Entry) uint64 {
 	holds := func(e catalog.Entry) bool {

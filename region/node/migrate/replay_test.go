@@ -31,7 +31,7 @@ func entries(from uint64, epochs ...uint64) (list []catalog.Entry) {
 	return list
 }
 
-func TestARegistryYieldsOnlyToAHigherEpoch(t *testing.T) {
+func TestACatalogYieldsOnlyToAHigherEpoch(t *testing.T) {
 	own := entries(1, 1, 1, 2)
 	for name, c := range map[string]struct {
 		copied []catalog.Entry

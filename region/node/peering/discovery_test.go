@@ -88,8 +88,8 @@ func TestDiscoveryCorrectsTheRoundTripOfABusyNode(t *testing.T) {
 	}
 	conns := router.NewConns()
 	p := New(Options{Config: c, Conns: conns, Guard: guard, Logger: hclog.NewNullLogger()})
-	p.id.Format = nil   // it has no shards
-	p.id.Registry = nil // there is no router, and no region was removed
+	p.id.Format = nil  // it has no shards
+	p.id.Catalog = nil // there is no router, and no region was removed
 
 	conns.RecordRoundTrip("b", time.Hour)
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)

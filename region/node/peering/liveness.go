@@ -30,7 +30,7 @@ func (p *Peers) openLiveness() {
 
 func (p *Peers) needsVerdicts() bool {
 	first := p.o.Router.State(0)
-	return first.Registry().Defaults().Auto || slices.ContainsFunc(first.Generations(), func(g *shard.Generation) bool { return g.Plan.Emit.Auto })
+	return first.Catalog().Defaults().Auto || slices.ContainsFunc(first.Generations(), func(g *shard.Generation) bool { return g.Plan.Emit.Auto })
 }
 
 func (p *Peers) presentAddresses(region crdt.RegionID) []string {

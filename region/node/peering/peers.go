@@ -75,7 +75,7 @@ const copiesAtOnce = 2
 func New(o Options) *Peers {
 	c := o.Config
 	id := peer.Identity{Deployment: c.Deployment, Self: c.RegionID(), Shards: c.Shards,
-		Registry: func() *catalog.Registry { return o.Router.State(0).Registry() }}
+		Catalog: func() *catalog.Catalog { return o.Router.State(0).Catalog() }}
 	id.Format = func() uint32 {
 		if st := o.Router.State(0); st != nil {
 			return st.Format

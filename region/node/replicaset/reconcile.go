@@ -48,7 +48,7 @@ type departure struct {
 
 // Reconcile opens and deletes replicas as the placement table says, until ctx ends or the node is removed from its region.
 // expelled is closed when another node says that it was.
-func (s *Set) Reconcile(ctx context.Context, r *router.Router, c *reassignment.Carrier, expelled <-chan struct{}) error {
+func (s *Set) Reconcile(ctx context.Context, r *router.Router, c *reassignment.Reassigner, expelled <-chan struct{}) error {
 	m := &reconciler{Set: s, router: r, gone: map[int]departure{}, dropping: make([]atomic.Bool, s.o.Config.Shards)}
 	for {
 		changed := s.o.Local.Get(0).Reconfigured()

@@ -17,16 +17,16 @@ import (
 func (g *Group) Linearizable(ctx context.Context) (uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, g.host.cfg.ProposeTimeout)
 	defer cancel()
-	return g.LinearizableFor(ctx, Witness{})
+	return g.LinearizableFor(ctx, TermProof{})
 }
 
 // LinearizableFor is Linearizable for a query, which waits for a machine that is behind for as long as ctx allows and this node leads.
 // If another member has forwarded the query, and its term is proof enough, nobody else is asked.
-func (g *Group) LinearizableFor(ctx context.Context, w Witness) (uint64, error) {
+func (g *Group) LinearizableFor(ctx context.Context, w TermProof) (uint64, error) {
 	if g.awaitLeader(ctx, time.Now()); !g.IsLeader() {
 		return 0, &NotLeaderError{Leader: g.Leader()}
 	}
-	commit, ok := g.witnessed(w)
+	commit, ok := g.proven(w)
 	if !ok {
 		var err error
 		if commit, err = g.readIndex(ctx); err != nil {

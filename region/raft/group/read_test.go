@@ -142,13 +142,13 @@ func TestReadsSeeAllAcknowledgedCommandsAfterRestarts(t *testing.T) {
 		}
 		back := slices.Index(c.nodes, nil)
 		c.start(back)
-		witnessed := 0
+		proven := 0
 		c.await("reads", func() bool {
 			for i, n := range c.nodes {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-				w := Witness{}
+				w := TermProof{}
 				if i != back {
-					w = c.nodes[back].group.Witness()
+					w = c.nodes[back].group.TermProof()
 				}
 				_, err := n.group.LinearizableFor(ctx, w)
 				cancel()
@@ -156,13 +156,13 @@ func TestReadsSeeAllAcknowledgedCommandsAfterRestarts(t *testing.T) {
 					continue
 				}
 				if n.toy.count(command) == 0 {
-					t.Fatalf("round %d: node %d answers without %q; the witness says %+v", round, i, command, w)
+					t.Fatalf("round %d: node %d answers without %q; the term proof says %+v", round, i, command, w)
 				}
 				if w.Term > 0 || i == back {
-					witnessed++
+					proven++
 				}
 			}
-			return witnessed > 3
+			return proven > 3
 		})
 	}
 }
@@ -200,7 +200,7 @@ func TestAQueryLeavesALeaderThatIsReplacedWhileItsMachineHangs(t *testing.T) {
 	go func() { ended <- g.waitAppliedAsLeader(ctx, commit) }()
 	forgetBarrier(g)
 	go func() {
-		_, err := g.LinearizableFor(ctx, Witness{})
+		_, err := g.LinearizableFor(ctx, TermProof{})
 		ended <- err
 	}()
 	c.await("the barrier to be committed", func() bool {

@@ -210,24 +210,24 @@ func (g *Group) otherVoters() (others []raft.ServerID, missing int) {
 	return others, (len(others) + 1) / 2
 }
 
-// Witness accompanies a read that a member forwards to the leader. It holds the member's term after the read reached it.
-// The zero Witness proves nothing.
-type Witness struct {
+// TermProof accompanies a read that a member forwards to the leader. It holds the member's term after the read reached it.
+// The zero TermProof proves nothing.
+type TermProof struct {
 	Node string
 	Term uint64
 }
 
-// Witness returns this node's, for the leader that it knows.
-func (g *Group) Witness() Witness {
+// TermProof returns this node's, for the leader that it knows.
+func (g *Group) TermProof() TermProof {
 	leader := g.Leader().ID
 	if leader == "" {
-		return Witness{}
+		return TermProof{}
 	}
-	return Witness{g.host.cfg.NodeID, g.reportedTerm(leader)}
+	return TermProof{g.host.cfg.NodeID, g.reportedTerm(leader)}
 }
 
-// witnessed returns the commit index if one other member's term makes it certain, for the same reasons as in quorumAtTerm.
-func (g *Group) witnessed(w Witness) (commit uint64, ok bool) {
+// proven returns the commit index if one other member's term makes it certain, for the same reasons as in quorumAtTerm.
+func (g *Group) proven(w TermProof) (commit uint64, ok bool) {
 	term := g.raft.CurrentTerm()
 	if w.Term == 0 || w.Term > term || !g.barrierPassed(term) {
 		return 0, false

@@ -65,23 +65,23 @@ func TestADeposedLeaderFindsNoQuorumAtItsTerm(t *testing.T) {
 }
 
 // A read that a follower sends on needs nobody else's word, as long as the follower knows of no later term.
-func TestAForwardedReadNeedsOnlyTheTermOfItsWitness(t *testing.T) {
+func TestAForwardedReadNeedsOnlyTheTermOfItsTermProof(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	leader := c.leader()
 	group := c.nodes[leader].group
 	follower := c.nodes[(leader+1)%3].group
-	c.await("the follower to report the term", func() bool { return follower.Witness().Term == group.raft.CurrentTerm() })
+	c.await("the follower to report the term", func() bool { return follower.TermProof().Term == group.raft.CurrentTerm() })
 	index := c.propose("x")
-	if commit, ok := group.witnessed(follower.Witness()); !ok || commit < index {
+	if commit, ok := group.proven(follower.TermProof()); !ok || commit < index {
 		t.Errorf("commit index %d, %v, behind a command at %d", commit, ok, index)
 	}
-	later := follower.Witness()
+	later := follower.TermProof()
 	later.Term++
-	for name, w := range map[string]Witness{
-		"nobody": {}, "one of a later term": later, "a stranger": {Node: "n9", Term: later.Term - 1}, "the leader itself": group.Witness(),
+	for name, w := range map[string]TermProof{
+		"nobody": {}, "one of a later term": later, "a stranger": {Node: "n9", Term: later.Term - 1}, "the leader itself": group.TermProof(),
 	} {
-		if _, ok := group.witnessed(w); ok {
-			t.Errorf("%s is taken for a witness", name)
+		if _, ok := group.proven(w); ok {
+			t.Errorf("%s is taken for a term proof", name)
 		}
 	}
 }

@@ -104,7 +104,7 @@ func TestAStaleDiskReportsNoTermForReads(t *testing.T) {
 	w := (lead + 1) % 3
 	says := func() (toAll, toLeader uint64) {
 		x := c.nodes[w]
-		return x.host.termOf(c.configs[lead].NodeID, testShard), x.group.Witness().Term
+		return x.host.termOf(c.configs[lead].NodeID, testShard), x.group.TermProof().Term
 	}
 	c.await("its word", func() bool {
 		a, b := says()

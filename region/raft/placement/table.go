@@ -200,7 +200,7 @@ func (t *Table) Present() []Node {
 }
 
 // Holds reports whether a node is to hold a replica of a shard. Every present node holds one of shard 0, since that keeps
-// the registry and this table; only its voters vote on it.
+// the catalog and this table; only its voters vote on it.
 func (t *Table) Holds(id string, shard int) bool {
 	n, ok := t.Node(id)
 	if !ok || n.State == Removed || shard >= len(t.Shards) {

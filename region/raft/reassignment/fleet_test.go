@@ -35,24 +35,24 @@ const (
 	shards   = 2
 )
 
-// fleet is a region of a few nodes in this process, the first three of which found it. No carrier runs by itself.
+// fleet is a region of a few nodes in this process, the first three of which found it. No reassigner runs by itself.
 type fleet struct {
 	t     *testing.T
 	table *placement.Table // the founding one
 	nodes []*fleetNode
 }
 
-// fleetNode serves what carriers ask of a node.
+// fleetNode serves what reassigners ask of a node.
 type fleetNode struct {
 	regionv1.UnimplementedShardServiceServer
-	f       *fleet
-	id      string
-	host    *group.Host
-	local   *router.Local
-	router  *router.Router
-	conns   *router.Conns
-	carrier *Carrier
-	short   func(node string) bool
+	f          *fleet
+	id         string
+	host       *group.Host
+	local      *router.Local
+	router     *router.Router
+	conns      *router.Conns
+	reassigner *Reassigner
+	short      func(node string) bool
 
 	reachesLog, lacksLog atomic.Bool
 }
@@ -111,7 +111,7 @@ func (f *fleet) start(i int, self placement.Node, members []group.Member, layout
 	if i >= 3 {
 		founding = nil
 	}
-	n.carrier = New(Options{Deployment: "test", Self: n.id, Router: n.router, Conns: n.conns, Founding: founding,
+	n.reassigner = New(Options{Deployment: "test", Self: n.id, Router: n.router, Conns: n.conns, Founding: founding,
 		Unfit: func(node string) bool { return n.short != nil && n.short(node) },
 		Log:   func() (bool, bool) { return n.reachesLog.Load(), n.lacksLog.Load() }})
 	server := grpc.NewServer(grpc.WaitForHandlers(true))
@@ -154,7 +154,7 @@ func (f *fleet) start(i int, self placement.Node, members []group.Member, layout
 }
 
 func (n *fleetNode) Observe(context.Context, *regionv1.ObserveRequest) (*regionv1.ObserveResponse, error) {
-	return n.carrier.OwnView(), nil
+	return n.reassigner.OwnView(), nil
 }
 
 func (n *fleetNode) Alter(ctx context.Context, in *regionv1.AlterRequest) (*regionv1.AlterResponse, error) {
@@ -221,12 +221,12 @@ func (f *fleet) depose(old *fleetNode) {
 	})
 }
 
-// settle has the carrier of whoever leads shard 0 look, until the region is as its table says.
+// settle has the reassigner of whoever leads shard 0 look, until the region is as its table says.
 func (f *fleet) settle() *placement.Table {
 	f.t.Helper()
 	var table *placement.Table
 	f.await("the plan to be done", func() bool {
-		c := f.leader(0).carrier
+		c := f.leader(0).reassigner
 		_, err := c.reconcile(f.t.Context())
 		if table, _, _ = c.Table(); err != nil || table == nil || table.Done < table.Plan {
 			return false

@@ -21,7 +21,7 @@ func AskHolding(ctx context.Context, conns *router.Conns, deployment string, at 
 func MetNote(region string) string { return "met/" + region }
 
 // Met reports whether this region has seen another one founded under a member number, or a later one.
-func (c *Carrier) Met(region string, member uint32) bool {
+func (c *Reassigner) Met(region string, member uint32) bool {
 	seen, _ := strconv.ParseUint(string(c.o.Router.State(0).Note(MetNote(region)).Value), 10, 32) // 0 without the note
 	return seen >= uint64(member)
 }

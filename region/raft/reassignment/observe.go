@@ -41,7 +41,7 @@ func View(local *router.Local) []*regionv1.GroupView {
 }
 
 // Observe asks all nodes for their view of the region.
-func (c *Carrier) Observe(ctx context.Context, t *placement.Table) placement.Observed {
+func (c *Reassigner) Observe(ctx context.Context, t *placement.Table) placement.Observed {
 	nodes := t.Present()
 	views := make([]*regionv1.ObserveResponse, len(nodes))
 	up := make([]bool, len(nodes))
@@ -97,7 +97,7 @@ func (c *Carrier) Observe(ctx context.Context, t *placement.Table) placement.Obs
 	return o
 }
 
-func (c *Carrier) ask(ctx context.Context, n placement.Node) (*regionv1.ObserveResponse, bool) {
+func (c *Reassigner) ask(ctx context.Context, n placement.Node) (*regionv1.ObserveResponse, bool) {
 	ctx, cancel := context.WithTimeout(ctx, askWithin)
 	defer cancel()
 	conn, err := c.o.Conns.To(n.ID, n.GRPC)
@@ -108,7 +108,7 @@ func (c *Carrier) ask(ctx context.Context, n placement.Node) (*regionv1.ObserveR
 	return answer, err == nil
 }
 
-func (c *Carrier) alterAt(ctx context.Context, leader placement.Node, s placement.Step, raft string) error {
+func (c *Reassigner) alterAt(ctx context.Context, leader placement.Node, s placement.Step, raft string) error {
 	conn, err := c.o.Conns.To(leader.ID, leader.GRPC)
 	if err != nil {
 		return err

@@ -30,7 +30,7 @@ func AskStartCount(ctx context.Context, conns *router.Conns, deployment, self st
 }
 
 // LeaderStartCount is this node's answer to AskStartCount: it returns a number only while its leadership is confirmed.
-func (c *Carrier) LeaderStartCount(ctx context.Context, node string) uint64 {
+func (c *Reassigner) LeaderStartCount(ctx context.Context, node string) uint64 {
 	here := c.o.Router.Replica(0)
 	if node == "" || !here.IsLeader() || here.Linearizable(ctx) != nil {
 		return 0

@@ -73,20 +73,20 @@ type Options struct {
 
 // Replica is one shard on this node. Its methods are safe for concurrent use.
 type Replica struct {
-	o         Options
-	id        keyspace.ShardID
-	logger    hclog.Logger
-	instance  atomic.Pointer[instance]
-	damage    atomic.Pointer[Damage] // nil while the replica is whole
-	damages   atomic.Uint64          // ever found
-	renewing  sync.Mutex             // held while one instance ends or the next begins
-	log       *group.LogStore        // the node's
-	watchers  watchers
-	outcomes  codeCounts
-	waits     blockReasons
-	hasRoom   func() error              // nil: always
-	registrar atomic.Pointer[Registrar] // see SetRegistrar
-	shared    singleflight.Group        // see proposeShared
+	o        Options
+	id       keyspace.ShardID
+	logger   hclog.Logger
+	instance atomic.Pointer[instance]
+	damage   atomic.Pointer[Damage] // nil while the replica is whole
+	damages  atomic.Uint64          // ever found
+	renewing sync.Mutex             // held while one instance ends or the next begins
+	log      *group.LogStore        // the node's
+	watchers watchers
+	outcomes codeCounts
+	waits    blockReasons
+	hasRoom  func() error                  // nil: always
+	syncer   atomic.Pointer[CatalogSyncer] // see SetCatalogSyncer
+	shared   singleflight.Group            // see proposeShared
 
 	deferrals deferrals
 
@@ -270,9 +270,9 @@ func (r *Replica) propose(ctx context.Context, c shard.Command, raw []byte) (sha
 	if err != nil {
 		return shard.Result{}, fmt.Errorf("shard %d: %w", r.id, err)
 	}
-	if registrar := r.registrarOf(c); registrar != nil {
+	if syncer := r.syncerOf(c); syncer != nil {
 		began := time.Now()
-		result, err := registrar.Enter(ctx, c)
+		result, err := syncer.Enter(ctx, c)
 		return r.result(c, shard.KindOf(raw), time.Since(began), result, err)
 	}
 	began := time.Now()
@@ -347,7 +347,7 @@ func (r *Replica) Linearizable(ctx context.Context) error {
 }
 
 // LinearizableFor is Linearizable for a query, which only ctx bounds; see group.LinearizableFor.
-func (r *Replica) LinearizableFor(ctx context.Context, w group.Witness) error {
+func (r *Replica) LinearizableFor(ctx context.Context, w group.TermProof) error {
 	return r.linearizable(func(g *group.Group) (uint64, error) { return g.LinearizableFor(ctx, w) })
 }
 
@@ -369,12 +369,12 @@ func (r *Replica) CheckLeadership(term uint64) (passed func(context.Context) boo
 	return func(context.Context) bool { return false }
 }
 
-// Witness returns the term information that this replica attaches to a read that its node forwards.
-func (r *Replica) Witness() group.Witness {
+// TermProof returns the term information that this replica attaches to a read that its node forwards.
+func (r *Replica) TermProof() group.TermProof {
 	if g := r.instance.Load().group; g != nil && r.damage.Load() == nil {
-		return g.Witness()
+		return g.TermProof()
 	}
-	return group.Witness{}
+	return group.TermProof{}
 }
 
 // WaitApplied returns when this replica has applied the command at index or one above it.

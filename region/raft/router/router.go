@@ -80,7 +80,7 @@ func (r *Router) Shards() int { return r.o.Local.Shards() }
 // ShardsOf returns the range of a generation. That is all shards if this node's copy of the catalog does not have it.
 func (r *Router) ShardsOf(id crdt.GenerationID) keyspace.ShardRange {
 	if first := r.State(0); first != nil {
-		return first.Registry().ShardsOf(id, r.Shards())
+		return first.Catalog().ShardsOf(id, r.Shards())
 	}
 	return keyspace.AllShards(r.Shards())
 }
@@ -189,7 +189,7 @@ type Progress struct {
 func (r *Router) Points(ctx context.Context, id keyspace.ShardID, generation crdt.GenerationID) (at Progress, err error) {
 	err = r.ReadAtLeader(ctx, id, bound, func(ctx context.Context, here *replica.Replica, there *grpc.ClientConn) error {
 		if here != nil {
-			at, err = r.LeaderProgress(ctx, here, generation, group.Witness{}) // what ctx may bring along was said before this call
+			at, err = r.LeaderProgress(ctx, here, generation, group.TermProof{}) // what ctx may bring along was said before this call
 			return err
 		}
 		answer, err := regionv1.NewShardServiceClient(there).Points(ctx, &regionv1.PointsRequest{
@@ -247,7 +247,7 @@ func toSources(list [][]byte) (out []crdt.Source, err error) {
 }
 
 // LeaderProgress is Points of a replica that this node leads, for a call that came with w.
-func (r *Router) LeaderProgress(ctx context.Context, here *replica.Replica, generation crdt.GenerationID, w group.Witness) (at Progress, err error) {
+func (r *Router) LeaderProgress(ctx context.Context, here *replica.Replica, generation crdt.GenerationID, w group.TermProof) (at Progress, err error) {
 	if err := here.LinearizableFor(ctx, w); err != nil {
 		return at, err
 	}
@@ -349,7 +349,7 @@ func (r *Router) try(ctx context.Context, id keyspace.ShardID, leader group.Memb
 	}
 	ctx, cancel := withTimeout(ctx, within)
 	defer cancel()
-	return fromStatus(call(AttachWitness(ctx, local), nil, conn), r.member)
+	return fromStatus(call(AttachTermProof(ctx, local), nil, conn), r.member)
 }
 
 // retriable reports whether another try, here or elsewhere, can help.

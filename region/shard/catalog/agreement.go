@@ -13,7 +13,7 @@ import (
 // maxAgreed bounds each list of an Agreement in one entry.
 const maxAgreed = 1 << 12
 
-// Agreement is what follows once every region with data has a registry's entries, and no others. Its lists are sorted.
+// Agreement is what follows once every region with data has a catalog's entries, and no others. Its lists are sorted.
 type Agreement struct {
 	Versions []crdt.GenerationID // the last entries of jobs and tables, which no start from old disks may displace
 	Purged   []crdt.GenerationID // shelved generations and tables, which shards may drop
@@ -36,7 +36,7 @@ func (e Entry) agreement() Agreement {
 }
 
 // Unagreed returns what no entry has recorded yet.
-func (r *Registry) Unagreed() Agreement {
+func (r *Catalog) Unagreed() Agreement {
 	a := Agreement{Purged: r.purgeable()}
 	for _, tip := range r.tips {
 		if !r.agreed[tip] {
@@ -47,7 +47,7 @@ func (r *Registry) Unagreed() Agreement {
 	return a
 }
 
-func (r *Registry) enterAgreement(e Entry) {
+func (r *Catalog) enterAgreement(e Entry) {
 	a := e.agreement()
 	for _, id := range a.Versions {
 		r.agreed[id] = true
@@ -85,7 +85,7 @@ func (c *Agree) Prepare(o Owner) (Command, error) {
 func (c *Agree) Raise(epoch uint64) { c.Epoch = max(c.Epoch, epoch) }
 
 // Entry records what is still Unagreed of it, or as much as one entry holds.
-func (c *Agree) Entry(r *Registry, _ Deployment) (Entry, error) {
+func (c *Agree) Entry(r *Catalog, _ Deployment) (Entry, error) {
 	common := func(asked, open []crdt.GenerationID) []crdt.GenerationID {
 		ids := lists.Filter(open, func(id crdt.GenerationID) bool {
 			_, found := slices.BinarySearchFunc(asked, id, compareIDs)

@@ -35,7 +35,7 @@ func (c *JobBatch) ReadBody(r *Reader) {
 	}, nil)
 }
 
-// Fits reports whether the registry takes a batch of this size.
+// Fits reports whether the catalog takes a batch of this size.
 func (c *JobBatch) Fits() bool {
 	size := 0
 	for _, j := range c.Jobs {
@@ -71,13 +71,13 @@ func (c *JobBatch) Prepare(o Owner) (Command, error) {
 // Raise implements Command.
 func (c *JobBatch) Raise(epoch uint64) { c.Epoch = max(c.Epoch, epoch) }
 
-// Entry returns the entry that begins the batch. With an error it names the registry's last entry, by which the batch was judged.
-func (c *JobBatch) Entry(r *Registry, d Deployment) (Entry, error) {
+// Entry returns the entry that begins the batch. With an error it names the catalog's last entry, by which the batch was judged.
+func (c *JobBatch) Entry(r *Catalog, d Deployment) (Entry, error) {
 	head, _, err := c.entries(r, d)
 	return head, err
 }
 
-func (c *JobBatch) entries(r *Registry, d Deployment) (head Entry, rest []Entry, _ error) {
+func (c *JobBatch) entries(r *Catalog, d Deployment) (head Entry, rest []Entry, _ error) {
 	last := Entry{Generation: r.LastID()}
 	head = r.Next(c.Epoch, BatchBegun)
 	r = r.Clone()
@@ -105,7 +105,7 @@ func (c *JobBatch) entries(r *Registry, d Deployment) (head Entry, rest []Entry,
 }
 
 // Entries returns a command's Entry, and those that follow it if that begins a batch.
-func Entries(c Command, r *Registry, d Deployment) (first Entry, rest []Entry, err error) {
+func Entries(c Command, r *Catalog, d Deployment) (first Entry, rest []Entry, err error) {
 	switch batch := c.(type) {
 	case *JobBatch:
 		return batch.entries(r, d)

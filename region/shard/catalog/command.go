@@ -14,7 +14,7 @@ type Body interface {
 	ReadBody(r *Reader)
 }
 
-// Command adds an entry to the registry. Only the region that owns shard 0 decides it.
+// Command adds an entry to the catalog. Only the region that owns shard 0 decides it.
 type Command interface {
 	Body
 	// Prepare runs once, on a node of the owner. It checks what a caller has sent, and returns the command to propose, which
@@ -25,7 +25,7 @@ type Command interface {
 	// Entry returns the entry that the command adds to r. It is deterministic, and the entry shares
 	// no bytes with the command. It fails with NoChange if r has the command's effect already; any other error refuses the command.
 	// With an error the entry may name the Generation that is in the way.
-	Entry(r *Registry, d Deployment) (Entry, error)
+	Entry(r *Catalog, d Deployment) (Entry, error)
 }
 
 // Pinning is a Command whose job has pins. A shard refuses it while their format is not in force.
@@ -33,7 +33,7 @@ type Pinning interface {
 	Pins() (name string, pins []job.Pinned)
 }
 
-// Owner is the region that owns the registry, at the moment when it proposes a command.
+// Owner is the region that owns the catalog, at the moment when it proposes a command.
 type Owner struct {
 	Epoch  uint64 // counter x 2^16 + member number, so that no two regions can own one epoch
 	Random io.Reader
@@ -46,7 +46,7 @@ type Deployment struct {
 	Shards   int
 }
 
-// NoChange is the error of a command whose effect the registry has already. Its proposer counts that as success.
+// NoChange is the error of a command whose effect the catalog has already. Its proposer counts that as success.
 type NoChange struct{ Reason string } // which may be empty
 
 func (e NoChange) Error() string { return cmp.Or(e.Reason, "it is entered already") }

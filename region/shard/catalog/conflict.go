@@ -18,7 +18,7 @@ const maxReason = 1 << 10
 type Conflict struct {
 	ID        crdt.GenerationID // of its last entry
 	Subject   string            // such as "job sales"
-	Version   *Registry         // has only that job or table, unless the version deletes it
+	Version   *Catalog          // has only that job or table, unless the version deletes it
 	By        crdt.GenerationID // the last entry of the version that stands
 	Discarded bool
 	Reason    string // why
@@ -37,15 +37,15 @@ func conflictOf(s subject, v, winner *version) Conflict {
 }
 
 // Conflicts lists the versions that don't stand, by id.
-func (r *Registry) Conflicts() []Conflict { return r.conflicts }
+func (r *Catalog) Conflicts() []Conflict { return r.conflicts }
 
 // OpenConflicts lists those of them that nobody has discarded.
-func (r *Registry) OpenConflicts() []Conflict {
+func (r *Catalog) OpenConflicts() []Conflict {
 	return lists.Filter(r.conflicts, func(c Conflict) bool { return !c.Discarded })
 }
 
 // Conflict returns one by its id.
-func (r *Registry) Conflict(id crdt.GenerationID) (Conflict, bool) {
+func (r *Catalog) Conflict(id crdt.GenerationID) (Conflict, bool) {
 	return lists.Find(r.conflicts, func(c Conflict) bool { return c.ID == id })
 }
 
@@ -79,7 +79,7 @@ func (c *SettleConflict) Prepare(o Owner) (Command, error) {
 func (c *SettleConflict) Raise(epoch uint64) { c.Epoch = max(c.Epoch, epoch) }
 
 // Entry continues the version with an entry that changes only its rank.
-func (c *SettleConflict) Entry(r *Registry, _ Deployment) (Entry, error) {
+func (c *SettleConflict) Entry(r *Catalog, _ Deployment) (Entry, error) {
 	x, ok := r.Conflict(c.ID)
 	switch {
 	case !ok && !c.Discard && r.stands(c.ID), x.Discarded && c.Discard:
@@ -100,7 +100,7 @@ func (c *SettleConflict) Entry(r *Registry, _ Deployment) (Entry, error) {
 }
 
 // stands reports whether a version was chosen, and has not changed since.
-func (r *Registry) stands(id crdt.GenerationID) bool {
+func (r *Catalog) stands(id crdt.GenerationID) bool {
 	at := r.PositionOf(id)
 	if at == 0 || r.entries[at-1].subject() == "" {
 		return false

@@ -27,12 +27,12 @@ func DigestOf(text []byte) Digest {
 }
 
 // Declarations lists the names of the sources, views and functions that were created alone, in order.
-func (r *Registry) Declarations() []string { return lists.SortedKeys(r.declarations) }
+func (r *Catalog) Declarations() []string { return lists.SortedKeys(r.declarations) }
 
 // Declaration returns the SQL of one of them, or nil.
-func (r *Registry) Declaration(name string) []byte { return r.declarations[name] }
+func (r *Catalog) Declaration(name string) []byte { return r.declarations[name] }
 
-func (r *Registry) enterDeclaration(e Entry) {
+func (r *Catalog) enterDeclaration(e Entry) {
 	next := map[string][]byte{}
 	maps.Copy(next, r.declarations)
 	if next[e.Name] = e.File; len(e.File) == 0 {
@@ -70,7 +70,7 @@ func (c *Declare) Prepare(o Owner) (Command, error) {
 func (c *Declare) Raise(epoch uint64) { c.Epoch = max(c.Epoch, epoch) }
 
 // Entry implements Command.
-func (c *Declare) Entry(r *Registry, _ Deployment) (Entry, error) {
+func (c *Declare) Entry(r *Catalog, _ Deployment) (Entry, error) {
 	switch now := r.declarations[c.Name]; {
 	case bytes.Equal(now, c.SQL):
 		return Entry{}, NoChange{}

@@ -8,8 +8,8 @@ import (
 	"github.com/watershed-db/watershed/crdt/wire"
 )
 
-// decided passes a command through its encoding, and returns a registry that has merged its entries through theirs.
-func decided(t *testing.T, r *Registry, c Command) (*Registry, error) {
+// decided passes a command through its encoding, and returns a catalog that has merged its entries through theirs.
+func decided(t *testing.T, r *Catalog, c Command) (*Catalog, error) {
 	t.Helper()
 	sent, body := reflect.New(reflect.TypeOf(c).Elem()).Interface().(Command), Reader{wire.Reader{B: c.AppendBody(nil)}}
 	if sent.ReadBody(&body); body.Done() != nil {
@@ -50,7 +50,7 @@ func TestADeclarationChangesOnlyFromWhatItsCallerHasSeen(t *testing.T) {
 			t.Errorf("%+v gives %q, %v", step, r.Declaration("a"), err)
 		}
 		if string(before.Declaration("a")) != had {
-			t.Errorf("%+v has changed the earlier registry", step)
+			t.Errorf("%+v has changed the earlier catalog", step)
 		}
 	}
 	if len(r.Declarations()) > 0 {

@@ -35,9 +35,9 @@ func (r *Reader) defaults() Defaults {
 }
 
 // Defaults returns the deployment's choice. It is zero until one is made.
-func (r *Registry) Defaults() Defaults { return r.defaults }
+func (r *Catalog) Defaults() Defaults { return r.defaults }
 
-func (r *Registry) enterDefaults(e Entry) { r.defaults = e.defaults() }
+func (r *Catalog) enterDefaults(e Entry) { r.defaults = e.defaults() }
 
 // defaults returns the value of an entry with the op DefaultsSet.
 func (e Entry) defaults() Defaults {
@@ -72,7 +72,7 @@ func (c *SetDefaults) Prepare(o Owner) (Command, error) {
 func (c *SetDefaults) Raise(epoch uint64) { c.Epoch = max(c.Epoch, epoch) }
 
 // Entry implements Command.
-func (c *SetDefaults) Entry(r *Registry, _ Deployment) (Entry, error) {
+func (c *SetDefaults) Entry(r *Catalog, _ Deployment) (Entry, error) {
 	if r.defaults == c.Defaults {
 		return Entry{}, NoChange{}
 	}

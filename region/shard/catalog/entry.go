@@ -14,14 +14,14 @@ import (
 	"github.com/watershed-db/watershed/processor/rowid"
 )
 
-// EntryOp says what a registry entry did.
+// EntryOp says what a catalog entry did.
 type EntryOp uint8
 
 // opRule is a row of ops.
 type opRule struct {
-	format uint32                 // the first one that has the op
-	enter  func(*Registry, Entry) // applies an entry to a clone of the registry
-	value  func(*Reader)          // if set, reads the value that an entry's File encodes, to check it
+	format uint32                // the first one that has the op
+	enter  func(*Catalog, Entry) // applies an entry to a clone of the catalog
+	value  func(*Reader)         // if set, reads the value that an entry's File encodes, to check it
 }
 
 // CheckFormat fails if a shard may not store the entry's Lineage while a format is in force.
@@ -32,11 +32,11 @@ func (e Entry) CheckFormat(inForce uint32) error {
 	return nil
 }
 
-// Entry is one entry of the registry. Entries are immutable.
+// Entry is one entry of the catalog. Entries are immutable.
 type Entry struct {
 	Epoch    uint64 // the first half of its ID
 	Serial   uint64 // the second half; 0 in an entry that was copied, where that is its Position
-	Position uint64 // in this registry, from 1 without gaps. It rises when an entry with a lower id is merged
+	Position uint64 // in this catalog, from 1 without gaps. It rises when an entry with a lower id is merged
 	// Follows is the entry whose version of a job or table this one changes. It is zero for the first, and for other entries.
 	Follows crdt.GenerationID
 

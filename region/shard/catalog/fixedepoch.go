@@ -15,8 +15,8 @@ func SetFixedEpoch(pins []job.Pinned, fixed bool) []job.Pinned {
 }
 
 // unfixEpochs takes the fixed epoch from all generations of a job if one of them lacks it. They may share a topic, in which a row under
-// the fixed epoch could not correct one under an owner's. The registry must be a clone.
-func (r *Registry) unfixEpochs(l Lineage) {
+// the fixed epoch could not correct one under an owner's. The catalog must be a clone.
+func (r *Catalog) unfixEpochs(l Lineage) {
 	fixed := lists.Filter(l.Generations, func(g Generation) bool { return HasFixedEpoch(r.live[g.Name].Pinned) })
 	if len(fixed) == len(l.Generations) {
 		return

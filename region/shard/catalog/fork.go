@@ -38,7 +38,7 @@ func (e Entry) subject() subject {
 type version struct {
 	entries []Entry             // from the first
 	states  []xxh3.Uint128      // a hash of the job or table before the first entry, and after each
-	result  *Registry           // of the entries alone
+	result  *Catalog            // of the entries alone
 	shared  crdt.GenerationID   // its last entry that all regions have had, or that an operator has chosen
 	lacking bool                // a generation or table of it was purged
 	uses    []crdt.GenerationID // its live generations, or its table
@@ -93,7 +93,7 @@ func (h history) versionAt(tip Entry) *version {
 
 // state returns a hash of the live jobs and tables, whichever entries have made them so. It leaves out the steps that an owner takes
 // by itself on the way to a switch.
-func (r *Registry) state() xxh3.Uint128 {
+func (r *Catalog) state() xxh3.Uint128 {
 	var b []byte
 	for _, e := range slices.Concat(r.Jobs(), r.Tables()) {
 		b = wire.AppendBytes(append(b, e.Generation[:]...), e.File)

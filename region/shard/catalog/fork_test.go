@@ -15,16 +15,16 @@ import (
 	"github.com/watershed-db/watershed/keyspace/table"
 )
 
-// side is one owner's registry.
+// side is one owner's catalog.
 type side struct {
-	*Registry
+	*Catalog
 	t      *testing.T
 	epoch  uint64
 	random *rand.Rand
 }
 
 func newSide(t *testing.T) *side {
-	return &side{Registry: New(), t: t, epoch: 1<<16 | 1, random: rand.New(rand.NewPCG(1, 2))}
+	return &side{Catalog: New(), t: t, epoch: 1<<16 | 1, random: rand.New(rand.NewPCG(1, 2))}
 }
 
 // fork returns another owner with the same entries.
@@ -36,7 +36,7 @@ func (s *side) fork(epoch uint64) *side {
 
 func (s *side) try(c Command) (crdt.GenerationID, error) {
 	c.Raise(s.epoch)
-	entries, about, err := Writer{Nonce: s.random.Uint32()}.Decide(c, s.Registry, Deployment{Shards: deployedShards})
+	entries, about, err := Writer{Nonce: s.random.Uint32()}.Decide(c, s.Catalog, Deployment{Shards: deployedShards})
 	s.take(entries)
 	return about, err
 }
@@ -58,7 +58,7 @@ func (s *side) take(entries []Entry) {
 	if sent.ReadBody(&r); r.Done() != nil {
 		s.t.Fatal(r.Err)
 	}
-	s.Registry, _ = s.Merged(sent.Entries)
+	s.Catalog, _ = s.Merged(sent.Entries)
 }
 
 func meet(a, b *side) {
@@ -219,7 +219,7 @@ func TestAnEditThatChangesNothingDisplacesNoCommand(t *testing.T) {
 	}
 }
 
-func TestAForkDoesNotRestateTheRegistryAtChangesOfOtherJobs(t *testing.T) {
+func TestAForkDoesNotRestateTheCatalogAtChangesOfOtherJobs(t *testing.T) {
 	us := newSide(t)
 	us.must(applying("sales", "1"))
 	eu := us.fork(2<<16 | 2)
@@ -254,7 +254,7 @@ func TestARegionThatIsNotRaisedTakesNoNewJobForADeletedOne(t *testing.T) {
 	copied := New()
 	placed(t, copied, askingFor("before", 0))
 	raised := newSide(t)
-	raised.Registry = copied.Clone()
+	raised.Catalog = copied.Clone()
 	added := raised.must(applying("new", "1"))
 	placed(t, copied, &JobApply{Epoch: 7<<16 | 2, Name: "after"})
 	if copied.Gone(added, "new") {
@@ -266,8 +266,8 @@ func TestARegionThatIsNotRaisedTakesNoNewJobForADeletedOne(t *testing.T) {
 	}
 }
 
-// told is all that shards are told of a registry, and its stamps.
-func told(r *Registry) (parts [][]byte, stamps []crdt.GenerationID) {
+// told is all that shards are told of a catalog, and its stamps.
+func told(r *Catalog) (parts [][]byte, stamps []crdt.GenerationID) {
 	var tables []byte
 	for _, e := range append(r.Tables(), r.Shelved(TableAdded)...) {
 		tables = append(tables, e.Generation[:]...)
@@ -308,7 +308,7 @@ func (s *side) anyCommand() Command {
 	return &Agree{}
 }
 
-func TestARegistryIsAFunctionOfItsEntriesThroughRandomForks(t *testing.T) {
+func TestACatalogIsAFunctionOfItsEntriesThroughRandomForks(t *testing.T) {
 	conflicts := 0
 	for seed := range uint64(150) {
 		first := newSide(t)
@@ -316,7 +316,7 @@ func TestARegistryIsAFunctionOfItsEntriesThroughRandomForks(t *testing.T) {
 		sides := []*side{first, first.fork(1<<16 | 1), first.fork(2<<16 | 2)}
 		for range 60 {
 			s := sides[first.random.IntN(len(sides))]
-			before, stampsBefore := told(s.Registry)
+			before, stampsBefore := told(s.Catalog)
 			switch other := sides[first.random.IntN(len(sides))]; first.random.IntN(6) {
 			case 0:
 				s.take(other.All()[:first.random.IntN(int(other.Position())+1)])
@@ -329,7 +329,7 @@ func TestARegistryIsAFunctionOfItsEntriesThroughRandomForks(t *testing.T) {
 			default:
 				_, _ = s.try(s.anyCommand())
 			}
-			after, stamps := told(s.Registry)
+			after, stamps := told(s.Catalog)
 			for i, stamp := range stamps {
 				if Earlier(stamp, stampsBefore[i]) || stamp == stampsBefore[i] && !bytes.Equal(before[i], after[i]) {
 					t.Fatalf("seed %d: part %d has the stamp %x after %x", seed, i, stamp, stampsBefore[i])
@@ -341,8 +341,8 @@ func TestARegistryIsAFunctionOfItsEntriesThroughRandomForks(t *testing.T) {
 		meet(sides[0], sides[1])
 		loaded, _ := New().Merged(first.All())
 		for _, s := range sides {
-			if !reflect.DeepEqual(s.Registry, loaded) {
-				t.Fatalf("seed %d: the same entries give\n%+v and\n%+v", seed, s.Registry, loaded)
+			if !reflect.DeepEqual(s.Catalog, loaded) {
+				t.Fatalf("seed %d: the same entries give\n%+v and\n%+v", seed, s.Catalog, loaded)
 			}
 		}
 		for _, c := range loaded.OpenConflicts() {

@@ -15,7 +15,7 @@ import (
 const historyVersion = 2
 
 // Borrowed is a log of a lost or removed region that a generation reads from a mirror's copy. That region can't decide where the
-// generation begins, so the registry does. If the region returns, it follows.
+// generation begins, so the catalog does. If the region returns, it follows.
 type Borrowed struct {
 	Generation crdt.GenerationID
 	Source     crdt.Source

@@ -66,7 +66,7 @@ func (l Lineage) InheritanceOf(id crdt.GenerationID) Inheritance {
 }
 
 // Inheritance returns that of a live generation, or the zero one.
-func (r *Registry) Inheritance(id crdt.GenerationID) Inheritance {
+func (r *Catalog) Inheritance(id crdt.GenerationID) Inheritance {
 	return r.lineages[r.jobOf[id]].InheritanceOf(id)
 }
 
@@ -169,7 +169,7 @@ type Ancestor struct {
 }
 
 // Ancestors returns the generation whose state one has converted, then the one whose state that has, and so on.
-func (r *Registry) Ancestors(id crdt.GenerationID) (all []Ancestor) {
+func (r *Catalog) Ancestors(id crdt.GenerationID) (all []Ancestor) {
 	for h := r.Inheritance(id); len(h.Copiers) > 0 && len(all) < MaxGenerations; h = r.Inheritance(id) {
 		id = r.Generation(id).CopyOf
 		e, _ := r.LiveEntry(id)
@@ -193,7 +193,7 @@ func (a Ancestor) Cutover() map[crdt.Source]int64 {
 }
 
 // Predecessor returns that of a live generation's plan, or nil.
-func (r *Registry) Predecessor(inForce uint32, id crdt.GenerationID) (*plan.Predecessor, error) {
+func (r *Catalog) Predecessor(inForce uint32, id crdt.GenerationID) (*plan.Predecessor, error) {
 	return Predecessor(inForce, r.Ancestors(id))
 }
 

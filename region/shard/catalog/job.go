@@ -17,7 +17,7 @@ import (
 
 // Tag is the random part of the names that a job's transactions and consumer groups have in Kafka. Without it two
 // deployments of one name would use the same names and fence each other. It is drawn when a job is applied and is stored in
-// the job's registry entries, so that all regions have it. A stored job may have none, the zero Tag.
+// the job's catalog entries, so that all regions have it. A stored job may have none, the zero Tag.
 type Tag [8]byte
 
 // Suffix returns the end of such a name, after the generation or the job.
@@ -39,8 +39,8 @@ func (r *Reader) Tag() (t Tag) {
 	return t
 }
 
-// Tag returns the tag of a generation; not known where this copy of the registry has yet to hear of the generation.
-func (r *Registry) Tag(id crdt.GenerationID) (t Tag, known bool) {
+// Tag returns the tag of a generation; not known where this copy of the catalog has yet to hear of the generation.
+func (r *Catalog) Tag(id crdt.GenerationID) (t Tag, known bool) {
 	at := r.PositionOf(id)
 	if at == 0 || r.entries[at-1].Generation != id {
 		return t, false
@@ -56,7 +56,7 @@ func (e Entry) Means(j *plan.Plan) bool {
 
 // MeaningOf returns the Meaning of the command that applies a plan. It is that of the serving generation exactly if that Means the plan.
 // Another build may have computed the stored one, so it is only ever compared with itself.
-func (r *Registry) MeaningOf(j *plan.Plan) [32]byte {
+func (r *Catalog) MeaningOf(j *plan.Plan) [32]byte {
 	live, runs := r.Serving(j.Name)
 	meaning := j.Meaning()
 	switch {
@@ -71,12 +71,12 @@ func (r *Registry) MeaningOf(j *plan.Plan) [32]byte {
 // ErrNeedsStart refuses a JobApply that would begin a job with a start.
 var ErrNeedsStart = errors.New("a job with a start begins with its lineage")
 
-// JobApply adds a job to the registry.
+// JobApply adds a job to the catalog.
 type JobApply struct {
 	Epoch   uint64 // of the owner
 	Name    string
 	File    []byte
-	Meaning [32]byte // see Registry.MeaningOf
+	Meaning [32]byte // see Catalog.MeaningOf
 	Pinned  []job.Pinned
 	Secret  rowid.Secret // drawn by Prepare
 }
@@ -115,9 +115,9 @@ func (c *JobApply) Prepare(o Owner) (Command, error) {
 func (c *JobApply) Raise(epoch uint64) { c.Epoch = max(c.Epoch, epoch) }
 
 // Entry adds the job, or gives it another file of the same meaning.
-func (c *JobApply) Entry(r *Registry, d Deployment) (Entry, error) { return c.entry(r, d, Tag{}) }
+func (c *JobApply) Entry(r *Catalog, d Deployment) (Entry, error) { return c.entry(r, d, Tag{}) }
 
-func (c *JobApply) entry(r *Registry, d Deployment, tag Tag) (Entry, error) {
+func (c *JobApply) entry(r *Catalog, d Deployment, tag Tag) (Entry, error) {
 	e := r.Next(c.Epoch, JobAdded)
 	e.Name, e.File, e.Meaning, e.Pinned, e.Tag = c.Name, bytes.Clone(c.File), c.Meaning, c.Pinned, tag
 	live, ok := r.Serving(c.Name)
@@ -163,9 +163,9 @@ func (c *JobApplyTagged) Prepare(Owner) (Command, error) {
 }
 
 // Entry is that of JobApply, with the tag.
-func (c *JobApplyTagged) Entry(r *Registry, d Deployment) (Entry, error) { return c.entry(r, d, c.Tag) }
+func (c *JobApplyTagged) Entry(r *Catalog, d Deployment) (Entry, error) { return c.entry(r, d, c.Tag) }
 
-// JobDelete removes a job from the registry.
+// JobDelete removes a job from the catalog.
 type JobDelete struct {
 	Epoch uint64
 	Name  string
@@ -189,7 +189,7 @@ func (c *JobDelete) Prepare(o Owner) (Command, error) {
 func (c *JobDelete) Raise(epoch uint64) { c.Epoch = max(c.Epoch, epoch) }
 
 // Entry deletes the job if it is live, with all its generations.
-func (c *JobDelete) Entry(r *Registry, _ Deployment) (Entry, error) {
+func (c *JobDelete) Entry(r *Catalog, _ Deployment) (Entry, error) {
 	live, ok := r.Serving(c.Name)
 	if !ok {
 		return Entry{}, NoChange{"there is no such job"}
@@ -206,7 +206,7 @@ func (c *JobDelete) Entry(r *Registry, _ Deployment) (Entry, error) {
 
 // enterJob applies an entry about a job. What the region has recorded of a deleted job stays: if a fork brings the job back,
 // its first points stand.
-func (r *Registry) enterJob(e Entry) {
+func (r *Catalog) enterJob(e Entry) {
 	if e.Op == JobDeleted {
 		delete(r.live, e.Name)
 		r.shelve(e.Generation, e)

@@ -4,8 +4,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-// This file lists all that the registry knows. Numbers, names and formats are stored or exported, and never change.
-// Registry commands share their numbers with a shard's other commands: new ones take numbers from 128 up.
+// This file lists all that the catalog knows. Numbers, names and formats are stored or exported, and never change.
+// Catalog commands share their numbers with a shard's other commands: new ones take numbers from 128 up.
 
 // Commands has a row for each command that adds an entry.
 var Commands = []CommandKind{
@@ -28,13 +28,13 @@ var Commands = []CommandKind{
 	{Kind: Kind{221, 19, "job_swap"}, New: newCommand[JobSwap], Grows: true},
 }
 
-// Tells has a row for each part of the registry that every shard keeps as it was told.
+// Tells has a row for each part of the catalog that every shard keeps as it was told.
 var Tells = []TellKind{
 	{Kind: Kind{54, 5, "tell_verdicts"}, New: newTell[TellVerdicts], Op: VerdictEntered, Record: "V"},
 	{Kind: Kind{130, 9, "tell_lineages"}, New: newTell[TellLineages], Op: JobSet, Record: "RL"},
 }
 
-// What registry entries do. The numbers are on disk.
+// What catalog entries do. The numbers are on disk.
 const (
 	JobAdded   EntryOp = iota + 1 // a new generation: its id is the entry's
 	JobUpdated                    // a different file with the same meaning
@@ -57,27 +57,27 @@ const (
 
 // ops has a row for each EntryOp.
 var ops = map[EntryOp]opRule{
-	JobAdded:       {format: 1, enter: (*Registry).enterJob},
-	JobUpdated:     {format: 1, enter: (*Registry).enterJob},
-	JobDeleted:     {format: 1, enter: (*Registry).enterJob},
-	TableAdded:     {format: 1, enter: (*Registry).enterTable},
-	TableDropped:   {format: 1, enter: (*Registry).enterTable},
-	RegionAdded:    {format: 1, enter: (*Registry).enterRegion},
-	RegionLeaves:   {format: 1, enter: (*Registry).enterRegion},
-	RegionRemoved:  {format: 1, enter: (*Registry).enterRegion},
-	LogSealed:      {format: 1, enter: (*Registry).enterSeal, value: func(r *Reader) { r.Seal() }},
-	VerdictEntered: {format: 5, enter: (*Registry).enterVerdict, value: func(r *Reader) { r.Verdict() }},
-	JobSet:         {format: 9, enter: func(*Registry, Entry) {}},
-	DefaultsSet:    {format: 13, enter: (*Registry).enterDefaults, value: func(r *Reader) { r.defaults() }},
-	BatchBegun:     {format: 17, enter: func(*Registry, Entry) {}, value: func(r *Reader) { r.UvarintTo(maxBatchJobs) }},
+	JobAdded:       {format: 1, enter: (*Catalog).enterJob},
+	JobUpdated:     {format: 1, enter: (*Catalog).enterJob},
+	JobDeleted:     {format: 1, enter: (*Catalog).enterJob},
+	TableAdded:     {format: 1, enter: (*Catalog).enterTable},
+	TableDropped:   {format: 1, enter: (*Catalog).enterTable},
+	RegionAdded:    {format: 1, enter: (*Catalog).enterRegion},
+	RegionLeaves:   {format: 1, enter: (*Catalog).enterRegion},
+	RegionRemoved:  {format: 1, enter: (*Catalog).enterRegion},
+	LogSealed:      {format: 1, enter: (*Catalog).enterSeal, value: func(r *Reader) { r.Seal() }},
+	VerdictEntered: {format: 5, enter: (*Catalog).enterVerdict, value: func(r *Reader) { r.Verdict() }},
+	JobSet:         {format: 9, enter: func(*Catalog, Entry) {}},
+	DefaultsSet:    {format: 13, enter: (*Catalog).enterDefaults, value: func(r *Reader) { r.defaults() }},
+	BatchBegun:     {format: 17, enter: func(*Catalog, Entry) {}, value: func(r *Reader) { r.UvarintTo(maxBatchJobs) }},
 
-	Agreed:           {format: 19, enter: (*Registry).enterAgreement, value: func(r *Reader) { r.agreement() }},
-	VersionChosen:    {format: 19, enter: func(*Registry, Entry) {}},
-	VersionDiscarded: {format: 19, enter: func(*Registry, Entry) {}},
-	Declared:         {format: 19, enter: (*Registry).enterDeclaration},
+	Agreed:           {format: 19, enter: (*Catalog).enterAgreement, value: func(r *Reader) { r.agreement() }},
+	VersionChosen:    {format: 19, enter: func(*Catalog, Entry) {}},
+	VersionDiscarded: {format: 19, enter: func(*Catalog, Entry) {}},
+	Declared:         {format: 19, enter: (*Catalog).enterDeclaration},
 }
 
-// parts holds what ops keep in a Registry. Its clones share the values, so an op replaces a value and never changes it.
+// parts holds what ops keep in a Catalog. Its clones share the values, so an op replaces a value and never changes it.
 type parts struct {
 	defaults Defaults
 	verdicts map[crdt.GenerationID][]Verdict

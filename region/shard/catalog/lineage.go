@@ -20,8 +20,8 @@ const MaxGenerations = 16
 // Unlimited is the Rate of a generation that reads as fast as it can.
 const Unlimited = -1
 
-// Lineage is a job's generations, and its timeline. Each generation is a live entry of the registry, under a name of its own. The
-// registry stores no Lineage for a job that was only ever applied, and makes up the plain one. Its lists are immutable: see Clone.
+// Lineage is a job's generations, and its timeline. Each generation is a live entry of the catalog, under a name of its own. The
+// catalog stores no Lineage for a job that was only ever applied, and makes up the plain one. Its lists are immutable: see Clone.
 type Lineage struct {
 	Job         string
 	At          crdt.GenerationID // the id of the entry that made it so
@@ -62,7 +62,7 @@ type Generation struct {
 	Seek int64
 }
 
-// Hold asks every shard to raise no watermark of the job, so that the registry's owner can decide a switch.
+// Hold asks every shard to raise no watermark of the job, so that the catalog's owner can decide a switch.
 type Hold struct {
 	To      crdt.GenerationID
 	After   int64           // the boundary that was asked for, or NextWindow
@@ -281,7 +281,7 @@ func (r *Reader) lineageFields() (l Lineage) {
 	return l
 }
 
-// storedLineage takes a Lineage that the registry has accepted.
+// storedLineage takes a Lineage that the catalog has accepted.
 func (r *Reader) storedLineage() Lineage {
 	l := r.Lineage()
 	if r.Err == nil && len(l.Generations) > 0 {
@@ -299,7 +299,7 @@ func PlainLineage(name string, id crdt.GenerationID) Lineage {
 }
 
 // Lineage returns that of a job, by the job's name.
-func (r *Registry) Lineage(name string) (Lineage, bool) {
+func (r *Catalog) Lineage(name string) (Lineage, bool) {
 	if e, ok := r.live[name]; ok {
 		l := r.LineageOf(e)
 		return l, l.Job == name
@@ -309,7 +309,7 @@ func (r *Registry) Lineage(name string) (Lineage, bool) {
 }
 
 // LineageOf returns the Lineage that has a live entry's generation.
-func (r *Registry) LineageOf(e Entry) Lineage {
+func (r *Catalog) LineageOf(e Entry) Lineage {
 	if l, ok := r.lineages[r.jobOf[e.Generation]]; ok {
 		return l
 	}
@@ -317,7 +317,7 @@ func (r *Registry) LineageOf(e Entry) Lineage {
 }
 
 // Lineages lists those of all jobs, by name.
-func (r *Registry) Lineages() []Lineage {
+func (r *Catalog) Lineages() []Lineage {
 	byName := map[string]Lineage{}
 	for _, e := range r.live {
 		l := r.LineageOf(e)
@@ -331,7 +331,7 @@ func sortedLineages(byName map[string]Lineage) []Lineage {
 }
 
 // Resolve says what a user means by a name: a job with all its generations, and then only is nil, or one generation.
-func (r *Registry) Resolve(name string) (l Lineage, only *Generation, ok bool) {
+func (r *Catalog) Resolve(name string) (l Lineage, only *Generation, ok bool) {
 	if l, ok = r.Lineage(name); ok {
 		return l, nil, true
 	}
@@ -348,7 +348,7 @@ func (r *Registry) Resolve(name string) (l Lineage, only *Generation, ok bool) {
 }
 
 // Serving returns the entry of the generation that serves a job's future windows.
-func (r *Registry) Serving(name string) (Entry, bool) {
+func (r *Catalog) Serving(name string) (Entry, bool) {
 	l, ok := r.Lineage(name)
 	if !ok {
 		return Entry{}, false
@@ -356,8 +356,8 @@ func (r *Registry) Serving(name string) (Entry, bool) {
 	return r.Job(l.Serving().Name)
 }
 
-// enterLineage applies the Lineage of an entry, and deletes the generations that it no longer has. The registry must be a clone.
-func (r *Registry) enterLineage(e Entry) {
+// enterLineage applies the Lineage of an entry, and deletes the generations that it no longer has. The catalog must be a clone.
+func (r *Catalog) enterLineage(e Entry) {
 	l := *e.Lineage
 	lineages, jobOf := map[string]Lineage{}, map[crdt.GenerationID]string{}
 	maps.Copy(lineages, r.lineages)

@@ -36,8 +36,8 @@ func TestASwitchGivesAwayTheWindowsAfterItsBoundary(t *testing.T) {
 	}
 }
 
-// enterAll returns a registry with the entries of commands, each of which has come back from its bytes.
-func enterAll(t *testing.T, r *Registry, commands ...Command) *Registry {
+// enterAll returns a catalog with the entries of commands, each of which has come back from its bytes.
+func enterAll(t *testing.T, r *Catalog, commands ...Command) *Catalog {
 	t.Helper()
 	r = r.Clone()
 	for _, c := range commands {
@@ -54,8 +54,8 @@ func enterAll(t *testing.T, r *Registry, commands ...Command) *Registry {
 	return r
 }
 
-// replayed returns a registry in which the job fares has a second generation, and the job's Lineage.
-func replayed(t *testing.T) (*Registry, Lineage) {
+// replayed returns a catalog in which the job fares has a second generation, and the job's Lineage.
+func replayed(t *testing.T) (*Catalog, Lineage) {
 	t.Helper()
 	r := enterAll(t, New(), &JobApply{Epoch: 1, Name: "fares", File: []byte("old")})
 	l, _ := r.Lineage("fares")

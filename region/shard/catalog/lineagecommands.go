@@ -16,7 +16,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 )
 
-// Both commands here compare and swap: their Lineage has the At of the one that it was made from. So the registry only checks that
+// Both commands here compare and swap: their Lineage has the At of the one that it was made from. So the catalog only checks that
 // an edit is valid, and the rules of pauses, replays and switches are no part of a format.
 
 // ErrEdited refuses an edit that was made from an earlier Lineage.
@@ -46,7 +46,7 @@ func (c *SetLineage) Prepare(o Owner) (Command, error) {
 func (c *SetLineage) Raise(epoch uint64) { c.Epoch = max(c.Epoch, epoch) }
 
 // Entry implements Command. It adds an entry even if nothing differs: that gives the Lineage a new At.
-func (c *SetLineage) Entry(r *Registry, _ Deployment) (Entry, error) {
+func (c *SetLineage) Entry(r *Catalog, _ Deployment) (Entry, error) {
 	e, next := r.Next(c.Epoch, JobSet), c.Lineage.Clone()
 	before, ok := r.Lineage(next.Job)
 	if !ok || before.At != next.At {
@@ -101,7 +101,7 @@ func (c *JobBegin) Prepare(o Owner) (Command, error) {
 }
 
 // Entry implements Command.
-func (c *JobBegin) Entry(r *Registry, d Deployment) (Entry, error) {
+func (c *JobBegin) Entry(r *Catalog, d Deployment) (Entry, error) {
 	e, next := r.Next(c.Epoch, JobAdded), c.Lineage.Clone()
 	before, runs := r.Lineage(next.Job)
 	kept := len(next.Generations) - 1
@@ -172,7 +172,7 @@ func (t *TellLineages) ReadBody(r *Reader) {
 }
 
 // Fill implements Tell.
-func (t *TellLineages) Fill(r *Registry, at crdt.GenerationID) {
+func (t *TellLineages) Fill(r *Catalog, at crdt.GenerationID) {
 	t.At, t.Lineages = at, sortedLineages(r.lineages)
 	for _, e := range r.Shelved(JobAdded) {
 		t.Shelved = append(t.Shelved, e.Generation)

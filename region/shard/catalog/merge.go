@@ -14,7 +14,7 @@ import (
 // maxMergeBytes is about how much one Merge holds, so that it fits a message between nodes. A JobBatch fits into one.
 const maxMergeBytes = maxBatchBytes + maxBatchJobs<<10
 
-// Merge is the command that adds entries to a region's registry, unless it has them.
+// Merge is the command that adds entries to a region's catalog, unless it has them.
 type Merge struct{ Entries []Entry }
 
 // AppendBody implements Body.
@@ -66,7 +66,7 @@ func (r *Reader) LinkedEntry() Entry {
 }
 
 // All lists the entries as another region can merge them.
-func (r *Registry) All() []Entry {
+func (r *Catalog) All() []Entry {
 	all, tips := slices.Clone(r.entries), map[subject]crdt.GenerationID{}
 	for i, e := range all {
 		if e.Serial != 0 {
@@ -81,9 +81,9 @@ func (r *Registry) All() []Entry {
 	return all
 }
 
-// Merged returns the registry with some more entries, and those of them that it lacked. The result depends only on the set of all
+// Merged returns the catalog with some more entries, and those of them that it lacked. The result depends only on the set of all
 // entries, not on the order in which they came.
-func (r *Registry) Merged(entries []Entry) (_ *Registry, added []Entry) {
+func (r *Catalog) Merged(entries []Entry) (_ *Catalog, added []Entry) {
 	added = lists.Filter(entries, func(e Entry) bool { return r.PositionOf(e.ID()) == 0 })
 	if len(added) == 0 {
 		return r, nil
@@ -108,12 +108,12 @@ func (r *Registry) Merged(entries []Entry) (_ *Registry, added []Entry) {
 func compareEntries(a, b Entry) int { return compareOrder(a.ID(), b.ID()) }
 
 // endsWith reports whether an entry belongs at the end, and has no bearing on any fork.
-func (r *Registry) endsWith(e Entry) bool {
+func (r *Catalog) endsWith(e Entry) bool {
 	return compareOrder(r.LastID(), e.ID()) < 0 && e.Follows == r.tips[e.subject()] && !r.bearsOnForks(e)
 }
 
 // bearsOnForks reports whether an entry is about a job or table that has several versions, or is an agreement on one.
-func (r *Registry) bearsOnForks(e Entry) bool {
+func (r *Catalog) bearsOnForks(e Entry) bool {
 	a := e.agreement()
 	return r.forked[e.subject()] || slices.ContainsFunc(slices.Concat(a.Versions, a.Purged), func(id crdt.GenerationID) bool {
 		at := r.PositionOf(id)
@@ -122,7 +122,7 @@ func (r *Registry) bearsOnForks(e Entry) bool {
 }
 
 // rebuilt applies all entries and some more in order, except those of versions that don't stand.
-func (r *Registry) rebuilt(added []Entry) *Registry {
+func (r *Catalog) rebuilt(added []Entry) *Catalog {
 	all := append(r.All(), added...)
 	slices.SortFunc(all, compareEntries)
 	forks := findForks(all)

@@ -7,7 +7,7 @@ import (
 )
 
 // Paused reports whether a generation reads nothing.
-func (r *Registry) Paused(id crdt.GenerationID) bool { return r.Generation(id).Rate == 0 }
+func (r *Catalog) Paused(id crdt.GenerationID) bool { return r.Generation(id).Rate == 0 }
 
 // NoteLimit adds a generation's rate limit, if it has one, to a reason why it is behind. The reason may be empty.
 func (g Generation) NoteLimit(reason string) string {

@@ -47,17 +47,17 @@ func (r *Reader) RegionStage() RegionStage {
 
 var stageOps = [...]EntryOp{Member: RegionAdded, Leaving: RegionLeaves, Removed: RegionRemoved}
 
-// Op returns the registry operation that puts a region into the stage.
+// Op returns the catalog operation that puts a region into the stage.
 func (s Stage) Op() EntryOp { return stageOps[s] }
 
-// Region returns what the registry says of a region; false if there is no entry about it, as of one that was always there.
-func (r *Registry) Region(region crdt.RegionID) (Stage, bool) {
+// Region returns what the catalog says of a region; false if there is no entry about it, as of one that was always there.
+func (r *Catalog) Region(region crdt.RegionID) (Stage, bool) {
 	s, ok := r.regions[region]
 	return s, ok
 }
 
-// Regions lists what the registry says of regions, by name.
-func (r *Registry) Regions() (list []RegionStage) {
+// Regions lists what the catalog says of regions, by name.
+func (r *Catalog) Regions() (list []RegionStage) {
 	for _, region := range lists.SortedKeys(r.regions) {
 		list = append(list, RegionStage{region, r.regions[region]})
 	}
@@ -65,17 +65,17 @@ func (r *Registry) Regions() (list []RegionStage) {
 }
 
 // RegionAt returns the stamp of the last entry about a region.
-func (r *Registry) RegionAt() crdt.GenerationID { return r.regionAt }
+func (r *Catalog) RegionAt() crdt.GenerationID { return r.regionAt }
 
 // enterRegion applies an entry about a region.
-func (r *Registry) enterRegion(e Entry) {
+func (r *Catalog) enterRegion(e Entry) {
 	r.regionAt = e.stamp()
 	if region := crdt.RegionID(e.Name); r.regions[region] != Removed || !Drawn(e.ID()) { // the other side of a fork brings none back
 		r.regions[region] = Stage(slices.Index(stageOps[:], e.Op))
 	}
 }
 
-// ChangeRegion records a region's new stage in the registry.
+// ChangeRegion records a region's new stage in the catalog.
 type ChangeRegion struct {
 	Epoch  uint64 // of the owner
 	Region crdt.RegionID
@@ -102,7 +102,7 @@ func (c *ChangeRegion) Prepare(o Owner) (Command, error) {
 func (c *ChangeRegion) Raise(epoch uint64) { c.Epoch = max(c.Epoch, epoch) }
 
 // Entry moves the region to the stage. A removed region never returns, and the owner does not leave.
-func (c *ChangeRegion) Entry(r *Registry, d Deployment) (Entry, error) {
+func (c *ChangeRegion) Entry(r *Catalog, d Deployment) (Entry, error) {
 	now, known := r.Region(c.Region)
 	if !known && slices.Contains(d.Founders, c.Region) {
 		now = Member

@@ -49,7 +49,7 @@ type Rescale struct {
 	Attempt              uint32 // how often it has gone back to Copying
 	Stop                 Stop   // in Aligning and HandingOver
 	EpochStep            uint64 // from HandingOver on: what the switch adds to Lineage.EpochLift
-	// Forced says that a new owner of the registry has switched without knowing whether the sinks were handed over.
+	// Forced says that a new owner of the catalog has switched without knowing whether the sinks were handed over.
 	Forced bool
 	// Unswitched says that all regions were found in this phase of Copying. So a switch of which a sink tells was lost with their state.
 	Unswitched bool
@@ -95,13 +95,13 @@ func (l *Lineage) RescaleOf(id crdt.GenerationID) *Rescale {
 }
 
 // Rescale is Lineage.RescaleOf for any generation.
-func (r *Registry) Rescale(id crdt.GenerationID) *Rescale {
+func (r *Catalog) Rescale(id crdt.GenerationID) *Rescale {
 	l := r.lineages[r.jobOf[id]]
 	return l.RescaleOf(id)
 }
 
 // Original returns the entry that began the generation from which one or more rescales have made another, if they have.
-func (r *Registry) Original(id crdt.GenerationID) (e Entry, rescaled bool) {
+func (r *Catalog) Original(id crdt.GenerationID) (e Entry, rescaled bool) {
 	for at := r.PositionOf(id); at > 0; at = r.PositionOf(id) {
 		e = r.entries[at-1]
 		x := e.Lineage.RescaleOf(id)
@@ -178,7 +178,7 @@ func (l Lineage) checkRescale() error {
 }
 
 // beginRescale completes the Rescale of an entry that begins one.
-func (r *Registry) beginRescale(e Entry, shards int) error {
+func (r *Catalog) beginRescale(e Entry, shards int) error {
 	x := e.Lineage.Rescale
 	if x == nil || x.To != (crdt.GenerationID{}) {
 		return nil
@@ -190,8 +190,8 @@ func (r *Registry) beginRescale(e Entry, shards int) error {
 	return nil
 }
 
-// inheritVerdicts makes the new generation of a rescale skip the records that the old one does. The registry must be a clone.
-func (r *Registry) inheritVerdicts(added Entry) {
+// inheritVerdicts makes the new generation of a rescale skip the records that the old one does. The catalog must be a clone.
+func (r *Catalog) inheritVerdicts(added Entry) {
 	x := added.Lineage.RescaleOf(added.Generation)
 	if x == nil || len(r.verdicts[x.From]) == 0 {
 		return

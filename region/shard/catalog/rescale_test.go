@@ -12,8 +12,8 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 )
 
-// rescaling returns a registry in which the job "a" goes from 2 shards to 4, and its Lineage.
-func rescaling(t *testing.T) (*Registry, Lineage) {
+// rescaling returns a catalog in which the job "a" goes from 2 shards to 4, and its Lineage.
+func rescaling(t *testing.T) (*Catalog, Lineage) {
 	r := New()
 	from := placed(t, r, askingFor("a", 2))
 	l, _ := r.Lineage("a")

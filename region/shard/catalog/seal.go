@@ -12,7 +12,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 )
 
-// A log that is no longer the one that was read before is sealed: the registry says up to where its old incarnation counts, and
+// A log that is no longer the one that was read before is sealed: the catalog says up to where its old incarnation counts, and
 // where the next one begins. A log is written as a Source of input 0.
 
 // LogOf returns the log that a source reads.
@@ -116,10 +116,10 @@ func (r *Reader) Seal() (s Seal) {
 }
 
 // Seal returns the seal of an incarnation of a log, or nil if it is not sealed.
-func (r *Registry) Seal(log crdt.Source) *Seal { return r.seals[log] }
+func (r *Catalog) Seal(log crdt.Source) *Seal { return r.seals[log] }
 
 // Current returns the current incarnation of a source's log.
-func (r *Registry) Current(source crdt.Source) uint32 {
+func (r *Catalog) Current(source crdt.Source) uint32 {
 	log := LogOf(source)
 	for log.Incarnation = 0; r.seals[log] != nil; {
 		log.Incarnation++
@@ -128,22 +128,22 @@ func (r *Registry) Current(source crdt.Source) uint32 {
 }
 
 // Seals lists the seals in order of log.
-func (r *Registry) Seals() (list []Seal) {
+func (r *Catalog) Seals() (list []Seal) {
 	return lists.Map(slices.SortedFunc(maps.Keys(r.seals), crdt.CompareSources), func(log crdt.Source) Seal { return *r.seals[log] })
 }
 
 // SealAt returns the stamp of the last entry about a seal.
-func (r *Registry) SealAt() crdt.GenerationID { return r.sealAt }
+func (r *Catalog) SealAt() crdt.GenerationID { return r.sealAt }
 
-// enterSeal takes an entry about a seal, which its File holds; the registry must be a clone.
-func (r *Registry) enterSeal(e Entry) {
+// enterSeal takes an entry about a seal, which its File holds; the catalog must be a clone.
+func (r *Catalog) enterSeal(e Entry) {
 	value := Reader{wire.Reader{B: bytes.Clone(e.File)}}
 	if s := value.Seal(); value.Done() == nil { // an entry is only made of a seal, and checked when it is decoded
 		r.seals[s.Log], r.sealAt = &s, e.stamp()
 	}
 }
 
-// SealLog adds a seal to the registry.
+// SealLog adds a seal to the catalog.
 type SealLog struct {
 	Epoch uint64 // of the owner
 	Seal  Seal
@@ -165,7 +165,7 @@ func (c *SealLog) Prepare(o Owner) (Command, error) {
 func (c *SealLog) Raise(epoch uint64) { c.Epoch = max(c.Epoch, epoch) }
 
 // Entry seals the log's current incarnation, or says where the next one begins if its seal has left that undecided.
-func (c *SealLog) Entry(r *Registry, _ Deployment) (Entry, error) {
+func (c *SealLog) Entry(r *Catalog, _ Deployment) (Entry, error) {
 	seal := c.Seal
 	switch now := r.Seal(seal.Log); {
 	case now != nil && (now.First != Undecided || seal.First == Undecided):

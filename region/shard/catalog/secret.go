@@ -38,7 +38,7 @@ func (c *JobApply) drawSecret(o Owner) (err error) {
 
 // secretFor returns the secret of a job's new generation. The one that was drawn is used only if no job of that name has ever had
 // one. So the rows in a sink keep their ids even if their job is deleted and applied again.
-func (r *Registry) secretFor(name string, c *JobApply) rowid.Secret {
+func (r *Catalog) secretFor(name string, c *JobApply) rowid.Secret {
 	if !hasSecret(c.Pinned) {
 		return rowid.Secret{}
 	}

@@ -7,7 +7,7 @@ import (
 )
 
 // ShardsOf returns the range of a generation in a deployment with that many shards. That is all of them if the generation is unknown.
-func (r *Registry) ShardsOf(id crdt.GenerationID, shards int) keyspace.ShardRange {
+func (r *Catalog) ShardsOf(id crdt.GenerationID, shards int) keyspace.ShardRange {
 	if at := r.PositionOf(id); at > 0 {
 		return job.ShardsOf(r.entries[at-1].Pinned, shards)
 	}
@@ -19,7 +19,7 @@ func (e Entry) TrackedBy(id keyspace.ShardID) bool { return job.PinnedShards(e.P
 
 // place returns the pins of a job's new generation with its range. It gets that of the serving one, unless the pins ask for another
 // number of shards. The first generation gets all shards by default.
-func (r *Registry) place(name string, pins []job.Pinned, shards int) []job.Pinned {
+func (r *Catalog) place(name string, pins []job.Pinned, shards int) []job.Pinned {
 	serving, _ := r.Serving(name)
 	placed := job.PinnedShards(serving.Pinned)
 	switch count := job.PinnedShards(pins).Count; {
@@ -33,7 +33,7 @@ func (r *Registry) place(name string, pins []job.Pinned, shards int) []job.Pinne
 }
 
 // loads counts the narrow jobs on each shard, except one. The generations of a job count once for each range that they have.
-func (r *Registry) loads(except string, shards int) []int {
+func (r *Catalog) loads(except string, shards int) []int {
 	type use struct {
 		job    string
 		shards keyspace.ShardRange

@@ -17,7 +17,7 @@ func askingFor(name string, count int) *JobApply {
 }
 
 // placed enters a command as another region would get it, and returns the range of its generation.
-func placed(t *testing.T, r *Registry, c Command) keyspace.ShardRange {
+func placed(t *testing.T, r *Catalog, c Command) keyspace.ShardRange {
 	t.Helper()
 	e, err := c.Entry(r, Deployment{Shards: deployedShards})
 	if err == nil {

@@ -11,20 +11,20 @@ import (
 // state, since a fork may yet bring it back. They drop it only when an Agreement has purged it.
 
 // Gone reports whether shards may drop a generation or a table. name is that of the generation, of its job, or of the table. It is
-// false for one that this copy of the registry has yet to hear of.
-func (r *Registry) Gone(id crdt.GenerationID, name string) bool {
+// false for one that this copy of the catalog has yet to hear of.
+func (r *Catalog) Gone(id crdt.GenerationID, name string) bool {
 	if r.isLive(id, name) || r.shelved[id] {
 		return false
 	}
 	return r.purged[id] || !Earlier(r.lastCopied, id) // a copied entry that is absent was deleted
 }
 
-func (r *Registry) isLive(id crdt.GenerationID, name string) bool {
+func (r *Catalog) isLive(id crdt.GenerationID, name string) bool {
 	return r.live[name].Generation == id || r.jobOf[id] != "" || r.tables[name].Generation == id
 }
 
 // Shelved lists the entries that have added the shelved generations, or the shelved tables, by id. op is JobAdded or TableAdded.
-func (r *Registry) Shelved(op EntryOp) (list []Entry) {
+func (r *Catalog) Shelved(op EntryOp) (list []Entry) {
 	for _, id := range slices.SortedFunc(maps.Keys(r.shelved), compareIDs) {
 		if at := r.PositionOf(id); at > 0 && r.entries[at-1].Op == op {
 			list = append(list, r.entries[at-1])
@@ -34,7 +34,7 @@ func (r *Registry) Shelved(op EntryOp) (list []Entry) {
 }
 
 // purgeable lists what is shelved, and no part of an open conflict, by id.
-func (r *Registry) purgeable() []crdt.GenerationID {
+func (r *Catalog) purgeable() []crdt.GenerationID {
 	ids := maps.Clone(r.shelved)
 	for _, c := range r.OpenConflicts() {
 		for _, id := range c.uses {
@@ -45,7 +45,7 @@ func (r *Registry) purgeable() []crdt.GenerationID {
 }
 
 // shelve notes that a generation or table is not live after an entry.
-func (r *Registry) shelve(id crdt.GenerationID, by Entry) {
+func (r *Catalog) shelve(id crdt.GenerationID, by Entry) {
 	if !Drawn(by.ID()) && !Drawn(id) || r.purged[id] {
 		return
 	}
@@ -56,7 +56,7 @@ func (r *Registry) shelve(id crdt.GenerationID, by Entry) {
 }
 
 // setAside lists an entry of a version that does not stand.
-func (r *Registry) setAside(e Entry) {
+func (r *Catalog) setAside(e Entry) {
 	r.list(e)
 	if e.Op == JobAdded || e.Op == TableAdded {
 		r.shelved[e.Generation] = true
@@ -64,7 +64,7 @@ func (r *Registry) setAside(e Entry) {
 }
 
 // shelveConflicts keeps what open conflicts use, even if a copied entry has deleted it.
-func (r *Registry) shelveConflicts() {
+func (r *Catalog) shelveConflicts() {
 	for _, c := range r.OpenConflicts() {
 		for _, id := range c.uses {
 			if at := r.PositionOf(id); at > 0 && !r.purged[id] && !r.isLive(id, r.entries[at-1].Name) {

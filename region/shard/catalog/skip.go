@@ -18,12 +18,12 @@ func NewSkip(id crdt.GenerationID, s crdt.Source, offset, now int64) Verdict {
 }
 
 // HasCases reports whether a generation has any verdict besides skips.
-func (r *Registry) HasCases(id crdt.GenerationID) bool {
+func (r *Catalog) HasCases(id crdt.GenerationID) bool {
 	return slices.ContainsFunc(r.verdicts[id], func(v Verdict) bool { return v.Finding != Skipped })
 }
 
 // SkipsBelow returns the offset below which no record halts a source.
-func (r *Registry) SkipsBelow(id crdt.GenerationID, s crdt.Source) int64 {
+func (r *Catalog) SkipsBelow(id crdt.GenerationID, s crdt.Source) int64 {
 	return skipsBelow(r.verdicts[id], LogOf(s))
 }
 
@@ -45,7 +45,7 @@ func withSkip(list []Verdict, skip Verdict) []Verdict {
 }
 
 // admitSkip is AdmitVerdict for a skip. taken says that its record has a verdict already.
-func (r *Registry) admitSkip(skip Verdict, taken bool) error {
+func (r *Catalog) admitSkip(skip Verdict, taken bool) error {
 	switch below := r.SkipsBelow(skip.Generation, skip.Source); {
 	case skip.Offset < below:
 		return NoChange{}

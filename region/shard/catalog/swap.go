@@ -39,12 +39,12 @@ func (c *JobSwap) Prepare(o Owner) (Command, error) {
 }
 
 // Entry implements Command.
-func (c *JobSwap) Entry(r *Registry, d Deployment) (Entry, error) {
+func (c *JobSwap) Entry(r *Catalog, d Deployment) (Entry, error) {
 	head, _, err := c.entries(r, d)
 	return head, err
 }
 
-func (c *JobSwap) entries(r *Registry, d Deployment) (head Entry, rest []Entry, err error) {
+func (c *JobSwap) entries(r *Catalog, d Deployment) (head Entry, rest []Entry, err error) {
 	head, rest, err = c.JobBatch.entries(r, d)
 	if errors.As(err, new(NoChange)) { // as when a command is repeated whose answer was lost
 		return head, nil, err
@@ -57,7 +57,7 @@ func (c *JobSwap) entries(r *Registry, d Deployment) (head Entry, rest []Entry, 
 	return head, rest, err
 }
 
-func (x Expected) check(r *Registry) error {
+func (x Expected) check(r *Catalog) error {
 	live, runs := r.Serving(x.Name)
 	if DigestOf(live.File) != x.File {
 		return fmt.Errorf("another client has created, changed or deleted job %s meanwhile: try again", x.Name)

@@ -17,18 +17,18 @@ import (
 func (e *Entry) TableID() table.ID { return table.ID(e.Generation) }
 
 // Tables lists the live tables by name, each as it was added.
-func (r *Registry) Tables() []Entry {
+func (r *Catalog) Tables() []Entry {
 	return lists.Map(lists.SortedKeys(r.tables), func(name string) Entry { return r.tables[name] })
 }
 
 // Table returns a live table.
-func (r *Registry) Table(name string) (Entry, bool) {
+func (r *Catalog) Table(name string) (Entry, bool) {
 	e, ok := r.tables[name]
 	return e, ok
 }
 
 // GoneTables lists the ids of the tables whose values shards may drop, in order.
-func (r *Registry) GoneTables() (ids []crdt.GenerationID) {
+func (r *Catalog) GoneTables() (ids []crdt.GenerationID) {
 	for _, e := range r.entries {
 		if e.Op == TableAdded && r.Gone(e.Generation, e.Name) {
 			ids = append(ids, e.Generation)
@@ -39,10 +39,10 @@ func (r *Registry) GoneTables() (ids []crdt.GenerationID) {
 }
 
 // TableAt returns the stamp of the last entry about a table.
-func (r *Registry) TableAt() table.ID { return r.tableAt }
+func (r *Catalog) TableAt() table.ID { return r.tableAt }
 
-// enterTable applies an entry about a table; the registry must be a clone.
-func (r *Registry) enterTable(e Entry) {
+// enterTable applies an entry about a table; the catalog must be a clone.
+func (r *Catalog) enterTable(e Entry) {
 	r.tableAt = table.ID(e.stamp())
 	if e.Op == TableAdded {
 		r.tables[e.Name] = e
@@ -85,7 +85,7 @@ func (r *Reader) Table() (d table.Def) {
 // MaxTables bounds the tables that are live at a time.
 const MaxTables = 1024
 
-// RegisterTable adds a table to the registry.
+// RegisterTable adds a table to the catalog.
 type RegisterTable struct {
 	Epoch uint64 // of the owner
 	File  []byte
@@ -116,7 +116,7 @@ func (c *RegisterTable) Prepare(o Owner) (Command, error) {
 func (c *RegisterTable) Raise(epoch uint64) { c.Epoch = max(c.Epoch, epoch) }
 
 // Entry adds the table. A table's meaning never changes.
-func (c *RegisterTable) Entry(r *Registry, _ Deployment) (Entry, error) {
+func (c *RegisterTable) Entry(r *Catalog, _ Deployment) (Entry, error) {
 	switch live, there := r.Table(c.Def.Name); {
 	case there && live.Table != c.Def:
 		return live, errors.New("a table with this name already exists with a different definition, and a table's definition can't be changed: apply the file under another table name")
@@ -130,7 +130,7 @@ func (c *RegisterTable) Entry(r *Registry, _ Deployment) (Entry, error) {
 	return e, nil
 }
 
-// UnregisterTable removes a table from the registry, with all its values.
+// UnregisterTable removes a table from the catalog, with all its values.
 type UnregisterTable struct {
 	Epoch uint64
 	Name  string
@@ -154,7 +154,7 @@ func (c *UnregisterTable) Prepare(o Owner) (Command, error) {
 func (c *UnregisterTable) Raise(epoch uint64) { c.Epoch = max(c.Epoch, epoch) }
 
 // Entry drops the table if it is live.
-func (c *UnregisterTable) Entry(r *Registry, _ Deployment) (Entry, error) {
+func (c *UnregisterTable) Entry(r *Catalog, _ Deployment) (Entry, error) {
 	live, ok := r.Table(c.Name)
 	if !ok {
 		return Entry{}, NoChange{"there is no such table"}

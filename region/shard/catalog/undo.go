@@ -41,7 +41,7 @@ func (c *JobUndo) Prepare(o Owner) (Command, error) {
 func (c *JobUndo) Raise(epoch uint64) { c.Epoch = max(c.Epoch, epoch) }
 
 // Entry is that of a JobApply or a JobDelete.
-func (c *JobUndo) Entry(r *Registry, d Deployment) (Entry, error) {
+func (c *JobUndo) Entry(r *Catalog, d Deployment) (Entry, error) {
 	live, ok := r.Serving(c.Name)
 	if !ok || live.ID() != c.At {
 		return Entry{}, ErrEdited
@@ -56,7 +56,7 @@ func (c *JobUndo) Entry(r *Registry, d Deployment) (Entry, error) {
 }
 
 // Replaced returns the entry whose file a later one of r has replaced, unless that one began its generation.
-func (r *Registry) Replaced(later Entry) (Entry, bool) {
+func (r *Catalog) Replaced(later Entry) (Entry, bool) {
 	for _, e := range slices.Backward(r.entries[:later.Position-1]) {
 		if e.Generation == later.Generation && (e.Op == JobAdded || e.Op == JobUpdated) {
 			return e, true

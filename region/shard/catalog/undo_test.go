@@ -17,7 +17,7 @@ func TestAnUndoIsOneEntryAndYieldsToOtherCallers(t *testing.T) {
 	start := &SetLineage{1, l}
 	changed := enterAll(t, prepared, start, apply("b"))
 	for name, c := range map[string]struct {
-		r         *Registry // its last entry is undone
+		r         *Catalog // its last entry is undone
 		meanwhile []Command
 		like      Command
 		refusal   error

@@ -35,12 +35,12 @@ func (l Lineage) HasOriginal(id crdt.GenerationID) bool {
 }
 
 // OriginalOf is Lineage.OriginalOf for any generation.
-func (r *Registry) OriginalOf(id crdt.GenerationID) crdt.GenerationID {
+func (r *Catalog) OriginalOf(id crdt.GenerationID) crdt.GenerationID {
 	return r.lineages[r.jobOf[id]].OriginalOf(id)
 }
 
 // LiveEntry returns the entry of a generation, unless that is deleted.
-func (r *Registry) LiveEntry(id crdt.GenerationID) (Entry, bool) {
+func (r *Catalog) LiveEntry(id crdt.GenerationID) (Entry, bool) {
 	if at := r.PositionOf(id); at > 0 && r.live[r.entries[at-1].Name].Generation == id {
 		return r.live[r.entries[at-1].Name], true
 	}
@@ -55,7 +55,7 @@ func (c *JobBegin) CopyFrom(first Generation, h Inheritance) {
 }
 
 // followUpstream puts a new job on the shards of the generation that it copies, since a slot never leaves its shard.
-func (r *Registry) followUpstream(e *Entry) error {
+func (r *Catalog) followUpstream(e *Entry) error {
 	upstream, live := r.LiveEntry(e.Lineage.Upstream)
 	if !live || r.LineageOf(upstream).Serving().ID != upstream.Generation {
 		return errors.New("the view that it reads was changed or deleted meanwhile: apply it again")
@@ -65,7 +65,7 @@ func (r *Registry) followUpstream(e *Entry) error {
 }
 
 // CheckUnread fails if another job is still copying one of a job's generations, or a copy of it.
-func (r *Registry) CheckUnread(name string, generations []Generation) error {
+func (r *Catalog) CheckUnread(name string, generations []Generation) error {
 	for _, reader := range sortedLineages(r.lineages) {
 		if !reader.Copying() || reader.Job == name {
 			continue

@@ -31,7 +31,7 @@ const (
 // String returns the finding's name, which is a label of a metric.
 func (f Finding) String() string { return [...]string{"", "open", "passed", "dismissed", "skipped"}[f] }
 
-// Verdict is the registry's decision about one record of a job. One entry opens it, and a second one decides it; see
+// Verdict is the catalog's decision about one record of a job. One entry opens it, and a second one decides it; see
 // region/shard/verdict.
 type Verdict struct {
 	Generation crdt.GenerationID
@@ -67,10 +67,10 @@ func (r *Reader) Verdict() (v Verdict) {
 }
 
 // VerdictsOf lists the verdicts of a generation, in order.
-func (r *Registry) VerdictsOf(id crdt.GenerationID) []Verdict { return r.verdicts[id] }
+func (r *Catalog) VerdictsOf(id crdt.GenerationID) []Verdict { return r.verdicts[id] }
 
 // Passed lists the ascending offsets of a source's records that are skipped.
-func (r *Registry) Passed(id crdt.GenerationID, s crdt.Source) (offsets []int64) {
+func (r *Catalog) Passed(id crdt.GenerationID, s crdt.Source) (offsets []int64) {
 	for _, v := range r.verdicts[id] {
 		if v.Source == s && v.Finding == Passed {
 			offsets = append(offsets, v.Offset)
@@ -80,7 +80,7 @@ func (r *Registry) Passed(id crdt.GenerationID, s crdt.Source) (offsets []int64)
 }
 
 // Verdicts lists the verdicts of all live jobs, in order.
-func (r *Registry) Verdicts() (list []Verdict) {
+func (r *Catalog) Verdicts() (list []Verdict) {
 	for _, e := range r.live {
 		list = append(list, r.verdicts[e.Generation]...)
 	}
@@ -88,8 +88,8 @@ func (r *Registry) Verdicts() (list []Verdict) {
 	return list
 }
 
-// enterVerdict applies an entry about a verdict; the registry must be a clone.
-func (r *Registry) enterVerdict(e Entry) {
+// enterVerdict applies an entry about a verdict; the catalog must be a clone.
+func (r *Catalog) enterVerdict(e Entry) {
 	value := Reader{wire.Reader{B: e.File}}
 	v := value.Verdict()
 	if value.Done() != nil {
@@ -141,7 +141,7 @@ func (c *EnterVerdict) Prepare(o Owner) (Command, error) {
 func (c *EnterVerdict) Raise(epoch uint64) { c.Epoch = max(c.Epoch, epoch) }
 
 // Entry opens or decides the case, if AdmitVerdict allows it.
-func (c *EnterVerdict) Entry(r *Registry, _ Deployment) (Entry, error) {
+func (c *EnterVerdict) Entry(r *Catalog, _ Deployment) (Entry, error) {
 	v, e := c.Verdict, r.Next(c.Epoch, VerdictEntered)
 	if err := r.AdmitVerdict(v); err != nil {
 		return Entry{}, err
@@ -153,9 +153,9 @@ func (c *EnterVerdict) Entry(r *Registry, _ Deployment) (Entry, error) {
 	return e, nil
 }
 
-// AdmitVerdict returns why the registry does not accept a verdict, or nil. That is NoChange if it has the verdict already, or a
+// AdmitVerdict returns why the catalog does not accept a verdict, or nil. That is NoChange if it has the verdict already, or a
 // later decision on its record.
-func (r *Registry) AdmitVerdict(v Verdict) error {
+func (r *Catalog) AdmitVerdict(v Verdict) error {
 	if !slices.ContainsFunc(r.Jobs(), func(e Entry) bool { return e.Generation == v.Generation }) {
 		return errors.New("the record no longer needs to be skipped: its job no longer exists")
 	}
@@ -175,7 +175,7 @@ func (r *Registry) AdmitVerdict(v Verdict) error {
 }
 
 // roomForCase returns why another case may not be opened, or nil.
-func (r *Registry) roomForCase(v Verdict) error {
+func (r *Catalog) roomForCase(v Verdict) error {
 	list, lately := r.VerdictsOf(v.Generation), 0
 	for _, x := range list {
 		if x.Source != v.Source {
@@ -217,7 +217,7 @@ func (t *TellVerdicts) ReadBody(r *Reader) {
 }
 
 // Fill implements Tell.
-func (t *TellVerdicts) Fill(r *Registry, at crdt.GenerationID) {
+func (t *TellVerdicts) Fill(r *Catalog, at crdt.GenerationID) {
 	t.At, t.Verdicts = at, r.Verdicts()
 	for i := range t.Verdicts {
 		t.Verdicts[i].Reason = ""

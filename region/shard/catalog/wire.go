@@ -17,7 +17,7 @@ const (
 	MaxName    = 255     // bytes of a job's name or a region
 	MaxTopicID = 64      // bytes of a Decided.TopicID
 	MaxPins    = 1 << 12 // pinned versions of a generation
-	MaxSources = 1 << 16 // sources, regions, generations or registry entries in one list
+	MaxSources = 1 << 16 // sources, regions, generations or catalog entries in one list
 	maxIDs     = 1 << 19 // ids of generations or tables in one list
 	maxPoint   = 1 << 8  // bytes of an encoded point
 )
@@ -31,7 +31,7 @@ var ErrState = errors.New("stored shard state is corrupt or incompatible")
 // ErrNewer marks what a newer build has written: the message says both versions. It is never guessed at.
 var ErrNewer = errors.New("the data was written by a newer version of watershed")
 
-// Reader decodes the parts of registry entries and shard commands.
+// Reader decodes the parts of catalog entries and shard commands.
 type Reader struct{ wire.Reader }
 
 // RecordVersion reads the first byte of a stored record.

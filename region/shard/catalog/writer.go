@@ -28,9 +28,9 @@ func (w *Writer) draw(e *Entry, last crdt.GenerationID) {
 	e.Serial = e.Position<<32 | uint64(w.Nonce)
 }
 
-// Decide returns the entries that a command adds to a registry, and the generation or table that it is about. It fails as
+// Decide returns the entries that a command adds to a catalog, and the generation or table that it is about. It fails as
 // Command.Entry does.
-func (w Writer) Decide(c Command, r *Registry, d Deployment) (entries []Entry, about crdt.GenerationID, _ error) {
+func (w Writer) Decide(c Command, r *Catalog, d Deployment) (entries []Entry, about crdt.GenerationID, _ error) {
 	writing := *r
 	writing.writer = &w
 	first, rest, err := Entries(c, &writing, d)

@@ -95,7 +95,7 @@ type Command struct {
 }
 
 // Note takes a command, before any view has it. It must get each one that writes to the stage's generation. copies returns Stage.Copies.
-func (c *Carry) Note(command Command, copies func() []keyspace.Copy) {
+func (c *Cache) Note(command Command, copies func() []keyspace.Copy) {
 	l := &c.log
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -119,7 +119,7 @@ func (c *Carry) Note(command Command, copies func() []keyspace.Copy) {
 }
 
 // Forget is for a command after which nothing that is known of the stage holds.
-func (c *Carry) Forget() {
+func (c *Cache) Forget() {
 	c.log.mu.Lock()
 	defer c.log.mu.Unlock()
 	c.log.stop()

@@ -21,7 +21,7 @@ type State struct {
 // Pass answers for a stage in the present state, and perhaps in an earlier one. It reads a group from the store at most once, in the
 // earlier state, and gets the present one by applying the changes. One goroutine uses it, and must end it.
 type Pass struct {
-	carry  *Carry
+	cache  *Cache
 	stage  Stage
 	keys   plan.Keys
 	tables *tables // of the present state; nil if the pass answers nothing
@@ -40,7 +40,7 @@ type Pass struct {
 }
 
 // Begin begins the pass of an outlet. past is the state of its last batch, or else the present again.
-func (c *Carry) Begin(stage Stage, past, present State) *Pass {
+func (c *Cache) Begin(stage Stage, past, present State) *Pass {
 	if !c.inUse.TryLock() {
 		return &Pass{}
 	}
@@ -59,7 +59,7 @@ func (c *Carry) Begin(stage Stage, past, present State) *Pass {
 
 // BeginWithin begins a pass for the command that is being applied, which has made some writes so far, and makes no others to the stage.
 // Which groups the pass answers for depends only on the state before and on these writes, so it is the same on every replica.
-func (c *Carry) BeginWithin(stage Stage, before State, command Command) *Pass {
+func (c *Cache) BeginWithin(stage Stage, before State, command Command) *Pass {
 	if !c.inUse.TryLock() { // a deposed leader's feeder has not ended yet
 		return New(nil, nil).BeginWithin(stage, before, command)
 	}
@@ -72,12 +72,12 @@ func (c *Carry) BeginWithin(stage Stage, before State, command Command) *Pass {
 	return p
 }
 
-func (c *Carry) newPass(stage Stage, present uint64) *Pass {
-	return &Pass{carry: c, stage: stage, keys: stage.Spec.Keys(), present: present}
+func (c *Cache) newPass(stage Stage, present uint64) *Pass {
+	return &Pass{cache: c, stage: stage, keys: stage.Spec.Keys(), present: present}
 }
 
 // tablesFor returns tables that some news can bring up to date. They may be empty.
-func (c *Carry) tablesFor(n news) *tables {
+func (c *Cache) tablesFor(n news) *tables {
 	t := c.cached.Get(struct{}{})
 	if t == nil || n.gap || t.index < n.since {
 		c.cached.Clear()
@@ -235,7 +235,7 @@ func (p *Pass) load(lane int, key []byte) (g group, ok bool) {
 
 // End ends the pass, before its views are closed. It returns the errors of the store, after which it has answered nothing more.
 func (p *Pass) End() error {
-	c, t, err := p.carry, p.tables, p.err
+	c, t, err := p.cache, p.tables, p.err
 	for _, s := range p.scans {
 		if s != nil {
 			err = errors.Join(err, s.close())

@@ -1,6 +1,6 @@
 // Package members holds what a shard knows about the deployment's regions. It is pure.
 //
-// The configured regions are those that founded the deployment. The registry says which have joined since, are about to
+// The configured regions are those that founded the deployment. The catalog says which have joined since, are about to
 // leave or were removed, and a command tells each shard. So all replicas of a shard count the same regions from the same
 // index on, whatever their nodes' files say.
 package members
@@ -34,7 +34,7 @@ func Load(scan func(prefix []byte, each func(name, value *catalog.Reader))) *Sta
 	return told.State()
 }
 
-// Before reports whether the registry's entry at is later than all that the shard was told.
+// Before reports whether the catalog's entry at is later than all that the shard was told.
 func (s *State) Before(at crdt.GenerationID) bool { return catalog.Earlier(s.at, at) }
 
 // Stage returns what the shard was told of a region, 0 for nothing.
@@ -67,14 +67,14 @@ func (s *State) List(founders, witnesses []crdt.RegionID) []crdt.RegionID {
 	})
 }
 
-// Tell tells the shard what the registry says about regions, as of its last entry about a region.
+// Tell tells the shard what the catalog says about regions, as of its last entry about a region.
 type Tell struct {
 	At      crdt.GenerationID     // that entry's id
 	Regions []catalog.RegionStage // by name
 }
 
 // NewTell returns the command that tells shards about regions.
-func NewTell(r *catalog.Registry) *Tell { return &Tell{r.RegionAt(), r.Regions()} }
+func NewTell(r *catalog.Catalog) *Tell { return &Tell{r.RegionAt(), r.Regions()} }
 
 func (c *Tell) AppendBody(b []byte) []byte {
 	return wire.AppendList(append(b, c.At[:]...), c.Regions, catalog.RegionStage.AppendTo)

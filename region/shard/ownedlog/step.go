@@ -141,7 +141,7 @@ func (s *Step) applyEffects(l *ownedtable.Log, c *Change, base election.Position
 	case c.Command.Kind == election.Append:
 		s.take(l, c, out)
 	case c.Command.Kind == election.Install && !s.Record.Holds(c.Command.EntryID):
-		// A log that is not Timed has only the registry's entries, which the region offers again.
+		// A log that is not Timed has only the catalog's entries, which the region offers again.
 		aside := out.Aside && l.MayLoseWrites(s.home.Tables) && l.Timed()
 		l.Install(c.Command.EntryID, aside, by)
 		s.Whole = true
@@ -175,7 +175,7 @@ func (s *Step) take(l *ownedtable.Log, c *Change, out election.Result) {
 }
 
 // Yield moves to the divergence ledger what a removed region had written and does not know to be held by a quorum. The
-// region never sees the surviving log, so the ledger may list what the others have too. By is the epoch of the registry's
+// region never sees the surviving log, so the ledger may list what the others have too. By is the epoch of the catalog's
 // entry about the removal.
 func (s *Step) Yield(by election.Epoch) {
 	rest, cut := s.Record.Yield()

@@ -30,14 +30,14 @@ func (s *State) Freeze(store Store, c *Freeze) *State {
 	return next
 }
 
-// Tell tells the shard all seals, as the registry stood at its last entry about one.
+// Tell tells the shard all seals, as the catalog stood at its last entry about one.
 type Tell struct {
 	At    crdt.GenerationID // that entry's id
 	Seals []catalog.Seal    // in order of log
 }
 
 // NewTell returns the command that tells shards about seals.
-func NewTell(r *catalog.Registry) *Tell { return &Tell{r.SealAt(), r.Seals()} }
+func NewTell(r *catalog.Catalog) *Tell { return &Tell{r.SealAt(), r.Seals()} }
 
 func (c *Tell) AppendBody(b []byte) []byte {
 	return wire.AppendList(append(b, c.At[:]...), c.Seals, catalog.Seal.AppendTo)

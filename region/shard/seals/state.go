@@ -1,4 +1,4 @@
-// Package seals is what a shard holds of sealed logs: the seals that the registry has told it, and its promises to take no more of a
+// Package seals is what a shard holds of sealed logs: the seals that the catalog has told it, and its promises to take no more of a
 // log until that log's seal is agreed. It is pure.
 package seals
 
@@ -12,7 +12,7 @@ import (
 
 // State is immutable. The zero State knows of no seal.
 type State struct {
-	at     crdt.GenerationID // the registry's last entry about a seal
+	at     crdt.GenerationID // the catalog's last entry about a seal
 	of     map[crdt.Source]*catalog.Seal
 	frozen map[crdt.Source]bool // logs of which nothing is taken until their seal is told
 }
@@ -38,7 +38,7 @@ func Load(scan func(prefix []byte, each func(name, value *catalog.Reader))) *Sta
 	return s
 }
 
-// Before reports whether the registry's entry at is later than all that the shard was told.
+// Before reports whether the catalog's entry at is later than all that the shard was told.
 func (s *State) Before(at crdt.GenerationID) bool { return catalog.Earlier(s.at, at) }
 
 // Sealed reports whether the shard was told the seal of a log.

@@ -9,13 +9,13 @@ import (
 
 func TestOnlyChunksThatStandAreCounted(t *testing.T) {
 	next := shard.Result{Code: shard.Applied, Copy: 7}
-	c, err := Begin(t.Context(), func(ctx context.Context, _ shard.Command) (shard.Result, error) { return next, ctx.Err() }, &shard.StageBegin{})
+	c, err := Begin(t.Context(), func(ctx context.Context, _ shard.Command) (shard.Result, error) { return next, ctx.Err() }, &shard.StagingBegin{})
 	if err != nil || c.Number != 7 {
 		t.Fatalf("copy %+v: %v", c, err)
 	}
 	for _, outcome := range []shard.Code{shard.Applied, shard.Duplicate, shard.Refused} {
 		next = shard.Result{Code: outcome}
-		if err := c.Add(t.Context(), &shard.StageChunk{}); (err != nil) != (outcome == shard.Refused) {
+		if err := c.Add(t.Context(), &shard.StagingChunk{}); (err != nil) != (outcome == shard.Refused) {
 			t.Errorf("%v: %v", outcome, err)
 		}
 	}
@@ -26,7 +26,7 @@ func TestOnlyChunksThatStandAreCounted(t *testing.T) {
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	next = shard.Result{Code: shard.Applied}
-	if err := c.Abandon(ended, &shard.StageAbandon{}); err != nil {
+	if err := c.Abandon(ended, &shard.StagingAbandon{}); err != nil {
 		t.Errorf("a copy is left open when its context has ended: %v", err)
 	}
 }
@@ -34,7 +34,7 @@ func TestOnlyChunksThatStandAreCounted(t *testing.T) {
 func TestNoCopyBeginsWithoutANumber(t *testing.T) {
 	for _, outcome := range []shard.Code{shard.Duplicate, shard.Refused} {
 		propose := func(context.Context, shard.Command) (shard.Result, error) { return shard.Result{Code: outcome}, nil }
-		if c, err := Begin(t.Context(), propose, &shard.StageBegin{}); err == nil {
+		if c, err := Begin(t.Context(), propose, &shard.StagingBegin{}); err == nil {
 			t.Errorf("%v: began the copy %+v", outcome, c)
 		}
 	}

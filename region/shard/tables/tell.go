@@ -8,14 +8,14 @@ import (
 	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
-// Tell takes the place of Update while the registry is Copied. It lists the live tables, and any other up to At is dropped.
+// Tell takes the place of Update while the catalog is Copied. It lists the live tables, and any other up to At is dropped.
 type Tell struct {
-	At   tabledef.ID // of the registry's last entry about a table
+	At   tabledef.ID // of the catalog's last entry about a table
 	Live []Live      // ascending by id
 }
 
-// NewTell returns the Tell that says what a registry says.
-func NewTell(r *catalog.Registry) *Tell { return &Tell{At: r.TableAt(), Live: liveOf(r.Tables())} }
+// NewTell returns the Tell that says what a catalog says.
+func NewTell(r *catalog.Catalog) *Tell { return &Tell{At: r.TableAt(), Live: liveOf(r.Tables())} }
 
 // AppendBody implements shard.Command.
 func (c *Tell) AppendBody(b []byte) []byte {

@@ -24,13 +24,13 @@ func compareLive(a, b Live) int { return bytes.Compare(a.ID[:], b.ID[:]) }
 
 // Update tells the shard of tables. It does not override a later one, and leaves a table that it does not name as it is.
 type Update struct {
-	At      tabledef.ID         // the stamp of the registry's last entry about a table
+	At      tabledef.ID         // the stamp of the catalog's last entry about a table
 	Live    []Live              // ascending by id. A shelved table is among them, so that regions go on exchanging its values
 	Dropped []crdt.GenerationID // ascending
 }
 
-// NewUpdate returns the Update that says what a registry says.
-func NewUpdate(r *catalog.Registry) *Update {
+// NewUpdate returns the Update that says what a catalog says.
+func NewUpdate(r *catalog.Catalog) *Update {
 	return &Update{At: r.TableAt(), Live: liveOf(append(r.Tables(), r.Shelved(catalog.TableAdded)...)), Dropped: r.GoneTables()}
 }
 

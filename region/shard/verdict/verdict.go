@@ -1,5 +1,5 @@
 // Package verdict decides about records that crash their processor: how a case is decided, and which Advances a shard
-// refuses for it. It is pure: the registry keeps the verdicts, and region/jobs/workflow asks the regions.
+// refuses for it. It is pure: the catalog keeps the verdicts, and region/jobs/workflow asks the regions.
 package verdict
 
 import (
@@ -13,9 +13,9 @@ import (
 // Decide returns the finding of an open case. points are those of the source in every shard of every region, each read
 // after the shard was told of the case. From then on no shard moves past the record by itself, so any caller at any time
 // reaches the same finding.
-func Decide(r *catalog.Registry, v catalog.Verdict, points []crdt.Point) catalog.Finding {
+func Decide(r *catalog.Catalog, v catalog.Verdict, points []crdt.Point) catalog.Finding {
 	for _, p := range points {
-		// A shard that has skipped more records than the registry names was told of a decision that a later owner lacks.
+		// A shard that has skipped more records than the catalog names was told of a decision that a later owner lacks.
 		answered := p.Passed <= passedBelow(r.VerdictsOf(v.Generation), v.Generation, v.Source, p.Offset)
 		if p.Offset > v.Offset && answered {
 			return catalog.Dismissed

@@ -17,8 +17,8 @@ import (
 
 var source = crdt.Source{Region: "a", Topic: "t"}
 
-// withAJob returns a registry that has one job, and its generation.
-func withAJob() (*catalog.Registry, crdt.GenerationID) {
+// withAJob returns a catalog that has one job, and its generation.
+func withAJob() (*catalog.Catalog, crdt.GenerationID) {
 	r := catalog.New()
 	e := r.Next(1<<17, catalog.JobAdded)
 	e.Name = "job"
@@ -26,8 +26,8 @@ func withAJob() (*catalog.Registry, crdt.GenerationID) {
 	return r, e.Generation
 }
 
-// enter returns the registry after a verdict, whose entry goes through its encoding.
-func enter(t testing.TB, r *catalog.Registry, epoch uint64, v catalog.Verdict) (*catalog.Registry, error) {
+// enter returns the catalog after a verdict, whose entry goes through its encoding.
+func enter(t testing.TB, r *catalog.Catalog, epoch uint64, v catalog.Verdict) (*catalog.Catalog, error) {
 	e, err := (&catalog.EnterVerdict{Epoch: epoch, Verdict: v}).Entry(r, catalog.Deployment{})
 	if err != nil {
 		return r, err
@@ -40,15 +40,15 @@ func enter(t testing.TB, r *catalog.Registry, epoch uint64, v catalog.Verdict) (
 	return r, nil
 }
 
-// model is a deployment in which everything is late: workers, shards and hearings each go by the registry as it was at some time. The function
+// model is a deployment in which everything is late: workers, shards and hearings each go by the catalog as it was at some time. The function
 // answers any record on some machines, and cases are opened about any record.
 type model struct {
 	t       *testing.T
 	rand    *rand.Rand
 	id      crdt.GenerationID
 	epoch   uint64
-	history []*catalog.Registry // all that it has been
-	shards  []*modelShard       // of all regions
+	history []*catalog.Catalog // all that it has been
+	shards  []*modelShard      // of all regions
 	hearing []*hearing
 }
 
@@ -61,7 +61,7 @@ func (s *modelShard) point() crdt.Point {
 	return crdt.Point{Offset: int64(len(s.fates)), Passed: uint32(strings.Count(s.fates, "p"))}
 }
 
-func (s *modelShard) tell(r *catalog.Registry) {
+func (s *modelShard) tell(r *catalog.Catalog) {
 	if next, ok := catalog.Tells[0].After(s.told, r).(*catalog.TellVerdicts); ok {
 		s.told = next
 	}
@@ -69,17 +69,17 @@ func (s *modelShard) tell(r *catalog.Registry) {
 
 // hearing asks one shard after the other.
 type hearing struct {
-	registry *catalog.Registry
-	verdict  catalog.Verdict
-	order    []int
-	points   []crdt.Point
+	catalog *catalog.Catalog
+	verdict catalog.Verdict
+	order   []int
+	points  []crdt.Point
 }
 
 const modelRecords = 8
 
-func (m *model) now() *catalog.Registry { return m.history[len(m.history)-1] }
+func (m *model) now() *catalog.Catalog { return m.history[len(m.history)-1] }
 
-func (m *model) lately() *catalog.Registry {
+func (m *model) lately() *catalog.Catalog {
 	return m.history[max(0, len(m.history)-1-m.rand.IntN(4))]
 }
 
@@ -98,7 +98,7 @@ func (m *model) step() {
 		r := m.lately()
 		for _, v := range r.Verdicts() {
 			if v.Finding == catalog.Open {
-				m.hearing = append(m.hearing, &hearing{registry: r, verdict: v, order: m.rand.Perm(len(m.shards))})
+				m.hearing = append(m.hearing, &hearing{catalog: r, verdict: v, order: m.rand.Perm(len(m.shards))})
 			}
 		}
 	case n < 70 && len(m.hearing) > 0:
@@ -121,16 +121,16 @@ func (m *model) hear(i int) {
 	h := m.hearing[i]
 	if len(h.order) > 0 {
 		s := m.shards[h.order[0]]
-		s.tell(h.registry)
+		s.tell(h.catalog)
 		h.order, h.points = h.order[1:], append(h.points, s.point())
 		return
 	}
-	h.verdict.Finding = Decide(h.registry, h.verdict, h.points)
+	h.verdict.Finding = Decide(h.catalog, h.verdict, h.points)
 	m.enter(h.verdict)
 	m.hearing = slices.Delete(m.hearing, i, i+1)
 }
 
-// advance has a worker that knows some registry continue from a shard's point.
+// advance has a worker that knows some catalog continue from a shard's point.
 func (m *model) advance(s *modelShard) {
 	next, known := modelShard{fates: s.fates}, m.lately().Verdicts()
 	for n := 1 + m.rand.IntN(2); n > 0 && len(next.fates) < modelRecords; n-- {
@@ -147,7 +147,7 @@ func (m *model) advance(s *modelShard) {
 	}
 }
 
-// takeOver gives the registry an owner that lacks the last entry. It has every entry that all regions have.
+// takeOver gives the catalog an owner that lacks the last entry. It has every entry that all regions have.
 func (m *model) takeOver() {
 	r := m.now()
 	last := r.After(r.Position() - 1)[0]
@@ -170,7 +170,7 @@ func TestARecordHasOneFateEverywhere(t *testing.T) {
 	findings := map[catalog.Finding]int{}
 	for seed := range uint64(4000) {
 		r, id := withAJob()
-		m := &model{t: t, rand: rand.New(rand.NewPCG(seed, 0)), id: id, epoch: 1 << 17, history: []*catalog.Registry{r}}
+		m := &model{t: t, rand: rand.New(rand.NewPCG(seed, 0)), id: id, epoch: 1 << 17, history: []*catalog.Catalog{r}}
 		for range 3 {
 			m.shards = append(m.shards, &modelShard{told: &catalog.TellVerdicts{}})
 		}

@@ -113,18 +113,18 @@ func Run(ctx context.Context, o Options) {
 	}
 }
 
-// rest waits while the shard keeps a state, shard 0 keeps the registry and the declarations of first, and nothing is wrong with the peers,
+// rest waits while the shard keeps a state, shard 0 keeps the catalog and the declarations of first, and nothing is wrong with the peers,
 // with any log or with the disks.
 func (l *leader) rest(ctx context.Context, st, first *shard.State, stirred, troubled <-chan struct{}) {
 	changed := l.Replica.Changed()
 	if l.Replica.State() != st {
 		return
 	}
-	jobs, declared := first.Registry(), first.Note(awayNote).Revision
+	jobs, declared := first.Catalog(), first.Note(awayNote).Revision
 	needsRoom := slices.ContainsFunc(st.Generations(), needsOwner)
 	disturbed, stop := l.Poller.While(pollEvery, func(time.Time) bool {
 		now := l.First()
-		return now.Registry() == jobs && now.Note(awayNote).Revision == declared && (!needsRoom || l.Replica.Room() == nil)
+		return now.Catalog() == jobs && now.Note(awayNote).Revision == declared && (!needsRoom || l.Replica.Room() == nil)
 	})
 	defer stop()
 	select {
@@ -165,7 +165,7 @@ func (l *leader) look(now time.Time) *observation {
 	}
 	s := &observation{
 		now: now, self: l.Replica.Config().Self, state: st, earlier: l.past[0].state, unreachableAfter: l.UnreachableAfter,
-		defaults: first.Registry().Defaults(), away: Declarations(first), returned: !l.returned && l.Logs.Returned(),
+		defaults: first.Catalog().Defaults(), away: Declarations(first), returned: !l.returned && l.Logs.Returned(),
 		earlierAt: l.past[0].at, seen: l.seen, verdicts: map[crdt.RegionID]liveness.Verdict{},
 	}
 	for _, c := range append(l.Contacts(), peer.Contact{Region: s.self, Heard: now, Connected: true}) {

@@ -20,7 +20,7 @@ const (
 	lookEvery = 10 * time.Millisecond
 	// The pause before entries are offered again begins at offerSoon, and grows to offerSeldom.
 	offerSoon, offerSeldom = 100 * time.Millisecond, 2 * time.Second
-	// warnAfter is for how long the registry may be unable to follow the log before that is logged.
+	// warnAfter is for how long the catalog may be unable to follow the log before that is logged.
 	warnAfter = 10 * time.Second
 )
 
@@ -31,11 +31,11 @@ type seen struct {
 }
 
 func seenIn(st *shard.State) seen {
-	return seen{st.Ownership().Revision, st.Registry().Position()}
+	return seen{st.Ownership().Revision, st.Catalog().Position()}
 }
 
 // Run follows the owned log until ctx ends. It is a task of shard 0's leader, in a region with data.
-func (r *Registrar) Run(ctx context.Context) {
+func (r *Syncer) Run(ctx context.Context) {
 	var (
 		last    seen
 		failing time.Time // since when, or since it was last logged
@@ -63,7 +63,7 @@ func (r *Registrar) Run(ctx context.Context) {
 }
 
 // follow merges what is safe in the log.
-func (r *Registrar) follow(ctx context.Context) error {
+func (r *Syncer) follow(ctx context.Context) error {
 	if err := r.turn.Acquire(ctx, 1); err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func (r *Registrar) follow(ctx context.Context) error {
 }
 
 // catchUp merges the entries that the log has up to a position. pending says that it holds further ones.
-func (r *Registrar) catchUp(ctx context.Context, safe election.Position) (pending bool, _ error) {
+func (r *Syncer) catchUp(ctx context.Context, safe election.Position) (pending bool, _ error) {
 	entries, next, pending, err := r.read(safe)
 	if err == nil {
 		err = r.merge(ctx, entries)
@@ -92,7 +92,7 @@ func (r *Registrar) catchUp(ctx context.Context, safe election.Position) (pendin
 }
 
 // read returns the entries between the cursor and a position. It begins anew if the log was cut or replaced.
-func (r *Registrar) read(safe election.Position) (entries []catalog.Entry, next cataloglog.Cursor, pending bool, err error) {
+func (r *Syncer) read(safe election.Position) (entries []catalog.Entry, next cataloglog.Cursor, pending bool, err error) {
 	snap, err := r.o.Replica.Snapshot()
 	if err != nil {
 		return nil, next, false, err
@@ -125,9 +125,9 @@ func (r *Registrar) read(safe election.Position) (entries []catalog.Entry, next 
 	return entries, next, !end, err
 }
 
-// merge adds those entries to this region's registry that it lacks.
-func (r *Registrar) merge(ctx context.Context, entries []catalog.Entry) error {
-	before := r.o.Replica.State().Registry()
+// merge adds those entries to this region's catalog that it lacks.
+func (r *Syncer) merge(ctx context.Context, entries []catalog.Entry) error {
+	before := r.o.Replica.State().Catalog()
 	lacking := lists.Filter(entries, func(e catalog.Entry) bool { return before.PositionOf(e.ID()) == 0 })
 	for _, change := range catalog.Merges(lacking) {
 		result, err := r.o.Replica.Propose(ctx, &change)
@@ -138,7 +138,7 @@ func (r *Registrar) merge(ctx context.Context, entries []catalog.Entry) error {
 			return fmt.Errorf("internal error: shard 0 has not merged a change of the catalog: %v: %s", result.Code, result.Reason)
 		}
 	}
-	for _, c := range r.o.Replica.State().Registry().OpenConflicts() {
+	for _, c := range r.o.Replica.State().Catalog().OpenConflicts() {
 		if _, known := before.Conflict(c.ID); !known {
 			r.o.Logger.Warn("two versions conflict, after `owner force` or a start from old disks. One is set aside with its state: "+
 				"see `watershed conflicts list`", "of", c.Subject)
@@ -148,6 +148,6 @@ func (r *Registrar) merge(ctx context.Context, entries []catalog.Entry) error {
 }
 
 // unlogged returns those entries that the log lacks, as far as it was read.
-func (r *Registrar) unlogged(entries []catalog.Entry) []catalog.Entry {
+func (r *Syncer) unlogged(entries []catalog.Entry) []catalog.Entry {
 	return lists.Filter(entries, func(e catalog.Entry) bool { return !r.logged[e.ID()] })
 }

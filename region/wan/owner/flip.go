@@ -95,7 +95,7 @@ func (s *Shard) hold(ctx context.Context) (release func()) {
 	if s.id != 0 {
 		return release
 	}
-	// Any offer makes the registrar write the entries that have bypassed the log. Failing that, they are offered to the new owner.
+	// Any offer makes the catalog syncer write the entries that have bypassed the log. Failing that, they are offered to the new owner.
 	if _, err := s.o.Replica.Propose(ctx, &catalog.Offer{}); err != nil {
 		s.logger.Debug("the log may lack entries of the catalog at a handover", "error", err)
 	}

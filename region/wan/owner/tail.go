@@ -69,7 +69,7 @@ func (l *leading) boundLog(now time.Duration) {
 func (s *Shard) Sizes() (sizes ownedtable.Sizes, err error) {
 	err = s.readOwned(func(snap *shard.Snapshot, r *ownedtable.Reader) (err error) {
 		sizes, err = r.Sizes(snap.Ownership().Record.Confirmed)
-		sizes.Conflicts += uint64(len(snap.Registry().OpenConflicts()))
+		sizes.Conflicts += uint64(len(snap.Catalog().OpenConflicts()))
 		return err
 	})
 	return sizes, err

@@ -62,7 +62,7 @@ func TestWhatWaitsForPullersIsBounded(t *testing.T) {
 	}
 	second := ask(ctx)
 	_, err := second.Recv()
-	for err == nil { // what it is told of the registry
+	for err == nil { // what it is told of the catalog
 		_, err = second.Recv()
 	}
 	if status.Code(err) != codes.ResourceExhausted || router.RetryAfter(err) != time.Second {

@@ -16,15 +16,15 @@ func TestAChunkWaitsForABusyShard(t *testing.T) {
 	c, err := staging.Begin(t.Context(), func(context.Context, shard.Command) (res shard.Result, err error) {
 		err, answers = answers[0], answers[1:]
 		return shard.Result{Code: shard.Applied}, err
-	}, &shard.StageBegin{})
+	}, &shard.StagingBegin{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	s := &Shard{}
-	if err := s.addChunk(t.Context(), c, &shard.StageChunk{}); err != nil || c.Chunks != 1 {
+	if err := s.addChunk(t.Context(), c, &shard.StagingChunk{}); err != nil || c.Chunks != 1 {
 		t.Fatalf("%d chunks: %v", c.Chunks, err)
 	}
-	if err := s.addChunk(t.Context(), c, &shard.StageChunk{}); !errors.Is(err, shard.ErrInvalid) {
+	if err := s.addChunk(t.Context(), c, &shard.StagingChunk{}); !errors.Is(err, shard.ErrInvalid) {
 		t.Errorf("an invalid chunk: %v", err)
 	}
 }

@@ -86,12 +86,12 @@ func (s *Shard) copyOriginal(ctx context.Context, id crdt.GenerationID, origin c
 		}
 		horizon = cells.conversion.Horizon(horizon)
 	}
-	c, err := staging.Begin(ctx, s.o.Replica.Propose, &shard.StageBegin{Generation: id, Origin: origin})
+	c, err := staging.Begin(ctx, s.o.Replica.Propose, &shard.StagingBegin{Generation: id, Origin: origin})
 	if err != nil {
 		return err
 	}
 	cells.send = func(x *crdt.Advance) error {
-		return s.addChunk(ctx, c, &shard.StageChunk{Generation: id, Origin: origin, Copy: c.Number, Number: c.Chunks, Deltas: slices.Clone(x.Deltas)})
+		return s.addChunk(ctx, c, &shard.StagingChunk{Generation: id, Origin: origin, Copy: c.Number, Number: c.Chunks, Deltas: slices.Clone(x.Deltas)})
 	}
 	if err := cells.all(snap, original, origin); err != nil {
 		return fmt.Errorf("copy cells: %w", err) // the next Begin drops the copy

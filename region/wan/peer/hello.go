@@ -56,20 +56,20 @@ const otherVersion = "protocol version %d, this is %d"
 
 // Removed reports whether a region was removed from the deployment.
 func (id *Identity) Removed(region crdt.RegionID) bool {
-	if id.Registry == nil {
+	if id.Catalog == nil {
 		return false
 	}
-	stage, _ := id.Registry().Region(region)
+	stage, _ := id.Catalog().Region(region)
 	return stage == catalog.Removed
 }
 
 // removed is the reason for refusing a region that was removed from the deployment.
 const removed = "removed"
 
-// attachEntry adds to a refusal the registry's entry by which the caller's region was removed: that region may have been away, and believe that
+// attachEntry adds to a refusal the catalog's entry by which the caller's region was removed: that region may have been away, and believe that
 // it still owns what it owned.
 func (id *Identity) attachEntry(refusal error) error {
-	full, err := status.Convert(refusal).WithDetails(&peerv1.Removed{Regions: shard.Encode(members.NewTell(id.Registry()))})
+	full, err := status.Convert(refusal).WithDetails(&peerv1.Removed{Regions: shard.Encode(members.NewTell(id.Catalog()))})
 	if err != nil {
 		return refusal
 	}

@@ -50,7 +50,7 @@ func (p *puller) join(ctx context.Context, conn *link, key originKey, have, clai
 			m, err := receiveWithin(conn, stream, cancel, joinPatience*p.timing.Silence)
 			return m.GetCells(), m.GetEnd(), err
 		}
-		j.staged, err = staging.Begin(ctx, p.replica.Propose, &shard.StageBegin{Generation: key.generation, Origin: key.origin})
+		j.staged, err = staging.Begin(ctx, p.replica.Propose, &shard.StagingBegin{Generation: key.generation, Origin: key.origin})
 		return &download{stagedState: j, key: key, index: j.head.AppliedIndex, id: j.head.Transfer, next: next}, err
 	})
 }
@@ -101,7 +101,7 @@ func (j *stateJoin) add(ctx context.Context, cells []byte) error {
 	if len(x.Deltas) == 0 { // the sender is at work
 		return nil
 	}
-	chunk := &shard.StageChunk{Generation: x.Generation, Origin: x.Origin, Copy: j.staged.Number, Number: j.staged.Chunks, Deltas: x.Deltas}
+	chunk := &shard.StagingChunk{Generation: x.Generation, Origin: x.Origin, Copy: j.staged.Number, Number: j.staged.Chunks, Deltas: x.Deltas}
 	return j.addChunk(ctx, j.staged, chunk, len(cells))
 }
 
@@ -120,7 +120,7 @@ func (j *stateJoin) installable(st *shard.State) bool {
 }
 
 func (j *stateJoin) abandon(ctx context.Context) error {
-	return j.staged.Abandon(ctx, &shard.StageAbandon{Generation: j.key.generation, Origin: j.key.origin, Copy: j.staged.Number})
+	return j.staged.Abandon(ctx, &shard.StagingAbandon{Generation: j.key.generation, Origin: j.key.origin, Copy: j.staged.Number})
 }
 
 func (j *stateJoin) install(ctx context.Context) error {

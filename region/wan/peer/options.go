@@ -26,8 +26,8 @@ type Identity struct {
 	Self       crdt.RegionID
 	Shards     int
 	Members    []Member // all, Self among them
-	// Registry returns this node's copy of the registry, which says which regions were removed; nil if none ever is.
-	Registry func() *catalog.Registry
+	// Catalog returns this node's copy of the catalog, which says which regions were removed; nil if none ever is.
+	Catalog func() *catalog.Catalog
 	// Format returns the one that is in force in the region, as this node knows it. Nil stands for format.Previous.
 	Format func() uint32
 	// Older reports whether a region is known to run a release that lacks format.Previous. It may be nil.

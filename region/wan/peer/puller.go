@@ -210,7 +210,7 @@ func (p *puller) pauseBeforePull(ctx context.Context) time.Duration {
 	return 0
 }
 
-// standDown makes the shard stand down if the peer refuses this region as removed, and names a later registry entry than any that the shard was
+// standDown makes the shard stand down if the peer refuses this region as removed, and names a later catalog entry than any that the shard was
 // told of. If two regions have removed each other, the entry of the higher epoch counts.
 func (p *puller) standDown(ctx context.Context, refusal error) (removed bool) {
 	tell := p.shard.o.attachedEntry(refusal)

@@ -41,10 +41,10 @@ func TestARemovedRegionHearsOfIt(t *testing.T) {
 			remove := func(at, other string, counter uint64, member election.MemberID) {
 				epoch := uint64(election.EpochOf(counter, member))
 				r := w.Region(at)
-				r.Must(&shard.RegistryCopy{Entries: []catalog.Entry{
+				r.Must(&shard.CatalogCopy{Entries: []catalog.Entry{
 					{Epoch: epoch, Position: 1, Op: catalog.RegionRemoved, Name: other, Generation: catalog.GenerationOf(epoch, 1)},
 				}})
-				r.Must(members.NewTell(r.Replica.State().Registry()))
+				r.Must(members.NewTell(r.Replica.State().Catalog()))
 			}
 			remove("b", "a", 2, 2)
 			if test.own > 0 {
@@ -82,13 +82,13 @@ func TestWritesOfARemovedRegionCountOnceWhenItIsReachedAgain(t *testing.T) {
 	rc.Must(write(rc, table.TypeUpDown, "k", again), write(rc, table.TypeSet, "s", two.op(table.Insert, "e")))
 	ra.Must(write(ra, table.TypeUpDown, "k", again))
 	epoch := uint64(election.EpochOf(2, 2))
-	ra.Must(&shard.RegistryCopy{Entries: []catalog.Entry{
+	ra.Must(&shard.CatalogCopy{Entries: []catalog.Entry{
 		{Epoch: epoch, Position: 1, Op: catalog.RegionRemoved, Name: "c", Generation: catalog.GenerationOf(epoch, 1)},
 	}})
 	for _, name := range []string{"a", "b"} {
 		r := w.Region(name)
 		w.Await("region "+name+" to know that it is removed", func() bool { return r.ID.Removed("c") })
-		r.Must(members.NewTell(r.Replica.State().Registry()))
+		r.Must(members.NewTell(r.Replica.State().Catalog()))
 	}
 	for _, other := range []string{"a", "b"} {
 		w.Between("c", other, (*peertest.Proxy).Heal)
@@ -125,10 +125,10 @@ func TestANewLeaderDoesNotCallARemovedRegionsTakenWritesTooLate(t *testing.T) {
 		rb.Must(write(rb, table.TypeUpDown, "k", one.op(table.Increment, "")))
 	}
 	epoch := uint64(election.EpochOf(2, 1))
-	ra.Must(&shard.RegistryCopy{Entries: []catalog.Entry{
+	ra.Must(&shard.CatalogCopy{Entries: []catalog.Entry{
 		{Epoch: epoch, Position: 1, Op: catalog.RegionRemoved, Name: "b", Generation: catalog.GenerationOf(epoch, 1)},
 	}})
-	ra.Must(members.NewTell(ra.Replica.State().Registry()))
+	ra.Must(members.NewTell(ra.Replica.State().Catalog()))
 	lead := func(warnings late) (end func()) {
 		id, links := ra.ID, peer.NewLinks()
 		id.Members = slices.Clone(id.Members)

@@ -75,7 +75,7 @@ func (p *puller) importFrom(ctx context.Context, conn *link) error {
 	}
 	ask := &peerv1.PullRequest{Hello: p.shard.o.Hello(p.replica.Config().Shard), Cursor: p.removed.cursor, Credit: Window, TakesParts: true,
 		Standings: new(teller).changes(time.Now(), own.list), Marks: p.replica.State().Tables().Tips.Append(nil)}
-	declineRegistry(ask)
+	declineCatalog(ask)
 	if err := sendRequest(stream, ask); err != nil {
 		return err
 	}

@@ -61,7 +61,7 @@ func (s *Shard) copyParent(ctx context.Context, id crdt.GenerationID, origin crd
 	defer cancel()
 	silence := time.AfterFunc(parentSilence, cancel)
 	defer silence.Stop()
-	c, err := staging.Begin(ctx, s.o.Replica.Propose, &shard.StageBegin{Generation: id, Origin: origin}) // drops an earlier try
+	c, err := staging.Begin(ctx, s.o.Replica.Propose, &shard.StagingBegin{Generation: id, Origin: origin}) // drops an earlier try
 	if err != nil {
 		return err
 	}
@@ -79,7 +79,7 @@ func (s *Shard) copyParent(ctx context.Context, id crdt.GenerationID, origin crd
 		if err != nil || len(x.Deltas) == 0 {
 			return err
 		}
-		return s.addChunk(ctx, c, &shard.StageChunk{Generation: id, Origin: origin, Copy: c.Number, Number: c.Chunks, Deltas: x.Deltas})
+		return s.addChunk(ctx, c, &shard.StagingChunk{Generation: id, Origin: origin, Copy: c.Number, Number: c.Chunks, Deltas: x.Deltas})
 	})
 }
 

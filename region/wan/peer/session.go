@@ -111,7 +111,7 @@ func (s *session) run(ctx context.Context) (worked bool, err error) {
 	first := &peerv1.PullRequest{Hello: s.shard.o.Hello(s.replica.Config().Shard), Cursor: s.cursor, TakesParts: true,
 		TakesShort: true, Link: s.conn.number, Stream: number, SendsWatches: true, Fetches: true}
 	first.Credit, first.FlowCredits = s.backlog.resume(s.cursor)
-	declineRegistry(first)
+	declineCatalog(first)
 	s.granted.Store(first.Credit)
 	s.shard.summarizer.invalidate() // the peer would send back what an older summary lacks
 	if err := s.sendRequest(first); err != nil {
@@ -121,8 +121,8 @@ func (s *session) run(ctx context.Context) (worked bool, err error) {
 	return s.work(ctx)
 }
 
-// declineRegistry keeps a node of the previous release from sending registry entries. They come through the owned log.
-func declineRegistry(first *peerv1.PullRequest) {
+// declineCatalog keeps a node of the previous release from sending catalog entries. They come through the owned log.
+func declineCatalog(first *peerv1.PullRequest) {
 	first.RegistryEpoch, first.Registry = math.MaxUint64, math.MaxUint64
 }
 

@@ -63,8 +63,8 @@ type Observation struct {
 	Actor       table.Actor                 // under which the region is to write tables; 0: it does not
 	Begins      bool                        // the shard may begin as that, where it is drawn
 	Merge       *tables.Merge               // what is to be merged next of a copy of tables; nil for nothing
-	// Registry is this node's copy of the registry, which may be behind; nil for none.
-	Registry *catalog.Registry
+	// Catalog is this node's copy of the catalog, which may be behind; nil for none.
+	Catalog *catalog.Catalog
 }
 
 // Decide returns what to propose, in order. Where one of them fails, those after it must not be proposed.
@@ -87,7 +87,7 @@ func (d *Decider) Decide(s *Observation) []shard.Command {
 	return list
 }
 
-// Due returns when to decide again, even if the shard, the registry and the peers' reports stay the same and all peers are heard.
+// Due returns when to decide again, even if the shard, the catalog and the peers' reports stay the same and all peers are heard.
 // It returns the zero time for never.
 func (d *Decider) Due() time.Time { return d.due }
 
@@ -106,10 +106,10 @@ func (d *Decider) reached(now, deadline time.Time) bool {
 	return true
 }
 
-// dropGoneGenerations drops the generations that the registry has purged. The coordinator knows only those of shards that its node holds.
+// dropGoneGenerations drops the generations that the catalog has purged. The coordinator knows only those of shards that its node holds.
 func dropGoneGenerations(s *Observation) (list []shard.Command) {
 	for _, g := range s.State.Stored() {
-		if s.Registry != nil && s.Registry.Gone(g.ID, g.Name) {
+		if s.Catalog != nil && s.Catalog.Gone(g.ID, g.Name) {
 			list = append(list, &shard.DropGeneration{ID: g.ID})
 		}
 	}
@@ -118,11 +118,11 @@ func dropGoneGenerations(s *Observation) (list []shard.Command) {
 
 // stopped takes idle flags away from sources that are stopped: time waits for what their logs may hold.
 func stopped(s *Observation) (list []shard.Command) {
-	if s.Registry == nil {
+	if s.Catalog == nil {
 		return nil
 	}
 	for _, g := range s.State.Generations() {
-		for _, x := range s.Registry.Stopped(g.ID) {
+		for _, x := range s.Catalog.Stopped(g.ID) {
 			if st, ok := g.SourceState(x.Source); ok && st.Idle {
 				list = append(list, clearIdle(g, &st))
 			}
@@ -379,7 +379,7 @@ func (d *Decider) abandoned(s *Observation) (list []shard.Command) {
 			}
 			d.staged[key] = since
 			if d.reached(s.Now, since.Add(stageAfter)) {
-				list = append(list, &shard.StageAbandon{Generation: g.ID, Origin: region, Copy: n})
+				list = append(list, &shard.StagingAbandon{Generation: g.ID, Origin: region, Copy: n})
 			}
 		}
 	}

@@ -118,14 +118,14 @@ func (b *bench) pass(d time.Duration, heard ...int) {
 	}
 }
 
-// A generation whose entry the registry has lost is dropped, one that this node's copy has yet to hear of is not.
-func TestAGenerationIsDroppedOnlyIfTheRegistryLostItsEntry(t *testing.T) {
+// A generation whose entry the catalog has lost is dropped, one that this node's copy has yet to hear of is not.
+func TestAGenerationIsDroppedOnlyIfTheCatalogLostItsEntry(t *testing.T) {
 	b := newBench(t)
 	look := func() []shard.Command {
-		return b.d.Decide(&Observation{Now: b.now, State: b.machine.State(), Peers: b.peers, Registry: b.machine.State().Registry()})
+		return b.d.Decide(&Observation{Now: b.now, State: b.machine.State(), Peers: b.peers, Catalog: b.machine.State().Catalog()})
 	}
 	if list := look(); len(list) > 0 {
-		t.Fatalf("an older copy of the registry: %v", list)
+		t.Fatalf("an older copy of the catalog: %v", list)
 	}
 	b.apply(&catalog.JobApply{Epoch: 2<<16 | 1, Name: "other", File: b.job.Add.File, Meaning: b.job.Add.Meaning})
 	if list := look(); len(list) != 1 || *list[0].(*shard.DropGeneration) != (shard.DropGeneration{ID: b.job.ID}) {
@@ -306,7 +306,7 @@ func TestNoHorizonIsProposedBetweenTwoWindowEnds(t *testing.T) {
 
 func TestAStagedCopyIsGivenUpOnlyAfterNobodyFillsItForAWhile(t *testing.T) {
 	b := newBench(t)
-	b.apply(&shard.StageBegin{Generation: b.job.ID, Origin: "b"})
+	b.apply(&shard.StagingBegin{Generation: b.job.ID, Origin: "b"})
 	b.joining = true
 	b.settle()
 	b.pass(time.Hour, 0, 1)

@@ -66,7 +66,7 @@ func TestAStoppedSourceIsNotIdle(t *testing.T) {
 	b := newBench(t)
 	b.flag(0)
 	b.apply(&shard.SourceStopped{Generation: b.job.ID, Source: peertest.Source("a", 0), Reason: "records are gone"})
-	seen := &Observation{Now: b.now, State: b.machine.State(), Peers: b.peers, Registry: b.machine.State().Registry()}
+	seen := &Observation{Now: b.now, State: b.machine.State(), Peers: b.peers, Catalog: b.machine.State().Catalog()}
 	for _, c := range stopped(seen) {
 		b.apply(c)
 	}

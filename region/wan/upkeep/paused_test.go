@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/region/wan/peer/peertest"
 )
 
-// setRate tells the shard of the job's rate, as of an entry of the registry.
+// setRate tells the shard of the job's rate, as of an entry of the catalog.
 func (b *bench) setRate(position uint64, rate int64) {
 	l := catalog.PlainLineage("count", b.job.ID)
 	l.At, l.Generations[0].Rate = catalog.GenerationOf(1<<16|1, position), rate

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// pollRounds is how many rounds apart the node's poller vouches for a shard at rest, and looks at the registry for it.
+	// pollRounds is how many rounds apart the node's poller vouches for a shard at rest, and looks at the catalog for it.
 	pollRounds = 5
 	// restRounds is the most rounds that a rest lasts. No decision depends on it.
 	restRounds = 300
@@ -19,7 +19,7 @@ const (
 //
 //   - the shard's state: Replica.Changed;
 //   - what the peers have reported, and that they are heard: peer.Shard.Calm;
-//   - the registry, and that neither the process nor the shard has stood still: undisturbed;
+//   - the catalog, and that neither the process nor the shard has stood still: undisturbed;
 //   - time, and whatever else has no signal: Decider.Due.
 type rest struct {
 	o Options
@@ -27,7 +27,7 @@ type rest struct {
 	// As of the last look:
 	changed, stirred <-chan struct{}
 	calm             bool
-	registry         *catalog.Registry
+	catalog          *catalog.Catalog
 
 	vouched time.Time // by the wall clock: the runtime's own one stands still while the machine sleeps
 	away    bool      // the region's idle flags may be stale
@@ -38,7 +38,7 @@ func (r *rest) look() (news bool) {
 	changed := r.o.Replica.Changed()
 	stirred, calm := r.o.Peers.Calm()
 	news = changed != r.changed || stirred != r.stirred
-	r.changed, r.stirred, r.calm, r.registry = changed, stirred, calm, r.o.Registry()
+	r.changed, r.stirred, r.calm, r.catalog = changed, stirred, calm, r.o.Catalog()
 	return news
 }
 
@@ -68,7 +68,7 @@ func (r *rest) pause(ctx context.Context, due time.Time) {
 // undisturbed reports whether the shard may go on resting, and if so vouches for its idle flags. A shard that is in the middle of a command
 // has to vouch for itself, which it can't if it is stuck.
 func (r *rest) undisturbed(now time.Time) bool {
-	if r.o.Registry() != r.registry || r.o.Replica.Busy() || !r.o.Peers.KeepVouching(now, r.o.UnreachableAfter) {
+	if r.o.Catalog() != r.catalog || r.o.Replica.Busy() || !r.o.Peers.KeepVouching(now, r.o.UnreachableAfter) {
 		return false
 	}
 	r.vouched = now.Round(0)

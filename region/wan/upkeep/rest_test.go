@@ -21,11 +21,11 @@ import (
 // restingShard is a bench's shard under Run, without peers. Its source is idle.
 type restingShard struct {
 	peer.Replica
-	b        *bench
-	peers    *peer.Shard
-	registry atomic.Pointer[catalog.Registry]
-	looks    atomic.Int64
-	stuck    atomic.Pointer[chan struct{}] // closed when it is no longer in the middle of a command
+	b       *bench
+	peers   *peer.Shard
+	catalog atomic.Pointer[catalog.Catalog]
+	looks   atomic.Int64
+	stuck   atomic.Pointer[chan struct{}] // closed when it is no longer in the middle of a command
 }
 
 func (s *restingShard) Config() *shard.Config              { return s.b.machine.Config() }
@@ -57,10 +57,10 @@ func atRest(t *testing.T, test func(t *testing.T, s *restingShard)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &restingShard{b: newBench(t)}
 		s.b.flag(0)
-		s.registry.Store(s.State().Registry())
+		s.catalog.Store(s.State().Catalog())
 		s.peers = peer.New(peer.Options{Identity: peer.Identity{Self: "a"}, Replica: s, Vouched: true})
 		defer clock.Beside(t.Context(), func(ctx context.Context) {
-			Run(ctx, Options{Replica: s, Peers: s.peers, Registry: s.registry.Load})
+			Run(ctx, Options{Replica: s, Peers: s.peers, Catalog: s.catalog.Load})
 		})()
 		pass(t, 2*checkEvery+50*time.Millisecond)
 		test(t, s)
@@ -89,7 +89,7 @@ func TestAShardAtRestIsNotLookedAtAndItsIdleFlagsHold(t *testing.T) {
 
 func TestACommandAndADeadlineEndARest(t *testing.T) {
 	atRest(t, func(t *testing.T, s *restingShard) {
-		s.must(&shard.StageBegin{Generation: s.b.job.ID, Origin: "b"})
+		s.must(&shard.StagingBegin{Generation: s.b.job.ID, Origin: "b"})
 		pass(t, stageAfter)
 		if _, _, open := s.b.generation().Staged("b"); open {
 			t.Error("an abandoned copy is still open")
@@ -97,13 +97,13 @@ func TestACommandAndADeadlineEndARest(t *testing.T) {
 	})
 }
 
-func TestAChangeOfTheRegistryEndsARest(t *testing.T) {
+func TestAChangeOfTheCatalogEndsARest(t *testing.T) {
 	atRest(t, func(t *testing.T, s *restingShard) {
 		first := newBench(t)
 		first.apply(&catalog.JobApply{Epoch: 2<<16 | 1, Name: "other", File: first.job.Add.File, Meaning: first.job.Add.Meaning})
-		s.registry.Store(first.machine.State().Registry())
+		s.catalog.Store(first.machine.State().Catalog())
 		if pass(t, time.Second); s.b.generation() != nil {
-			t.Error("a generation that the registry has lost is still there")
+			t.Error("a generation that the catalog has lost is still there")
 		}
 	})
 }
@@ -125,7 +125,7 @@ func TestAShardThatGetsStuckAtRestForgetsItsIdleFlags(t *testing.T) {
 // Time passes in small steps, and nothing else changes: the Decider must have announced each command.
 func TestNothingIsDecidedBeforeItIsDue(t *testing.T) {
 	b := newBench(t)
-	b.apply(told(tabledef.Counter), &shard.StageBegin{Generation: b.job.ID, Origin: "b"}, b.job.Step(peertest.Source("a", 0), "x", 0, 90, "k"))
+	b.apply(told(tabledef.Counter), &shard.StagingBegin{Generation: b.job.ID, Origin: "b"}, b.job.Step(peertest.Source("a", 0), "x", 0, 90, "k"))
 	for i := range b.peers {
 		b.peers[i].TableSummary = tables.Summary{Actor: table.Actor(i + 2), Tips: table.Tips{}}
 		b.peers[i].Told[b.job.ID].Floor = 9000

@@ -39,8 +39,8 @@ type Options struct {
 	Replica Replica
 	Peers   *peer.Shard   // of the same shard
 	Poller  *clock.Poller // shared by the node's shards (default: one for this shard)
-	// Registry returns this node's copy of the registry; nil if generations are not dropped here.
-	Registry func() *catalog.Registry
+	// Catalog returns this node's copy of the catalog; nil if generations are not dropped here.
+	Catalog func() *catalog.Catalog
 	// LeaderUptime returns for how long the shard has had leaders without a break. Default: forever.
 	LeaderUptime func() time.Duration
 	// UnreachableAfter is how long nothing is heard from a region before it counts as unreachable (default 3 s).
@@ -78,8 +78,8 @@ func (o Options) withDefaults() Options {
 	if o.Alone == nil {
 		o.Alone = func() bool { return false }
 	}
-	if o.Registry == nil {
-		o.Registry = func() *catalog.Registry { return nil }
+	if o.Catalog == nil {
+		o.Catalog = func() *catalog.Catalog { return nil }
 	}
 	o.Poller = cmp.Or(o.Poller, new(clock.Poller))
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
@@ -183,7 +183,7 @@ func pin(ctx context.Context, o Options, p *pinner) error {
 // long, and peers get no summaries while nobody vouches.
 func runOnce(ctx context.Context, o Options, d *Decider, vouch func(context.Context) error, logger hclog.Logger) error {
 	s := &Observation{Peers: o.Peers.Reports(), State: o.Replica.State(), Joining: o.Peers.Joining(),
-		Actor: o.Peers.Actor(), Begins: o.Peers.MayBegin(o.UnreachableAfter), Registry: o.Registry(), Alone: o.Alone()}
+		Actor: o.Peers.Actor(), Begins: o.Peers.MayBegin(o.UnreachableAfter), Catalog: o.Catalog(), Alone: o.Alone()}
 	s.Self = o.Replica.Config().Self
 	s.Members = s.State.Members(o.Replica.Config())
 	var err error

@@ -31,7 +31,7 @@ func (n *Node) prove(ctx context.Context, id crdt.GenerationID, s crdt.Source, f
 	if err != nil {
 		return false, err
 	}
-	return worker.VerifyMarkAndAnswers(ctx, n.config.Deployment, at, j, n.processors, n.catalogs.Of, s, n.router.Load().State(0).Registry().Passed(id, s), from, to, n.kafka.logger)
+	return worker.VerifyMarkAndAnswers(ctx, n.config.Deployment, at, j, n.processors, n.catalogs.Of, s, n.router.Load().State(0).Catalog().Passed(id, s), from, to, n.kafka.logger)
 }
 
 // CopyEnd implements coordinator.Logs. The number of topics in a copy is at most the number of the log's incarnations. It may

@@ -105,7 +105,7 @@ func (n *Node) work(ctx context.Context, env *region.Env) error {
 		EmptyInterval: n.config.Worker.EmptyInterval.D(), Tasks: n.config.Worker.Tasks, Buffers: env.Buffers, Pacer: env.Pacer,
 		Followed: func() bool {
 			st := env.Router.State(0)
-			return alwaysFollowed(&n.config, st.Registry().RegionAt())
+			return alwaysFollowed(&n.config, st.Catalog().RegionAt())
 		},
 		RoundTrip: func() (longest time.Duration) {
 			for _, r := range n.config.Regions {

@@ -136,7 +136,7 @@ func (n *Node) job(id crdt.GenerationID) (*plan.Plan, error) {
 		return nil, errors.New("the node is still starting and has not loaded its jobs yet; retry shortly")
 	}
 	first := r.State(0)
-	reg := first.Registry()
+	reg := first.Catalog()
 	for _, e := range reg.Jobs() {
 		if e.Generation == id {
 			j, err := job.LoadIn(first.Format, e.Name, e.File, e.Pinned)

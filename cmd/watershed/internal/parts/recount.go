@@ -31,5 +31,5 @@ func (n rereader) Reread(ctx context.Context, id crdt.GenerationID, s crdt.Sourc
 		return err
 	}
 	return worker.Rereading{Deployment: n.config.Deployment, Log: own, Job: j, Functions: n.processors, Catalogs: n.catalogs.Of, Source: s,
-		Passed: n.router.Load().State(0).Registry().Passed(id, s), Logger: n.kafka.logger}.Run(ctx, from, stops, take)
+		Passed: n.router.Load().State(0).Catalog().Passed(id, s), Logger: n.kafka.logger}.Run(ctx, from, stops, take)
 }

@@ -235,7 +235,7 @@ type PullRequest struct {
 	Cursor    uint64                 `protobuf:"varint,2,opt,name=cursor,proto3" json:"cursor,omitempty"`      // in the first message: last index taken from this region's log; 0: none
 	Credit    uint64                 `protobuf:"varint,3,opt,name=credit,proto3" json:"credit,omitempty"`      // additional bytes the peer may send
 	Standings []*Standing            `protobuf:"bytes,4,rep,name=standings,proto3" json:"standings,omitempty"` // the puller's, when they have changed
-	// In the first message, both always the greatest number: otherwise the previous release sends registry entries.
+	// In the first message, both always the greatest number: otherwise the previous release sends catalog entries.
 	Registry      uint64 `protobuf:"varint,5,opt,name=registry,proto3" json:"registry,omitempty"`
 	RegistryEpoch uint64 `protobuf:"varint,7,opt,name=registry_epoch,json=registryEpoch,proto3" json:"registry_epoch,omitempty"`
 	Marks         []byte `protobuf:"bytes,6,opt,name=marks,proto3" json:"marks,omitempty"`                              // crdt/table's Marks of the puller, when they have changed
@@ -2321,9 +2321,9 @@ type SummaryResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Region        []byte                 `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"`                                     // an encoded watershed.v1.Region
 	Jobs          [][]byte               `protobuf:"bytes,2,rep,name=jobs,proto3" json:"jobs,omitempty"`                                         // generations that this region runs on all its shards
-	Registry      uint64                 `protobuf:"varint,3,opt,name=registry,proto3" json:"registry,omitempty"`                                // position of the last registry entry that all its shards have applied
+	Registry      uint64                 `protobuf:"varint,3,opt,name=registry,proto3" json:"registry,omitempty"`                                // position of the last catalog entry that all its shards have applied
 	RegistryEpoch uint64                 `protobuf:"varint,4,opt,name=registry_epoch,json=registryEpoch,proto3" json:"registry_epoch,omitempty"` // of that entry
-	LastEntry     []byte                 `protobuf:"bytes,5,opt,name=last_entry,json=lastEntry,proto3" json:"last_entry,omitempty"`              // the id of the registry's last entry, whatever the shards have applied
+	LastEntry     []byte                 `protobuf:"bytes,5,opt,name=last_entry,json=lastEntry,proto3" json:"last_entry,omitempty"`              // the id of the catalog's last entry, whatever the shards have applied
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3838,7 +3838,7 @@ type HoldLogRequest struct {
 	Log    []byte                 `protobuf:"bytes,2,opt,name=log,proto3" json:"log,omitempty"`        // crdt.AppendSource, of input 0
 	Look   bool                   `protobuf:"varint,3,opt,name=look,proto3" json:"look,omitempty"`     // hold nothing, only describe the log
 	Finish bool                   `protobuf:"varint,4,opt,name=finish,proto3" json:"finish,omitempty"` // hold nothing, and apply everything in the region's copy of the log
-	// The id of the registry entry that opened the case of a record in the log. Hold only that record, and report every
+	// The id of the catalog entry that opened the case of a record in the log. Hold only that record, and report every
 	// shard's progress in its source.
 	Hear          []byte  `protobuf:"bytes,5,opt,name=hear,proto3" json:"hear,omitempty"`
 	FromShard     *uint32 `protobuf:"varint,6,opt,name=from_shard,json=fromShard,proto3,oneof" json:"from_shard,omitempty"` // asks for a page of shards from this one on
@@ -5269,7 +5269,7 @@ func (x *Extent) GetComputing() bool {
 	return false
 }
 
-// StopTimes is a registry.StopTimes.
+// StopTimes is a catalog.StopTimes.
 type StopTimes struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Region        string                 `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"`
@@ -5407,7 +5407,7 @@ func (x *Conversion) GetFailures() uint64 {
 	return 0
 }
 
-// LogOffset is a registry.LogOffset.
+// LogOffset is a catalog.LogOffset.
 type LogOffset struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Region        string                 `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"`

@@ -74,7 +74,7 @@ type PeerServiceClient interface {
 	Digest(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[DigestRequest, DigestResponse], error)
 	// Summary returns this region's view of itself, for topology and job calls made in another region.
 	Summary(ctx context.Context, in *SummaryRequest, opts ...grpc.CallOption) (*SummaryResponse, error)
-	// Submit hands a registry command to the region that owns the registry.
+	// Submit hands a catalog command to the region that owns the catalog.
 	Submit(ctx context.Context, in *SubmitRequest, opts ...grpc.CallOption) (*SubmitResponse, error)
 	// Nodes returns the answering node's region and the current addresses of that region's nodes.
 	Nodes(ctx context.Context, in *NodesRequest, opts ...grpc.CallOption) (*NodesResponse, error)
@@ -471,7 +471,7 @@ type PeerServiceServer interface {
 	Digest(grpc.BidiStreamingServer[DigestRequest, DigestResponse]) error
 	// Summary returns this region's view of itself, for topology and job calls made in another region.
 	Summary(context.Context, *SummaryRequest) (*SummaryResponse, error)
-	// Submit hands a registry command to the region that owns the registry.
+	// Submit hands a catalog command to the region that owns the catalog.
 	Submit(context.Context, *SubmitRequest) (*SubmitResponse, error)
 	// Nodes returns the answering node's region and the current addresses of that region's nodes.
 	Nodes(context.Context, *NodesRequest) (*NodesResponse, error)

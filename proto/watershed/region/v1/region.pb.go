@@ -1390,7 +1390,7 @@ type OldRowsRequest struct {
 	Shard         uint32                 `protobuf:"varint,2,opt,name=shard,proto3" json:"shard,omitempty"`
 	Generation    []byte                 `protobuf:"bytes,3,opt,name=generation,proto3" json:"generation,omitempty"`
 	Input         uint32                 `protobuf:"varint,4,opt,name=input,proto3" json:"input,omitempty"`
-	Before        []byte                 `protobuf:"bytes,5,opt,name=before,proto3" json:"before,omitempty"` // registry.Offsets
+	Before        []byte                 `protobuf:"bytes,5,opt,name=before,proto3" json:"before,omitempty"` // catalog.Offsets
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1654,7 +1654,7 @@ type CopyStatus struct {
 	Done          []string               `protobuf:"bytes,1,rep,name=done,proto3" json:"done,omitempty"`        // origins of which it has all that it is to get
 	Copying       bool                   `protobuf:"varint,2,opt,name=copying,proto3" json:"copying,omitempty"` // it waits for that of another
 	Chunks        uint64                 `protobuf:"varint,3,opt,name=chunks,proto3" json:"chunks,omitempty"`   // that it has of those
-	Offsets       []byte                 `protobuf:"bytes,4,opt,name=offsets,proto3" json:"offsets,omitempty"`  // registry.Offsets at which it has copied those that are done
+	Offsets       []byte                 `protobuf:"bytes,4,opt,name=offsets,proto3" json:"offsets,omitempty"`  // catalog.Offsets at which it has copied those that are done
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1796,7 +1796,7 @@ func (x *StandRequest) GetOrder() *v11.RepairOrder {
 type StandResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	State         *v1.ShardState         `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`             // unset if the shard does not know the generation
-	Registry      uint64                 `protobuf:"varint,2,opt,name=registry,proto3" json:"registry,omitempty"`      // position up to which the shard has applied the registry; 0 if it lags behind
+	Registry      uint64                 `protobuf:"varint,2,opt,name=registry,proto3" json:"registry,omitempty"`      // position up to which the shard has applied the catalog; 0 if it lags behind
 	Waits         string                 `protobuf:"bytes,3,opt,name=waits,proto3" json:"waits,omitempty"`             // why the generation's rows are not being sent; "" if they are
 	Expired       []uint64               `protobuf:"varint,4,rep,packed,name=expired,proto3" json:"expired,omitempty"` // for each of state.points: the source's expired records in this shard
 	Stalls        []*v1.Stall            `protobuf:"bytes,5,rep,name=stalls,proto3" json:"stalls,omitempty"`
@@ -3214,7 +3214,7 @@ type JobAssignment struct {
 	NamesGeneration bool                   `protobuf:"varint,7,opt,name=names_generation,json=namesGeneration,proto3" json:"names_generation,omitempty"` // records of side outputs get the header generation
 	Muted           []string               `protobuf:"bytes,8,rep,name=muted,proto3" json:"muted,omitempty"`                                             // topics of side outputs that get nothing from this generation yet
 	Name            string                 `protobuf:"bytes,9,opt,name=name,proto3" json:"name,omitempty"`                                               // of the generation in metrics: its job's while it serves
-	Ancestors       []byte                 `protobuf:"bytes,10,opt,name=ancestors,proto3" json:"ancestors,omitempty"`                                    // registry.AppendAncestors; empty unless the generation has converted another's state
+	Ancestors       []byte                 `protobuf:"bytes,10,opt,name=ancestors,proto3" json:"ancestors,omitempty"`                                    // catalog.AppendAncestors; empty unless the generation has converted another's state
 	Original        *Original              `protobuf:"bytes,11,opt,name=original,proto3" json:"original,omitempty"`                                      // unset unless a rescale has made the generation
 	Format          uint32                 `protobuf:"varint,12,opt,name=format,proto3" json:"format,omitempty"`                                         // that is in force; unset for the previous one
 	unknownFields   protoimpl.UnknownFields

@@ -62,7 +62,7 @@ type ShardServiceClient interface {
 	ReadTable(ctx context.Context, in *ReadTableRequest, opts ...grpc.CallOption) (*ReadTableResponse, error)
 	// Chain returns the answering replica's hash chain at an index, whether or not it leads.
 	Chain(ctx context.Context, in *ChainRequest, opts ...grpc.CallOption) (*ChainResponse, error)
-	// Stand reports a shard's progress in one generation and in the registry, as its leader sees it.
+	// Stand reports a shard's progress in one generation and in the catalog, as its leader sees it.
 	Stand(ctx context.Context, in *StandRequest, opts ...grpc.CallOption) (*StandResponse, error)
 	// OldRows counts the rows of a job's table that were last written before some offsets.
 	OldRows(ctx context.Context, in *OldRowsRequest, opts ...grpc.CallOption) (*OldRowsResponse, error)
@@ -286,7 +286,7 @@ type ShardServiceServer interface {
 	ReadTable(context.Context, *ReadTableRequest) (*ReadTableResponse, error)
 	// Chain returns the answering replica's hash chain at an index, whether or not it leads.
 	Chain(context.Context, *ChainRequest) (*ChainResponse, error)
-	// Stand reports a shard's progress in one generation and in the registry, as its leader sees it.
+	// Stand reports a shard's progress in one generation and in the catalog, as its leader sees it.
 	Stand(context.Context, *StandRequest) (*StandResponse, error)
 	// OldRows counts the rows of a job's table that were last written before some offsets.
 	OldRows(context.Context, *OldRowsRequest) (*OldRowsResponse, error)

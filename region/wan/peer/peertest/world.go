@@ -103,7 +103,7 @@ func (w *World) start(name string, names []string, l net.Listener, o Options) *R
 	w.t.Helper()
 	r := &Region{World: w, Name: crdt.RegionID(name), Address: l.Addr().String(), Stopped: make(chan *shard.SourceStopped, 16)}
 	r.ID = peer.Identity{Deployment: "test", Self: r.Name, Shards: 1, Cluster: peer.NewCluster(""),
-		Registry: func() *catalog.Registry { return r.Replica.State().Registry() }}
+		Catalog: func() *catalog.Catalog { return r.Replica.State().Catalog() }}
 	var members []crdt.RegionID
 	for i, other := range names {
 		m := peer.Member{Region: crdt.RegionID(other), Number: uint16(i + 1)}

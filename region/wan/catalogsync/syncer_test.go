@@ -24,7 +24,7 @@ import (
 // region is shard 0 of one region, without Raft. Its owned log is driven by hand, in place of elections.
 type region struct {
 	*shard.Machine
-	*Registrar
+	*Syncer
 	t        *testing.T
 	follower *region // gets what this region writes; nil while it is cut off
 	standing owner.Standing
@@ -46,7 +46,7 @@ func newRegions(t *testing.T) (a, b *region) {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { r.Close() })
-		r.Registrar = New(Options{Replica: r, Log: r, Logger: hclog.NewNullLogger()})
+		r.Syncer = New(Options{Replica: r, Log: r, Logger: hclog.NewNullLogger()})
 		return r
 	}
 	a, b = open("a"), open("b")
@@ -125,7 +125,7 @@ func (r *region) expect(want ...string) {
 	if err := r.follow(r.t.Context()); err != nil {
 		r.t.Fatal(err)
 	}
-	if got := lists.Map(r.State().Registry().Jobs(), func(e catalog.Entry) string { return e.Name }); !slices.Equal(got, want) {
+	if got := lists.Map(r.State().Catalog().Jobs(), func(e catalog.Entry) string { return e.Name }); !slices.Equal(got, want) {
 		r.t.Fatalf("region %s has the jobs %q, want %q", r.Config().Self, got, want)
 	}
 }

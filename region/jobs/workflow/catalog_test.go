@@ -16,7 +16,7 @@ func TestARegionWithAnotherOwnersEntryLacksThisOne(t *testing.T) {
 	if _, err := w.Propose(t.Context(), 0, &catalog.RegisterTable{Epoch: 1<<16 | 1, Def: table.Def{Name: "t", Type: table.Set, MaxBytes: 1}}); err != nil {
 		t.Fatal(err)
 	}
-	epoch, at := w.registry().Last()
+	epoch, at := w.catalog().Last()
 	for name, x := range map[string]struct {
 		epoch, position uint64
 		has             bool
@@ -44,8 +44,8 @@ func TestAnEntryThatIsTakenBackDuringTheWaitIsInNoRegion(t *testing.T) {
 	if _, err := deposed.Propose(t.Context(), 0, &catalog.RegisterTable{Epoch: 1<<16 | 1, Def: table.Def{Name: "u", Type: table.Set, MaxBytes: 1}}); err != nil {
 		t.Fatal(err)
 	}
-	done, missing := deposed.AwaitEntry(t.Context(), func(r *catalog.Registry) uint64 {
-		deposed.machines = w.machines // the successor's registry arrives
+	done, missing := deposed.AwaitEntry(t.Context(), func(r *catalog.Catalog) uint64 {
+		deposed.machines = w.machines // the successor's catalog arrives
 		return r.Position()
 	})
 	if len(done) != 0 || len(missing) != 2 {

@@ -37,7 +37,7 @@ const (
 // ErrBusy says that concurrent changes to the table kept getting in the way.
 var ErrBusy = errors.New("the shard placement table kept changing concurrently: try again")
 
-// Options says what a Carrier works with.
+// Options says what a Reassigner works with.
 type Options struct {
 	Deployment string
 	Self       string // this node's id
@@ -57,8 +57,8 @@ type Options struct {
 	Logger hclog.Logger // default: none
 }
 
-// Carrier carries out placement plans. It is safe for concurrent use.
-type Carrier struct {
+// Reassigner carries out placement plans. It is safe for concurrent use.
+type Reassigner struct {
 	o           Options
 	interleaved atomic.Uint64 // the last revision that Interleave could not improve
 
@@ -70,14 +70,14 @@ type Carrier struct {
 	}
 }
 
-// New returns a Carrier.
-func New(o Options) *Carrier {
+// New returns a Reassigner.
+func New(o Options) *Reassigner {
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
-	return &Carrier{o: o}
+	return &Reassigner{o: o}
 }
 
 // Table returns the region's table as this node has it, and its revision; nil if there is none yet.
-func (c *Carrier) Table() (*placement.Table, uint64, error) {
+func (c *Reassigner) Table() (*placement.Table, uint64, error) {
 	kept := c.o.Router.State(0).Note(Note)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -95,7 +95,7 @@ func (c *Carrier) Table() (*placement.Table, uint64, error) {
 }
 
 // write replaces the table, if it still has the given revision; else it returns false.
-func (c *Carrier) write(ctx context.Context, t *placement.Table, revision uint64) (bool, error) {
+func (c *Reassigner) write(ctx context.Context, t *placement.Table, revision uint64) (bool, error) {
 	value, err := t.Encode()
 	if err != nil {
 		return false, err
@@ -116,7 +116,7 @@ func (c *Carrier) write(ctx context.Context, t *placement.Table, revision uint64
 
 // Change replaces the table with the result of change, which gets the table and the region's observed state. The new table
 // is stored when Change returns. It is for the leader of shard 0; elsewhere it fails with group.ErrNotLeader.
-func (c *Carrier) Change(ctx context.Context, change func(*placement.Table, placement.Observed) (*placement.Table, error)) (
+func (c *Reassigner) Change(ctx context.Context, change func(*placement.Table, placement.Observed) (*placement.Table, error)) (
 	*placement.Table, error,
 ) {
 	here := c.o.Router.Replica(0)
@@ -149,7 +149,7 @@ func (c *Carrier) Change(ctx context.Context, change func(*placement.Table, plac
 
 // Run carries out plans until ctx ends: it is a task of shard 0's leader. A new leader continues from the table and the
 // groups.
-func (c *Carrier) Run(ctx context.Context) {
+func (c *Reassigner) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		pause, err := c.reconcile(ctx)
 		if err != nil && ctx.Err() == nil {
@@ -167,7 +167,7 @@ func (c *Carrier) Run(ctx context.Context) {
 }
 
 // awaitTable waits for a new table or a reason to change it, but no longer than calm.
-func (c *Carrier) awaitTable(ctx context.Context, changed <-chan struct{}, revision uint64) {
+func (c *Reassigner) awaitTable(ctx context.Context, changed <-chan struct{}, revision uint64) {
 	enough := time.NewTimer(calm)
 	defer enough.Stop()
 	for {
@@ -186,7 +186,7 @@ func (c *Carrier) awaitTable(ctx context.Context, changed <-chan struct{}, revis
 }
 
 // reconcile takes the steps that are due. It returns how long to wait before the next check.
-func (c *Carrier) reconcile(ctx context.Context) (time.Duration, error) {
+func (c *Reassigner) reconcile(ctx context.Context) (time.Duration, error) {
 	table, revision, err := c.Table()
 	if err != nil {
 		return calm, err
@@ -231,12 +231,12 @@ func (c *Carrier) reconcile(ctx context.Context) (time.Duration, error) {
 }
 
 // mustInterleave reports whether a job runs on a range of the shards, and a revision of the table has yet to be checked for that.
-func (c *Carrier) mustInterleave(revision uint64) bool {
+func (c *Reassigner) mustInterleave(revision uint64) bool {
 	return c.interleaved.Load() != revision && slices.ContainsFunc(c.o.Router.State(0).Generations(), func(g *shard.Generation) bool { return g.Shards.Narrow() })
 }
 
 // step asks a group's leader to make a change.
-func (c *Carrier) step(ctx context.Context, t *placement.Table, o placement.Observed, s placement.Step) error {
+func (c *Reassigner) step(ctx context.Context, t *placement.Table, o placement.Observed, s placement.Step) error {
 	ctx, cancel := context.WithTimeout(ctx, stepWithin)
 	defer cancel()
 	leader, _ := t.Node(o.Groups[s.Shard].Leader)

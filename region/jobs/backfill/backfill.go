@@ -141,7 +141,7 @@ func (c Change) matches() []*inherit.Match {
 			return &inherit.Match{From: from, Fit: inherit.None, Why: c.NoCopy}
 		})
 	}
-	reg := c.State.Registry()
+	reg := c.State.Catalog()
 	start := reg.Generation(c.Serving.ID).Start
 	all := inherit.Matches(c.Serving.Plan.From(start), c.Job.From(start))
 	for i, m := range all {

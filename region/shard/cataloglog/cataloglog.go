@@ -1,4 +1,4 @@
-// Package cataloglog stores the registry's entries as rows of the owned log of shard 0. So they are confirmed, compared in elections
+// Package cataloglog stores the catalog's entries as rows of the owned log of shard 0. So they are confirmed, compared in elections
 // and transferred like any write to a table. It is pure.
 //
 // A change is a catalog.Merge, cut into parts. Each part is a row, and rows are numbered from 0. A change counts once its last part

@@ -1,7 +1,7 @@
 // Package changecache takes the changes of a global stage, or of one open window, from the commands that make them to the feeder or sink that passes them on, so that it
 // need not look them up in the store. It is a cache of what two views of the store would say. DESIGN.md gives the reasons.
 //
-// A [Carry] serves one outlet. Its log (log.go) gathers what commands write to the stage, and its tables (table.go) have the slots of the
+// A [Cache] serves one outlet. Its log (log.go) gathers what commands write to the stage, and its tables (table.go) have the slots of the
 // keys that were read lately. A [Pass] (pass.go) brings the tables up to date from the log, and answers for two states meanwhile.
 //
 // The unit is a group (group.go): all slots that make the row of one key, or in a join those of one key and input. A lane has the groups
@@ -67,8 +67,8 @@ func groupOf(keys plan.Keys, slotKey []byte) (key []byte, lane int) {
 	return slotKey[:min(len(members)+record.InputSize, len(slotKey))], min(lane, 1)
 }
 
-// Carry is what a replica keeps for one outlet of a stage. It is safe for concurrent use, and must be closed.
-type Carry struct {
+// Cache is what a replica keeps for one outlet of a stage. It is safe for concurrent use, and must be closed.
+type Cache struct {
 	log log
 
 	inUse sync.Mutex // held by a Pass
@@ -86,9 +86,9 @@ type tables struct {
 
 func (t *tables) size() int { return t.lanes[0].size() + t.lanes[1].size() }
 
-// New returns a Carry whose log takes from buffers, and whose tables take from caches. Either may be nil for no bound.
-func New(buffers, caches budget.Memory) *Carry {
-	c := &Carry{log: log{memory: budget.In(buffers)}, cached: cache.NewTable[struct{}, tables](caches), most: math.MaxInt64}
+// New returns a Cache whose log takes from buffers, and whose tables take from caches. Either may be nil for no bound.
+func New(buffers, caches budget.Memory) *Cache {
+	c := &Cache{log: log{memory: budget.In(buffers)}, cached: cache.NewTable[struct{}, tables](caches), most: math.MaxInt64}
 	if caches != nil {
 		c.most = caches.Most() / 2
 	}
@@ -96,13 +96,13 @@ func New(buffers, caches budget.Memory) *Carry {
 }
 
 // Close frees all memory. A Pass that is under way goes on, and leaves nothing behind.
-func (c *Carry) Close() {
+func (c *Cache) Close() {
 	c.log.close()
 	c.cached.Clear()
 }
 
 // room reports whether the tables may grow by some bytes.
-func (c *Carry) room(t *tables, more int) bool {
+func (c *Cache) room(t *tables, more int) bool {
 	size := t.size() + more
 	if size <= c.granted {
 		return true

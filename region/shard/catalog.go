@@ -16,30 +16,30 @@ const (
 	KindUpdateTables Kind = 204
 )
 
-// holdsRegistry ends the command unless this shard holds the registry.
-func (a *applier) holdsRegistry() bool {
+// holdsCatalog ends the command unless this shard holds the catalog.
+func (a *applier) holdsCatalog() bool {
 	if a.cfg.Shard != 0 {
 		a.end(Malformed, "the registry is on shard 0")
 	}
 	return a.cfg.Shard == 0
 }
 
-// Deployment returns what registry commands know of the configuration.
+// Deployment returns what catalog commands know of the configuration.
 func (c *Config) Deployment() catalog.Deployment {
 	return catalog.Deployment{Self: c.Self, Founders: c.Regions, Shards: c.Shards}
 }
 
-// merge adds entries to the region's registry. Nothing takes them out again.
+// merge adds entries to the region's catalog. Nothing takes them out again.
 func (a *applier) merge(c *catalog.Merge) {
-	if !a.holdsRegistry() {
+	if !a.holdsCatalog() {
 		return
 	}
-	next, added := a.st.registry.Merged(c.Entries)
+	next, added := a.st.catalog.Merged(c.Entries)
 	if len(added) == 0 {
 		a.end(Duplicate, "")
 		return
 	}
-	a.st.registry = next
+	a.st.catalog = next
 	for _, e := range added {
 		a.Set(mergedKey(e.ID()), e.AppendLinked(nil))
 	}
@@ -64,10 +64,10 @@ func (s *State) CheckEntries(entries []catalog.Entry) error {
 }
 
 func (a *applier) sourcesDecided(c *SourcesDecided) {
-	if !a.holdsRegistry() {
+	if !a.holdsCatalog() {
 		return
 	}
-	r := a.editRegistry()
+	r := a.editCatalog()
 	list, known := slices.Clone(r.Decided(c.Generation)), len(r.Decided(c.Generation))
 	var mismatched []crdt.Source
 	for _, d := range c.Sources {
@@ -108,10 +108,10 @@ func (a *applier) sourcesDecided(c *SourcesDecided) {
 const hasCause = 0xff
 
 func (a *applier) sourceStopped(c *SourceStopped) {
-	if !a.holdsRegistry() {
+	if !a.holdsCatalog() {
 		return
 	}
-	r := a.editRegistry()
+	r := a.editCatalog()
 	list := slices.Clone(r.Stopped(c.Generation))
 	i, ok := slices.BinarySearchFunc(list, c.Source, catalog.Stopped.Compare)
 	if ok {
@@ -128,14 +128,14 @@ func (a *applier) sourceStopped(c *SourceStopped) {
 }
 
 func (a *applier) sourceResumed(c *SourceResumed) {
-	if !a.holdsRegistry() {
+	if !a.holdsCatalog() {
 		return
 	}
 	if a.st.seals.Frozen(catalog.LogOf(c.Source)) {
 		a.end(Refused, "a seal of %v was proposed", catalog.LogOf(c.Source))
 		return
 	}
-	r := a.editRegistry()
+	r := a.editCatalog()
 	left := slices.DeleteFunc(slices.Clone(r.Stopped(c.Generation)), func(x catalog.Stopped) bool { return x.Source == c.Source })
 	if len(left) == len(r.Stopped(c.Generation)) {
 		a.end(Duplicate, "")

@@ -26,7 +26,7 @@ func (f *fleet) newcomer() placement.Node {
 func (f *fleet) add() {
 	f.t.Helper()
 	n := f.newcomer()
-	_, err := f.leader(0).carrier.Change(f.t.Context(), func(t *placement.Table, o placement.Observed) (*placement.Table, error) { return t.Add(n, o) })
+	_, err := f.leader(0).reassigner.Change(f.t.Context(), func(t *placement.Table, o placement.Observed) (*placement.Table, error) { return t.Add(n, o) })
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -41,7 +41,7 @@ func TestAPlanIsFinishedThoughShardZeroChangesLeaders(t *testing.T) {
 	}
 	f.add()
 	for range 4 {
-		if _, err := f.leader(0).carrier.reconcile(t.Context()); err != nil {
+		if _, err := f.leader(0).reassigner.reconcile(t.Context()); err != nil {
 			t.Log(err) // a step that waits for its group
 		}
 		f.depose(f.leader(0))
@@ -73,8 +73,8 @@ func TestAPlanIsFinishedThoughShardZeroChangesLeaders(t *testing.T) {
 	})
 }
 
-// A carrier that lost shard 0 in the middle of a plan makes one step more, and writes one table more: neither counts.
-func TestADeposedCarrierChangesNeitherGroupsNorTheTable(t *testing.T) {
+// A reassigner that lost shard 0 in the middle of a plan makes one step more, and writes one table more: neither counts.
+func TestADeposedReassignerChangesNeitherGroupsNorTheTable(t *testing.T) {
 	f := newFleet(t, 4)
 	f.settle()
 	f.add()
@@ -85,17 +85,17 @@ func TestADeposedCarrierChangesNeitherGroupsNorTheTable(t *testing.T) {
 	var revision uint64
 	f.await("a change to be made", func() bool { // the plan is in progress by then
 		var err error
-		if table, revision, err = old.carrier.Table(); err != nil {
+		if table, revision, err = old.reassigner.Table(); err != nil {
 			t.Fatal(err)
 		}
-		seen = old.carrier.Observe(t.Context(), table)
+		seen = old.reassigner.Observe(t.Context(), table)
 		steps = slices.DeleteFunc(table.Next(seen, atOnce), func(s placement.Step) bool { return s.Op != placement.AddNonvoter })
 		return len(steps) > 0
 	})
 	f.depose(old)
 	f.settle()
 	// The node comes and goes again meanwhile, so that to add it would make sense to its group.
-	_, err := f.leader(0).carrier.Change(t.Context(), func(t *placement.Table, o placement.Observed) (*placement.Table, error) {
+	_, err := f.leader(0).reassigner.Change(t.Context(), func(t *placement.Table, o placement.Observed) (*placement.Table, error) {
 		return t.Remove("n3", o)
 	})
 	if err != nil {
@@ -106,7 +106,7 @@ func TestADeposedCarrierChangesNeitherGroupsNorTheTable(t *testing.T) {
 	before := []group.Membership{f.membership(0), f.membership(1)}
 
 	for _, s := range steps {
-		err := old.carrier.step(t.Context(), table, seen, s)
+		err := old.reassigner.step(t.Context(), table, seen, s)
 		if refused := errors.Is(err, group.ErrConfiguration) || status.Code(err) == codes.FailedPrecondition ||
 			errors.Is(err, group.ErrNotLeader) || status.Code(err) == codes.Unavailable; !refused {
 			t.Errorf("the late step %v: %v", s, err)
@@ -122,11 +122,11 @@ func TestADeposedCarrierChangesNeitherGroupsNorTheTable(t *testing.T) {
 	}
 	late := table.Clone()
 	late.Reason = "from the past"
-	if done, err := old.carrier.write(t.Context(), late, revision); done || err != nil {
+	if done, err := old.reassigner.write(t.Context(), late, revision); done || err != nil {
 		t.Errorf("the late table: %v, %v", done, err)
 	}
-	if _, err := old.carrier.Change(t.Context(), func(*placement.Table, placement.Observed) (*placement.Table, error) {
-		t.Error("a deposed carrier changes the table")
+	if _, err := old.reassigner.Change(t.Context(), func(*placement.Table, placement.Observed) (*placement.Table, error) {
+		t.Error("a deposed reassigner changes the table")
 		return late, nil
 	}); !errors.Is(err, group.ErrNotLeader) {
 		t.Errorf("a change: %v", err)
@@ -148,7 +148,7 @@ func TestANodeLowOnDiskLeadsNothing(t *testing.T) {
 		n.short = func(node string) bool { return node == short }
 	}
 	f.await("others to lead", func() bool {
-		_, _ = f.leader(0).carrier.reconcile(t.Context())
+		_, _ = f.leader(0).reassigner.reconcile(t.Context())
 		return f.leader(0).id != short && f.leader(1).id != short
 	})
 	f.settle()
@@ -157,7 +157,7 @@ func TestANodeLowOnDiskLeadsNothing(t *testing.T) {
 func TestANodeLeadsNothingWhileOnlyOthersReachKafka(t *testing.T) {
 	f := newFleet(t, 3)
 	table := f.settle()
-	lost, c := f.leader(1), f.leader(0).carrier
+	lost, c := f.leader(1), f.leader(0).reassigner
 	lost.lacksLog.Store(true)
 	if c.Observe(t.Context(), table).Unfit[lost.id] {
 		t.Error("a node counts as isolated, though Kafka may be down for all")
@@ -166,8 +166,8 @@ func TestANodeLeadsNothingWhileOnlyOthersReachKafka(t *testing.T) {
 		n.reachesLog.Store(n != lost)
 	}
 	f.await("others to lead", func() bool {
-		_, _ = f.leader(0).carrier.reconcile(t.Context())
-		return f.leader(0) != lost && f.leader(1) != lost && f.leader(0).carrier.Isolated(lost.id)
+		_, _ = f.leader(0).reassigner.reconcile(t.Context())
+		return f.leader(0) != lost && f.leader(1) != lost && f.leader(0).reassigner.Isolated(lost.id)
 	})
 }
 
@@ -180,7 +180,7 @@ func TestObserveReportsLiveNodesLeadersAndCurrentReplicas(t *testing.T) {
 	gone.Nodes = append(gone.Nodes, placement.Node{ID: "gone", Raft: "127.0.0.1:1", GRPC: "127.0.0.1:1", HTTP: "127.0.0.1:1", State: placement.Active})
 	var o placement.Observed
 	f.await("a whole view", func() bool {
-		o = lead.carrier.Observe(t.Context(), gone)
+		o = lead.reassigner.Observe(t.Context(), gone)
 		return !slices.ContainsFunc(o.Groups, func(g placement.GroupState) bool {
 			return g.Leader == "" || slices.ContainsFunc(g.Members, func(m placement.Member) bool { return !m.Caught })
 		})
@@ -197,17 +197,17 @@ func TestObserveReportsLiveNodesLeadersAndCurrentReplicas(t *testing.T) {
 func TestARegionWithoutAPlacementTableIsNotChanged(t *testing.T) {
 	f := newFleet(t, 3)
 	lead := f.leader(0)
-	lead.carrier.o.Founding = nil
-	if _, err := lead.carrier.reconcile(t.Context()); err != nil {
+	lead.reassigner.o.Founding = nil
+	if _, err := lead.reassigner.reconcile(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	_, err := lead.carrier.Change(t.Context(), func(x *placement.Table, _ placement.Observed) (*placement.Table, error) { return x, nil })
+	_, err := lead.reassigner.Change(t.Context(), func(x *placement.Table, _ placement.Observed) (*placement.Table, error) { return x, nil })
 	if !errors.Is(err, group.ErrUnavailable) {
 		t.Errorf("a change without a table: %v", err)
 	}
-	lead.carrier.o.Founding = f.table
+	lead.reassigner.o.Founding = f.table
 	f.settle()
-	restored := New(lead.carrier.o)
+	restored := New(lead.reassigner.o)
 	restored.o.Restored = lead.router.State(0).Note(Note).Index
 	if table, _, err := restored.Table(); table != nil || err != nil {
 		t.Errorf("the table from before a restore: %+v, %v", table, err)
@@ -222,15 +222,15 @@ func TestARegionWithoutAPlacementTableIsNotChanged(t *testing.T) {
 func TestRunCarriesOutPlansUnaskedAndEndsWithItsLeadership(t *testing.T) {
 	f := newFleet(t, 4)
 	for _, n := range f.nodes {
-		n.local.Get(0).Lead(n.carrier.Run)
+		n.local.Get(0).Lead(n.reassigner.Run)
 	}
 	f.await("a table", func() bool {
-		table, _, err := f.leader(0).carrier.Table()
+		table, _, err := f.leader(0).reassigner.Table()
 		return err == nil && table != nil
 	})
 	f.add()
 	f.await("the newcomer to hold its share", func() bool {
-		table, _, err := f.leader(0).carrier.Table()
+		table, _, err := f.leader(0).reassigner.Table()
 		return err == nil && len(table.Of("n3")) > 0 && table.Done == table.Plan
 	})
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// dropCarry drops what the shard has carried for the sink, so that its next batch reads the store.
-func (b *deliveryBench) dropCarry() {
+// dropChangeCache drops what the shard has carried for the sink, so that its next batch reads the store.
+func (b *deliveryBench) dropChangeCache() {
 	err := b.runner.withSnapshot(func(snap *shard.Snapshot, g *shard.OutletView) error {
 		snap.Release(g)
 		return nil
@@ -39,7 +39,7 @@ func TestASinkGetsTheSameRowsFromMemoryAsFromTheStore(t *testing.T) {
 				carried.step()
 				carried.elect()
 			}
-			stored.dropCarry()
+			stored.dropChangeCache()
 			if got, want := carried.take(), stored.take(); !slices.Equal(got, want) {
 				t.Fatalf("%s: batch %d has %q from memory, and %q from the store", body, batch, got, want)
 			}
@@ -65,7 +65,7 @@ func TestAKeyThatChangesAMillionTimesWhileItsSinkIsDownIsSentOnce(t *testing.T) 
 		}
 	}
 	if peak := b.buffers.Peak(); peak < b.buffers.Limit/2 || b.buffers.Used() > b.buffers.Limit/2 {
-		t.Errorf("the shard holds %d bytes, and has held %d; want the carry to fill up and stop", b.buffers.Used(), peak)
+		t.Errorf("the shard holds %d bytes, and has held %d; want the change cache to fill up and stop", b.buffers.Used(), peak)
 	}
 	b.failsNext = func() bool { return false }
 	b.want("when it is back", fmt.Sprint(3*changes, " corrected"), fmt.Sprint((2+advances)*changes, " corrected")) // the open batch comes first
@@ -85,12 +85,12 @@ func TestASinkGetsTheSameEarlyRowsFromMemoryAsFromTheStore(t *testing.T) {
 			carried.step()
 			carried.elect()
 		}
-		stored.dropCarry()
+		stored.dropChangeCache()
 		if got, want := carried.take(), stored.take(); !slices.Equal(got, want) {
 			t.Fatalf("batch %d has %q from memory, and %q from the store", batch, got, want)
 		}
 	}
 	if fromMemory, fromStore := carried.store.Reads().Entries, stored.store.Reads().Entries; fromMemory > fromStore/2 {
-		t.Errorf("with a carry the sink reads %d entries, and without one %d", fromMemory, fromStore)
+		t.Errorf("with a change cache the sink reads %d entries, and without one %d", fromMemory, fromStore)
 	}
 }

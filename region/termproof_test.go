@@ -18,7 +18,7 @@ func TestAForwardedReadDoesNotTrustItsSenderOnWhoLeads(t *testing.T) {
 	c := newCluster(t, 3, 1)
 	leader, _ := c.leader()
 	other := (leader + 1) % 3
-	w := c.nodes[other].node.local.Get(0).Witness()
+	w := c.nodes[other].node.local.Get(0).TermProof()
 	ctx := metadata.NewIncomingContext(t.Context(), metadata.Pairs("watershed-witness", w.Node, "watershed-witness", strconv.FormatUint(w.Term, 10)))
 	points := func(ctx context.Context) error {
 		_, err := c.nodes[leader].node.env.Router.Points(ctx, 0, crdt.GenerationID{})

@@ -29,7 +29,7 @@ import (
 )
 
 const (
-	// handedWithin bounds the wait for a region that owns the registry, while it is handed over.
+	// handedWithin bounds the wait for a region that owns the catalog, while it is handed over.
 	handedWithin = 10 * time.Second
 	// submitTurns is how many regions that are named as the owner are asked without a pause.
 	submitTurns = 4
@@ -41,7 +41,7 @@ const (
 	askEvery = 50 * time.Millisecond
 )
 
-// Submit sends a command to the region that owns the registry. While the registry is handed over nobody owns it for a moment, and the
+// Submit sends a command to the region that owns the catalog. While the catalog is handed over nobody owns it for a moment, and the
 // last owner still names itself: then it is asked again.
 func (w *Runner) Submit(ctx context.Context, command shard.Command) (shard.Result, error) {
 	if w.Router.State(0).Removed() {
@@ -74,12 +74,12 @@ func (w *Runner) Sync(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return w.hear(ctx, func(r *catalog.Registry) bool {
+	return w.hear(ctx, func(r *catalog.Catalog) bool {
 		return result.Generation == crdt.GenerationID{} || r.PositionOf(result.Generation) > 0
 	})
 }
 
-// submitAt sends a command to a region, which takes it if it owns the registry.
+// submitAt sends a command to a region, which takes it if it owns the catalog.
 func (w *Runner) submitAt(ctx context.Context, owner string, command shard.Command) (result shard.Result, err error) {
 	if owner == w.Region {
 		return w.Enter(ctx, command)
@@ -130,8 +130,8 @@ func (w *Runner) submitAt(ctx context.Context, owner string, command shard.Comma
 
 var errSuperseded = errors.New("this region no longer owns the catalog, and does not know the new owner yet. Try again, or send the command to another region")
 
-// Enter applies a command to the registry, if this region owns it. The command gets the epoch by which the region owns the
-// registry. This node catches up first: an entry under an older epoch would follow newer ones, or reuse an id.
+// Enter applies a command to the catalog, if this region owns it. The command gets the epoch by which the region owns the
+// catalog. This node catches up first: an entry under an older epoch would follow newer ones, or reuse an id.
 func (w *Runner) Enter(ctx context.Context, command shard.Command) (shard.Result, error) {
 	if err := w.Calls.CatchUp(ctx); err != nil {
 		return shard.Result{}, err
@@ -172,20 +172,20 @@ func (w *Runner) prepare(command shard.Command) (shard.Command, error) {
 	return nil, fmt.Errorf("internal error: a %T is not a catalog command", command)
 }
 
-// AwaitEntry waits until every region that answers is up to an entry of the registry. position returns the entry's position, 0 while this
+// AwaitEntry waits until every region that answers is up to an entry of the catalog. position returns the entry's position, 0 while this
 // node does not have it. It names the regions that are up to it, and those in which it is not in effect yet.
-func (w *Runner) AwaitEntry(ctx context.Context, position func(*catalog.Registry) uint64) (done, missing []string) {
+func (w *Runner) AwaitEntry(ctx context.Context, position func(*catalog.Catalog) uint64) (done, missing []string) {
 	ctx, cancel := context.WithTimeout(ctx, enteredWithin)
 	defer cancel()
 	var at, fingerprint uint64
-	own := w.awaitRegistry(ctx, func(r *catalog.Registry) bool {
+	own := w.awaitCatalog(ctx, func(r *catalog.Catalog) bool {
 		if at == 0 {
 			at = position(r)
 			fingerprint = r.Fingerprint(at)
 		}
 		return at != 0 && w.Calls.Settled(ctx, at)
 	})
-	regions := w.Holders() // as the registry has them after the wait
+	regions := w.Holders() // as the catalog has them after the wait
 	answers := Each(regions, All, func(r config.Region) (bool, error) {
 		if r.Name == w.Region {
 			return own, nil
@@ -193,7 +193,7 @@ func (w *Runner) AwaitEntry(ctx context.Context, position func(*catalog.Registry
 		return at != 0 && w.awaitOther(ctx, r.Name, at), nil
 	})
 	// If another entry has taken its position, the answers are about that one.
-	stands := w.registry().Holds(fingerprint, at) && !isSetAside(w.registry(), at)
+	stands := w.catalog().Holds(fingerprint, at) && !isSetAside(w.catalog(), at)
 	for i, r := range regions {
 		if answers[i].Value && stands {
 			done = append(done, r.Name)
@@ -205,7 +205,7 @@ func (w *Runner) AwaitEntry(ctx context.Context, position func(*catalog.Registry
 }
 
 // isSetAside reports whether the entry at a position ends a version that has lost in a fork. Every region may have it, and none acts on it.
-func isSetAside(r *catalog.Registry, position uint64) bool {
+func isSetAside(r *catalog.Catalog, position uint64) bool {
 	if position == 0 || position > r.Position() {
 		return false
 	}
@@ -213,7 +213,7 @@ func isSetAside(r *catalog.Registry, position uint64) bool {
 	return lost
 }
 
-// Delete removes a job or a table from the registry, by a command that makes an entry op. It names the regions that have yet to hear of it.
+// Delete removes a job or a table from the catalog, by a command that makes an entry op. It names the regions that have yet to hear of it.
 func (w *Runner) Delete(ctx context.Context, command catalog.Command, op catalog.EntryOp) (existed bool, missing []string, err error) {
 	result, err := w.Submit(ctx, command)
 	if err != nil || result.Code == shard.Duplicate {
@@ -225,7 +225,7 @@ func (w *Runner) Delete(ctx context.Context, command catalog.Command, op catalog
 	if result.Code != shard.Applied {
 		return false, nil, status.Errorf(codes.Internal, "the catalog did not accept the deletion, so nothing was deleted (%v: %s)", result.Code, result.Reason)
 	}
-	position := func(r *catalog.Registry) uint64 {
+	position := func(r *catalog.Catalog) uint64 {
 		for _, e := range slices.Backward(r.After(0)) {
 			if e.Op == op && e.Generation == result.Generation {
 				return e.Position
@@ -234,16 +234,16 @@ func (w *Runner) Delete(ctx context.Context, command catalog.Command, op catalog
 		return 0
 	}
 	_, missing = w.AwaitEntry(ctx, position)
-	if r := w.registry(); isSetAside(r, position(r)) {
+	if r := w.catalog(); isSetAside(r, position(r)) {
 		return false, nil, router.WithReason(codes.Unavailable, router.ReasonUnconfirmed,
 			"the deletion was of an outdated version, which another one has displaced meanwhile: try again")
 	}
 	return true, missing, nil
 }
 
-// awaitRegistry waits until the registry, as this node has it, is as wanted. It returns false if ctx ends first.
-func (w *Runner) awaitRegistry(ctx context.Context, wanted func(*catalog.Registry) bool) bool {
-	for !wanted(w.registry()) {
+// awaitCatalog waits until the catalog, as this node has it, is as wanted. It returns false if ctx ends first.
+func (w *Runner) awaitCatalog(ctx context.Context, wanted func(*catalog.Catalog) bool) bool {
+	for !wanted(w.catalog()) {
 		if !clock.Sleep(ctx, 10*time.Millisecond) {
 			return false
 		}
@@ -251,10 +251,10 @@ func (w *Runner) awaitRegistry(ctx context.Context, wanted func(*catalog.Registr
 	return true
 }
 
-// awaitOther asks a region until all its shards have this node's entry at a registry position. It returns false when ctx ends, or when
+// awaitOther asks a region until all its shards have this node's entry at a catalog position. It returns false when ctx ends, or when
 // for a while the region does not answer or has another owner's entry there.
 func (w *Runner) awaitOther(ctx context.Context, region string, position uint64) bool {
-	heard, own := time.Now(), w.registry().After(max(position, 1)-1)
+	heard, own := time.Now(), w.catalog().After(max(position, 1)-1)
 	for {
 		switch answer, err := w.Summary(ctx, region); {
 		case err != nil:
@@ -275,6 +275,6 @@ func (w *Runner) awaitOther(ctx context.Context, region string, position uint64)
 // reaches reports whether a region that is up to an entry's position has that very entry. An owner that does not know yet that it was
 // replaced fills the same positions as its successor.
 func (w *Runner) reaches(other *peerv1.SummaryResponse, e catalog.Entry) bool {
-	r := w.registry()
+	r := w.catalog()
 	return other.GetRegistryEpoch() == e.Epoch || r.PositionOf(e.ID()) == e.Position && r.Holds(other.GetRegistryEpoch(), other.GetRegistry())
 }

@@ -43,9 +43,9 @@ type Stopped struct {
 // Compare orders the records of sources.
 func (x Stopped) Compare(s crdt.Source) int { return crdt.CompareSources(x.Source, s) }
 
-// Registry is a region's copy of the registry and what the region itself has recorded beside it. It is immutable once
+// Catalog is a region's copy of the catalog's entries and what the region itself has recorded beside it. It is immutable once
 // handed out; callers change nothing in it.
-type Registry struct {
+type Catalog struct {
 	entries []Entry          // see compareOrder
 	sums    []uint64         // for each entry, a hash of the ids up to it
 	live    map[string]Entry // name to the entry as it stands: file of the last update, Generation of the first; see also unfixEpochs
@@ -62,7 +62,7 @@ type Registry struct {
 
 	tips      map[subject]crdt.GenerationID // the last entry of the version that stands
 	agreed    map[crdt.GenerationID]bool    // see Agreement.Versions
-	forked    map[subject]bool              // never changed once the registry is built
+	forked    map[subject]bool              // never changed once the catalog is built
 	conflicts []Conflict                    // likewise
 
 	shelved, purged map[crdt.GenerationID]bool // generations and tables
@@ -72,27 +72,27 @@ type Registry struct {
 	parts
 }
 
-// New returns a registry without entries.
-func New() *Registry {
-	return &Registry{live: map[string]Entry{}, decided: map[crdt.GenerationID][]Decided{}, stopped: map[crdt.GenerationID][]Stopped{},
+// New returns a catalog without entries.
+func New() *Catalog {
+	return &Catalog{live: map[string]Entry{}, decided: map[crdt.GenerationID][]Decided{}, stopped: map[crdt.GenerationID][]Stopped{},
 		tables: map[string]Entry{}, regions: map[crdt.RegionID]Stage{}, seals: map[crdt.Source]*Seal{},
 		changed: map[EntryOp]crdt.GenerationID{}, tips: map[subject]crdt.GenerationID{}, forked: map[subject]bool{},
 		agreed: map[crdt.GenerationID]bool{}, shelved: map[crdt.GenerationID]bool{}, purged: map[crdt.GenerationID]bool{}}
 }
 
 // Position returns the position of the last entry, 0 before the first.
-func (r *Registry) Position() uint64 { return uint64(len(r.entries)) }
+func (r *Catalog) Position() uint64 { return uint64(len(r.entries)) }
 
 // LastID returns the id of the last entry, zero before the first.
-func (r *Registry) LastID() crdt.GenerationID {
+func (r *Catalog) LastID() crdt.GenerationID {
 	if len(r.entries) == 0 {
 		return crdt.GenerationID{}
 	}
 	return r.entries[len(r.entries)-1].ID()
 }
 
-// Fingerprint identifies the entries up to a position, so that regions can compare their registries. It is 0 if there is no such entry.
-func (r *Registry) Fingerprint(position uint64) uint64 {
+// Fingerprint identifies the entries up to a position, so that regions can compare their catalogs. It is 0 if there is no such entry.
+func (r *Catalog) Fingerprint(position uint64) uint64 {
 	if position == 0 || position > r.Position() {
 		return 0
 	}
@@ -102,13 +102,13 @@ func (r *Registry) Fingerprint(position uint64) uint64 {
 	return r.sums[position-1]
 }
 
-// Holds reports whether the registry has the same entries up to a position as one with that Fingerprint.
-func (r *Registry) Holds(fingerprint, position uint64) bool {
+// Holds reports whether the catalog has the same entries up to a position as one with that Fingerprint.
+func (r *Catalog) Holds(fingerprint, position uint64) bool {
 	return position <= r.Position() && (position == 0 || r.Fingerprint(position) == fingerprint)
 }
 
-// PositionOf returns the position of the entry with an id, 0 if the registry does not have it.
-func (r *Registry) PositionOf(id crdt.GenerationID) uint64 {
+// PositionOf returns the position of the entry with an id, 0 if the catalog does not have it.
+func (r *Catalog) PositionOf(id crdt.GenerationID) uint64 {
 	i, found := slices.BinarySearchFunc(r.entries, id, func(e Entry, id crdt.GenerationID) int { return compareOrder(e.ID(), id) })
 	if !found {
 		return 0
@@ -117,38 +117,38 @@ func (r *Registry) PositionOf(id crdt.GenerationID) uint64 {
 }
 
 // After lists the entries above a position.
-func (r *Registry) After(position uint64) []Entry {
+func (r *Catalog) After(position uint64) []Entry {
 	return r.entries[min(position, r.Position()):]
 }
 
 // Jobs lists the live generations by name, each as its last entry left it.
-func (r *Registry) Jobs() []Entry {
+func (r *Catalog) Jobs() []Entry {
 	return lists.Map(lists.SortedKeys(r.live), func(name string) Entry { return r.live[name] })
 }
 
 // Live returns how many jobs are live.
-func (r *Registry) Live() int { return len(r.live) }
+func (r *Catalog) Live() int { return len(r.live) }
 
 // Job returns a live generation by the name of its entry. Serving takes the name of a job.
-func (r *Registry) Job(name string) (Entry, bool) {
+func (r *Catalog) Job(name string) (Entry, bool) {
 	e, ok := r.live[name]
 	return e, ok
 }
 
 // Decided lists this region's sources of a generation with their first points, in source order.
-func (r *Registry) Decided(id crdt.GenerationID) []Decided { return r.decided[id] }
+func (r *Catalog) Decided(id crdt.GenerationID) []Decided { return r.decided[id] }
 
 // HasDecided reports whether the region has decided a generation's sources. It may have none, if the topics exist only in other regions.
-func (r *Registry) HasDecided(id crdt.GenerationID) bool {
+func (r *Catalog) HasDecided(id crdt.GenerationID) bool {
 	_, ok := r.decided[id]
 	return ok
 }
 
 // Stopped lists the stopped sources of a generation, in source order.
-func (r *Registry) Stopped(id crdt.GenerationID) []Stopped { return r.stopped[id] }
+func (r *Catalog) Stopped(id crdt.GenerationID) []Stopped { return r.stopped[id] }
 
-// Clone returns a registry that may be changed.
-func (r *Registry) Clone() *Registry {
+// Clone returns a catalog that may be changed.
+func (r *Catalog) Clone() *Catalog {
 	c := *r
 	c.entries, c.sums = slices.Clip(r.entries), slices.Clip(r.sums)
 	c.live, c.tables, c.regions, c.seals = maps.Clone(r.live), maps.Clone(r.tables), maps.Clone(r.regions), maps.Clone(r.seals)
@@ -159,7 +159,7 @@ func (r *Registry) Clone() *Registry {
 }
 
 // Next returns the entry that follows the last one, with a new id.
-func (r *Registry) Next(epoch uint64, op EntryOp) Entry {
+func (r *Catalog) Next(epoch uint64, op EntryOp) Entry {
 	e := Entry{Epoch: epoch, Position: r.Position() + 1, Op: op}
 	if r.writer != nil {
 		r.writer.draw(&e, r.LastID())
@@ -169,7 +169,7 @@ func (r *Registry) Next(epoch uint64, op EntryOp) Entry {
 }
 
 // ending returns the next entry, which ends what a live one has begun.
-func (r *Registry) ending(live Entry, epoch uint64, op EntryOp) Entry {
+func (r *Catalog) ending(live Entry, epoch uint64, op EntryOp) Entry {
 	e := r.Next(epoch, op)
 	e.Generation, e.Name, e.Table = live.Generation, live.Name, live.Table
 	e.Meaning, e.Pinned, e.Tag, e.Lineage = live.Meaning, live.Pinned, live.Tag, live.Lineage
@@ -177,8 +177,8 @@ func (r *Registry) ending(live Entry, epoch uint64, op EntryOp) Entry {
 	return e
 }
 
-// Enter appends an entry and applies it; the registry must be a clone.
-func (r *Registry) Enter(e Entry) {
+// Enter appends an entry and applies it; the catalog must be a clone.
+func (r *Catalog) Enter(e Entry) {
 	r.list(e)
 	r.changed[e.Op] = e.stamp()
 	if s := e.subject(); s != "" {
@@ -197,7 +197,7 @@ func (r *Registry) Enter(e Entry) {
 }
 
 // list appends an entry without applying it.
-func (r *Registry) list(e Entry) {
+func (r *Catalog) list(e Entry) {
 	id := e.ID()
 	if !Drawn(id) {
 		r.listCopied(e)
@@ -210,20 +210,20 @@ func (r *Registry) list(e Entry) {
 }
 
 // restate has the shards told of everything again, as of an entry.
-func (r *Registry) restate(e Entry) {
+func (r *Catalog) restate(e Entry) {
 	at := e.stamp()
 	r.tableAt, r.regionAt, r.sealAt, r.restatedAt = table.ID(at), at, at, at
 	clear(r.changed)
 }
 
-// Decide records this region's sources of a generation, in source order; the registry must be a clone.
-func (r *Registry) Decide(id crdt.GenerationID, list []Decided) { r.decided[id] = list }
+// Decide records this region's sources of a generation, in source order; the catalog must be a clone.
+func (r *Catalog) Decide(id crdt.GenerationID, list []Decided) { r.decided[id] = list }
 
-// Stop records the stopped sources of a generation, in source order; the registry must be a clone.
-func (r *Registry) Stop(id crdt.GenerationID, list []Stopped) { r.stopped[id] = list }
+// Stop records the stopped sources of a generation, in source order; the catalog must be a clone.
+func (r *Catalog) Stop(id crdt.GenerationID, list []Stopped) { r.stopped[id] = list }
 
-// Sort brings what was recorded into source order; the registry must be a clone.
-func (r *Registry) Sort() {
+// Sort brings what was recorded into source order; the catalog must be a clone.
+func (r *Catalog) Sort() {
 	for _, list := range r.decided {
 		slices.SortFunc(list, func(a, b Decided) int { return a.Compare(b.Source) })
 	}

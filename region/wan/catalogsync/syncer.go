@@ -1,4 +1,4 @@
-// Package catalogsync keeps a region's registry and the owned log of shard 0 equal. In the owner it decides catalog commands, and writes
+// Package catalogsync keeps a region's catalog and the owned log of shard 0 equal. In the owner it decides catalog commands, and writes
 // their entries to the log. In every region it merges what the log has confirmed, and offers the owner what the log lacks.
 package catalogsync
 
@@ -37,29 +37,29 @@ type Log interface {
 	WriteCatalog(ctx context.Context, entry []byte) ([]byte, error)
 }
 
-// Options says what a Registrar works on.
+// Options says what a Syncer works on.
 type Options struct {
 	Replica Replica
 	Log     Log
-	// Submit sends a command to the Registrar of the region that owns shard 0, which may be this one.
+	// Submit sends a command to the Syncer of the region that owns shard 0, which may be this one.
 	Submit func(context.Context, shard.Command) (shard.Result, error)
 	Logger hclog.Logger
 }
 
-// Registrar works while its node leads shard 0. It is safe for concurrent use.
-type Registrar struct {
+// Syncer works while its node leads shard 0. It is safe for concurrent use.
+type Syncer struct {
 	o Options
 
 	turn       *semaphore.Weighted // guards the fields below, and is held from a decision until its entries are merged
 	cursor     cataloglog.Cursor
-	logged     map[crdt.GenerationID]bool // the entries before the cursor, all of which the registry has
+	logged     map[crdt.GenerationID]bool // the entries before the cursor, all of which the catalog has
 	hasRead    bool                       // the log was read at all
 	incomplete clock.Signal               // when it is found to lack entries
 }
 
-// New returns a Registrar. Run drives it.
-func New(o Options) *Registrar {
-	return &Registrar{o: o, turn: semaphore.NewWeighted(1), logged: map[crdt.GenerationID]bool{}}
+// New returns a Syncer. Run drives it.
+func New(o Options) *Syncer {
+	return &Syncer{o: o, turn: semaphore.NewWeighted(1), logged: map[crdt.GenerationID]bool{}}
 }
 
 var (
@@ -75,8 +75,8 @@ var (
 var elsewhere = shard.Result{Code: shard.Elsewhere, Reason: "another region owns the registry"}
 
 // Enter decides a catalog.Command, or takes a *catalog.Offer. It returns when no election can lose the entries, and this region's
-// registry has them. After group.ErrIndefinite they may or may not take effect.
-func (r *Registrar) Enter(ctx context.Context, c shard.Command) (shard.Result, error) {
+// catalog has them. After group.ErrIndefinite they may or may not take effect.
+func (r *Syncer) Enter(ctx context.Context, c shard.Command) (shard.Result, error) {
 	if err := r.turn.Acquire(ctx, 1); err != nil {
 		return shard.Result{}, fmt.Errorf("%w: an earlier change of the catalog is still being written: %w", group.ErrUnavailable, err)
 	}
@@ -91,7 +91,7 @@ func (r *Registrar) Enter(ctx context.Context, c shard.Command) (shard.Result, e
 	return result, err
 }
 
-func (r *Registrar) enter(ctx context.Context, c shard.Command) (shard.Result, error) {
+func (r *Syncer) enter(ctx context.Context, c shard.Command) (shard.Result, error) {
 	standing := r.o.Log.Standing()
 	pending, err := r.catchUp(ctx, standing.Safe)
 	switch {
@@ -110,25 +110,25 @@ func (r *Registrar) enter(ctx context.Context, c shard.Command) (shard.Result, e
 	}
 	// No entry may enter the log before one that it rests on.
 	if r.lacksAny() {
-		if err := r.write(ctx, r.o.Replica.State().Registry().All()); err != nil {
+		if err := r.write(ctx, r.o.Replica.State().Catalog().All()); err != nil {
 			return shard.Result{}, err
 		}
 	}
 	return r.decide(ctx, c, standing, r.write)
 }
 
-// decide makes a command's entries, and has keep store them. The result of an Offer names the registry's last entry.
-func (r *Registrar) decide(ctx context.Context, sent shard.Command, standing owner.Standing,
+// decide makes a command's entries, and has keep store them. The result of an Offer names the catalog's last entry.
+func (r *Syncer) decide(ctx context.Context, sent shard.Command, standing owner.Standing,
 	keep func(context.Context, []catalog.Entry) error,
 ) (shard.Result, error) {
 	if offer, ok := sent.(*catalog.Offer); ok {
 		err := keep(ctx, offer.Entries)
-		return shard.Result{Code: shard.Applied, Generation: r.o.Replica.State().Registry().LastID()}, err
+		return shard.Result{Code: shard.Applied, Generation: r.o.Replica.State().Catalog().LastID()}, err
 	}
 	c := sent.(catalog.Command)
 	c.Raise(uint64(standing.Epoch))
 	writer := catalog.Writer{Nonce: rand.Uint32()}
-	entries, about, err := writer.Decide(c, r.o.Replica.State().Registry(), r.o.Replica.Config().Deployment())
+	entries, about, err := writer.Decide(c, r.o.Replica.State().Catalog(), r.o.Replica.Config().Deployment())
 	if same, ok := errors.AsType[catalog.NoChange](err); ok {
 		return shard.Result{Code: shard.Duplicate, Reason: same.Reason, Generation: about}, nil
 	}
@@ -139,7 +139,7 @@ func (r *Registrar) decide(ctx context.Context, sent shard.Command, standing own
 }
 
 // write appends those entries to the owned log that it lacks, and merges them.
-func (r *Registrar) write(ctx context.Context, entries []catalog.Entry) error {
+func (r *Syncer) write(ctx context.Context, entries []catalog.Entry) error {
 	for _, change := range catalog.Merges(r.unlogged(entries)) {
 		var result ownedtable.Result
 		for _, step := range r.cursor.Write(change) {

@@ -18,7 +18,7 @@ import (
 	"github.com/watershed-db/watershed/region/shard/cut"
 )
 
-// Replica is what stepping needs from a shard's replica.
+// Replica is what Steppers needs from a shard's replica.
 type Replica interface {
 	State() *shard.State
 	Config() *shard.Config
@@ -33,7 +33,7 @@ type Shards interface {
 	Standing(ctx context.Context, id keyspace.ShardID, generation crdt.GenerationID) (*cut.Standing, error)
 }
 
-// Config describes a Stepping.
+// Config describes the Steppers of a shard.
 type Config struct {
 	Replica Replica
 	Shards  Shards
@@ -44,25 +44,25 @@ type Config struct {
 // lookEvery bounds how often Run looks for generations that have come or gone.
 const lookEvery = 50 * time.Millisecond
 
-// Stepping steps the generations that begin on one shard.
-type Stepping struct {
+// Steppers steps the generations that begin on one shard.
+type Steppers struct {
 	c        Config
 	steppers *supervisor.Supervisor[crdt.GenerationID, *stepper]
 }
 
-// New returns the stepping of a shard.
-func New(c Config) *Stepping {
+// New returns the steppers of a shard.
+func New(c Config) *Steppers {
 	c.Logger = cmp.Or(c.Logger, hclog.NewNullLogger()).Named("stepping")
 	c.Metrics = cmp.Or(c.Metrics, NewMetrics(nil))
-	s := &Stepping{c: c}
+	s := &Steppers{c: c}
 	s.steppers = supervisor.New(supervisor.Config[crdt.GenerationID, *stepper]{Changed: c.Replica.Reconfigured, Rest: lookEvery, Wanted: s.wanted, Start: s.start})
 	return s
 }
 
 // Run steps while this node leads the shard: until ctx ends. It may be called again when it has returned.
-func (s *Stepping) Run(ctx context.Context) { s.steppers.Run(ctx) }
+func (s *Steppers) Run(ctx context.Context) { s.steppers.Run(ctx) }
 
-func (s *Stepping) wanted() (list []crdt.GenerationID) {
+func (s *Steppers) wanted() (list []crdt.GenerationID) {
 	st := s.c.Replica.State()
 	for _, g := range st.Generations() {
 		if g.Plan.Consistent && g.Shards.First == st.Shard && !g.Dormant() {
@@ -72,7 +72,7 @@ func (s *Stepping) wanted() (list []crdt.GenerationID) {
 	return list
 }
 
-func (s *Stepping) start(ctx context.Context, id crdt.GenerationID) (*stepper, func()) {
+func (s *Steppers) start(ctx context.Context, id crdt.GenerationID) (*stepper, func()) {
 	g := s.c.Replica.State().Generation(id)
 	if g == nil {
 		return nil, nil

@@ -12,23 +12,23 @@ import (
 	"github.com/watershed-db/watershed/region/shard/changecache"
 )
 
-// carries has a changecache.Carry for each outlet that has read changes on this replica. It is safe for concurrent use.
-type carries struct {
+// changeCaches has a changecache.Cache for each outlet that has read changes on this replica. It is safe for concurrent use.
+type changeCaches struct {
 	buffers, caches budget.Memory
 
 	mu     sync.Mutex
-	of     map[crdt.GenerationID][]outletCarry
+	of     map[crdt.GenerationID][]outletCache
 	closed bool
 }
 
-type outletCarry struct {
-	*changecache.Carry
+type outletCache struct {
+	*changecache.Cache
 	outlet string
 	stage  int
 }
 
 // get returns that of an outlet. c may be nil, or closed. The result then keeps nothing.
-func (c *carries) get(g *OutletView) *changecache.Carry {
+func (c *changeCaches) get(g *OutletView) *changecache.Cache {
 	if c == nil {
 		return changecache.New(nil, nil)
 	}
@@ -37,29 +37,29 @@ func (c *carries) get(g *OutletView) *changecache.Carry {
 	stage := g.Spec.Source().Number
 	for _, x := range c.of[g.ID] {
 		if x.outlet == g.Outbox.Outlet && x.stage == stage {
-			return x.Carry
+			return x.Cache
 		}
 	}
-	x := outletCarry{changecache.New(c.buffers, c.caches), g.Outbox.Outlet, stage}
+	x := outletCache{changecache.New(c.buffers, c.caches), g.Outbox.Outlet, stage}
 	if c.closed {
 		x.Close()
-		return x.Carry
+		return x.Cache
 	}
 	if c.of == nil {
-		c.of = map[crdt.GenerationID][]outletCarry{}
+		c.of = map[crdt.GenerationID][]outletCache{}
 	}
 	c.of[g.ID] = append(c.of[g.ID], x)
-	return x.Carry
+	return x.Cache
 }
 
 // note takes a command of some size, before a snapshot can have it.
-func (c *carries) note(v *invalidation, size int) {
+func (c *changeCaches) note(v *invalidation, size int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for id, list := range c.of {
 		g := v.after.generations[id]
 		if g == nil || g != v.before.generations[id] {
-			list = c.drop(id, func(x outletCarry) bool { return g == nil || g.outboxes.Find(x.outlet) == nil })
+			list = c.drop(id, func(x outletCache) bool { return g == nil || g.outboxes.Find(x.outlet) == nil })
 		}
 		command := changecache.Command{After: v.before.Index, Index: v.after.Index, Bytes: size, Writes: v.writes.carried(id)}
 		for _, x := range list {
@@ -73,8 +73,8 @@ func (c *carries) note(v *invalidation, size int) {
 }
 
 // drop closes some of a generation's, and returns the others. c.mu is held.
-func (c *carries) drop(id crdt.GenerationID, goes func(outletCarry) bool) []outletCarry {
-	left := slices.DeleteFunc(c.of[id], func(x outletCarry) bool {
+func (c *changeCaches) drop(id crdt.GenerationID, goes func(outletCache) bool) []outletCache {
+	left := slices.DeleteFunc(c.of[id], func(x outletCache) bool {
 		if goes(x) {
 			x.Close()
 			return true
@@ -89,12 +89,12 @@ func (c *carries) drop(id crdt.GenerationID, goes func(outletCarry) bool) []outl
 	return left
 }
 
-func (c *carries) close() {
+func (c *changeCaches) close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.closed = true
 	for id := range c.of {
-		c.drop(id, func(outletCarry) bool { return true })
+		c.drop(id, func(outletCache) bool { return true })
 	}
 }
 
@@ -114,23 +114,23 @@ func (w *Writes) carried(id crdt.GenerationID) (list []changecache.Write) {
 	return list
 }
 
-// Carry lets an outlet's reads of changed rows take them from memory, until end is called. That holds for this snapshot, and for the Past
+// UseChangeCache lets an outlet's reads of changed rows take them from memory, until end is called. That holds for this snapshot, and for the Past
 // that Sent gives, once its stage has the same Carried.
-func (s *Snapshot) Carry(g *OutletView) (end func() error) {
+func (s *Snapshot) UseChangeCache(g *OutletView) (end func() error) {
 	source := g.Source()
 	time, ok := carriedTime(g)
 	if !ok {
 		return func() error { return nil }
 	}
 	if truncated, err := source.isTruncated(s.carriedState().View); truncated || err != nil {
-		s.carries.get(g).Forget()
+		s.changeCaches.get(g).Forget()
 		return func() error { return err }
 	}
 	past := s.views.sent(s.Generation(g.ID).For(g.Outbox.Outlet), s.Index)
 	if past == nil {
 		past = s.Share()
 	}
-	pass := s.carries.get(g).Begin(changecache.Stage{Spec: source.Spec, Time: time, Copies: source.copies()}, past.carriedState(), s.carriedState())
+	pass := s.changeCaches.get(g).Begin(changecache.Stage{Spec: source.Spec, Time: time, Copies: source.copies()}, past.carriedState(), s.carriedState())
 	g.Carried = pass
 	return func() error { return errors.Join(pass.End(), past.Close()) }
 }
@@ -152,9 +152,9 @@ func (s *Snapshot) carriedState() changecache.State {
 // Release frees what the replica caches for an outlet that no longer runs here.
 func (s *Snapshot) Release(g *OutletView) {
 	s.frames.drop(g)
-	s.carries.mu.Lock()
-	defer s.carries.mu.Unlock()
-	s.carries.drop(g.ID, func(x outletCarry) bool { return x.outlet == g.Outbox.Outlet })
+	s.changeCaches.mu.Lock()
+	defer s.changeCaches.mu.Unlock()
+	s.changeCaches.drop(g.ID, func(x outletCache) bool { return x.outlet == g.Outbox.Outlet })
 }
 
 // carriedRowsOf is storedRowsOf for a stage whose changes are carried.

@@ -34,7 +34,7 @@ func TestTablesHaveABound(t *testing.T) {
 	if res := add(0); res.Code != Duplicate {
 		t.Errorf("the same again: %+v", res)
 	}
-	tell := tables.NewTell(st.Registry())
+	tell := tables.NewTell(st.Catalog())
 	if c, err := Decode(Encode(tell)); err != nil || len(c.(*tables.Tell).Live) != catalog.MaxTables {
 		t.Fatal(err)
 	}

@@ -119,7 +119,7 @@ func (s *testShard) expect(c shard.Command, want shard.Code) {
 	}
 }
 
-func (s *testShard) entries() []catalog.Entry { return s.State().Registry().After(0) }
+func (s *testShard) entries() []catalog.Entry { return s.State().Catalog().After(0) }
 
 // example is a command that adds an entry after a history.
 type example struct {
@@ -128,7 +128,7 @@ type example struct {
 	history []shard.Command
 }
 
-// entries returns how many the registry has after the command.
+// entries returns how many the catalog has after the command.
 func (x example) entries() int {
 	if batch, ok := x.command.(*catalog.JobBatch); ok {
 		return len(x.history) + 1 + len(batch.Jobs)
@@ -152,7 +152,7 @@ func prepared(t *testing.T, epoch uint64) (list []catalog.Command) {
 	return list
 }
 
-// exampleOf finds a command of a kind that the owner proposes, and that adds an entry to an empty registry, to one with a job and
+// exampleOf finds a command of a kind that the owner proposes, and that adds an entry to an empty catalog, to one with a job and
 // a table, or to one with a prepared job.
 func exampleOf(t *testing.T, k catalog.CommandKind, epoch uint64) example {
 	t.Helper()
@@ -173,9 +173,9 @@ func exampleOf(t *testing.T, k catalog.CommandKind, epoch uint64) example {
 	return example{}
 }
 
-// copiedKinds lists the commands of a registry that is Copied, except JobApply, which Prepare replaces. The others
+// copiedKinds lists the commands of a catalog that is Copied, except JobApply, which Prepare replaces. The others
 // need a deletion or a fork in one that is not, and are tested
-// with those in package registry.
+// with those in package catalog.
 func copiedKinds() []catalog.CommandKind {
 	return lists.Filter(catalog.Commands, func(k catalog.CommandKind) bool {
 		_, untagged := k.New().(*catalog.JobApply)
@@ -183,7 +183,7 @@ func copiedKinds() []catalog.CommandKind {
 	})
 }
 
-func TestEveryRegistryCommandKeepsTheContract(t *testing.T) {
+func TestEveryCatalogCommandKeepsTheContract(t *testing.T) {
 	for _, k := range copiedKinds() {
 		t.Run(reflect.TypeOf(k.New()).Elem().Name(), func(t *testing.T) {
 			x := exampleOf(t, k, ownerEpoch)
@@ -204,17 +204,17 @@ func (x example) roundTrip(t *testing.T) {
 	}
 	a, b := x.owner(t), newTestShard(t, "b", 0)
 	a.expect(x.command, shard.Applied)
-	want := shard.Encode(&shard.RegistryCopy{Entries: a.entries()})
-	b.expect(&shard.RegistryCopy{Entries: a.entries()}, shard.Applied)
+	want := shard.Encode(&shard.CatalogCopy{Entries: a.entries()})
+	b.expect(&shard.CatalogCopy{Entries: a.entries()}, shard.Applied)
 	for _, s := range []*testShard{a, b} {
-		if s.reopen(); !bytes.Equal(shard.Encode(&shard.RegistryCopy{Entries: s.entries()}), want) {
+		if s.reopen(); !bytes.Equal(shard.Encode(&shard.CatalogCopy{Entries: s.entries()}), want) {
 			t.Errorf("region %s has stored %+v", s.config.Self, s.entries())
 		}
 	}
 }
 
 func (x example) hostileBytes(t *testing.T) {
-	raw, r := shard.Encode(x.command), x.owner(t).State().Registry()
+	raw, r := shard.Encode(x.command), x.owner(t).State().Catalog()
 	if _, err := shard.Decode(append(bytes.Clone(raw), 0)); !errors.Is(err, shard.ErrCommand) {
 		t.Errorf("with a byte behind it: %v", err)
 	}
@@ -252,7 +252,7 @@ func (x example) fenced(t *testing.T) {
 	y := exampleOf(t, x.kind, later)
 	a := y.owner(t)
 	a.expect(y.command, shard.Applied)
-	if epoch, position := a.State().Registry().Last(); epoch != later || position != uint64(y.entries()) {
+	if epoch, position := a.State().Catalog().Last(); epoch != later || position != uint64(y.entries()) {
 		t.Errorf("its entry is number %d, of epoch %#x", position, epoch)
 	}
 }
@@ -268,7 +268,7 @@ func (x example) twice(t *testing.T) {
 func (x example) told(t *testing.T) {
 	a, s := x.owner(t), newTestShard(t, "a", 1)
 	a.expect(x.command, shard.Applied)
-	r := a.State().Registry()
+	r := a.State().Catalog()
 	for _, c := range s.State().Untold(r) {
 		s.expect(c, shard.Applied)
 		s.expect(c, shard.Duplicate)
@@ -279,7 +279,7 @@ func (x example) told(t *testing.T) {
 }
 
 func (x example) merged(t *testing.T) {
-	r := x.owner(t).State().Registry()
+	r := x.owner(t).State().Catalog()
 	entries, _, err := catalog.Writer{Nonce: 7}.Decide(x.command, r, catalog.Deployment{Self: "a", Founders: []crdt.RegionID{"a", "b"}, Shards: 2})
 	if err != nil {
 		t.Fatal(err)
@@ -290,7 +290,7 @@ func (x example) merged(t *testing.T) {
 	b.expect(merge, shard.Duplicate)
 	other.expect(merge, shard.Malformed)
 	b.reopen()
-	r = b.State().Registry()
+	r = b.State().Catalog()
 	if got := (&catalog.Merge{Entries: r.All()}); !bytes.Equal(shard.Encode(got), shard.Encode(merge)) || len(got.Entries) != x.entries() {
 		t.Errorf("the region has stored %+v", got.Entries)
 	}
