@@ -34,6 +34,7 @@ var may = map[string][]string{
 	"processor/flush":   {"crdt"},
 	"internal/format":   {},
 	"internal/lists":    {},
+	"internal/sqltype":  {},
 	"internal/phrases":  {},
 	"internal/locked":   {},
 	"internal/budget":   {},
@@ -263,7 +264,7 @@ var may = map[string][]string{
 	"processor/sqljob":                {"internal/sinks", "crdt", "processor/sql/bind", "processor/sql/dialect", "processor/sql/transpile", "internal/recordformat", "internal/zone", "processor/sourcemap", "processor/sql", "processor/sql/scalar", "internal/strict", "processor/job", "processor/plan"},
 	"processor/sqljob/project":        {"processor/sql/bind", "internal/strict", "processor/sourcemap", "processor/sql", "processor/sql/dialect", "processor/sql/scalar", "processor/sqljob"},
 	"processor/sql/dialect":           {"processor/sql/bind", "internal/sinks", "internal/recordformat", "internal/strict", "internal/zone", "processor/sql", "processor/sql/transpile", "processor/sql/scalar"},
-	"cmd/watershed/internal/sqlshell": {"crdt", "processor/sql", "processor/sql/query", "processor/sql/scalar", "internal/strict", "processor/output"},
+	"cmd/watershed/internal/sqlshell": {"crdt", "processor/sql", "processor/sql/query", "internal/strict", "processor/output"},
 	"processor/output":                {"crdt", "proto", "processor/apivalue"},
 	"cmd/watershed/internal/player":   {"failover/drill", "failover/workload", "log", "proto", "proto/client", "cmd/watershed/internal/dev"},
 	"region/jobs/link": {"crdt/wire", "processor/plan", "region/shard/catalog", "crdt", "keyspace", "log", "processor/job", "processor/worker", "proto", "region/raft/group", "region/raft/router",
@@ -373,7 +374,7 @@ var may = map[string][]string{
 }
 
 // everywhere may be imported by every room: they import nothing themselves.
-var everywhere = []string{"internal/poll", "internal/phrases", "internal/special", "internal/locked", "internal/borrowed", "internal/budget", "internal/cache", "internal/income", "internal/beat", "internal/pace", "internal/format", "internal/aggregate", "internal/long", "internal/leftout", "internal/lease", "internal/hang", "internal/clock", "internal/cputime", "internal/durable", "internal/lists", "internal/mutant", "internal/offsets", "internal/prefetch", "internal/stack", "internal/timing", "internal/transaction", "internal/quoted"}
+var everywhere = []string{"internal/poll", "internal/phrases", "internal/special", "internal/locked", "internal/borrowed", "internal/budget", "internal/cache", "internal/income", "internal/beat", "internal/pace", "internal/format", "internal/aggregate", "internal/long", "internal/leftout", "internal/lease", "internal/hang", "internal/clock", "internal/cputime", "internal/durable", "internal/lists", "internal/mutant", "internal/offsets", "internal/prefetch", "internal/stack", "internal/timing", "internal/transaction", "internal/quoted", "internal/sqltype"}
 
 // longer lists the files that may pass the bound on lines, each with its reason.
 var longer = map[string]string{}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
@@ -49,11 +50,11 @@ func (p *planner) filterByClock(o *operand, where sql.Expr) error {
 }
 
 // typedValue binds an expression over an operand's rows.
-func (p *planner) typedValue(o *operand, written sql.Expr) (sql.Expr, scalar.Type, error) {
+func (p *planner) typedValue(o *operand, written sql.Expr) (sql.Expr, sqltype.Type, error) {
 	b := &binder{planner: p, names: o.names}
 	e := b.record(written)
 	if b.err != nil {
-		return nil, scalar.Type{}, b.err
+		return nil, sqltype.Type{}, b.err
 	}
 	typ, err := o.rows.typeOf(e)
 	return e, typ, err
@@ -69,9 +70,9 @@ func (p *planner) comparedValue(o *operand, b clockBound) (sql.Expr, error) {
 		return nil, err
 	}
 	least, greatest := "TIMESTAMP '0001-01-01 00:00:00'", "TIMESTAMP '9999-12-31 00:00:00'"
-	switch typ.Kind {
-	case scalar.Time:
-	case scalar.Int, scalar.Float:
+	switch typ.Base() {
+	case sqltype.Timestamptz:
+	case sqltype.Int, sqltype.Float:
 		least, greatest = "-9223372036854775807", "9223372036854775807"
 	default:
 		return nil, sql.Errorf(b.value, sql.Unsupported, "a CAST to TIMESTAMP or BIGINT", "under OR, a value of type %s can't be compared with now()", typ)
@@ -99,7 +100,7 @@ func (p *planner) expireBy(o *operand, bounds []clockBound) error {
 			return err
 		}
 		// Duplicates share a state entry, and are only known to agree in their event time.
-		if typ.Kind != scalar.Time || (s.in.node.part("unique") != nil && !s.in.isEventTime(value)) {
+		if !typ.IsTime() || (s.in.node.part("unique") != nil && !s.in.isEventTime(value)) {
 			continue
 		}
 		if err := p.advance(o, func(s *stage) (*stage, error) { return s.close() }); err != nil {

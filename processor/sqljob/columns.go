@@ -7,6 +7,7 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // ColumnsOf returns the columns of one of a text's views, as a source would declare them. The text is in Watershed's SQL, and the
@@ -45,7 +46,7 @@ func (s *script) listColumns(rows *stage) error {
 		if err != nil {
 			return err
 		}
-		columns = append(columns, sql.ColumnDef{Name: sql.Name{Text: item.As.Text, Written: item.As.Text}, Type: t.Declaration()})
+		columns = append(columns, sql.ColumnDef{Name: sql.Name{Text: item.As.Text, Written: item.As.Text}, Type: scalar.Declaration(t)})
 	}
 	s.columns = columns
 	return nil

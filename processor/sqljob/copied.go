@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
@@ -52,7 +53,7 @@ func copied(e sql.Expr, x scalar.Expr) scalar.Expr {
 	for columnOf(c.of) != nil {
 		c = columnOf(c.of)
 	}
-	mayBeSpecial := slices.Contains([]scalar.Kind{scalar.Float, scalar.Decimal, scalar.Time}, c.Type.Kind) || c.Type.IsTimeOfDay()
+	mayBeSpecial := slices.Contains([]sqltype.Kind{sqltype.Float, sqltype.Decimal, sqltype.Timestamptz}, c.Type.Base()) || c.Type.Kind == sqltype.TimeOfDay
 	if s := c.source; !mayBeSpecial || s == nil || !s.readsDatabase() || c.field == "" || c.field == s.time || strings.HasPrefix(c.field, "$") {
 		return x
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
@@ -59,11 +60,11 @@ func isWide(t sql.Type) bool { return isDecimal(t) && t.Args != nil && t.Args[0]
 func (s *source) wideColumn(def sql.ColumnDef) *column {
 	field, t := def.Name.Written, def.Type
 	var name string
-	x := scalar.Call("decimal", scalar.Type{Kind: scalar.Decimal}, s.reference(field), scalar.Whole(0))
+	x := scalar.Call("decimal", sqltype.Type{Kind: sqltype.Decimal}, s.reference(field), scalar.Whole(0))
 	switch {
 	case isWide(t):
 		name = fmt.Sprintf("decimal(%d,%d)", t.Args[0], slices.Concat(t.Args, []int{0})[1])
-		x = scalar.OfField(s.reference(field).As(scalar.Type{Kind: scalar.Decimal, Scale: -1}))
+		x = scalar.OfField(s.reference(field).As(sqltype.Type{Kind: sqltype.Decimal, Scale: -1}))
 	case t.Name == "bigint unsigned" && s.format == "csv":
 		name = "decimal(20,0)"
 	case t.Name == "bigint unsigned":
@@ -78,11 +79,11 @@ func (s *source) wideColumn(def sql.ColumnDef) *column {
 }
 
 // textualNode returns a BYTEA, a UUID or a TIME as a job file has it.
-func (s *source) textualNode(name string, written sql.Type, t scalar.Type) *node {
+func (s *source) textualNode(name string, written sql.Type, t sqltype.Type) *node {
 	switch unit := s.timeOfDayUnit(written); {
-	case t.IsBytes():
+	case t.Kind == sqltype.Bytes:
 		return text(written, name, string(plan.BytesForm))
-	case !t.IsTimeOfDay():
+	case t.Kind != sqltype.TimeOfDay:
 		return text(written, name, string(plan.UUIDForm))
 	case unit != "":
 		return mapping(written, name, mapping(written, string(plan.TimeOfDayForm), text(written, "unit", unit)))

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -60,18 +61,18 @@ func (s *stage) assign(e sql.Expr, to sql.Type) (sql.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	same := have.Kind == want.Kind
+	same := have.Base() == want.Base()
 	switch {
 	case want.IsDate():
 		same = have.IsDate()
-	case want.Kind == scalar.List: // the cast leaves what has its type
+	case want.Kind == sqltype.List: // the cast leaves what has its type
 		same = false
-	case want.Kind == scalar.Decimal:
+	case want.Kind == sqltype.Decimal:
 		same = same && (want.Scale < 0 || want.Scale == have.Scale)
-	case want.Kind == scalar.Text: // a length is not checked
+	case want.Base() == sqltype.Text: // a length is not checked
 		to.Args = nil
 		same = same && (!want.IsTextual() || have.String() == want.String())
-	case want.Kind == scalar.Time && len(to.Args) > 0 && to.Args[0] <= 3:
+	case want.IsTime() && len(to.Args) > 0 && to.Args[0] <= 3:
 		to.Args = []int{3}
 		same = same && !have.Micros
 	}
@@ -82,7 +83,7 @@ func (s *stage) assign(e sql.Expr, to sql.Type) (sql.Expr, error) {
 }
 
 // typeOfItem is typeOf for an expression that may have the bounds of the stage's own windows.
-func (s *stage) typeOfItem(e sql.Expr) (scalar.Type, error) {
+func (s *stage) typeOfItem(e sql.Expr) (sqltype.Type, error) {
 	return s.typeOf(s.windows.as(s.windows.next(), e))
 }
 
@@ -177,7 +178,7 @@ func (s *stage) recency(key []int, at sql.Node) []sql.Expr {
 // position returns what sorts the source's records as its log does, or its rows as their events.
 func (s *source) position(at sql.Node) []sql.Expr {
 	if s.before != nil {
-		order := &column{Expr: scalar.Field(scalar.Type{Kind: scalar.Text}, "$order"), name: "order"}
+		order := &column{Expr: scalar.Field(sqltype.Type{Kind: sqltype.Text}, "$order"), name: "order"}
 		return []sql.Expr{order.at(at)}
 	}
 	return []sql.Expr{s.find(sql.Name{Written: recordTime}).at(at), s.find(sql.Name{Written: "$offset"}).at(at)}
@@ -208,7 +209,7 @@ type Column struct {
 type output struct {
 	Column
 	def sql.ColumnDef // without a declaration it has only the name
-	typ scalar.Type
+	typ sqltype.Type
 }
 
 var memberName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]{0,62}$`)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
@@ -90,12 +91,12 @@ func (p *planner) keyOfAlternatives(j *sql.Join, sides [2]*operand, all []altern
 
 // giveOneType casts the operands of all alternatives to texts if some are integers and others texts. It reports whether they have one type.
 func (p *planner) giveOneType(sides [2]*operand, all []alternative) bool {
-	var types []scalar.Type
+	var types []sqltype.Type
 	for _, a := range all {
 		for i, o := range sides {
 			b := &binder{planner: p, names: o.names}
 			t, _ := o.rows.typeOf(b.record(a.pair[i])) // the join reports a mistake
-			types = append(types, scalar.Type{Kind: t.Kind, Scale: t.Scale})
+			types = append(types, sqltype.Type{Kind: t.Base(), Scale: t.Scale})
 		}
 	}
 	if types = slices.Compact(types); len(types) == 1 {
@@ -106,5 +107,5 @@ func (p *planner) giveOneType(sides [2]*operand, all []alternative) bool {
 			all[n].pair[i] = &sql.Cast{Pos: e.Place(), X: e, To: sql.Type{Name: "text"}}
 		}
 	}
-	return lists.All(types, func(t scalar.Type) bool { return t.Kind == scalar.Int || t.Kind == scalar.Text })
+	return lists.All(types, func(t sqltype.Type) bool { return t.Kind == sqltype.Int || t.Base() == sqltype.Text })
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -42,7 +43,7 @@ func (s *source) watermark(w *sql.Watermark) error {
 	switch {
 	case c == nil:
 		return s.unknown(w.Column)
-	case c.Type.Kind != scalar.Time || c.given:
+	case !c.Type.IsTime() || c.given:
 		return sql.Errorf(w.Column, sql.WrongType, "a column of the type TIMESTAMP; if it holds numbers, say their unit: WITH (time.unit = 'ms')",
 			"the event time %s is of another type, or needs the source's function", w.Column.Written)
 	case c.field == "":
@@ -70,7 +71,7 @@ func (s *source) watermark(w *sql.Watermark) error {
 }
 
 // asDeclared returns a column's type with the times local that are declared so. With time.zone the source has made instants of them.
-func (s *source) asDeclared(t scalar.Type, written sql.Type) scalar.Type {
+func (s *source) asDeclared(t sqltype.Type, written sql.Type) sqltype.Type {
 	if zone := s.clock.part("zone"); zone != nil && zone.value != "UTC" {
 		return t
 	}

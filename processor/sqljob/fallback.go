@@ -6,7 +6,6 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // This file warns of each plan that keeps state for ever, where its SQL reads as if that state would end.
@@ -92,5 +91,5 @@ func (s *stage) missesInterval() bool {
 
 // timeOf returns the first column of times in an expression, or nil.
 func timeOf(e sql.Expr) *column {
-	return columnOf(first(e, func(e sql.Expr) bool { return columnOf(e) != nil && columnOf(e).Type.Kind == scalar.Time }))
+	return columnOf(first(e, func(e sql.Expr) bool { return columnOf(e) != nil && columnOf(e).Type.IsTime() }))
 }

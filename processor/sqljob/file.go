@@ -17,13 +17,13 @@ import (
 	"golang.org/x/text/transform"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // File is a job file as nodes get it, in whichever language it was written.
@@ -44,7 +44,7 @@ type File struct {
 	Kept                  bool     // Text is the running job's, and a new translation would differ
 	OnlyOrder             bool     // as of a dialect.Translation
 
-	types   map[string]scalar.Type // of the members of its rows, as far as they are known
+	types   map[string]sqltype.Type // of the members of its rows, as far as they are known
 	keyJobs []sinkKey
 	report  []dialect.Note // of the whole text, and of its own plan
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
@@ -130,7 +131,7 @@ func (o output) node(documents bool) *node {
 }
 
 // typeNode returns the type of a column or of a part of one, as it is declared or else as the query gives it.
-func typeNode(name string, def sql.ColumnDef, t scalar.Type, documents bool) *node {
+func typeNode(name string, def sql.ColumnDef, t sqltype.Type, documents bool) *node {
 	at := cmp.Or(def.Name.Pos, def.Type.Pos, sql.Pos{Line: 1, Column: 1})
 	typ := flatType(def.Type, t)
 	if typ == "" {
@@ -152,7 +153,7 @@ func typeNode(name string, def sql.ColumnDef, t scalar.Type, documents bool) *no
 		}
 		return typeNode(name, declared, t.Nested.Parts[i], documents)
 	}
-	if !t.Is(scalar.RowForm) {
+	if !t.Is(sqltype.RowForm) {
 		return mapping(at, name, text(at, "type", typ), part("of", len(t.Nested.Parts)-1))
 	}
 	of := mapping(at, "of")
@@ -163,7 +164,7 @@ func typeNode(name string, def sql.ColumnDef, t scalar.Type, documents bool) *no
 }
 
 // isDocument reports whether a column is JSON. declared may be zero.
-func isDocument(declared sql.Type, t scalar.Type) bool {
+func isDocument(declared sql.Type, t sqltype.Type) bool {
 	if declared.Name != "" {
 		t, _ = scalar.TypeOf(declared) // what it lacks is no JSON
 	}
@@ -173,21 +174,21 @@ func isDocument(declared sql.Type, t scalar.Type) bool {
 var shortIntegers = []string{"tinyint", "smallint", "int2"}
 
 // flatType returns what a sink calls the type of a column, or "" if it is not known. declared may be zero.
-func flatType(declared sql.Type, t scalar.Type) string {
+func flatType(declared sql.Type, t sqltype.Type) string {
 	switch name := declared.Name; {
 	case slices.Contains(shortIntegers, name) || name == "int" || name == "integer" || name == "int4":
 		return "int"
 	case name == "real" || name == "float" || name == "float4":
 		return "float"
-	case t.Is(scalar.RowForm) || t.Is(scalar.ArrayForm) || t.Is(scalar.MapForm):
+	case t.Is(sqltype.RowForm) || t.Is(sqltype.ArrayForm) || t.Is(sqltype.MapForm):
 		return string(t.Nested.Form)
-	case name == "bytea" || (name == "" && t.IsBytes()):
+	case name == "bytea" || (name == "" && t.Kind == sqltype.Bytes):
 		return "bytes"
 	case name == "date" || (name == "" && t.IsDate()):
 		return "date"
-	case t.Kind == scalar.Decimal && t.Scale >= 0:
+	case t.Kind == sqltype.Decimal && t.Scale >= 0:
 		return fmt.Sprintf("decimal(%d,%d)", slices.Concat(declared.Args, []int{max(38, t.Scale)})[0], t.Scale)
-	case t.Kind == scalar.Time:
+	case t.IsTime():
 		places := 3
 		if t.Micros || (len(declared.Args) > 0 && declared.Args[0] > 3) {
 			places = 6
@@ -197,5 +198,5 @@ func flatType(declared sql.Type, t scalar.Type) string {
 		}
 		return fmt.Sprintf("timestamptz(%d)", places)
 	}
-	return map[scalar.Kind]string{scalar.Bool: "boolean", scalar.Int: "bigint", scalar.Float: "double", scalar.Decimal: "decimal", scalar.Text: "text"}[t.Kind]
+	return map[sqltype.Kind]string{sqltype.Bool: "boolean", sqltype.Int: "bigint", sqltype.Float: "double", sqltype.Decimal: "decimal", sqltype.Text: "text"}[t.Base()]
 }

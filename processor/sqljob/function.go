@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -141,14 +142,14 @@ func (f *function) process(call *sql.Call) ([]sql.Item, error) {
 	}
 	takes, with := mapping(f, "takes"), mapping(call, "with")
 	for i, def := range f.Takes {
-		x, err := scalar.Translate(call.Args[i], scalar.Type{}, s.scope)
+		x, err := scalar.Translate(call.Args[i], sqltype.Type{}, s.scope)
 		if err != nil {
 			return nil, err
 		}
-		if x.Type.Kind == scalar.List {
+		if x.Type.Kind == sqltype.List {
 			return nil, sql.Errorf(def.Type, sql.Unsupported, "its members one by one, or a column of JSON", "a processor takes no nested values")
 		}
-		takes.add(text(def.Name, def.Name.Written, cmp.Or(typeNames[x.Type.Kind], "text")))
+		takes.add(text(def.Name, def.Name.Written, cmp.Or(typeNames[x.Type.Base()], "text")))
 		with.add(formula(call.Args[i], def.Name.Written, x))
 	}
 	version := cmp.Or(optionAt(f.Options, "version"), &sql.Literal{Pos: f.Pos, Kind: sql.Number, Text: "1"})
@@ -187,10 +188,10 @@ func (s *source) given(def sql.ColumnDef, gives *node) (*column, error) {
 	if err != nil {
 		return nil, err
 	}
-	if typeNames[t.Kind] == "" {
-		t = scalar.Type{Kind: scalar.Text}
+	if typeNames[t.Base()] == "" {
+		t = sqltype.Type{Kind: sqltype.Text}
 	}
-	gives.add(text(def.Name, name, typeNames[t.Kind]))
+	gives.add(text(def.Name, name, typeNames[t.Base()]))
 	c, err := s.castColumn(&column{Expr: s.path(name).As(t)}, def.Type)
 	c.name = def.Name.Text
 	c.given = true

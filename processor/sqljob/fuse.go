@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/plan"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // A window join of two stages that only drop duplicates would store each row twice, and shuffle it in between. With `distinct` the join
@@ -68,7 +68,7 @@ func (s *stage) onlyDropsDuplicates() bool {
 		return false
 	}
 	for _, e := range s.groups { // a key changes values of other types: 1.0 becomes 1
-		if c := columnOf(e); c == nil || !slices.Contains([]scalar.Kind{scalar.Int, scalar.Text, scalar.Bool}, c.Type.Kind) {
+		if c := columnOf(e); c == nil || !slices.Contains([]sqltype.Kind{sqltype.Int, sqltype.Text, sqltype.Bool}, c.Type.Base()) {
 			return false
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -371,7 +372,7 @@ func (j *join) isKey(member int, e sql.Expr) bool {
 }
 
 // scope is the scalar.Scope of a pair.
-func (j *join) scope(e sql.Expr, want scalar.Type) (scalar.Expr, bool, error) {
+func (j *join) scope(e sql.Expr, want sqltype.Type) (scalar.Expr, bool, error) {
 	c := columnOf(e)
 	switch side, ok := lists.Find(j.sides[:], func(s *side) bool { return s.has(c) }); {
 	case !ok:

@@ -6,20 +6,20 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // knownTypes returns the types of some results. Only write can tell that of a name that is not bound yet.
-func (s *stage) knownTypes(items []sql.Item) map[string]scalar.Type {
+func (s *stage) knownTypes(items []sql.Item) map[string]sqltype.Type {
 	unbound := func(e sql.Expr) bool {
 		_, ok := e.(*sql.Column)
 		return ok
 	}
-	types := map[string]scalar.Type{}
+	types := map[string]sqltype.Type{}
 	for _, item := range lists.Filter(items, func(item sql.Item) bool { return first(item.Expr, unbound) == nil }) {
 		if t, err := s.typeOf(item.Expr); err == nil {
 			types[item.As.Text] = t
@@ -38,9 +38,9 @@ func Documents(ctx context.Context, running *plan.Plan) (members []sinks.FlatCol
 		return nil
 	}
 	r := result{ctx: ctx, file: source.File, text: source.SQL, name: running.Name, beside: schemasOf(running.File)}
-	types := map[string]scalar.Type{}
+	types := map[string]sqltype.Type{}
 	for _, name := range source.Documents {
-		types[name] = scalar.JSON
+		types[name] = sqltype.Of(sqltype.JSON)
 	}
 	if f, err := r.like(running).open(); err == nil { // which knows of more documents, as those in an aggregate's list
 		types = f.types
@@ -64,11 +64,11 @@ func Documents(ctx context.Context, running *plan.Plan) (members []sinks.FlatCol
 }
 
 // documentsIn returns a column that says only which parts of a type are JSON.
-func documentsIn(t scalar.Type) sinks.FlatColumn {
+func documentsIn(t sqltype.Type) sinks.FlatColumn {
 	switch {
-	case t.Is(scalar.RowForm):
+	case t.Is(sqltype.RowForm):
 		return sinks.FlatColumn{Type: "row", Parts: lists.Map(t.Nested.Parts, documentsIn)}
-	case t.Is(scalar.ArrayForm), t.Is(scalar.MapForm):
+	case t.Is(sqltype.ArrayForm), t.Is(sqltype.MapForm):
 		return sinks.FlatColumn{Type: string(t.Nested.Form), Parts: []sinks.FlatColumn{documentsIn(t.Nested.Parts[len(t.Nested.Parts)-1])}}
 	}
 	return sinks.FlatColumn{JSON: t.IsJSON()}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
@@ -33,7 +34,7 @@ func (s *source) ofMetadata(def sql.ColumnDef) (*column, error) {
 		if from == "headers" && def.Type.Name != "map" {
 			return nil, sql.Errorf(def.Type, sql.WrongType, "MAP<TEXT, TEXT>; or METADATA FROM 'headers.NAME'", "the headers have another type")
 		}
-		if t, _ := scalar.TypeOf(def.Type); t.Kind == scalar.Time && strings.HasSuffix(from, "ts_ms") {
+		if t, _ := scalar.TypeOf(def.Type); t.IsTime() && strings.HasSuffix(from, "ts_ms") {
 			return &column{Expr: scalar.Unpack(s.reference(own.Written), timestamp)}, nil
 		}
 		def.Name = own
@@ -53,12 +54,12 @@ func (s *source) ofMetadata(def sql.ColumnDef) (*column, error) {
 func (s *source) castColumn(c *column, to sql.Type) (*column, error) {
 	t, err := scalar.ColumnType(to)
 	switch {
-	case err != nil || (t.Kind == c.Type.Kind && !t.IsDate() && !t.IsTextual()):
+	case err != nil || (t.Base() == c.Type.Base() && !t.IsDate() && !t.IsTextual()):
 		return c, err
-	case c.Type.Kind == scalar.Time && t.Kind == scalar.Int:
+	case c.Type.IsTime() && t.Kind == sqltype.Int:
 		return &column{Expr: scalar.Pack(c.Expr)}, nil
 	}
-	x, err := scalar.Translate(&sql.Cast{Pos: to.Pos, X: c.at(to), To: scalar.AsRead(to)}, scalar.Type{}, s.scope)
+	x, err := scalar.Translate(&sql.Cast{Pos: to.Pos, X: c.at(to), To: scalar.AsRead(to)}, sqltype.Type{}, s.scope)
 	return &column{Expr: x.As(scalar.AsDeclared(x.Type, to))}, err
 }
 

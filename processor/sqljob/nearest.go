@@ -6,6 +6,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // This file plans a subquery that asks for the nearest row, as ASOF JOIN does:
@@ -174,7 +175,7 @@ func (s *stage) findNearest() error {
 	}
 	sorts := func(e sql.Expr) bool {
 		t, err := s.typeOf(e)
-		return err == nil && t.Sorts()
+		return err == nil && scalar.Sorts(t)
 	}
 	fits := j.sideOf(found.point) == 1 && j.sideOf(found.bound) == 0 && sorts(c.X) && sorts(c.Y)
 	switch {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
@@ -14,7 +15,7 @@ import (
 )
 
 // nestedColumn declares a column of a type with parts, or of another that is read from the record as it is written.
-func (s *source) nestedColumn(def sql.ColumnDef, t scalar.Type) (*column, error) {
+func (s *source) nestedColumn(def sql.ColumnDef, t sqltype.Type) (*column, error) {
 	field := def.Name.Written
 	n, err := s.typeNode(field, def.Type, t)
 	if err != nil {
@@ -25,9 +26,9 @@ func (s *source) nestedColumn(def sql.ColumnDef, t scalar.Type) (*column, error)
 }
 
 // typeNode returns such a type, or one within it, as a job file has it.
-func (s *source) typeNode(name string, written sql.Type, t scalar.Type) (*node, error) {
+func (s *source) typeNode(name string, written sql.Type, t sqltype.Type) (*node, error) {
 	switch {
-	case t.Is(scalar.RowForm):
+	case t.Is(sqltype.RowForm):
 		members := mapping(written, "row")
 		for i, part := range written.Parts {
 			n, err := s.typeNode(part.Name.Written, part.Type, t.Nested.Parts[i])
@@ -45,11 +46,11 @@ func (s *source) typeNode(name string, written sql.Type, t scalar.Type) (*node, 
 		return text(written, name, "json"), nil
 	case t.IsDate():
 		return text(written, name, "date"), nil
-	case t.IsInet():
+	case t.Kind == sqltype.Inet:
 		return nil, sql.Errorf(written, sql.Unsupported, "TEXT, and a cast where it is used", "a nested INET is not supported")
 	case t.IsTextual():
 		return s.textualNode(name, written, t), nil
-	case t.Kind == scalar.Time:
+	case t.IsTime():
 		form := mapping(written, "time", lists.Filter(s.clock.parts, isTimeForm)...)
 		if t.Micros {
 			form.name = "time_us"
@@ -61,9 +62,9 @@ func (s *source) typeNode(name string, written sql.Type, t scalar.Type) (*node, 
 			return text(written, name, form.name), nil
 		}
 		return mapping(written, name, form), nil
-	case t.Kind == scalar.Decimal && t.Scale < 0:
+	case t.Kind == sqltype.Decimal && t.Scale < 0:
 		return text(written, name, "numeric"), nil
-	case t.Kind == scalar.Decimal:
+	case t.Kind == sqltype.Decimal:
 		return text(written, name, fmt.Sprintf("decimal(%d,%d)", written.Args[0], t.Scale)), nil
 	case name == "array" && slices.Contains(shortIntegers, written.Name) && s.readsDebezium():
 		return text(written, name, "smallint"), nil
@@ -72,7 +73,7 @@ func (s *source) typeNode(name string, written sql.Type, t scalar.Type) (*node, 
 	case t.IsInterval():
 		return nil, sql.Errorf(written, sql.Unsupported, "TEXT, and a cast where it is used", "a nested INTERVAL is not supported")
 	}
-	return text(written, name, typeNames[t.Kind]), nil
+	return text(written, name, typeNames[t.Base()]), nil
 }
 
 // isTimeForm reports whether an option of time.* says how times are written.
@@ -96,7 +97,7 @@ func (c *column) member(name string) *column {
 	m := &column{Expr: scalar.MemberOf(c.Expr, i)}
 	declared := slices.ContainsFunc(s.create.Columns, func(def sql.ColumnDef) bool { return def.Name.Written == field })
 	if c.parts != nil && !declared && !strings.Contains(own.Written, ".") {
-		if stored, err := s.stored(sql.ColumnDef{Name: sql.Name{Pos: own.Pos, Text: field, Written: field}, Type: c.parts[i].Type}); err == nil {
+		if stored, err := s.stored(sql.ColumnDef{Name: sql.Name{Pos: c.parts[i].Name.Pos, Text: field, Written: field}, Type: c.parts[i].Type}); err == nil {
 			m = stored
 			m.Type = s.asDeclared(m.Type, c.parts[i].Type)
 		}

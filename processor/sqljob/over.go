@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -234,7 +235,7 @@ func (s *stage) writeOrder(q *sequence, over *node) error {
 	}
 	var terms []scalar.Expr
 	for i, o := range q.order {
-		x, err := scalar.Translate(o.Expr, scalar.Type{}, s.in.scope)
+		x, err := scalar.Translate(o.Expr, sqltype.Type{}, s.in.scope)
 		if err != nil {
 			return err
 		}

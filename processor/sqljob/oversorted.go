@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
@@ -78,7 +79,7 @@ func (s *stage) sortsRows() bool { return s.over != nil && s.over.sorted }
 func (s *stage) writeOrderBy(q *sequence, over *node) error {
 	keys := list(q, "order_by")
 	for _, o := range q.order {
-		x, err := scalar.Translate(o.Expr, scalar.Type{}, s.in.scope)
+		x, err := scalar.Translate(o.Expr, sqltype.Type{}, s.in.scope)
 		if err != nil {
 			return err
 		}
@@ -101,10 +102,10 @@ func (s *stage) writeOrderBy(q *sequence, over *node) error {
 func (s *stage) rangeUnit(f *windowFunction) (int64, error) {
 	by := s.over.order[0].Expr
 	t, err := s.typeOf(by)
-	isTime := t.Kind == scalar.Time || t.IsInterval()
+	isTime := t.IsTime() || t.IsInterval()
 	switch {
 	case err != nil || !f.hasOffset():
-	case f.byNumber && slices.Contains([]scalar.Kind{scalar.Int, scalar.Float, scalar.Decimal}, t.Kind):
+	case f.byNumber && slices.Contains([]sqltype.Kind{sqltype.Int, sqltype.Float, sqltype.Decimal}, t.Kind):
 	case f.byNumber || !isTime:
 		err = sql.Errorf(by, sql.WrongType, "an interval for times, or an integer for numbers; or ROWS", "RANGE with this offset is not supported for type %s", t)
 	case t.Micros || t.IsInterval():

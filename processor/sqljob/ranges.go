@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
@@ -13,7 +14,7 @@ type comparison struct {
 	written      sql.Expr
 	point, bound sql.Expr
 	op           string
-	kind         scalar.Kind // of the bound
+	kind         sqltype.Kind // of the bound
 }
 
 // boundNames has the member of join.range for each operator.
@@ -79,7 +80,7 @@ func (s *stage) findMovingBound() {
 // isNeededBy reports whether a condition is known to be null in a row that lacks the side.
 func (s *side) isNeededBy(condition sql.Expr) bool {
 	missing, record := untyped("\x00missing"), new(source).scope // no column has a zero in its name
-	x, err := scalar.Translate(condition, scalar.Type{}, func(e sql.Expr, want scalar.Type) (scalar.Expr, bool, error) {
+	x, err := scalar.Translate(condition, sqltype.Type{}, func(e sql.Expr, want sqltype.Type) (scalar.Expr, bool, error) {
 		if c := columnOf(e); s.has(c) {
 			return missing.As(c.Type), true, nil
 		}
@@ -130,8 +131,8 @@ func (s *stage) comparisons(conditions []sql.Expr, points int) (found []comparis
 		}
 		point, pointErr := s.typeOf(c.point)
 		bound, boundErr := s.typeOf(c.bound)
-		if _, err := s.typeOf(e); err == nil && pointErr == nil && boundErr == nil && point.Sorts() && bound.Sorts() {
-			c.kind = bound.Kind
+		if _, err := s.typeOf(e); err == nil && pointErr == nil && boundErr == nil && scalar.Sorts(point) && scalar.Sorts(bound) {
+			c.kind = bound.Base()
 			found = append(found, c)
 		}
 	}
@@ -155,7 +156,7 @@ func (s *stage) mayFail(e sql.Expr) bool {
 	case *sql.Cast:
 		_, constant := e.X.(*sql.Literal)
 		from, err := s.typeOf(e.X)
-		return !constant && (err != nil || !from.Sorts() || from.Kind == scalar.Text)
+		return !constant && (err != nil || !scalar.Sorts(from) || from.Base() == sqltype.Text)
 	case *sql.Call:
 		return !slices.Contains(totalFunctions, e.Name)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -166,7 +167,7 @@ func (r *ranking) addTo(row *row) error {
 		return err
 	}
 	if row.counts != nil {
-		r.where, err = scalar.Translate(row.counts, scalar.Type{Kind: scalar.Bool}, row.in.scope)
+		r.where, err = scalar.Translate(row.counts, sqltype.Type{Kind: sqltype.Bool}, row.in.scope)
 		if err != nil {
 			return err
 		}
@@ -203,7 +204,7 @@ func (r *ranking) addTo(row *row) error {
 	switch {
 	case counted: // rows that tie have the place of the first of them
 		places := r.add(row, "places", r.aggregate(row.stage, by, by, greatest))
-		own := scalar.Item(untyped(name), len(used), len(values), scalar.Type{})
+		own := scalar.Item(untyped(name), len(used), len(values), sqltype.Type{})
 		r.place.Expr = scalar.Infix(scalar.Call("index_of", bigint, untyped(places), own), "+", scalar.Whole(1), bigint)
 	case r.n > 1:
 		r.place.Expr = scalar.Field(bigint, "$rank")
@@ -282,7 +283,7 @@ func (r *ranking) by(s *stage) (_ scalar.Expr, greatest bool, err error) {
 	terms := make([]scalar.Expr, len(order))
 	greatest = slices.ContainsFunc(order, func(o sql.Order) bool { return o.Descending })
 	for i, o := range slices.Backward(order) {
-		if terms[i], err = scalar.Translate(o.Expr, scalar.Type{}, s.in.scope); err != nil {
+		if terms[i], err = scalar.Translate(o.Expr, sqltype.Type{}, s.in.scope); err != nil {
 			return scalar.Expr{}, false, err
 		}
 		terms[i] = scalar.SortKey(terms[i])

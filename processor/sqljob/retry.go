@@ -9,7 +9,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // A query is planned in one pass, so some choices are made before it is known whether they do. The cheapest is tried first. An error
@@ -100,7 +99,7 @@ func orKeyless(err error, join sql.Pos) error {
 // orTimedBy marks an error that goes away if an expression is the source's event time. A WATERMARK gives way only to the log's timestamp.
 func (s *source) orTimedBy(err error, e sql.Expr) error {
 	by := columnOf(e)
-	if by == nil || by.source != s || s.table || by.Type.Kind != scalar.Time || (s.create.Watermark != nil && by.field != recordTime) {
+	if by == nil || by.source != s || s.table || !by.Type.IsTime() || (s.create.Watermark != nil && by.field != recordTime) {
 		return err
 	}
 	return avoidable{err, func(c *choices) bool {

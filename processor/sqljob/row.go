@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -28,7 +29,7 @@ type row struct {
 type member struct {
 	*node
 	of    sql.Expr
-	typ   scalar.Type
+	typ   sqltype.Type
 	shown bool // the SELECT names it
 }
 
@@ -100,7 +101,7 @@ func (r *row) addKeys(groups []sql.Expr) error {
 }
 
 func addMember(to *[]member, item sql.Item, scope scalar.Scope) error {
-	x, err := scalar.Translate(item.Expr, scalar.Type{}, scope)
+	x, err := scalar.Translate(item.Expr, sqltype.Type{}, scope)
 	if err == nil {
 		x = copied(item.Expr, x)
 	}
@@ -170,7 +171,7 @@ func nodesOf(members []member) []*node {
 }
 
 // scope is the scalar.Scope of a row. It adds the aggregates that are asked for.
-func (r *row) scope(e sql.Expr, _ scalar.Type) (scalar.Expr, bool, error) {
+func (r *row) scope(e sql.Expr, _ sqltype.Type) (scalar.Expr, bool, error) {
 	if c := columnOf(e); r.ranking.gives(c) || r.union.gives(c) {
 		return c.Expr, true, nil
 	}
@@ -200,9 +201,9 @@ func (r *row) scope(e sql.Expr, _ scalar.Type) (scalar.Expr, bool, error) {
 	if bound := r.windows.nameOf(e); bound != "" {
 		return scalar.Expr{}, false, misplacedBound(e, bound)
 	}
-	_, isColumn, err := r.in.scope(e, scalar.Type{})
+	_, isColumn, err := r.in.scope(e, sqltype.Type{})
 	if isColumn && r.ranking == nil && r.followsKey(r.groups, e) {
-		return r.scope(callAt(e, "any_value", e), scalar.Type{})
+		return r.scope(callAt(e, "any_value", e), sqltype.Type{})
 	}
 	if isColumn {
 		name := columnOf(e).name
@@ -218,7 +219,7 @@ func (r *row) write() error {
 		if len(r.aggregates) == job.MaxAggregates {
 			break
 		}
-		if _, _, err := r.scope(call, scalar.Type{}); err != nil {
+		if _, _, err := r.scope(call, sqltype.Type{}); err != nil {
 			return err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -375,7 +376,7 @@ func (s *stage) group(at sql.Node, by []sql.Expr) error {
 		by = rest
 	}
 	for _, e := range by {
-		if _, err := scalar.Translate(e, scalar.Type{}, s.in.scope); err != nil {
+		if _, err := scalar.Translate(e, sqltype.Type{}, s.in.scope); err != nil {
 			return err
 		}
 		if indexOf(s.groups, e) < 0 {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
@@ -180,11 +181,11 @@ func (j *join) withConstantKeys(on []sql.Expr) []sql.Expr {
 func (s *source) constant(e, like sql.Expr) *column {
 	want := columnOf(like).Type
 	both, err := scalar.Common([]sql.Expr{e, like}, new(source).scope, "=")
-	if err != nil || both.Kind != want.Kind || both.Scale != want.Scale {
+	if err != nil || both.Base() != want.Base() || both.Scale != want.Scale {
 		return nil
 	}
 	typed := &sql.Cast{Pos: e.Place(), X: e, To: sql.Type{Pos: e.Place(), Name: want.String()}}
-	if want.Kind == scalar.Decimal && want.Scale >= 0 {
+	if want.Kind == sqltype.Decimal && want.Scale >= 0 {
 		typed.To.Args = []int{plan.MaxPrecision, want.Scale}
 	}
 	if s.before != nil {
@@ -227,7 +228,7 @@ func (s *side) joinsByRowKey() bool {
 
 // checkKey checks that both sides have one type for a member of the key. Values of two types would be in different places.
 func (s *stage) checkKey(at sql.Node, pair [2]sql.Expr) (err error) {
-	var types [2]scalar.Type
+	var types [2]sqltype.Type
 	for i, e := range pair {
 		if types[i], err = s.typeOf(e); err != nil {
 			return err
@@ -235,7 +236,7 @@ func (s *stage) checkKey(at sql.Node, pair [2]sql.Expr) (err error) {
 	}
 	a, b := types[0], types[1]
 	mixesJSON := a.HasJSON() != b.HasJSON()
-	if mixesJSON || a.IsTextual() != b.IsTextual() || (a.Kind != scalar.Any && b.Kind != scalar.Any && (a.Kind != b.Kind || a.Scale != b.Scale)) {
+	if mixesJSON || a.IsTextual() != b.IsTextual() || (a.Kind != sqltype.Any && b.Kind != sqltype.Any && (a.Base() != b.Base() || a.Scale != b.Scale)) {
 		return sql.Errorf(at, sql.WrongType, "one type on both sides, with the same places; CAST makes it", "JOIN types %s and %s cannot be matched", a, b)
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
@@ -77,15 +78,17 @@ func columnOf(e sql.Expr) *column {
 const recordTime = "$timestamp"
 
 var (
-	bigint    = scalar.Type{Kind: scalar.Int}
-	timestamp = scalar.Type{Kind: scalar.Time}
+	bigint    = sqltype.Type{Kind: sqltype.Int}
+	timestamp = sqltype.Type{Kind: sqltype.Timestamptz}
 )
 
 // untyped returns the expression that reads a field of any type.
-func untyped(path ...string) scalar.Expr { return scalar.Field(scalar.Type{Kind: scalar.Any}, path...) }
+func untyped(path ...string) scalar.Expr {
+	return scalar.Field(sqltype.Type{Kind: sqltype.Any}, path...)
+}
 
 // typeNames has the name in a job file of each type without parameters.
-var typeNames = map[scalar.Kind]string{scalar.Bool: "bool", scalar.Int: "int", scalar.Float: "float", scalar.Text: "text"}
+var typeNames = map[sqltype.Kind]string{sqltype.Bool: "bool", sqltype.Int: "int", sqltype.Float: "float", sqltype.Text: "text"}
 
 // newSource returns the source of a topic. A pipe's has no event time.
 func newSource(c *sql.CreateSource, inPipe bool, prefix ...string) (*source, error) {
@@ -169,7 +172,7 @@ func (s *source) computed(def sql.ColumnDef) (*column, error) {
 			return new(*c), nil
 		}
 	}
-	x, err := scalar.Translate(def.As, scalar.Type{}, s.scope)
+	x, err := scalar.Translate(def.As, sqltype.Type{}, s.scope)
 	return &column{Expr: x, given: s.needsFunction(def.As) != nil}, err
 }
 
@@ -189,41 +192,41 @@ func (s *source) stored(def sql.ColumnDef) (*column, error) {
 		return nil, ofColumn(def, err)
 	}
 	if c := s.newMetadata(field); c != nil {
-		if c.Type.Kind != t.Kind {
+		if c.Type.Base() != t.Base() {
 			return nil, sql.Errorf(def.Type, sql.WrongType, "TIMESTAMP for $timestamp and a window's bounds, BIGINT for $partition and $offset, else TEXT", "%s has another type", field)
 		}
 		return c, nil
 	}
-	if t.IsBytes() && s.format == "csv" {
+	if t.Kind == sqltype.Bytes && s.format == "csv" {
 		return nil, ofColumn(def, sql.Errorf(def.Type, sql.Unsupported, "TEXT", "bytes in csv are not supported"))
 	}
-	if t.Nested != nil || t.IsBytes() || (t.IsJSON() && s.format != "csv") {
+	if t.Nested != nil || t.Kind == sqltype.Bytes || (t.IsJSON() && s.format != "csv") {
 		return s.nestedColumn(def, t)
 	}
-	name, c := typeNames[t.Kind], &column{Expr: s.reference(field).As(t), field: field}
+	name, c := typeNames[t.Base()], &column{Expr: s.reference(field).As(t), field: field}
 	switch {
-	case t.Kind == scalar.Decimal && len(def.Type.Args) > 0:
+	case t.Kind == sqltype.Decimal && len(def.Type.Args) > 0:
 		name = fmt.Sprintf("decimal(%d,%d)", def.Type.Args[0], t.Scale)
-	case t.Kind == scalar.Decimal, t.IsDate(): // columns has no such types
+	case t.Kind == sqltype.Decimal, t.IsDate(): // columns has no such types
 		c.Expr = s.orNull(def, scalar.OfField(c.Expr))
 		if s.format != "csv" {
 			return c, nil
 		}
 		name = "text"
-	case t.IsTimeOfDay() && s.readsDebezium(): // whose schema may name another unit
+	case t.Kind == sqltype.TimeOfDay && s.readsDebezium(): // whose schema may name another unit
 		c, err = s.nestedColumn(def, t)
 		if err == nil {
 			c.Expr = s.orNull(def, scalar.Canonical(c.Expr, t, ""))
 		}
 		return c, err
-	case t.IsTimeOfDay() && s.format != "csv": // a text or a number
+	case t.Kind == sqltype.TimeOfDay && s.format != "csv": // a text or a number
 		c.Expr = s.orNull(def, scalar.Canonical(c.Expr, t, s.timeOfDayUnit(def.Type)))
 		return c, nil
 	case t.IsTextual():
 		c.Expr = s.orNull(def, scalar.Canonical(c.Expr, t, ""))
-	case t.Kind == scalar.Time && s.format != "csv": // a text, a number or a logical type
+	case t.IsTime() && s.format != "csv": // a text, a number or a logical type
 		return s.timeColumn(def, field), nil
-	case t.Kind == scalar.Time:
+	case t.IsTime():
 		name, c = "text", s.timeColumn(def, field)
 	}
 	n := text(def.Type, field, name)
@@ -359,7 +362,7 @@ func hasMicros(e sql.Expr) bool { return columnOf(e) != nil && columnOf(e).Type.
 // newMetadata returns the column of what a record has besides its value, or nil.
 func (s *source) newMetadata(name string) *column {
 	field := s.path(strings.SplitN(name, ".", 2)...)
-	read := func(function string, typ scalar.Type, args ...scalar.Expr) *column {
+	read := func(function string, typ sqltype.Type, args ...scalar.Expr) *column {
 		return &column{Expr: scalar.Call(function, typ, args...), name: name, source: s, field: name}
 	}
 	switch envelope := s.node.part("envelope"); {
@@ -370,7 +373,7 @@ func (s *source) newMetadata(name string) *column {
 	case name == "$partition" || name == "$offset":
 		return read("int", bigint, field)
 	case name == "$key" || strings.HasPrefix(name, plan.HeaderPrefix):
-		return read("string", scalar.Type{Kind: scalar.Text}, field)
+		return read("string", sqltype.Type{Kind: sqltype.Text}, field)
 	}
 	return nil
 }
@@ -417,7 +420,7 @@ func (s *source) named(e sql.Expr) *column {
 }
 
 // scope is the scalar.Scope of a record.
-func (s *source) scope(e sql.Expr, _ scalar.Type) (scalar.Expr, bool, error) {
+func (s *source) scope(e sql.Expr, _ sqltype.Type) (scalar.Expr, bool, error) {
 	if c := s.named(e); c != nil {
 		return c.read(e)
 	}
@@ -487,7 +490,7 @@ func (s *source) setUnique() error {
 	var x scalar.Expr
 	e, err := sql.ParseExpr("(" + n.value + ")")
 	if err == nil {
-		x, err = scalar.Translate(e, scalar.Type{}, s.scope)
+		x, err = scalar.Translate(e, sqltype.Type{}, s.scope)
 	}
 	if wrong, ok := errors.AsType[*sql.Error](err); ok {
 		return sql.Errorf(n, wrong.Code, "the columns of a record's id: 'order_id', or 'shop, number'", "unique: %s", wrong.What)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
@@ -46,12 +47,12 @@ type stage struct {
 	expire          *node    // nil unless the clock deletes its records
 	node            *node    // once it is written
 
-	keyed       []string               // the names of its key's members
-	unselected  []string               // those of them that no item has
-	packedTimes []*column              // that it hands on as numbers
-	dates       []string               // of the last stage: the names of its results that are dates
-	documents   []string               // the same: those that are JSON
-	types       map[string]scalar.Type // the same: those of its results' types that are known
+	keyed       []string                // the names of its key's members
+	unselected  []string                // those of them that no item has
+	packedTimes []*column               // that it hands on as numbers
+	dates       []string                // of the last stage: the names of its results that are dates
+	documents   []string                // the same: those that are JSON
+	types       map[string]sqltype.Type // the same: those of its results' types that are known
 }
 
 // filter returns the rows for which a condition is true. That may be nil.
@@ -179,15 +180,15 @@ func isConstant(e sql.Expr) bool {
 }
 
 // typeOf returns the type of an expression of the stage.
-func (s *stage) typeOf(e sql.Expr) (scalar.Type, error) {
-	x, err := scalar.Translate(e, scalar.Type{}, s.typesIn(e))
+func (s *stage) typeOf(e sql.Expr) (sqltype.Type, error) {
+	x, err := scalar.Translate(e, sqltype.Type{}, s.typesIn(e))
 	return x.Type, err
 }
 
 // typesIn returns a scope for one expression that has the right types, and adds nothing to the stage.
 func (s *stage) typesIn(whole sql.Expr) scalar.Scope {
 	record := new(source).scope
-	return func(e sql.Expr, want scalar.Type) (scalar.Expr, bool, error) {
+	return func(e sql.Expr, want sqltype.Type) (scalar.Expr, bool, error) {
 		if !scalar.Aggregates(e) {
 			return record(e, want)
 		}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -157,8 +158,8 @@ func (s *stage) equatesValue() bool {
 	}
 	a, errA := s.typeOf(pair[0])
 	b, errB := s.typeOf(pair[1])
-	short := slices.Contains([]scalar.Kind{scalar.Int, scalar.Float, scalar.Decimal, scalar.Time}, a.Kind) // a text may be too long for a key
-	return errA == nil && errB == nil && short && a.Kind == b.Kind && a.Scale == b.Scale
+	short := slices.Contains([]sqltype.Kind{sqltype.Int, sqltype.Float, sqltype.Decimal, sqltype.Timestamptz}, a.Base()) // a text may be too long for a key
+	return errA == nil && errB == nil && short && a.Base() == b.Base() && a.Scale == b.Scale
 }
 
 // isTest reports whether a subquery asks if there is a row. IN of a total compares with its one value instead.

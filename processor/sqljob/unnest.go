@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
@@ -22,7 +23,7 @@ func (p *planner) explode(s *stage, list sql.Expr, more ...*sql.Expr) (_ *stage,
 	case s.windows != nil && s.windows.call.Kind == "session":
 		return nil, nil, sql.Errorf(list, sql.Unsupported, "a second job that reads the sessions", "several rows for one of a session are not supported")
 	case s.readsTopic() && !s.in.table && !s.in.sharesOffsets():
-		x, err := scalar.Translate(list, scalar.Type{}, s.in.scope)
+		x, err := scalar.Translate(list, sqltype.Type{}, s.in.scope)
 		s.in.node.add(mapping(list, "explode", formula(list, "of", x)))
 		c := &column{Expr: scalar.OfPart(untyped(plan.ItemField), x.Type.Element()), name: "element", field: plan.ItemField}
 		return s, s.in.derive(c.field, c).at(list), err
@@ -85,13 +86,13 @@ func (p *planner) unnest(o *operand, f *sql.From, r *relation, padded bool) erro
 	whole := []sql.Item{{Expr: element, As: sql.Name{Text: cmp.Or(f.As.Text, "unnest")}}}
 	t, err := o.rows.typeOf(element)
 	switch {
-	case t.Is(scalar.ArrayForm) && r.unnamed && !sql.IsCall(f.Call.Args[0], "regexp_groups"): // PostgreSQL would take all levels
+	case t.Is(sqltype.ArrayForm) && r.unnamed && !sql.IsCall(f.Call.Args[0], "regexp_groups"): // PostgreSQL would take all levels
 		return sql.Errorf(f.Call, sql.Unsupported, "an UNNEST for each level, after FROM", "unnest of arrays within an array is not supported here")
-	case t.Is(scalar.PairForm) && f.As.Text != selectedElement:
+	case t.Is(sqltype.PairForm) && f.As.Text != selectedElement:
 		r.items = []sql.Item{part(1, "key"), part(2, "value")}
-	case t.Is(scalar.RowForm) && !r.unnamed:
+	case t.Is(sqltype.RowForm) && !r.unnamed:
 		for _, name := range t.Nested.Names {
-			r.items = append(r.items, membersOf(whole, name)...)
+			r.items = append(r.items, membersOf(whole, scalar.NameOf(name, f.Call.Pos))...)
 		}
 		r.hidden = whole
 	default:

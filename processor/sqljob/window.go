@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -35,9 +36,9 @@ func isBound(name string) bool { return name == windowStart || name == windowEnd
 // windowing is the windows that rows are in.
 type windowing struct {
 	call   *sql.Window
-	typ    scalar.Type // of the bounds
-	node   *node       // nil in the stages after the one that cuts them
-	bounds []*column   // with window_time, which is a window's last millisecond
+	typ    sqltype.Type // of the bounds
+	node   *node        // nil in the stages after the one that cuts them
+	bounds []*column    // with window_time, which is a window's last millisecond
 	// partition has the columns of a session's PARTITION BY.
 	partition []sql.Expr
 	// ofStarts has the windows whose window_start these go by, or is nil.
@@ -49,7 +50,7 @@ type windowing struct {
 }
 
 // newWindowing returns the windows of a call. Their bounds have only a type, since no expression of their own stage can read them.
-func newWindowing(call *sql.Window, typ scalar.Type) *windowing {
+func newWindowing(call *sql.Window, typ sqltype.Type) *windowing {
 	w := &windowing{call: call, typ: typ}
 	for _, name := range []string{windowStart, windowEnd, windowTime} {
 		w.bounds = append(w.bounds, &column{Expr: scalar.Expr{Type: typ}, name: name, notNull: true, windows: w})
@@ -187,7 +188,7 @@ func (p *planner) cut(s *stage, r *relation, call *sql.Window) (*stage, error) {
 	if err := w.follow(p.options); err != nil {
 		return nil, err
 	}
-	if t, err := s.typeOfItem(time.Expr); err == nil && t.Kind != scalar.Time && t.Kind != scalar.Any {
+	if t, err := s.typeOfItem(time.Expr); err == nil && !t.IsTime() && t.Kind != sqltype.Any {
 		return nil, sql.Errorf(call.Time, sql.WrongType, "a TIMESTAMP, which a computed column can make of it", "time column %s must be timestamp, not %s", call.Time.Written, t)
 	}
 	if p.choices.asColumns[call] {
@@ -229,12 +230,12 @@ func (p *planner) cut(s *stage, r *relation, call *sql.Window) (*stage, error) {
 
 // typeOfBounds returns the type of the bounds of windows that go by a time. Those of a view with a zone are instants, as that takes its
 // times to be.
-func (p *planner) typeOfBounds(s *stage, time sql.Expr) scalar.Type {
+func (p *planner) typeOfBounds(s *stage, time sql.Expr) sqltype.Type {
 	t, err := s.typeOfItem(time)
 	if err != nil || optionAt(p.options, "window.zone") != nil {
 		return timestamp
 	}
-	return timestamp.ZonedAs(t)
+	return scalar.ZonedAs(timestamp, t)
 }
 
 // requireTime checks that e is the time by which the rows of a stage fall into the windows w.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
@@ -67,8 +68,8 @@ func (s *stage) addCondition(to *node, name, clause string, e sql.Expr, scope sc
 	if e == nil {
 		return nil
 	}
-	x, err := scalar.Translate(e, scalar.Type{Kind: scalar.Bool}, scope)
-	if k := x.Type.Kind; err == nil && k != scalar.Bool && k != scalar.Unknown && k != scalar.Any {
+	x, err := scalar.Translate(e, sqltype.Type{Kind: sqltype.Bool}, scope)
+	if k := x.Type.Kind; err == nil && k != sqltype.Bool && k != sqltype.Unknown && k != sqltype.Any {
 		err = sql.Errorf(e, sql.WrongType, "a condition such as x > 0", "argument of %s must be type boolean, not type %s", clause, x.Type)
 	}
 	to.add(formula(e, name, x))
@@ -126,7 +127,7 @@ func (s *stage) writeSelect(to *node, items []sql.Item, scope scalar.Scope) erro
 			c, _ := lists.Find(s.next.in.columns, func(c *column) bool { return c.name == m.name })
 			m.expr = scalar.Pack(m.expr)
 			c.Expr = scalar.Unpack(scalar.Field(c.Type, c.name), c.Type)
-			if c.Type.Kind == scalar.Time {
+			if c.Type.IsTime() {
 				s.packedTimes = append(s.packedTimes, c)
 			}
 		}

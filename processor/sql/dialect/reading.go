@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/recordformat"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -209,10 +210,10 @@ func (o *options) setKeyFormat(r *reading) {
 	}
 	def, _ := lists.Find(o.table.Columns, func(def sql.ColumnDef) bool { return def.Name.Written == r.keyFields[0].Written })
 	switch t, _ := scalar.TypeOf(bytesAsText(def.Type)); {
-	case t.Kind == scalar.Int && r.keyFormat == "raw":
+	case t.Kind == sqltype.Int && r.keyFormat == "raw":
 		o.requireDefault("big-endian", "key.raw.endianness")
 		o.set("key_format", "int")
-	case t.Kind == scalar.Int || (t.Kind == scalar.Text && r.keyFormat == "raw"):
+	case t.Kind == sqltype.Int || (t.Base() == sqltype.Text && r.keyFormat == "raw"):
 		o.set("key_format", "text")
 	default:
 		refuse(r.keyFields[0], "a raw STRING, or an integer", "this key in the format %s is not supported", r.keyFormat)

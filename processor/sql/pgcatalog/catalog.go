@@ -16,7 +16,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/internal/sqltype"
 )
 
 // The schemas.
@@ -40,7 +40,7 @@ const (
 // Column is a column of a relation.
 type Column struct {
 	Name string
-	Type scalar.Type
+	Type sqltype.Type
 }
 
 // Relation is a job or a table.
@@ -179,8 +179,8 @@ var tables = sync.OnceValue(func() map[string]*Table {
 	return all
 })
 
-var columnTypes = map[string]scalar.Type{
-	"": text, "text": text, "char": char, "oid": oid, "int": integer, "bool": boolean, "float": {Kind: scalar.Float}, "time": {Kind: scalar.Time},
+var columnTypes = map[string]sqltype.Type{
+	"": text, "text": text, "char": char, "oid": oid, "int": integer, "bool": boolean, "float": {Kind: sqltype.Float}, "time": {Kind: sqltype.Timestamptz},
 	"regproc": regproc,
 }
 
@@ -194,13 +194,13 @@ func (t *Table) define(column string) {
 	var v crdt.Value
 	switch {
 	case isArray:
-		typ = scalar.ArrayOf(typ)
+		typ = sqltype.ArrayOf(typ)
 	case value == "null":
-	case typ.Kind == scalar.Bool:
+	case typ.Kind == sqltype.Bool:
 		v = crdt.Bool(value == "t")
-	case typ.Kind == scalar.Int:
+	case typ.Kind == sqltype.Int:
 		v = crdt.Int(number)
-	case typ.Kind == scalar.Float:
+	case typ.Kind == sqltype.Float:
 		v = crdt.Float(float64(number))
 	case hasValue || typ == char:
 		v = crdt.Text(value)

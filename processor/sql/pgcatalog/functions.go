@@ -9,31 +9,31 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // Function is a function that queries of the catalog need, and jobs lack.
 type Function struct {
-	Takes    []scalar.Type // the zero Type stands for any
-	Optional int           // the last arguments that a call may leave out
-	Nulls    bool          // arguments after the first may be null. Otherwise a null makes the result null
-	Prints   bool          // its arguments are cast to text
-	Gives    scalar.Type
+	Takes    []sqltype.Type // the zero Type stands for any
+	Optional int            // the last arguments that a call may leave out
+	Nulls    bool           // arguments after the first may be null. Otherwise a null makes the result null
+	Prints   bool           // its arguments are cast to text
+	Gives    sqltype.Type
 	Call     func(c *Catalog, args []crdt.Value) (crdt.Value, error)
 }
 
-func takes(types ...scalar.Type) []scalar.Type { return types }
+func takes(types ...sqltype.Type) []sqltype.Type { return types }
 
 // pure returns a function that can't fail.
-func pure(takes []scalar.Type, gives scalar.Type, f func(args []crdt.Value) crdt.Value) Function {
+func pure(takes []sqltype.Type, gives sqltype.Type, f func(args []crdt.Value) crdt.Value) Function {
 	return Function{Takes: takes, Gives: gives, Call: func(_ *Catalog, args []crdt.Value) (crdt.Value, error) { return f(args), nil }}
 }
 
 // always returns a function that gives one value, whatever it is asked.
-func always(v crdt.Value, t scalar.Type) Function {
-	f := pure(make([]scalar.Type, 4), t, func([]crdt.Value) crdt.Value { return v })
+func always(v crdt.Value, t sqltype.Type) Function {
+	f := pure(make([]sqltype.Type, 4), t, func([]crdt.Value) crdt.Value { return v })
 	f.Optional = len(f.Takes)
 	return f
 }
@@ -42,7 +42,7 @@ func texts(all ...string) crdt.Value { return crdt.ListOf(lists.Map(all, crdt.Te
 
 // Functions has them by their names.
 var Functions = func() map[string]Function {
-	array := scalar.ArrayOf(text)
+	array := sqltype.ArrayOf(text)
 	all := map[string]Function{}
 	for names, f := range map[string]Function{
 		"to_regclass":     lookup(regclass),
@@ -51,7 +51,7 @@ var Functions = func() map[string]Function {
 		"current_setting": {Takes: takes(text, boolean), Optional: 1, Gives: text, Call: setting},
 		"format_type":     {Takes: takes(oid, integer), Nulls: true, Gives: text, Call: formatType},
 		"obj_description": {Takes: takes(oid, text), Optional: 1, Gives: text, Call: description},
-		"pg_get_viewdef":  {Takes: takes(regclass, scalar.Type{}), Optional: 1, Gives: text, Call: viewDefinition},
+		"pg_get_viewdef":  {Takes: takes(regclass, sqltype.Type{}), Optional: 1, Gives: text, Call: viewDefinition},
 		"job_definition":  {Takes: takes(text), Gives: text, Call: jobDefinition},
 		"format":          {Takes: slices.Repeat(takes(text), 1+maxFormatted), Optional: maxFormatted, Nulls: true, Prints: true, Gives: text, Call: format},
 		"quote_ident":     pure(takes(text), text, func(args []crdt.Value) crdt.Value { return crdt.Text(quote(args[0].Text())) }),
@@ -61,10 +61,10 @@ var Functions = func() map[string]Function {
 		"array_lower":     pure(takes(array, integer), integer, func(args []crdt.Value) crdt.Value { return arrayEnd(args, 1) }),
 		"array_upper":     pure(takes(array, integer), integer, func(args []crdt.Value) crdt.Value { return arrayEnd(args, math.MaxInt) }),
 		"current_schemas": pure(takes(boolean), array, currentSchemas),
-		"pg_size_pretty":  pure(takes(scalar.Type{Kind: scalar.Float}), text, prettySize),
+		"pg_size_pretty":  pure(takes(sqltype.Type{Kind: sqltype.Float}), text, prettySize),
 
 		"has_table_privilege has_column_privilege has_any_column_privilege has_schema_privilege has_database_privilege has_type_privilege " +
-			"has_function_privilege pg_has_role": {Takes: make([]scalar.Type, 4), Optional: 2, Gives: boolean, Call: hasPrivilege},
+			"has_function_privilege pg_has_role": {Takes: make([]sqltype.Type, 4), Optional: 2, Gives: boolean, Call: hasPrivilege},
 
 		"pg_get_userbyid": always(crdt.Text(owner), text),
 		"pg_encoding_to_char pg_client_encoding getdatabaseencoding": always(crdt.Text("UTF8"), text),

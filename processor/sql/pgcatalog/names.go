@@ -10,9 +10,9 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 const unknownObject sql.Code = "42704"
@@ -46,7 +46,7 @@ func namesIn(s string) []string {
 }
 
 // NameOf returns the text of a value whose type IsReference. That is its digits if nothing has that number.
-func (c *Catalog) NameOf(t scalar.Type, v crdt.Value) (_ crdt.Value, err error) {
+func (c *Catalog) NameOf(t sqltype.Type, v crdt.Value) (_ crdt.Value, err error) {
 	if v.IsNull() {
 		return v, nil
 	}
@@ -103,7 +103,7 @@ func (c *Catalog) functionNumber(name string) int64 {
 }
 
 // numberOf returns the number that a name has as a value of a type, or 0.
-func (c *Catalog) numberOf(t scalar.Type, name string) (int64, error) {
+func (c *Catalog) numberOf(t sqltype.Type, name string) (int64, error) {
 	path := namesIn(name)
 	if path == nil { // such as a name with a dash, which needs no quotes here
 		path = strings.SplitN(strings.ToLower(name), ".", 2)
@@ -138,7 +138,7 @@ func (c *Catalog) numberOf(t scalar.Type, name string) (int64, error) {
 }
 
 // lookup returns a function such as to_regclass, which gives null for an unknown name.
-func lookup(t scalar.Type) Function {
+func lookup(t sqltype.Type) Function {
 	return Function{Takes: takes(text), Gives: t, Call: func(c *Catalog, args []crdt.Value) (crdt.Value, error) {
 		n, err := c.numberOf(t, args[0].Text())
 		if n == 0 {
@@ -149,7 +149,7 @@ func lookup(t scalar.Type) Function {
 }
 
 // Cast returns the function that casts a text to a CastTarget.
-func Cast(to scalar.Type) Function {
+func Cast(to sqltype.Type) Function {
 	return Function{Takes: takes(text), Gives: to, Call: func(c *Catalog, args []crdt.Value) (crdt.Value, error) {
 		name := args[0].Text()
 		if name == "-" && IsReference(to) {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -70,11 +71,11 @@ func ElementOf(oid uint32) (Type, bool) {
 }
 
 // TypeOf returns the type of a column. One whose values may be of any kind is jsonb, which tells numbers from texts.
-func TypeOf(t scalar.Type) Type {
+func TypeOf(t sqltype.Type) Type {
 	switch {
-	case t.Is(scalar.ArrayForm) && t.Element().Kind != scalar.List:
+	case t.Is(sqltype.ArrayForm) && t.Element().Kind != sqltype.List:
 		return arrayOf(TypeOf(t.Element()))
-	case t.Kind == scalar.Int && t.Alias != "":
+	case t.Kind == sqltype.Int && t.Alias != "":
 		return OID
 	case t == char:
 		return Char
@@ -82,39 +83,39 @@ func TypeOf(t scalar.Type) Type {
 		return Interval
 	case t.IsJSON() && t.Alias == "":
 		return JSON
-	case t.Kind == scalar.Time && t.IsDate():
+	case t.IsTime() && t.IsDate():
 		return Date
-	case t.Kind == scalar.Time && t.IsLocal():
+	case t.IsTime() && t.IsLocal():
 		return Timestamp
 	}
-	return cmp.Or(ofKinds[t.Kind], Text)
+	return cmp.Or(ofKinds[t.Base()], Text)
 }
 
-var ofKinds = map[scalar.Kind]Type{
-	scalar.Bool: Bool, scalar.Int: Bigint, scalar.Float: Double, scalar.Decimal: Numeric, scalar.Time: Timestamptz, scalar.List: JSONB, scalar.Any: JSONB,
+var ofKinds = map[sqltype.Kind]Type{
+	sqltype.Bool: Bool, sqltype.Int: Bigint, sqltype.Float: Double, sqltype.Decimal: Numeric, sqltype.Timestamptz: Timestamptz, sqltype.List: JSONB, sqltype.Any: JSONB,
 }
 
 // The types of the catalog's columns and functions.
 var (
-	boolean = scalar.Type{Kind: scalar.Bool}
+	boolean = sqltype.Type{Kind: sqltype.Bool}
 	integer = scalar.Integer
-	text    = scalar.Type{Kind: scalar.Text}
-	char    = scalar.Type{Kind: scalar.Text, Alias: "char"}
-	oid     = scalar.Type{Kind: scalar.Int, Alias: "oid"}
+	text    = sqltype.Type{Kind: sqltype.Text}
+	char    = sqltype.Type{Kind: sqltype.Text, Alias: "char"}
+	oid     = sqltype.Type{Kind: sqltype.Int, Alias: "oid"}
 
-	regclass     = scalar.Type{Kind: scalar.Int, Alias: "regclass"}
-	regtype      = scalar.Type{Kind: scalar.Int, Alias: "regtype"}
-	regnamespace = scalar.Type{Kind: scalar.Int, Alias: "regnamespace"}
-	regrole      = scalar.Type{Kind: scalar.Int, Alias: "regrole"}
-	regproc      = scalar.Type{Kind: scalar.Int, Alias: "regproc"}
+	regclass     = sqltype.Type{Kind: sqltype.Int, Alias: "regclass"}
+	regtype      = sqltype.Type{Kind: sqltype.Int, Alias: "regtype"}
+	regnamespace = sqltype.Type{Kind: sqltype.Int, Alias: "regnamespace"}
+	regrole      = sqltype.Type{Kind: sqltype.Int, Alias: "regrole"}
+	regproc      = sqltype.Type{Kind: sqltype.Int, Alias: "regproc"}
 )
 
 // CastTarget returns the type of the catalog that a cast names, and reports whether it names one.
-func CastTarget(name string) (scalar.Type, bool) {
-	return lists.Find([]scalar.Type{oid, regclass, regtype, regnamespace, regrole, regproc}, func(t scalar.Type) bool { return t.Alias == name })
+func CastTarget(name string) (sqltype.Type, bool) {
+	return lists.Find([]sqltype.Type{oid, regclass, regtype, regnamespace, regrole, regproc}, func(t sqltype.Type) bool { return t.Alias == name })
 }
 
 // IsReference reports whether a type's values are numbers that are read and shown as names, as those of regclass are.
-func IsReference(t scalar.Type) bool {
-	return t.Kind == scalar.Int && strings.HasPrefix(t.Alias, "reg")
+func IsReference(t sqltype.Type) bool {
+	return t.Kind == sqltype.Int && strings.HasPrefix(t.Alias, "reg")
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/special"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
@@ -15,7 +16,7 @@ import (
 type aggregation struct {
 	at     *sql.Call
 	id     string // equal for equal calls
-	gives  scalar.Type
+	gives  sqltype.Type
 	op     crdt.Op
 	param  aggregate.Param
 	args   []*term // as the op takes them: nothing, a value, or what ranks and what is kept
@@ -40,7 +41,7 @@ func (s scope) aggregate(c *sql.Call, alone bool, add func(*aggregation) (scalar
 		c = &renamed
 	}
 	// Some aggregates are expressions of others.
-	parts := func(e sql.Expr, _ scalar.Type) (scalar.Expr, bool, error) {
+	parts := func(e sql.Expr, _ sqltype.Type) (scalar.Expr, bool, error) {
 		if !isAggregate(e) {
 			return scalar.Expr{}, false, nil
 		}
@@ -54,10 +55,10 @@ func (s scope) aggregate(c *sql.Call, alone bool, add func(*aggregation) (scalar
 	plain.OrderBy = nil
 	plain.Over = nil
 	if other := scalar.OfIntervals(&plain, s.answer); other != nil {
-		return s.reader.Translate(other, scalar.Type{}, parts)
+		return s.reader.Translate(other, sqltype.Type{}, parts)
 	}
 	if other := scalar.Composed(&plain); other != nil && gatherers[c.Name].finish == nil {
-		return s.reader.Translate(other, scalar.Type{}, parts)
+		return s.reader.Translate(other, sqltype.Type{}, parts)
 	}
 	if !alone {
 		if x, ok, err := scalar.ExactMean(&plain, s.answer, parts); ok {
@@ -125,10 +126,10 @@ func (s scope) ofCells(a *aggregation, c *sql.Call) error {
 	}
 	a.id = call.Call().String()
 	a.gives = call.Type
-	if call.Name == "sum" && call.Type.Kind == scalar.Int { // as in PostgreSQL, so that it can't overflow
-		a.gives = scalar.Type{Kind: scalar.Decimal}
+	if call.Name == "sum" && call.Type.Kind == sqltype.Int { // as in PostgreSQL, so that it can't overflow
+		a.gives = sqltype.Type{Kind: sqltype.Decimal}
 	}
-	if a.gives.Kind == scalar.Unknown {
+	if a.gives.Kind == sqltype.Unknown {
 		a.gives = textType
 	}
 	args, err := each(call.Args, func(x scalar.Expr) (*term, error) { return s.compile(x, c) })
@@ -198,7 +199,7 @@ func (a *aggregation) checked(args []crdt.Value) (crdt.Value, error) {
 	}
 	v := args[0]
 	for i, arg := range args { // a cell would take it for the greatest
-		if kind := a.args[i].Type.Kind; arg == crdt.Text(special.MinusInfinity) && (kind == scalar.Float || kind == scalar.Decimal) && a.gives.Kind != scalar.Int {
+		if kind := a.args[i].Type.Kind; arg == crdt.Text(special.MinusInfinity) && (kind == sqltype.Float || kind == sqltype.Decimal) && a.gives.Kind != sqltype.Int {
 			return v, sql.Errorf(a.at, badData, "ORDER BY and LIMIT", "%s can't take -Infinity", a.at.Name)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -32,7 +33,7 @@ func listOf(at sql.Node, items []crdt.Value) (crdt.Value, error) {
 }
 
 // elements yields the items of an array of a type, as a Column holds them. Null has none.
-func elements(array crdt.Value, t scalar.Type) iter.Seq[crdt.Value] {
+func elements(array crdt.Value, t sqltype.Type) iter.Seq[crdt.Value] {
 	return func(yield func(crdt.Value) bool) {
 		for item := range array.Items() {
 			if item, _ = Conform(item, t.Element()); !yield(item) {
@@ -43,11 +44,11 @@ func elements(array crdt.Value, t scalar.Type) iter.Seq[crdt.Value] {
 }
 
 // list returns a constant array.
-func (l *level) list(v crdt.Value, t scalar.Type) scalar.Expr {
+func (l *level) list(v crdt.Value, t sqltype.Type) scalar.Expr {
 	return l.compute("list "+v.Text(), t, 0, func([]crdt.Value) (crdt.Value, error) { return v, nil })
 }
 
-func (s scope) arrayLiteral(e *sql.Literal, t scalar.Type) (_ scalar.Expr, err error) {
+func (s scope) arrayLiteral(e *sql.Literal, t sqltype.Type) (_ scalar.Expr, err error) {
 	items, ok := scalar.ArrayItems(e.Text)
 	if !ok {
 		return scalar.Expr{}, sql.Errorf(e, sql.WrongValue, "'{a,b}'", "'%s' is no array", strict.Shorten(e.Text))
@@ -61,17 +62,17 @@ func (s scope) arrayLiteral(e *sql.Literal, t scalar.Type) (_ scalar.Expr, err e
 			return scalar.Expr{}, err
 		}
 	}
-	return s.list(crdt.ListOf(items...), scalar.ArrayOf(element)), nil
+	return s.list(crdt.ListOf(items...), sqltype.ArrayOf(element)), nil
 }
 
 // castArray casts each item of an array.
 func (s scope) castArray(e *sql.Cast) (scalar.Expr, error) {
 	castItem := func(x sql.Expr) sql.Expr { return &sql.Cast{Pos: e.Pos, X: x, To: e.To.Parts[0].Type} }
-	null, err := s.translate(castItem(&sql.Literal{Pos: e.Pos}), scalar.Type{})
+	null, err := s.translate(castItem(&sql.Literal{Pos: e.Pos}), sqltype.Type{})
 	if err != nil {
 		return null, err
 	}
-	to := scalar.ArrayOf(null.Type)
+	to := sqltype.ArrayOf(null.Type)
 	array, err := s.typed(e.X, to, "what is cast to an array")
 	if err != nil {
 		return null, err
@@ -81,7 +82,7 @@ func (s scope) castArray(e *sql.Cast) (scalar.Expr, error) {
 	if err != nil {
 		return null, err
 	}
-	return s.apply("cast "+e.To.String(), scalar.ArrayOf(cast.Type), []*term{array}, func(args []crdt.Value) (crdt.Value, error) {
+	return s.apply("cast "+e.To.String(), sqltype.ArrayOf(cast.Type), []*term{array}, func(args []crdt.Value) (crdt.Value, error) {
 		if args[0].IsNull() || cast.bare {
 			return args[0], nil
 		}

@@ -7,8 +7,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 	"github.com/watershed-db/watershed/processor/times"
 )
 
@@ -25,7 +25,7 @@ func (l *level) equalityOf(c *condition) (equality, bool) {
 		return equality{}, false
 	}
 	x, y := l.slotOf(b.X), l.slotOf(b.Y)
-	return equality{x, y}, x != nil && y != nil && x.Type.Kind == y.Type.Kind
+	return equality{x, y}, x != nil && y != nil && x.Type.Base() == y.Type.Base()
 }
 
 // narrow finds the bounds of the slots. asked has those of the result's columns.
@@ -160,17 +160,17 @@ func (l *level) boundable(e sql.Expr) (*slot, bool) {
 		return nil, false
 	}
 	t := s.Type
-	return s, t.Kind != scalar.Any && t.Kind != scalar.List && !t.IsInterval() && !t.IsJSON() && !(t.IsLocal() && l.reader.Zone != "")
+	return s, t.Kind != sqltype.Any && t.Kind != sqltype.List && !t.IsInterval() && !t.IsJSON() && !(t.IsLocal() && l.reader.Zone != "")
 }
 
 // among returns the bound of x = ANY (an array of texts or integers).
 func (l *level) among(e *sql.Quantified) map[int]Bound {
 	s, ok := l.boundable(e.X)
-	if !ok || e.All || e.Op != "=" || (s.Type.Kind != scalar.Text && s.Type.Kind != scalar.Int) {
+	if !ok || e.All || e.Op != "=" || (s.Type.Base() != sqltype.Text && s.Type.Kind != sqltype.Int) {
 		return nil
 	}
-	array, err := l.constants().term(e.Of, scalar.ArrayOf(s.Type))
-	if err != nil || array.needs != 0 || array.Type.HasJSON() || array.Type.Element().Kind != s.Type.Kind {
+	array, err := l.constants().term(e.Of, sqltype.ArrayOf(s.Type))
+	if err != nil || array.needs != 0 || array.Type.HasJSON() || array.Type.Element().Base() != s.Type.Base() {
 		return nil
 	}
 	v, err := array.eval(nil)
@@ -192,7 +192,7 @@ func (l *level) compared(x sql.Expr, op string, with ...sql.Expr) map[int]Bound 
 	}
 	i, t := s.index, s.Type
 	if epoch {
-		t = scalar.Type{Kind: scalar.Float}
+		t = sqltype.Type{Kind: sqltype.Float}
 	}
 	values := make([]crdt.Value, len(with))
 	for j, e := range with {
@@ -200,7 +200,7 @@ func (l *level) compared(x sql.Expr, op string, with ...sql.Expr) map[int]Bound 
 			return nil
 		}
 		// Bounds compare texts, and those with microseconds don't sort among the others. So the bound widens to whole milliseconds.
-		if ms, ok := Millis(values[j]); ok && t.Kind == scalar.Time && !equal(values[j], Time(ms)) {
+		if ms, ok := Millis(values[j]); ok && t.IsTime() && !equal(values[j], Time(ms)) {
 			if op == "=" || ms == times.Max {
 				return nil
 			}
@@ -222,15 +222,15 @@ func (l *level) compared(x sql.Expr, op string, with ...sql.Expr) map[int]Bound 
 
 // bounding returns the value of a constant that is compared with a value of a type. It reports whether that comparison is crdt.Compare,
 // which it is not where SQL converts one side. With roughly, every number is taken as a float.
-func (l *level) bounding(e sql.Expr, t scalar.Type, roughly bool) (crdt.Value, bool) {
+func (l *level) bounding(e sql.Expr, t sqltype.Type, roughly bool) (crdt.Value, bool) {
 	if roughly {
 		e = castTo("float8", e)
 	}
 	x, err := l.constants().term(e, t)
-	if err == nil && x.Type.IsLocal() && t.Kind == scalar.Time {
+	if err == nil && x.Type.IsLocal() && t.IsTime() {
 		x, err = l.constants().as(e, t) // by the session's zone
 	}
-	if err != nil || x.needs != 0 || x.Type.IsJSON() || x.Type.Kind != t.Kind && (x.Type.Kind != scalar.Int || t.Kind != scalar.Decimal) {
+	if err != nil || x.needs != 0 || x.Type.IsJSON() || x.Type.Base() != t.Base() && (x.Type.Kind != sqltype.Int || t.Kind != sqltype.Decimal) {
 		return crdt.Null(), false
 	}
 	v, err := x.eval(nil)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/pgcatalog"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -23,16 +24,16 @@ const maxParams = 1<<16 - 1
 const maxWritten = 16 << 20
 
 var (
-	textType = scalar.Type{Kind: scalar.Text}
-	timeType = scalar.Type{Kind: scalar.Time}
-	boolType = scalar.Type{Kind: scalar.Bool}
-	intType  = scalar.Type{Kind: scalar.Int}
+	textType = sqltype.Type{Kind: sqltype.Text}
+	timeType = sqltype.Type{Kind: sqltype.Timestamptz}
+	boolType = sqltype.Type{Kind: sqltype.Bool}
+	intType  = sqltype.Type{Kind: sqltype.Int}
 )
 
 // standIns has what takes the place of a parameter while a query is described. One of the texts fits each place that wants a constant.
-var standIns = map[scalar.Kind][]scalar.Expr{
-	scalar.Int:  {scalar.Whole(1)},
-	scalar.Text: {scalar.Quoted(""), scalar.Quoted("UTC"), scalar.Quoted("second")},
+var standIns = map[sqltype.Kind][]scalar.Expr{
+	sqltype.Int:  {scalar.Whole(1)},
+	sqltype.Text: {scalar.Quoted(""), scalar.Quoted("UTC"), scalar.Quoted("second")},
 }
 
 // maxRefused bounds the places for which the first stand-in does not fit, since each costs another translation.
@@ -49,7 +50,7 @@ func (q *Query) describe(ctx context.Context) error {
 			plan, err := p.query(q.sel, surroundings{})
 			p.memory.release()
 			at, ok := errors.AsType[*sql.Error](err)
-			if !ok || !p.texts[at.Pos] || refused[at.Pos] == len(standIns[scalar.Text])-1 || len(refused) > maxRefused {
+			if !ok || !p.texts[at.Pos] || refused[at.Pos] == len(standIns[sqltype.Text])-1 || len(refused) > maxRefused {
 				return plan, err
 			}
 			refused[at.Pos]++
@@ -58,7 +59,7 @@ func (q *Query) describe(ctx context.Context) error {
 	p, err := plan()
 	if err == nil && len(q.Params) > 0 { // again, since a parameter may have got its type after its first use
 		for i, t := range q.Params {
-			if t.Kind == scalar.Unknown {
+			if t.Kind == sqltype.Unknown {
 				q.Params[i] = textType
 			}
 		}
@@ -73,7 +74,7 @@ func (q *Query) describe(ctx context.Context) error {
 		if pgcatalog.IsReference(c.Type) {
 			c.Type = textType
 		}
-		if c.Type.Kind == scalar.Decimal && len(q.Params) > 0 {
+		if c.Type.Kind == sqltype.Decimal && len(q.Params) > 0 {
 			c.Type.Scale = -1 // it may depend on a parameter's value
 		}
 		q.Columns = append(q.Columns, c)
@@ -82,12 +83,12 @@ func (q *Query) describe(ctx context.Context) error {
 }
 
 // literal counts a constant, and reads those that only queries have: arrays, and names that stand for numbers of the catalog.
-func (s scope) literal(e *sql.Literal, want scalar.Type) (x scalar.Expr, ok bool, err error) {
+func (s scope) literal(e *sql.Literal, want sqltype.Type) (x scalar.Expr, ok bool, err error) {
 	s.literals += len(e.Text) + 1
 	switch {
 	case s.literals > sql.MaxConstantBytes:
 		err = sql.TooManyConstants(e)
-	case e.Kind == sql.String && want.Is(scalar.ArrayForm):
+	case e.Kind == sql.String && want.Is(sqltype.ArrayForm):
 		x, err = s.arrayLiteral(e, want)
 	case e.Kind == sql.String && pgcatalog.IsReference(want):
 		x, err = s.reference(e, want)
@@ -97,7 +98,7 @@ func (s scope) literal(e *sql.Literal, want scalar.Type) (x scalar.Expr, ok bool
 	return x, true, err
 }
 
-func (l *level) param(e *sql.Param, want scalar.Type) (scalar.Expr, error) {
+func (l *level) param(e *sql.Param, want sqltype.Type) (scalar.Expr, error) {
 	p := l.planner
 	i := e.Number - 1
 	if i < 0 || i >= maxParams || p.running && i >= len(p.args) {
@@ -118,64 +119,64 @@ func (l *level) param(e *sql.Param, want scalar.Type) (scalar.Expr, error) {
 		return constant(e, v, p.Params[i])
 	}
 	for len(p.Params) <= i {
-		p.Params = append(p.Params, scalar.Type{})
+		p.Params = append(p.Params, sqltype.Type{})
 	}
 	t := &p.Params[i]
-	if t.Kind == scalar.Unknown {
+	if t.Kind == sqltype.Unknown {
 		*t = want.Declared()
 	}
-	if t.Kind == scalar.Decimal {
+	if t.Kind == sqltype.Decimal {
 		t.Scale = -1
 	}
-	if t.Kind == scalar.Time {
+	if t.IsTime() {
 		t.Micros = !t.IsDate()
 	}
 	if t.IsInterval() || t.IsJSON() {
 		return scalar.Null.As(*t), nil
 	}
-	p.texts[e.Pos] = t.Kind == scalar.Text
-	if tries := standIns[t.Kind]; tries != nil {
+	p.texts[e.Pos] = t.Base() == sqltype.Text
+	if tries := standIns[t.Base()]; tries != nil {
 		return tries[p.refused[e.Pos]].As(*t), nil
 	}
 	return scalar.Null.As(*t), nil
 }
 
 // constant writes a value of a type as an expression.
-func constant(at sql.Node, v crdt.Value, t scalar.Type) (scalar.Expr, error) {
-	var kind scalar.Kind
+func constant(at sql.Node, v crdt.Value, t sqltype.Type) (scalar.Expr, error) {
+	var kind sqltype.Kind
 	switch v.Kind() {
 	case crdt.KindNull:
 		return scalar.Null.As(t), nil
 	case crdt.KindText:
-		if t.Kind != scalar.Time {
+		if !t.IsTime() {
 			return scalar.Quoted(v.Text()).As(t), nil
 		}
 		t.Micros = true
 		return scalar.Call("timestamp_us", t, scalar.Quoted(v.Text())), nil
 	case crdt.KindBool:
-		kind = scalar.Bool
+		kind = sqltype.Bool
 	case crdt.KindInt:
-		kind = scalar.Int
+		kind = sqltype.Int
 	case crdt.KindFloat:
-		kind = scalar.Float
+		kind = sqltype.Float
 	default:
-		kind = scalar.Decimal
+		kind = sqltype.Decimal
 	}
-	none := func(sql.Expr, scalar.Type) (scalar.Expr, bool, error) { return scalar.Expr{}, false, nil }
-	return scalar.Translate(&sql.Literal{Pos: at.Place(), Kind: sql.String, Text: string(v.AppendJSON(nil))}, scalar.Type{Kind: kind}, none)
+	none := func(sql.Expr, sqltype.Type) (scalar.Expr, bool, error) { return scalar.Expr{}, false, nil }
+	return scalar.Translate(&sql.Literal{Pos: at.Place(), Kind: sql.String, Text: string(v.AppendJSON(nil))}, sqltype.Type{Kind: kind}, none)
 }
 
 // ofSession returns what a function without arguments says of the session, or null if there is no such function.
-func (p *planner) ofSession(function string) (crdt.Value, scalar.Type) {
+func (p *planner) ofSession(function string) (crdt.Value, sqltype.Type) {
 	s := p.session
 	local := time.UnixMilli(times.ToLocal(s.Now.UnixMilli(), cmp.Or(s.Zone, time.UTC)))
 	switch function {
 	case "now", "current_timestamp", "transaction_timestamp", "statement_timestamp", "clock_timestamp":
 		return Time(s.Now.UnixMilli()), timeType
 	case "current_date":
-		return Time(local.Truncate(24 * time.Hour).UnixMilli()), scalar.Date
+		return Time(local.Truncate(24 * time.Hour).UnixMilli()), sqltype.Of(sqltype.Date)
 	case "localtimestamp":
-		return Time(local.UnixMilli()), scalar.LocalTime
+		return Time(local.UnixMilli()), sqltype.Of(sqltype.Timestamp)
 	case "version":
 		return crdt.Text(s.Version), textType
 	case "current_user", "session_user", "current_role", "user":
@@ -189,7 +190,7 @@ func (p *planner) ofSession(function string) (crdt.Value, scalar.Type) {
 	case "current_schema":
 		return crdt.Text(pgcatalog.Public), textType
 	}
-	return crdt.Null(), scalar.Type{}
+	return crdt.Null(), sqltype.Type{}
 }
 
 // setting translates current_setting of a constant as a constant.
@@ -210,7 +211,7 @@ func (s scope) setting(c *sql.Call) (scalar.Expr, error) {
 }
 
 // evaluate returns the value of an expression that reads no row. While the query is described that is null. what names its place.
-func (p *planner) evaluate(e sql.Expr, want scalar.Type, what string) (crdt.Value, error) {
+func (p *planner) evaluate(e sql.Expr, want sqltype.Type, what string) (crdt.Value, error) {
 	t, err := p.level(surroundings{}).constants().typed(e, want, what)
 	if err != nil || !p.running {
 		return crdt.Null(), err

@@ -294,7 +294,7 @@ func (l *level) merge(j *sql.Join, x, y sql.Expr) sql.Expr {
 		x, y = y, x
 	}
 	a, b := l.slotOf(x), l.slotOf(y)
-	if j.Type != "full" && a != nil && b != nil && a.Type.Kind == b.Type.Kind && a.Type.IsLocal() == b.Type.IsLocal() {
+	if j.Type != "full" && a != nil && b != nil && a.Type.Base() == b.Type.Base() && a.Type.IsLocal() == b.Type.IsLocal() {
 		return x
 	}
 	return &sql.Call{Pos: j.Pos, Name: "coalesce", Args: []sql.Expr{x, y}}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/pgcatalog"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -30,9 +31,9 @@ func (s scope) call(c *sql.Call) (x scalar.Expr, ok bool, err error) {
 	case s.wholeRow(c) != nil:
 		x, err = s.rowInJSON(c, s.wholeRow(c))
 	case c.Name == "set_config":
-		x, err = s.function(c, pgcatalog.Function{Takes: []scalar.Type{textType, textType, boolType}, Gives: textType, Call: s.setConfig})
+		x, err = s.function(c, pgcatalog.Function{Takes: []sqltype.Type{textType, textType, boolType}, Gives: textType, Call: s.setConfig})
 	case c.Name == "pg_typeof" && len(c.Args) == 1:
-		x, err = s.translate(c.Args[0], scalar.Type{})
+		x, err = s.translate(c.Args[0], sqltype.Type{})
 		x = scalar.Quoted(pgcatalog.TypeOf(x.Type).Name)
 	case !v.IsNull() && len(c.Args) == 0:
 		x, err = constant(c, v, t)
@@ -48,20 +49,20 @@ func (s scope) call(c *sql.Call) (x scalar.Expr, ok bool, err error) {
 func isComputed(e sql.Expr) bool { return isColumn(e) || is[*sql.Call](e) || is[*sql.Subquery](e) }
 
 // argument translates an argument of a type, or of any for the zero Type. A float stands for every number.
-func (s scope) argument(c *sql.Call, e sql.Expr, want scalar.Type) (*term, error) {
-	if want.Kind == scalar.Unknown {
+func (s scope) argument(c *sql.Call, e sql.Expr, want sqltype.Type) (*term, error) {
+	if want.Kind == sqltype.Unknown {
 		return s.result(e)
 	}
 	t, err := s.term(e, want)
 	if err != nil {
 		return nil, err
 	}
-	switch has := t.Type.Kind; {
-	case has == scalar.Any, want.Kind == scalar.Float && (has == scalar.Int || has == scalar.Float || has == scalar.Decimal):
+	switch has := t.Type.Base(); {
+	case has == sqltype.Any, want.Kind == sqltype.Float && (has == sqltype.Int || has == sqltype.Float || has == sqltype.Decimal):
 		t.Type = want
-	case has != want.Kind:
+	case has != want.Base():
 		return nil, sql.Errorf(e, sql.WrongType, sql.CastOrOther, "an argument of %s must be %s, not %s", c.Name, want, t.Type)
-	case has == scalar.Text:
+	case has == sqltype.Text:
 		t.Type = want
 	}
 	return t, nil
@@ -136,7 +137,7 @@ func (s scope) interval(e sql.Expr) (scalar.Expr, error) {
 	if t.Type.IsInterval() {
 		return t.Expr, nil
 	}
-	return s.callOf(e, "interval", pgcatalog.Function{Gives: scalar.Interval, Call: func(_ *pgcatalog.Catalog, args []crdt.Value) (crdt.Value, error) {
+	return s.callOf(e, "interval", pgcatalog.Function{Gives: sqltype.Of(sqltype.Interval), Call: func(_ *pgcatalog.Catalog, args []crdt.Value) (crdt.Value, error) {
 		read, ok := sql.AsInterval(&sql.Literal{Kind: sql.String, Text: args[0].Text()})
 		if !ok || read.Months != 0 {
 			return crdt.Null(), sql.Errorf(e, sql.WrongValue, "one without months, such as '3 days'", "%s is no interval", show(args[0]))
@@ -167,7 +168,7 @@ func (s scope) nameOfReference(e sql.Expr) (scalar.Expr, error) {
 }
 
 // reference casts a name or a number to a type of the catalog.
-func (s scope) reference(e sql.Expr, to scalar.Type) (scalar.Expr, error) {
+func (s scope) reference(e sql.Expr, to sqltype.Type) (scalar.Expr, error) {
 	want := textType
 	if !pgcatalog.IsReference(to) {
 		want = to
@@ -176,7 +177,7 @@ func (s scope) reference(e sql.Expr, to scalar.Type) (scalar.Expr, error) {
 	switch {
 	case err != nil:
 		return scalar.Expr{}, err
-	case t.Type.Kind == scalar.Int && to.Kind == scalar.Int:
+	case t.Type.Kind == sqltype.Int && to.Kind == sqltype.Int:
 		return t.As(to), nil
 	}
 	t.Type = textType

@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
@@ -18,26 +19,26 @@ type finisher func(a *aggregation, rows []numbered) (crdt.Value, error)
 // gatherer is an aggregate that needs all its values. It uses no cell, since a cell's size has a bound.
 type gatherer struct {
 	usage   string
-	takes   []scalar.Type // the zero Type stands for any
-	as      []string      // what it takes in place of each argument $1; nil for the arguments themselves
-	ordered bool          // its value is that of WITHIN GROUP, and comes before its arguments
-	nulls   bool          // it takes null values too
-	gives   func(value scalar.Type) scalar.Type
+	takes   []sqltype.Type // the zero Type stands for any
+	as      []string       // what it takes in place of each argument $1; nil for the arguments themselves
+	ordered bool           // its value is that of WITHIN GROUP, and comes before its arguments
+	nulls   bool           // it takes null values too
+	gives   func(value sqltype.Type) sqltype.Type
 	finish  finisher
 }
 
-var floatType = scalar.Type{Kind: scalar.Float}
+var floatType = sqltype.Type{Kind: sqltype.Float}
 
-func itself(t scalar.Type) scalar.Type { return t }
+func itself(t sqltype.Type) sqltype.Type { return t }
 
 var gatherers = map[string]gatherer{
-	"string_agg": {usage: "string_agg(x, ',' ORDER BY y)", takes: []scalar.Type{textType, textType}, gives: itself, finish: concatenate},
-	"array_agg":  {usage: "array_agg(x ORDER BY y)", takes: []scalar.Type{{}}, nulls: true, gives: scalar.ArrayOf, finish: collect},
-	"mode":       {usage: "mode() WITHIN GROUP (ORDER BY x)", takes: []scalar.Type{{}}, ordered: true, gives: itself, finish: mode},
+	"string_agg": {usage: "string_agg(x, ',' ORDER BY y)", takes: []sqltype.Type{textType, textType}, gives: itself, finish: concatenate},
+	"array_agg":  {usage: "array_agg(x ORDER BY y)", takes: []sqltype.Type{{}}, nulls: true, gives: sqltype.ArrayOf, finish: collect},
+	"mode":       {usage: "mode() WITHIN GROUP (ORDER BY x)", takes: []sqltype.Type{{}}, ordered: true, gives: itself, finish: mode},
 
-	"percentile_cont": {usage: "percentile_cont(0.5) WITHIN GROUP (ORDER BY x)", takes: []scalar.Type{floatType, floatType}, ordered: true,
+	"percentile_cont": {usage: "percentile_cont(0.5) WITHIN GROUP (ORDER BY x)", takes: []sqltype.Type{floatType, floatType}, ordered: true,
 		gives: itself, finish: percentiles(interpolated)},
-	"percentile_disc": {usage: "percentile_disc(0.5) WITHIN GROUP (ORDER BY x)", takes: []scalar.Type{{}, floatType}, ordered: true,
+	"percentile_disc": {usage: "percentile_disc(0.5) WITHIN GROUP (ORDER BY x)", takes: []sqltype.Type{{}, floatType}, ordered: true,
 		gives: itself, finish: percentiles(discrete)},
 
 	"json_agg": jsonArray, "jsonb_agg": jsonArray, "json_object_agg": jsonObject, "jsonb_object_agg": jsonObject,
@@ -82,8 +83,8 @@ func (s scope) gatherer(a *aggregation, g gatherer) (err error) {
 	if g.ordered && len(a.args) > 1 {
 		a.fraction = a.args[1]
 		a.args = a.args[:1]
-		if a.fraction.Type.Kind == scalar.List {
-			a.gives = scalar.ArrayOf(a.gives)
+		if a.fraction.Type.Kind == sqltype.List {
+			a.gives = sqltype.ArrayOf(a.gives)
 		}
 	}
 	return nil
@@ -92,7 +93,7 @@ func (s scope) gatherer(a *aggregation, g gatherer) (err error) {
 // fractions translates the argument of a percentile: a number, or an array of them.
 func (s scope) fractions(e sql.Expr) (*term, error) {
 	t, err := s.constants().term(e, floatType)
-	if err == nil && t.Type.Kind != scalar.List {
+	if err == nil && t.Type.Kind != sqltype.List {
 		t.Type = floatType
 	}
 	return t, err
@@ -245,7 +246,7 @@ func ofPairs(formula func(moments) float64) gatherer {
 		}
 		return crdt.Null(), nil
 	}
-	return gatherer{usage: "two numbers, y and x", takes: []scalar.Type{floatType, floatType}, gives: itself, finish: finish}
+	return gatherer{usage: "two numbers, y and x", takes: []sqltype.Type{floatType, floatType}, gives: itself, finish: finish}
 }
 
 func percentiles(at func(rows []numbered, fraction float64) crdt.Value) finisher {

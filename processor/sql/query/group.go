@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
@@ -105,9 +106,9 @@ func (g *grouping) answer(e sql.Expr) (x scalar.Expr, ok bool, err error) {
 	case !has(e, isColumn) || has(e, isAggregate) || has(e, is[*sql.Subquery]):
 		return x, false, nil
 	}
-	x, err = g.rows().translate(e, scalar.Type{}) // what fails here fails again in one of its parts, or is no key
+	x, err = g.rows().translate(e, sqltype.Type{}) // what fails here fails again in one of its parts, or is no key
 	if i := g.keyOf(x); i >= 0 && err == nil {
-		if x.Type.Kind == scalar.Unknown { // a cast may change the type, and not the translation
+		if x.Type.Kind == sqltype.Unknown { // a cast may change the type, and not the translation
 			x.Type = g.keys[i].Type
 		}
 		return g.field(ofGroup, i, x.Type, ofGroups), true, nil

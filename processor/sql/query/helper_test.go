@@ -11,8 +11,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 type relations []Relation
@@ -20,7 +20,7 @@ type relations []Relation
 func (r relations) Relations(context.Context) ([]Relation, error) { return r, nil }
 
 var (
-	moneyType = scalar.Type{Kind: scalar.Decimal, Scale: 2}
+	moneyType = sqltype.Type{Kind: sqltype.Decimal, Scale: 2}
 
 	nine    = time.Date(2026, 3, 5, 9, 0, 0, 0, time.UTC)
 	session = Session{User: "ada", Database: "watershed", Version: "PostgreSQL 16.0", Now: nine.Add(150 * time.Minute),
@@ -89,7 +89,7 @@ func counting(n int64, label string, made *int64) relations {
 	}}}
 }
 
-func prepare(source Source, text string, params ...scalar.Type) (*Query, error) {
+func prepare(source Source, text string, params ...sqltype.Type) (*Query, error) {
 	statements, err := sql.Parse(text)
 	if err != nil {
 		return nil, err

@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
@@ -13,11 +14,11 @@ import (
 // inJSON is the text of a value in JSON, also of null.
 const inJSON = "coalesce(to_json($1)::text, 'null')"
 
-func jsonType(scalar.Type) scalar.Type { return scalar.JSON }
+func jsonType(sqltype.Type) sqltype.Type { return sqltype.Of(sqltype.JSON) }
 
 var (
-	jsonArray  = gatherer{usage: "json_agg(x ORDER BY y)", takes: []scalar.Type{{}}, as: []string{inJSON}, gives: jsonType, finish: enclosing("[", "]")}
-	jsonObject = gatherer{usage: "json_object_agg(name, x)", takes: []scalar.Type{{}, {}}, as: []string{"to_json($1::text)::text", inJSON}, nulls: true,
+	jsonArray  = gatherer{usage: "json_agg(x ORDER BY y)", takes: []sqltype.Type{{}}, as: []string{inJSON}, gives: jsonType, finish: enclosing("[", "]")}
+	jsonObject = gatherer{usage: "json_object_agg(name, x)", takes: []sqltype.Type{{}, {}}, as: []string{"to_json($1::text)::text", inJSON}, nulls: true,
 		gives: jsonType, finish: enclosing("{ ", " }")}
 )
 
@@ -35,7 +36,7 @@ func (l *level) asKey(t *term) (*term, error) {
 
 // ordered returns a term whose values a sortKey can compare in place of those of t.
 func (l *level) ordered(t *term) (*term, error) {
-	if !t.Type.NeedsOrdering() {
+	if !scalar.NeedsOrdering(t.Type) {
 		return t, nil
 	}
 	return l.compile(scalar.Ordered(t.Expr), t.at)
@@ -89,7 +90,7 @@ func (s scope) rowInJSON(c *sql.Call, columns []name) (scalar.Expr, error) {
 		return scalar.Expr{}, sql.Errorf(c, sql.Unsupported, "json_build_object('a', a)", "a whole row that an outer join may lack is not supported")
 	}
 	values, err := each(columns, func(n name) (*term, error) { return s.result(sql.Fill(c, inJSON, n.expr)) })
-	return s.apply("row", scalar.JSON, values, func(values []crdt.Value) (crdt.Value, error) {
+	return s.apply("row", sqltype.Of(sqltype.JSON), values, func(values []crdt.Value) (crdt.Value, error) {
 		b := []byte{'{'}
 		for i, v := range values {
 			b = append(crdt.AppendQuoted(b, columns[i].column), ":"+v.Text()+","...)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
@@ -22,10 +23,10 @@ type matching struct {
 	key                  []crdt.Value
 }
 
-func (p *planner) matching(at sql.Node, sought []*term, member []scalar.Type) (*matching, error) {
+func (p *planner) matching(at sql.Node, sought []*term, member []sqltype.Type) (*matching, error) {
 	n := len(sought)
 	m := &matching{planner: p, at: at, sought: sought, pair: make([]crdt.Value, 2*n), key: make([]crdt.Value, n)}
-	s, values := p.over(at, append(lists.Map(sought, func(t *term) scalar.Type { return t.Type }), member...)...)
+	s, values := p.over(at, append(lists.Map(sought, func(t *term) sqltype.Type { return t.Type }), member...)...)
 	for i := range n {
 		t, err := s.result(&sql.Binary{Pos: at.Place(), Op: "=", X: values[i], Y: values[n+i]})
 		if err != nil {
@@ -139,7 +140,7 @@ func (s scope) operandsOf(e *sql.Quantified) (x, array *term, err error) {
 		}
 		want = x.Type
 	}
-	array, err = s.typed(e.Of, scalar.ArrayOf(want), "what follows ANY or ALL")
+	array, err = s.typed(e.Of, sqltype.ArrayOf(want), "what follows ANY or ALL")
 	if err != nil {
 		return nil, nil, err
 	}
@@ -152,7 +153,7 @@ func (s scope) operandsOf(e *sql.Quantified) (x, array *term, err error) {
 
 // inArray translates x = ANY (array). Most arrays are the same for all rows, so the last one is kept as a set.
 func (s scope) inArray(at sql.Node, x, array *term) (scalar.Expr, error) {
-	match, err := s.matching(at, []*term{x}, []scalar.Type{array.Type.Element()})
+	match, err := s.matching(at, []*term{x}, []sqltype.Type{array.Type.Element()})
 	memory := s.memory.part()
 	var last crdt.Value
 	var set *members

@@ -5,6 +5,7 @@ import (
 	"sort"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/frame"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -13,9 +14,9 @@ import (
 // windowFunction is a function that needs OVER.
 type windowFunction struct {
 	usage    string
-	takes    []scalar.Type // the zero Type stands for any
+	takes    []sqltype.Type // the zero Type stands for any
 	optional int
-	gives    scalar.Type // zero: that of its first argument
+	gives    sqltype.Type // zero: that of its first argument
 	value    func(*partition) (crdt.Value, error)
 }
 
@@ -29,12 +30,12 @@ var windowFunctions = map[string]windowFunction{
 	"dense_rank":   {"dense_rank()", nil, 0, intType, counted(func(p *partition) int { return p.ranks })},
 	"percent_rank": {"percent_rank()", nil, 0, floatType, func(p *partition) (crdt.Value, error) { return ratio(p.peers.from, len(p.rows)-1), nil }},
 	"cume_dist":    {"cume_dist()", nil, 0, floatType, func(p *partition) (crdt.Value, error) { return ratio(p.peers.to, len(p.rows)), nil }},
-	"ntile":        {"ntile(buckets)", []scalar.Type{intType}, 0, scalar.Integer, (*partition).tile},
-	"lag":          {"lag(x, rows, default)", []scalar.Type{{}, intType, {}}, 2, scalar.Type{}, func(p *partition) (crdt.Value, error) { return p.neighbour(-1) }},
-	"lead":         {"lead(x, rows, default)", []scalar.Type{{}, intType, {}}, 2, scalar.Type{}, func(p *partition) (crdt.Value, error) { return p.neighbour(+1) }},
-	"first_value":  {"first_value(x)", []scalar.Type{{}}, 0, scalar.Type{}, func(p *partition) (crdt.Value, error) { return p.ofFrame(1) }},
-	"last_value":   {"last_value(x)", []scalar.Type{{}}, 0, scalar.Type{}, func(p *partition) (crdt.Value, error) { return p.ofFrame(-1) }},
-	"nth_value":    {"nth_value(x, n)", []scalar.Type{{}, intType}, 0, scalar.Type{}, (*partition).nth},
+	"ntile":        {"ntile(buckets)", []sqltype.Type{intType}, 0, scalar.Integer, (*partition).tile},
+	"lag":          {"lag(x, rows, default)", []sqltype.Type{{}, intType, {}}, 2, sqltype.Type{}, func(p *partition) (crdt.Value, error) { return p.neighbour(-1) }},
+	"lead":         {"lead(x, rows, default)", []sqltype.Type{{}, intType, {}}, 2, sqltype.Type{}, func(p *partition) (crdt.Value, error) { return p.neighbour(+1) }},
+	"first_value":  {"first_value(x)", []sqltype.Type{{}}, 0, sqltype.Type{}, func(p *partition) (crdt.Value, error) { return p.ofFrame(1) }},
+	"last_value":   {"last_value(x)", []sqltype.Type{{}}, 0, sqltype.Type{}, func(p *partition) (crdt.Value, error) { return p.ofFrame(-1) }},
+	"nth_value":    {"nth_value(x, n)", []sqltype.Type{{}, intType}, 0, sqltype.Type{}, (*partition).nth},
 }
 
 func ratio(part, whole int) crdt.Value { return crdt.Float(float64(part) / float64(max(whole, 1))) }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/pace"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/pgcatalog"
@@ -154,9 +155,9 @@ func (q *Query) run(ctx context.Context, s Session, args []crdt.Value, out sink)
 }
 
 // shown returns a value of a type as the caller expects it. A parameter's value may have given it another type than was described.
-func (p *planner) shown(v crdt.Value, has, described scalar.Type) (crdt.Value, error) {
+func (p *planner) shown(v crdt.Value, has, described sqltype.Type) (crdt.Value, error) {
 	switch {
-	case has.Kind == described.Kind:
+	case has.Base() == described.Base():
 		return v, nil
 	case pgcatalog.IsReference(has):
 		return p.catalog.NameOf(has, v)

@@ -19,6 +19,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/zone"
 	"github.com/watershed-db/watershed/jepsen/postgres"
 	"github.com/watershed-db/watershed/processor/sql"
@@ -157,21 +158,21 @@ var layouts = map[uint32]string{
 }
 
 // agrees compares a value with PostgreSQL's text. A mean has fewer places here, and a float is summed without rounding.
-func (d *twins) agrees(v crdt.Value, t scalar.Type, want []byte, oid uint32) bool {
+func (d *twins) agrees(v crdt.Value, t sqltype.Type, want []byte, oid uint32) bool {
 	switch sameType := pgcatalog.TypeOf(t).OID == oid; {
 	case v.IsNull() || want == nil:
 		return v.IsNull() && want == nil
-	case t.Kind == scalar.Bool:
+	case t.Kind == sqltype.Bool:
 		return plain(v)[:1] == string(want)
-	case t.Kind == scalar.Time:
+	case t.IsTime():
 		at, _ := time.Parse(time.RFC3339, v.Text())
 		if !t.IsLocal() {
 			at = at.In(d.zone)
 		}
 		return sameType && slices.Contains([]string{string(want), string(want) + ":00"}, at.Format(layouts[oid]))
-	case t.Kind == scalar.Text:
+	case t.Base() == sqltype.Text:
 		return v.Text() == string(want) && (sameType || oid == pgtype.VarcharOID || oid == pgtype.NameOID)
-	case t.Kind == scalar.List:
+	case t.Kind == sqltype.List:
 		items, ok := scalar.ArrayItems(string(want))
 		element, _ := pgcatalog.ElementOf(oid)
 		return ok && slices.EqualFunc(slices.Collect(elements(v, t)), items, func(got, want crdt.Value) bool {

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // The codes of errors that only a query has.
@@ -58,7 +58,7 @@ type Session struct {
 // Query is a checked SELECT. It is safe for concurrent use.
 type Query struct {
 	Columns []Column
-	Params  []scalar.Type // none is Unknown
+	Params  []sqltype.Type // none is Unknown
 
 	sel       *sql.Select
 	source    Source
@@ -68,7 +68,7 @@ type Query struct {
 }
 
 // Prepare checks a SELECT. It infers the types of the parameters that params lacks or gives as Unknown.
-func Prepare(ctx context.Context, source Source, s *sql.Select, params []scalar.Type) (*Query, error) {
+func Prepare(ctx context.Context, source Source, s *sql.Select, params []sqltype.Type) (*Query, error) {
 	q := &Query{Params: slices.Clone(params), sel: s, source: source, relations: map[string]Relation{}}
 	if err := q.describe(ctx); err != nil {
 		return nil, err

@@ -9,7 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/internal/sqltype"
 )
 
 func TestAQueryGivesItsRows(t *testing.T) {
@@ -131,7 +131,7 @@ func TestParametersGetTheirTypesAndStandWhereConstantsDo(t *testing.T) {
 		{`SELECT TIME '09:00:00' = $1`, "text", []crdt.Value{text("9:00")}, "true"},
 		{`SELECT 1 + $1`, "bigint", []crdt.Value{text("one")}, "42804 1:12: parameter $1 is"},
 	} {
-		types := strings.Join(lists.Map(mustPrepare(t, sales(nil), c.query).Params, scalar.Type.String), " ")
+		types := strings.Join(lists.Map(mustPrepare(t, sales(nil), c.query).Params, sqltype.Type.String), " ")
 		got := answer(sales(nil), c.query, c.args...)
 		if types != c.types || got != c.want && !(strings.Contains(c.want, ": ") && strings.HasPrefix(got, c.want)) {
 			t.Errorf("%s\n got %s: %s\nwant %s: %s", c.query, types, got, c.types, c.want)

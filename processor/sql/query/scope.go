@@ -5,6 +5,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
@@ -83,9 +84,9 @@ func (l *level) usedSlots(of origins) (indexes []int) {
 }
 
 // over returns the scope of rows with values of some types, and the expressions that read those.
-func (p *planner) over(at sql.Node, types ...scalar.Type) (scope, []sql.Expr) {
+func (p *planner) over(at sql.Node, types ...sqltype.Type) (scope, []sql.Expr) {
 	l := p.level(surroundings{})
-	return l.rows(), lists.Map(types, func(t scalar.Type) sql.Expr { return l.addSlot(at, Column{Type: t}, 1) })
+	return l.rows(), lists.Map(types, func(t sqltype.Type) sql.Expr { return l.addSlot(at, Column{Type: t}, 1) })
 }
 
 // scope is the place of an expression in a SELECT. What is nil can't stand there.
@@ -101,7 +102,7 @@ func (l *level) rows() scope      { return scope{level: l} }
 func (l *level) constants() scope { return scope{level: l, constant: true} }
 
 // answer is a scalar.Scope.
-func (s scope) answer(e sql.Expr, want scalar.Type) (x scalar.Expr, ok bool, err error) {
+func (s scope) answer(e sql.Expr, want sqltype.Type) (x scalar.Expr, ok bool, err error) {
 	if err := s.count(e); err != nil {
 		return x, true, err
 	}
@@ -169,7 +170,7 @@ func (s scope) column(c *sql.Column) (scalar.Expr, error) {
 	case err != nil:
 		return scalar.Expr{}, err
 	case n.expr != nil:
-		return s.translate(placed(n.expr, c), scalar.Type{})
+		return s.translate(placed(n.expr, c), sqltype.Type{})
 	case s.outer.knows(c):
 		return s.outerColumn(c)
 	case len(c.Path) == 1 && c.Path[0].Text == "user":

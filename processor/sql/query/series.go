@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/pgcatalog"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -36,7 +37,7 @@ func (s scope) series(c *sql.Call) (*series, error) {
 	if len(c.Args) != 1 {
 		return nil, sql.Errorf(c, sql.UnknownFunction, "one array, of one dimension", "function %s does not exist for these arguments", c.Name)
 	}
-	array, err := s.argument(c, c.Args[0], scalar.ArrayOf(textType))
+	array, err := s.argument(c, c.Args[0], sqltype.ArrayOf(textType))
 	if err != nil {
 		return nil, err
 	}
@@ -119,10 +120,10 @@ func (s scope) stepArguments(c *sql.Call) (args []*term, stride sql.Expr, err er
 		return args, nil, err
 	}
 	t, err := scalar.Common(written[:2], s.answer, c.Name)
-	if err != nil || (t.Kind != scalar.Time && t.Kind != scalar.Text) {
+	if err != nil || (!t.IsTime() && t.Base() != sqltype.Text) {
 		return nil, nil, cmp.Or[error](err, wrong)
 	}
-	if t.Kind != scalar.Time || t.IsDate() {
+	if !t.IsTime() || t.IsDate() {
 		t = timeType
 	}
 	args, err = each(written[:2], func(e sql.Expr) (*term, error) { return s.as(e, t) })
@@ -192,8 +193,8 @@ func (x *expansion) add(c *sql.Call) (scalar.Expr, error) {
 	}
 	t := s.columns[0].Type
 	if len(s.columns) > 1 {
-		names := lists.Map(s.columns, func(c Column) sql.Name { return sql.Name{Text: c.Name, Written: c.Name} })
-		t = scalar.Type{Kind: scalar.List, Nested: &scalar.Nested{Form: scalar.RowForm, Names: names, Parts: typesOf(s.columns)}}
+		names := lists.Map(s.columns, func(c Column) sqltype.Name { return sqltype.Name{Text: c.Name, Written: c.Name} })
+		t = sqltype.Type{Kind: sqltype.List, Nested: &sqltype.Nested{Form: sqltype.RowForm, Names: names, Parts: typesOf(s.columns)}}
 	}
 	return x.compute(s.id, t, ofGroups, func([]crdt.Value) (crdt.Value, error) { return x.current[i], nil }), nil
 }

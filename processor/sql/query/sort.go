@@ -8,8 +8,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/special"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 	"github.com/watershed-db/watershed/processor/times"
 )
 
@@ -17,7 +17,7 @@ import (
 type sortKey struct {
 	value                  int // its index in the row
 	descending, nullsFirst bool
-	of                     scalar.Type
+	of                     sqltype.Type
 }
 
 func keyOf(o sql.Order, value int, t *term) sortKey {
@@ -25,20 +25,20 @@ func keyOf(o sql.Order, value int, t *term) sortKey {
 }
 
 // sortAlike reports whether the same values have one order in two types.
-func sortAlike(a, b scalar.Type) bool {
-	return a.IsInterval() == b.IsInterval() && a.HasJSON() == b.HasJSON() && a.IsInet() == b.IsInet()
+func sortAlike(a, b sqltype.Type) bool {
+	return a.IsInterval() == b.IsInterval() && a.HasJSON() == b.HasJSON() && (a.Kind == sqltype.Inet) == (b.Kind == sqltype.Inet)
 }
 
 func (k *sortKey) compare(a, b crdt.Value) int {
 	var c int
 	switch {
-	case k.of.Kind == scalar.Time:
+	case k.of.IsTime():
 		c = times.Compare(a.Text(), b.Text())
 	case k.of.IsInterval() && !a.IsNull() && !b.IsNull():
 		x, _ := times.ParseInterval(a.Text())
 		y, _ := times.ParseInterval(b.Text())
 		c = cmp.Compare(x, y)
-	case k.of.Kind == scalar.Float, k.of.Kind == scalar.Decimal:
+	case k.of.Kind == sqltype.Float, k.of.Kind == sqltype.Decimal:
 		c = compareNumbers(a, b)
 	default:
 		c = crdt.Compare(a, b) // null is least

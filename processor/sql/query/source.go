@@ -7,7 +7,7 @@ import (
 	"errors"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/internal/sqltype"
 )
 
 // Source has the relations that queries read.
@@ -32,7 +32,7 @@ type Finder interface {
 // A job's Float, Decimal or Time may also be the text of a special value, for which most expressions fail.
 type Column struct {
 	Name string
-	Type scalar.Type
+	Type sqltype.Type
 }
 
 // Relation is a job or a table.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
@@ -113,7 +114,7 @@ func (s scope) subquery(e *sql.Subquery) (scalar.Expr, error) {
 	case len(t.columns) != 1:
 		return scalar.Expr{}, sql.Errorf(e, sql.Syntax, "one column", "subquery has the wrong number of columns: %d", len(t.columns))
 	case e.Array:
-		gives, result = scalar.ArrayOf(t.columns[0].Type), allValues
+		gives, result = sqltype.ArrayOf(t.columns[0].Type), allValues
 	default:
 		gives, result = t.columns[0].Type, onlyValue
 	}
@@ -183,6 +184,6 @@ func (s scope) inSubquery(e *sql.Subquery, k *link, columns []Column, rows func(
 	}), nil
 }
 
-func typesOf(columns []Column) []scalar.Type {
-	return lists.Map(columns, func(c Column) scalar.Type { return c.Type })
+func typesOf(columns []Column) []sqltype.Type {
+	return lists.Map(columns, func(c Column) sqltype.Type { return c.Type })
 }

@@ -8,8 +8,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 	"github.com/watershed-db/watershed/proto/subscriber"
 )
 
@@ -51,7 +51,7 @@ const (
 // Subscription is a checked SUBSCRIBE. It is safe for concurrent use.
 type Subscription struct {
 	Columns []Column // _op, and then those of the query
-	Params  []scalar.Type
+	Params  []sqltype.Type
 
 	query    *Query
 	name     string // of its relation in the query
@@ -63,7 +63,7 @@ type Subscription struct {
 const rowByRow = "SELECT columns FROM one view WHERE a condition; for anything else, subscribe to a materialized view of the query"
 
 // PrepareSubscription is Prepare for a SUBSCRIBE.
-func PrepareSubscription(ctx context.Context, source Source, s *sql.Subscribe, params []scalar.Type) (*Subscription, error) {
+func PrepareSubscription(ctx context.Context, source Source, s *sql.Subscribe, params []sqltype.Type) (*Subscription, error) {
 	sel := s.Select
 	if !readsRowByRow(sel) {
 		return nil, sql.Errorf(sel, sql.Unsupported, rowByRow, "SUBSCRIBE can't follow this query")

@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/pace"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/sql"
@@ -41,23 +42,23 @@ const (
 	ofFunction = "f"
 )
 
-func bindingOf(t scalar.Type) expr.Binding {
-	b := expr.Binding{Type: expr.Number | expr.Null, Time: t.Kind == scalar.Time}
+func bindingOf(t sqltype.Type) expr.Binding {
+	b := expr.Binding{Type: expr.Number | expr.Null, Time: t.IsTime()}
 	switch {
-	case t.Kind == scalar.Int:
+	case t.Kind == sqltype.Int:
 		b.Numbers = expr.Integers
-	case t.Kind == scalar.Float:
+	case t.Kind == sqltype.Float:
 		b.Numbers = expr.Floats
-	case t.Kind == scalar.Decimal && t.Scale >= 0:
+	case t.Kind == sqltype.Decimal && t.Scale >= 0:
 		b.Numbers, b.Scale = expr.Decimals, t.Scale
-	case t.Kind != scalar.Decimal: // its uses are checked in SQL's terms already
+	case t.Kind != sqltype.Decimal: // its uses are checked in SQL's terms already
 		b.Type = expr.Any | expr.List
 	}
 	return b
 }
 
 // field returns the expression that reads value i of a row.
-func (l *level) field(of string, i int, t scalar.Type, needs origins) scalar.Expr {
+func (l *level) field(of string, i int, t sqltype.Type, needs origins) scalar.Expr {
 	name := of + strconv.Itoa(i)
 	b := bindingOf(t)
 	b.Slot = i
@@ -66,7 +67,7 @@ func (l *level) field(of string, i int, t scalar.Type, needs origins) scalar.Exp
 }
 
 // compute returns an expression for what no job can write. Two with the same id are equal, as GROUP BY needs; "" equals no other.
-func (l *level) compute(id string, t scalar.Type, needs origins, f evaluator) scalar.Expr {
+func (l *level) compute(id string, t sqltype.Type, needs origins, f evaluator) scalar.Expr {
 	name, known := l.computed[id]
 	if !known || id == "" {
 		name = ofFunction + strconv.Itoa(len(l.fields))
@@ -79,7 +80,7 @@ func (l *level) compute(id string, t scalar.Type, needs origins, f evaluator) sc
 }
 
 // apply returns the call of a function in Go.
-func (l *level) apply(function string, t scalar.Type, args []*term, f evaluator) scalar.Expr {
+func (l *level) apply(function string, t sqltype.Type, args []*term, f evaluator) scalar.Expr {
 	return l.compute(function+idOf(args), t, needsOf(args), func(row []crdt.Value) (crdt.Value, error) {
 		values := make([]crdt.Value, len(args))
 		taken, err := l.memory.evalAll(values, args, row)
@@ -110,31 +111,31 @@ func (l *level) needs(x scalar.Expr) (all origins) {
 	return all
 }
 
-func (s scope) translate(e sql.Expr, want scalar.Type) (scalar.Expr, error) {
+func (s scope) translate(e sql.Expr, want sqltype.Type) (scalar.Expr, error) {
 	return s.reader.Translate(e, want, s.answer)
 }
 
 // term translates an expression. One that has no type of its own gets want.
-func (s scope) term(e sql.Expr, want scalar.Type) (*term, error) {
+func (s scope) term(e sql.Expr, want sqltype.Type) (*term, error) {
 	x, err := s.translate(e, want)
 	if err != nil {
 		return nil, err
 	}
-	if x.Type.Kind == scalar.Unknown {
+	if x.Type.Kind == sqltype.Unknown {
 		x.Type = want
 	}
 	return s.compile(x, e)
 }
 
 // typed is term for an expression that must be of one type. what names its place.
-func (s scope) typed(e sql.Expr, want scalar.Type, what string) (*term, error) {
+func (s scope) typed(e sql.Expr, want sqltype.Type, what string) (*term, error) {
 	t, err := s.term(e, want)
 	switch {
 	case err != nil:
 		return nil, err
-	case t.Type.Kind == scalar.Any:
+	case t.Type.Kind == sqltype.Any:
 		t.Type = want
-	case t.Type.Kind != want.Kind:
+	case t.Type.Base() != want.Base():
 		return nil, sql.Errorf(e, sql.WrongType, sql.CastOrOther, "%s must be %s, not %s", what, want, t.Type)
 	}
 	return t, nil
@@ -142,8 +143,8 @@ func (s scope) typed(e sql.Expr, want scalar.Type, what string) (*term, error) {
 
 // result translates an expression that may be of any type. One that has none is a text.
 func (s scope) result(e sql.Expr) (*term, error) {
-	t, err := s.term(e, scalar.Type{})
-	if err == nil && t.Type.Kind == scalar.Unknown {
+	t, err := s.term(e, sqltype.Type{})
+	if err == nil && t.Type.Kind == sqltype.Unknown {
 		t.Type = textType
 	}
 	return t, err
@@ -152,7 +153,7 @@ func (s scope) result(e sql.Expr) (*term, error) {
 func (s scope) results(list []sql.Expr) ([]*term, error) { return each(list, s.result) }
 
 // as translates an expression, and gives it a type that it has in common with others.
-func (s scope) as(e sql.Expr, t scalar.Type) (*term, error) {
+func (s scope) as(e sql.Expr, t sqltype.Type) (*term, error) {
 	x, err := s.reader.TranslateAs(e, t, s.answer)
 	if err != nil {
 		return nil, err
@@ -252,7 +253,7 @@ func evalAll(values []crdt.Value, terms []*term, row []crdt.Value) (err error) {
 	return nil
 }
 
-func conform(at sql.Node, v crdt.Value, t scalar.Type) (crdt.Value, error) {
+func conform(at sql.Node, v crdt.Value, t sqltype.Type) (crdt.Value, error) {
 	v, ok := Conform(v, t)
 	if !ok {
 		return v, sql.Errorf(at, badData, "", "%s is no %s", show(v), t)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/special"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/internal/sqltype"
 )
 
 const timeLayout = "2006-01-02T15:04:05.000Z"
@@ -26,36 +26,36 @@ func Millis(v crdt.Value) (int64, bool) {
 
 // Conform returns v as a Column of that type holds it, and reports whether it can. A job's rows are less strict: a sum may be an integer in
 // one and a float in the next.
-func Conform(v crdt.Value, t scalar.Type) (crdt.Value, bool) {
+func Conform(v crdt.Value, t sqltype.Type) (crdt.Value, bool) {
 	kind := v.Kind()
 	if kind == crdt.KindNull {
 		return v, true
 	}
-	if _, ok := special.Number(v.Text()); ok && (t.Kind == scalar.Float || t.Kind == scalar.Decimal) {
+	if _, ok := special.Number(v.Text()); ok && (t.Kind == sqltype.Float || t.Kind == sqltype.Decimal) {
 		return v, true
 	}
-	switch t.Kind {
-	case scalar.Bool:
+	switch t.Base() {
+	case sqltype.Bool:
 		return v, kind == crdt.KindBool
-	case scalar.Int:
+	case sqltype.Int:
 		v = v.Canonical()
 		return v, v.Kind() == crdt.KindInt
-	case scalar.Float:
+	case sqltype.Float:
 		return floatOf(v)
-	case scalar.Decimal:
+	case sqltype.Decimal:
 		return decimalOf(v)
-	case scalar.Text:
+	case sqltype.Text:
 		if kind != crdt.KindText {
 			return crdt.Text(string(v.AppendJSON(nil))), true
 		}
-	case scalar.Time:
+	case sqltype.Timestamptz:
 		if kind == crdt.KindText && strings.Count(v.Text(), "-") > 1 && !strings.Contains(v.Text(), ":") { // so an array holds a date
 			return crdt.Text(v.Text() + "T00:00:00.000Z"), true
 		}
 		return v, kind == crdt.KindText
-	case scalar.List:
+	case sqltype.List:
 		return v, kind == crdt.KindList
-	case scalar.Any:
+	case sqltype.Any:
 		if kind == crdt.KindBig {
 			return decimalOf(v)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -66,7 +67,7 @@ func (w *windowing) add(c *sql.Call) (scalar.Expr, error) {
 		if err != nil {
 			return scalar.Expr{}, err
 		}
-		if f.gives.Kind == scalar.Unknown {
+		if f.gives.Kind == sqltype.Unknown {
 			f.gives = args[0].Type
 		}
 		return w.place(&windowCall{window: over, at: c, args: args, value: f.value}, c.Name+idOf(args), f.gives), nil
@@ -81,7 +82,7 @@ func (w *windowing) add(c *sql.Call) (scalar.Expr, error) {
 }
 
 // place adds a call unless there is an equal one, and returns its field.
-func (w *windowing) place(c *windowCall, id string, gives scalar.Type) scalar.Expr {
+func (w *windowing) place(c *windowCall, id string, gives sqltype.Type) scalar.Expr {
 	id = fmt.Sprint(id, " over ", c.id, c.byRange, c.byGroups, c.from.id(), c.to.id())
 	if w.computed[id] == "" {
 		w.calls = append(w.calls, c)

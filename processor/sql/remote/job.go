@@ -16,6 +16,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/apivalue"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -78,10 +79,10 @@ func (j *job) setColumns(dates, documents []string) {
 		}
 	}
 	for i, c := range j.columns {
-		if c.Type.Kind == scalar.Time && slices.Contains(dates, c.Name) {
-			j.columns[i].Type = scalar.Date
+		if c.Type.IsTime() && slices.Contains(dates, c.Name) {
+			j.columns[i].Type = sqltype.Of(sqltype.Date)
 		}
-		if c.Type.Kind == scalar.Text && slices.Contains(documents, c.Name) {
+		if c.Type.Base() == sqltype.Text && slices.Contains(documents, c.Name) {
 			j.columns[i].Type = scalar.JSONText
 		}
 	}

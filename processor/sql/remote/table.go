@@ -13,8 +13,8 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql/query"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -50,7 +50,7 @@ func (s source) table(listed *watershedv1.Table) query.Relation {
 	case owned:
 		columns = append(columns, query.Column{Name: "version", Type: textType}, query.Column{Name: "expires", Type: timeType})
 	case counter:
-		columns[1].Type = scalar.Type{Kind: scalar.Decimal}
+		columns[1].Type = sqltype.Type{Kind: sqltype.Decimal}
 	}
 	scan := func(ctx context.Context, s query.Scan) error { return scanError(t.scan(ctx, s)) }
 	return query.Relation{Name: t.name, Table: true, Columns: columns, Scan: scan}
@@ -83,7 +83,7 @@ func (t table) get(ctx context.Context, key crdt.Value, s query.Scan) error {
 	}
 	// A counter that was never written is 0 too, but has no row. Only a scan tells them apart.
 	return t.stream(ctx, s, &watershedv1.ScanTableRequest{Table: t.name, From: message(key), Limit: 1}, func(next *watershedv1.TableValue) error {
-		if k, err := read(next.GetKey(), scalar.Type{Kind: scalar.Any}); err != nil || crdt.Compare(k, key) != 0 {
+		if k, err := read(next.GetKey(), sqltype.Type{Kind: sqltype.Any}); err != nil || crdt.Compare(k, key) != 0 {
 			return err
 		}
 		return t.pass(ctx, next, s)

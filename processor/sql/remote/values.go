@@ -4,9 +4,9 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/apivalue"
 	"github.com/watershed-db/watershed/processor/sql/query"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 	"github.com/watershed-db/watershed/processor/times"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -15,17 +15,17 @@ import (
 const maxKeys = 128
 
 var (
-	boolType   = scalar.Type{Kind: scalar.Bool}
-	intType    = scalar.Type{Kind: scalar.Int}
-	textType   = scalar.Type{Kind: scalar.Text}
-	timeType   = scalar.Type{Kind: scalar.Time}
-	numberType = scalar.Type{Kind: scalar.Decimal, Scale: -1}
+	boolType   = sqltype.Type{Kind: sqltype.Bool}
+	intType    = sqltype.Type{Kind: sqltype.Int}
+	textType   = sqltype.Type{Kind: sqltype.Text}
+	timeType   = sqltype.Type{Kind: sqltype.Timestamptz}
+	numberType = sqltype.Type{Kind: sqltype.Decimal, Scale: -1}
 )
 
 // typeOf returns the type that a job's column has in the PostgreSQL sink.
-func typeOf(t *watershedv1.ColumnType, key bool) scalar.Type {
+func typeOf(t *watershedv1.ColumnType, key bool) sqltype.Type {
 	if t.GetTimePlaces() > 0 {
-		return scalar.Type{Kind: scalar.Time, Micros: true}
+		return sqltype.Type{Kind: sqltype.Timestamptz, Micros: true}
 	}
 	switch t.GetKind() {
 	case watershedv1.ColumnType_KIND_BOOL:
@@ -33,22 +33,22 @@ func typeOf(t *watershedv1.ColumnType, key bool) scalar.Type {
 	case watershedv1.ColumnType_KIND_INT:
 		return intType
 	case watershedv1.ColumnType_KIND_FLOAT:
-		return scalar.Type{Kind: scalar.Float}
+		return sqltype.Type{Kind: sqltype.Float}
 	case watershedv1.ColumnType_KIND_NUMBER:
 		return numberType
 	case watershedv1.ColumnType_KIND_DECIMAL:
-		return scalar.Type{Kind: scalar.Decimal, Scale: int(t.GetScale())}
+		return sqltype.Type{Kind: sqltype.Decimal, Scale: int(t.GetScale())}
 	case watershedv1.ColumnType_KIND_TEXT:
 		return textType
 	case watershedv1.ColumnType_KIND_TIME:
-		return scalar.Type{Kind: scalar.Time, Micros: true}
+		return sqltype.Type{Kind: sqltype.Timestamptz, Micros: true}
 	case watershedv1.ColumnType_KIND_LIST:
-		return scalar.Type{Kind: scalar.List}
+		return sqltype.Type{Kind: sqltype.List}
 	}
 	if key {
 		return textType
 	}
-	return scalar.Type{Kind: scalar.Any}
+	return sqltype.Type{Kind: sqltype.Any}
 }
 
 // unpackTimes replaces the numbers that stand for times in a stage's row.
@@ -68,7 +68,7 @@ func unpackTimes(values []*watershedv1.Value, types []*watershedv1.ColumnType) {
 const midnight = "T00:00:00.000Z"
 
 // read returns a message's value as a column of that type holds it.
-func read(m *watershedv1.Value, t scalar.Type) (crdt.Value, error) {
+func read(m *watershedv1.Value, t sqltype.Type) (crdt.Value, error) {
 	v, err := apivalue.Read(m)
 	if err != nil {
 		return v, err

@@ -101,7 +101,7 @@ func TranslateAggregate(c *sql.Call, s Scope) (Aggregate, error) {
 
 func (t *translator) aggregate(c *sql.Call) Aggregate {
 	spec, ok := aggregates[c.Name]
-	a, given := Aggregate{Name: spec.name, Type: Type{Kind: spec.gives, tally: spec.gives == Int}}, len(c.Args)
+	a, given := Aggregate{Name: spec.name, Type: Type{Kind: spec.gives, Tally: spec.gives == Int}}, len(c.Args)
 	switch {
 	case c.Name == distinctList && c.OrderBy != nil:
 		return t.distinctList(c)
@@ -131,7 +131,7 @@ func (t *translator) aggregate(c *sql.Call) Aggregate {
 		a.Type = of
 	}
 	if a.Name == "topk" {
-		a.Type.items = of.Kind
+		a.Type.Items = of.Base()
 	} else if spec.gives == List {
 		a.Type = collected(of)
 	}
@@ -143,19 +143,19 @@ func (t *translator) aggregate(c *sql.Call) Aggregate {
 	}
 	switch {
 	case a.Name == "sum" && of.Kind == Int:
-		a.Type.narrow = false
-		a.Type.tally = of.narrow || of.tally
-		a.Type.total = !of.narrow && !of.fraction
+		a.Type.Narrow = false
+		a.Type.Tally = of.Narrow || of.Tally
+		a.Type.Total = !of.Narrow && !of.Fraction
 	case (a.Name == "min" || a.Name == "max") && needsSortKey(of):
 		a.Name = "arg" + a.Name
 		a.Args = []Expr{SortKey(a.Args[0]), a.Args[0]}
 	case a.Name == "count" && c.Distinct:
 		a.Name = "distinct"
 	case a.Name == "avg" && of.Kind == Decimal:
-		a.Type = of.places(aggregate.QuotientPlaces)
-	case a.Name == "avg" && (of.Kind == Int || of.exact):
-		a.Type.exact = true
-		a.wide = of.Kind == Int && !of.narrow && !of.tally && !of.fraction
+		a.Type = places(of, aggregate.QuotientPlaces)
+	case a.Name == "avg" && (of.Kind == Int || of.Exact):
+		a.Type.Exact = true
+		a.wide = of.Kind == Int && !of.Narrow && !of.Tally && !of.Fraction
 	case a.Name == "avg" && of.Kind == Any: // that of decimals would be a decimal
 		a.Args[0] = convert(a.Args[0], a.Type)
 	case a.Name == "quantile":
@@ -181,7 +181,7 @@ func ExactMean(c *sql.Call, records, groups Scope) (_ Expr, ok bool, _ error) {
 	sum := t.expr(&sql.Call{Pos: c.Pos, Name: "sum", Args: c.Args, Filter: c.Filter}, Type{})
 	count := t.expr(&sql.Call{Pos: c.Pos, Name: "count", Args: c.Args, Filter: c.Filter}, Type{})
 	if a.wide {
-		a.Type.wide = true
+		a.Type.Wide = true
 		return Call("mean", a.Type, sum, count), true, t.err
 	}
 	return Call("quotient", Type{Kind: Decimal, Scale: -1}, sum, count), true, t.err

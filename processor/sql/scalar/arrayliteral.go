@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 )
@@ -54,5 +55,5 @@ func (t *translator) arrayLiteral(e *sql.Literal, want Type) Expr {
 			elements[i] = t.literal(&sql.Literal{Pos: e.Pos, Kind: sql.String, Text: item.Text()}, element).As(element)
 		}
 	}
-	return flatRow(elements).As(ArrayOf(element))
+	return flatRow(elements).As(sqltype.ArrayOf(element))
 }

@@ -37,13 +37,13 @@ func builtins() map[string]function {
 		"if_defined":       keepingType("if_defined"),
 		"json_keys":        givingTexts("json_keys"),
 		"json_query":       jsonQuery,
-		"json_strip_nulls": func(_ *translator, _ *sql.Call, x []Expr) Expr { return Call("json_strip_nulls", JSON, x...) },
+		"json_strip_nulls": func(_ *translator, _ *sql.Call, x []Expr) Expr { return Call("json_strip_nulls", jsonType, x...) },
 		"least":            oneOf,
 		"ltrim":            trimming("ltrim"),
 		"multiply96":       in96Bits,
 		"null_position":    nullPosition,
 		"nullif_outside":   keepingType("within"),
-		"read_date":        func(_ *translator, _ *sql.Call, x []Expr) Expr { return Call("read_date", Date, x...) },
+		"read_date":        func(_ *translator, _ *sql.Call, x []Expr) Expr { return Call("read_date", dateType, x...) },
 		"read_timestamp":   readTimestamp,
 		"round":            round,
 		"row":              row,
@@ -55,7 +55,7 @@ func builtins() map[string]function {
 		"strpos":           strpos,
 		"substr":           substr,
 		"uncut":            uncut,
-		"unix_millis":      func(_ *translator, _ *sql.Call, x []Expr) Expr { return ticks(x[0], Date) },
+		"unix_millis":      func(_ *translator, _ *sql.Call, x []Expr) Expr { return ticks(x[0], dateType) },
 		"wrap":             toBits,
 	}
 	all := map[string]function{}
@@ -78,7 +78,7 @@ func kindOf(t expr.Type) Kind {
 	case expr.Integer:
 		return Int
 	case expr.Moment:
-		return Time
+		return Timestamptz
 	}
 	switch t &^ expr.Null {
 	case expr.Bool:

@@ -11,15 +11,15 @@ import (
 
 // calendarFunctions have Flink's meaning where PostgreSQL lacks their names.
 var calendarFunctions = map[string]function{
-	"timestampadd":     {"timestampadd(HOUR, n, t)", []Kind{Text, Int, Time}, 0, timestampAdd},
-	"timestampdiff":    {"timestampdiff(HOUR, from, to)", []Kind{Text, Time, Time}, 0, timestampDiff},
+	"timestampadd":     {"timestampadd(HOUR, n, t)", []Kind{Text, Int, Timestamptz}, 0, timestampAdd},
+	"timestampdiff":    {"timestampdiff(HOUR, from, to)", []Kind{Text, Timestamptz, Timestamptz}, 0, timestampDiff},
 	"to_timestamp_ltz": {"to_timestamp_ltz(milliseconds, 3) or to_timestamp_ltz(seconds, 0)", []Kind{Float, Int}, 1, ofEpoch},
 	"from_unixtime":    {"from_unixtime(seconds, 'yyyy-MM-dd', 'zone')", []Kind{Int, Text, Text}, 2, fromUnixTime},
 	"unix_timestamp":   {"unix_timestamp(s, 'yyyy-MM-dd', 'zone')", []Kind{Text, Text, Text}, 2, unixTimestamp},
 	"to_date":          {"to_date(s, 'YYYY-MM-DD')", []Kind{Text, Text}, 0, means("to_timestamp($1, $2)::date")},
 	"justify_hours":    {"justify_hours(interval)", nil, 0, justifyHours},
 	"overlaps":         {"(a, b) OVERLAPS (c, d)", nil, 0, overlaps},
-	"last_day":         {"last_day(t)", []Kind{Time}, 0, means("(date_trunc('month', $1) + INTERVAL '1 month -1 day')::date")},
+	"last_day":         {"last_day(t)", []Kind{Timestamptz}, 0, means("(date_trunc('month', $1) + INTERVAL '1 month -1 day')::date")},
 	"make_date": {"make_date(year, month, day)", []Kind{Int, Int, Int}, 0,
 		means("to_date(repeat('0', 4 - length($1::text)) || $1 || '-' || $2 || '-' || $3, 'YYYY-FMMM-FMDD')")},
 }
@@ -48,7 +48,7 @@ func (t *translator) extractOfAge(field string, age *sql.Call) Expr {
 	if ageParts[field] == "" || len(age.Args) != 2 {
 		return t.fail(age, sql.Unsupported, lacking["age"], "this field of age is not supported")
 	}
-	a, b := t.argument(age, 0, Time), t.argument(age, 1, Time)
+	a, b := t.argument(age, 0, Timestamptz), t.argument(age, 1, Timestamptz)
 	sinceMonth := func(x Expr) Expr {
 		return t.formula(age, "sort_key($1::timestamp - date_trunc('month', $1::timestamp))", x)
 	}
@@ -71,8 +71,9 @@ func (t *translator) unit(c *sql.Call) *sql.Interval {
 func timestampAdd(t *translator, c *sql.Call, args []Expr) Expr {
 	one := t.unit(c)
 	typ := args[2].Type
-	typ.Kind = Time
-	typ.date = typ.date && one.Millis%millisPerDay == 0
+	if !typ.IsDate() || one.Millis%millisPerDay != 0 {
+		typ.Kind = timestampKind(typ.IsLocal())
+	}
 	if one.Months != 0 {
 		return Call("add_months", typ, args[2], Infix(args[1], "*", Whole(one.Months), integers))
 	}
@@ -95,7 +96,7 @@ func ofEpoch(t *translator, c *sql.Call, args []Expr) Expr {
 	if !ok || unit == "" {
 		return t.fail(c.Args[1], sql.Unsupported, "0 for seconds, 3 for milliseconds, 6 or 9", "this precision is not supported")
 	}
-	typ := Type{Kind: Time, Micros: places > 3}
+	typ := Type{Kind: Timestamptz, Micros: places > 3}
 	return Call("try", typ, timestamp(typ, args[0], Quoted(unit)))
 }
 
@@ -122,17 +123,17 @@ func dateFormat(t *translator, c *sql.Call, args []Expr) Expr {
 }
 
 func fromUnixTime(t *translator, c *sql.Call, args []Expr) Expr {
-	args[0] = timestamp(Type{Kind: Time}, args[0], Quoted("s"))
+	args[0] = timestamp(Type{Kind: Timestamptz}, args[0], Quoted("s"))
 	return dateFormat(t, c, args)
 }
 
 func unixTimestamp(t *translator, c *sql.Call, args []Expr) Expr {
-	return Call("div", integers, Pack(Call("scan_time", Type{Kind: Time}, t.lettered(c, args, true)...)), Whole(1000))
+	return Call("div", integers, Pack(Call("scan_time", Type{Kind: Timestamptz}, t.lettered(c, args, true)...)), Whole(1000))
 }
 
 func readTimestamp(t *translator, c *sql.Call, args []Expr) Expr {
 	if len(args) == 2 {
 		args = t.lettered(c, args, true)
 	}
-	return Call("read_time", LocalTime, args...)
+	return Call("read_time", localType, args...)
 }

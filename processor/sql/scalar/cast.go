@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/sql"
@@ -38,14 +39,14 @@ func (t *translator) literal(e *sql.Literal, want Type) Expr {
 	if x, ok := t.localLiteral(e, want); ok {
 		return x
 	}
-	if want.interval {
+	if want.IsInterval() {
 		if written, ok := sql.AsInterval(e); ok {
 			return t.interval(written)
 		}
 	}
-	x, ok := t.read(e.Text, want.Kind)
+	x, ok := t.read(e.Text, want.Base())
 	if !ok {
-		return t.fail(e, sql.WrongValue, map[Kind]string{Time: "a time such as '2026-03-05 09:00:00+00'"}[want.Kind], "'%s' is no %s", strict.Shorten(e.Text), want)
+		return t.fail(e, sql.WrongValue, map[Kind]string{Timestamptz: "a time such as '2026-03-05 09:00:00+00'"}[want.Base()], "'%s' is no %s", strict.Shorten(e.Text), want)
 	}
 	return x
 }
@@ -67,12 +68,12 @@ func (t *translator) read(s string, kind Kind) (Expr, bool) {
 			x = convert(x, Type{Kind: Float})
 		}
 		return x, ok && (kind != Int || x.Type.Kind == Int)
-	case Time:
+	case Timestamptz:
 		at, ok := instant(bare)
 		if us := at.UnixMicro(); us%1000 != 0 {
-			return Call("timestamp_us", Type{Kind: Time, Micros: true}, Quoted(times.MicroText(us))), ok
+			return Call("timestamp_us", Type{Kind: Timestamptz, Micros: true}, Quoted(times.MicroText(us))), ok
 		}
-		return Call("timestamp", Type{Kind: Time}, Quoted(at.UTC().Format("2006-01-02T15:04:05.000Z"))), ok
+		return Call("timestamp", Type{Kind: Timestamptz}, Quoted(at.UTC().Format("2006-01-02T15:04:05.000Z"))), ok
 	case Unknown:
 		return Quoted(s).As(Type{}), true
 	}
@@ -164,7 +165,7 @@ func convert(x Expr, to Type) Expr {
 		return decimal(x, to.Scale)
 	case to.Kind == Decimal && from.Kind == Int:
 		x = decimal(x, 0)
-	case to.Kind == Time && from.Kind != Time:
+	case to.IsTime() && !from.IsTime():
 		return timestamp(to, x)
 	}
 	return x.As(to)
@@ -184,33 +185,35 @@ func (t *translator) cast(e *sql.Cast) Expr {
 		return t.castTextual(e, to)
 	}
 	if e.To.Name == "interval" {
-		x := t.expr(e.X, Interval)
-		if x.Type.IsTimeOfDay() {
+		x := t.expr(e.X, intervalType)
+		if x.Type.Kind == sqltype.TimeOfDay {
 			return t.sinceMidnight(e, x)
 		}
-		if !x.Type.interval && !x.Equal(Null) {
+		if !x.Type.IsInterval() && !x.Equal(Null) {
 			return t.fail(e, sql.Unsupported, "n * INTERVAL '1 second'", "a cast of %s to interval is not supported", x.Type)
 		}
-		return x.As(Interval)
+		return x.As(intervalType)
 	}
 	if e.To.Name == "date" {
-		return Call("truncate_time", Type{Kind: Time, local: true, date: true}, t.castTo(e, Type{Kind: Time, local: true}), Quoted("day"))
+		return Call("truncate_time", dateType, t.castTo(e, Type{Kind: sqltype.Timestamp}), Quoted("day"))
 	}
 	to, err := TypeOf(e.To)
 	if err != nil {
 		t.err = err
 		return Null
 	}
-	if to.Kind == Time && len(e.To.Args) > 0 && e.To.Args[0] < 3 {
+	if to.IsTime() && len(e.To.Args) > 0 && e.To.Args[0] < 3 {
 		return t.fail(e.To, sql.Unsupported, "date_trunc('second', t), or the type without a precision", "a cast to a time of less than three places is not supported")
 	}
-	to.local = namesLocalTime(e.To)
-	to.Micros = to.Kind == Time && (len(e.To.Args) == 0 || e.To.Args[0] > 3)
+	if namesLocalTime(e.To) {
+		to.Kind = sqltype.Timestamp
+	}
+	to.Micros = to.IsTime() && (len(e.To.Args) == 0 || e.To.Args[0] > 3)
 	x := t.castTo(e, to)
 	if IsPadded(e.To) {
 		return Unpadded(t.formula(e, "left($1, $2)", x, Whole(int64(slices.Concat(e.To.Args, []int{1})[0]))))
 	}
-	if to.Kind == Text && len(e.To.Args) > 0 {
+	if to.Base() == Text && len(e.To.Args) > 0 {
 		return Call("left", to, x, Whole(int64(e.To.Args[0])))
 	}
 	return x
@@ -238,44 +241,48 @@ func (t *translator) tryCast(e sql.Cast) Expr {
 
 func (t *translator) castTo(e *sql.Cast, to Type) Expr {
 	want := to
-	want.json = to.json && !isLiteral(e.X)                           // the cast drops a constant's white space
-	want.local = to.local && (e.To.Name != "date" || isLiteral(e.X)) // clients send a date's parameter as an instant
+	switch {
+	case to.IsJSON() && isLiteral(e.X): // the cast drops a constant's white space
+		want.Kind = Text
+	case e.To.Name == "date" && !isLiteral(e.X): // clients send a date's parameter as an instant
+		want.Kind = Timestamptz
+	}
 	x := t.expr(e.X, want)
-	from := x.Type.Kind
-	readable := from.numeric() || from == Text || from == Any
-	if from == Time {
+	from := x.Type.Base()
+	readable := from.IsNumber() || from == Text || from == Any
+	if from == Timestamptz {
 		to.Micros = to.Micros && x.Type.Micros
 	}
 	switch {
-	case x.Type.Micros && to.Kind == Time && !to.Micros:
+	case x.Type.Micros && to.IsTime() && !to.Micros:
 		return timestamp(to, x)
-	case to.json && !x.Type.json:
+	case to.IsJSON() && !x.Type.IsJSON():
 		return t.asJSON(t.require(e.X, x, Text, "what is cast to JSON"), to)
-	case x.Type.interval && to.Kind != Text:
-		from = Time // for the advice
-	case to.Kind == Text && x.Type.IsInet():
+	case x.Type.IsInterval() && to.Base() != Text:
+		from = Timestamptz // for the advice
+	case to.Base() == Text && x.Type.Kind == sqltype.Inet:
 		return t.formula(e, "host($1) || '/' || masklen($1)", x)
 	case to.Kind == Bool && from == Text:
 		return Call("bool", to, x)
-	case x.Type.wide && to.Kind == Float:
+	case x.Type.Wide && to.Kind == Float:
 		return Call("float", to, x)
-	case x.Type.total && to.Kind == Int:
+	case x.Type.Total && to.Kind == Int:
 		return Call("int", to, x)
-	case x.Equal(Null), from == to.Kind && from != Decimal, from == Any && to.Kind == Bool:
+	case x.Equal(Null), from == to.Base() && from != Decimal, from == Any && to.Kind == Bool:
 		return x.As(to)
-	case to.Kind == Text && from != List:
+	case to.Base() == Text && from != List:
 		return asText(x)
 	case to.Kind == Bool && from == Int:
 		return Infix(x, "!=", Whole(0), to)
 	case to.Kind == Int && from == Bool:
 		return Choice(IsNull(x), Null, Choice(x, Whole(1), Whole(0), to), to)
-	case to.Kind == Time && (from == Text || from == Any):
+	case to.IsTime() && (from == Text || from == Any):
 		return convert(t.localText(x, to), to)
-	case to.Kind.numeric() && readable:
+	case to.Kind.IsNumber() && readable:
 		return t.asNumber(x, to)
 	}
-	expected := map[Kind]string{Time: "to_timestamp(seconds)", Bool: "a comparison"}[to.Kind]
-	if from == Time {
+	expected := map[Kind]string{Timestamptz: "to_timestamp(seconds)", Bool: "a comparison"}[to.Base()]
+	if from == Timestamptz {
 		expected = "extract(epoch FROM t)"
 	}
 	return t.fail(e, sql.WrongType, expected, "cannot cast type %s to %s", x.Type, to)
@@ -283,18 +290,18 @@ func (t *translator) castTo(e *sql.Cast, to Type) Expr {
 
 // asNumber casts a number or a text to a type of numbers.
 func (t *translator) asNumber(x Expr, to Type) Expr {
-	from := x.Type.Kind
+	from := x.Type.Base()
 	if from == Text {
 		x = Call("trim", x.Type, x)
 	}
 	switch {
-	case to.Kind == Int && from == Float && !x.Type.exact:
+	case to.Kind == Int && from == Float && !x.Type.Exact:
 		return Call("int", to, Call("round_even", x.Type, x))
 	case to.Kind == Int && (from == Decimal || from == Float):
 		return Call("int", to, Call("round", x.Type, x))
 	case to.Kind == Int:
 		return Call("int", to, decimal(x, 0))
-	case to.Kind == Decimal && to.Scale >= 0 && x.Type.unscaled:
+	case to.Kind == Decimal && to.Scale >= 0 && x.Type.Unscaled:
 		return decimal(x, to.Scale)
 	case to.Kind == Float || to.Scale >= 0:
 		return convert(x, to)
@@ -311,25 +318,25 @@ func (t *translator) asNumber(x Expr, to Type) Expr {
 // asText casts to text.
 func asText(x Expr) Expr {
 	switch typ := (Type{Kind: Text}); {
-	case x.Type.Kind == Text || x.Type.Kind == Unknown:
+	case x.Type.Base() == Text || x.Type.Kind == Unknown:
 		return x.As(typ)
-	case x.Type.Kind != Time:
+	case !x.Type.IsTime():
 		return Call("string", typ, x)
 	default:
-		return Call("format_time", typ, x, Quoted(x.Type.layout()))
+		return Call("format_time", typ, x, Quoted(layout(x.Type)))
 	}
 }
 
 // layout returns how PostgreSQL writes a type of times.
-func (t Type) layout() string {
-	if t.date {
+func layout(t Type) string {
+	if t.IsDate() {
 		return time.DateOnly
 	}
 	layout := time.DateTime + ".999"
 	if t.Micros {
 		layout += "999"
 	}
-	if !t.local {
+	if !t.IsLocal() {
 		layout += "-07"
 	}
 	return layout

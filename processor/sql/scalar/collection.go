@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 )
 
@@ -34,17 +35,19 @@ var collectionFunctions = map[string]function{
 	Elements:  {"UNNEST(array)", []Kind{Any}, 0, elements},
 	Positions: {"", nil, 0, positions},
 	Numbered: {"", []Kind{List}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr {
-		return Call("numbered", ArrayOf(listOf(PairForm, x[0].Type.Element(), Type{Kind: Int})), x...)
+		return Call("numbered", sqltype.ArrayOf(sqltype.ListOf(PairForm, x[0].Type.Element(), Type{Kind: Int})), x...)
 	}},
 	Padded: {"", []Kind{List}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr {
 		return Choice(Infix(Call("size", Type{Kind: Int}, x...), ">", Whole(0), boolean), x[0], Row(Null), x[0].Type)
 	}},
-	Steps: {"", []Kind{Time, Time, Int}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr {
+	Steps: {"", []Kind{Timestamptz, Timestamptz, Int}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr {
 		whole := Type{Kind: Int}
-		return Call("steps", ArrayOf(whole), Call("millis", whole, x[0]), Call("millis", whole, x[1]), x[2])
+		return Call("steps", sqltype.ArrayOf(whole), Call("millis", whole, x[0]), Call("millis", whole, x[1]), x[2])
 	}},
-	Series:   {"", []Kind{Int, Int, Int}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr { return Call("steps", ArrayOf(Type{Kind: Int}), x...) }},
-	OfMillis: {"", []Kind{Int}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr { return Unpack(x[0], Type{Kind: Time}) }},
+	Series: {"", []Kind{Int, Int, Int}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr {
+		return Call("steps", sqltype.ArrayOf(Type{Kind: Int}), x...)
+	}},
+	OfMillis: {"", []Kind{Int}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr { return Unpack(x[0], Type{Kind: Timestamptz}) }},
 }
 
 // alikeParts is either for the parts of a nested value, which are texts if nothing else tells.
@@ -56,7 +59,7 @@ func (t *translator) alikeParts(list []sql.Expr, what string) ([]Expr, Type) {
 
 func array(t *translator, c *sql.Call, _ []Expr) Expr {
 	items, typ := t.alikeParts(c.Args, "the array")
-	return flatRow(items).As(ArrayOf(typ))
+	return flatRow(items).As(sqltype.ArrayOf(typ))
 }
 
 func mapOf(t *translator, c *sql.Call, _ []Expr) Expr {
@@ -69,14 +72,14 @@ func mapOf(t *translator, c *sql.Call, _ []Expr) Expr {
 	}
 	keys, key := t.alikeParts(written[0], "the map's keys")
 	values, value := t.alikeParts(written[1], "the map's values")
-	if key.Kind != Text && key.Kind != Int {
+	if key.Base() != Text && key.Kind != Int {
 		return t.fail(c, sql.Unsupported, "texts or integers", "the keys of a map are %s", key)
 	}
 	var items []Expr
 	for i := range keys {
 		items = append(items, asText(keys[i]), values[i])
 	}
-	return Call("map_of", listOf(MapForm, key, value), flatRow(items))
+	return Call("map_of", sqltype.ListOf(MapForm, key, value), flatRow(items))
 }
 
 // arrayLength is PostgreSQL's if it names the dimension, which an empty array lacks.
@@ -109,7 +112,7 @@ func positions(t *translator, c *sql.Call, _ []Expr) Expr {
 		}
 		return Call("size", whole, x)
 	})
-	return Call("series", ArrayOf(whole), Whole(1), Call("greatest", whole, sizes...), Whole(1))
+	return Call("series", sqltype.ArrayOf(whole), Whole(1), Call("greatest", whole, sizes...), Whole(1))
 }
 
 // arrayCat takes null for an empty array.
@@ -125,17 +128,22 @@ func arrayCat(t *translator, c *sql.Call, _ []Expr) Expr {
 }
 
 func arraySearch(t *translator, c *sql.Call, args []Expr) Expr {
-	list, whole := args[0], Type{Kind: Int, narrow: true}
+	list, whole := args[0], Type{Kind: Int, Narrow: true}
 	sought := t.expr(c.Args[1], list.Type.Element())
 	if _, ok := common(list.Type.Element(), sought.Type); !ok || (list.Type.Nested != nil && !list.Type.Is(ArrayForm)) {
 		return t.fail(c, sql.WrongType, "an array, and a value of its elements' type", "%s of %s and %s", c.Name, list.Type, sought.Type)
 	}
-	dates := list.Type.Element().date
-	if _, literal := c.Args[1].(*sql.Literal); dates && !literal && sought.Type.Kind == Time && !sought.Type.date {
+	dates := list.Type.Element().IsDate()
+	if _, literal := c.Args[1].(*sql.Literal); dates && !literal && sought.Type.IsTime() && !sought.Type.IsDate() {
 		// The array has its dates as texts, and only a midnight equals one.
 		sought = t.formula(c, "CASE WHEN $1 = $1::date THEN $1::date::text ELSE $1::text END", sought)
+	} else if dates {
+		if sought.Type.IsTime() {
+			sought.Type.Kind = sqltype.Date
+		}
+		sought = asText(sought)
 	} else {
-		sought.Type.date = dates
+		sought.Type = undated(sought.Type)
 	}
 	list, sought = Key(list), keyAs(sought, list.Type.Element())
 	if c.Name == "array_remove" {
@@ -167,27 +175,27 @@ func flatten(t *translator, c *sql.Call, args []Expr) Expr {
 // givingTexts is as for a function that gives an array of texts.
 func givingTexts(name string) writer {
 	return func(_ *translator, _ *sql.Call, args []Expr) Expr {
-		return Call(name, ArrayOf(Type{Kind: Text}), args...)
+		return Call(name, sqltype.ArrayOf(Type{Kind: Text}), args...)
 	}
 }
 
 func mapParts(i int) writer {
 	return func(t *translator, c *sql.Call, args []Expr) Expr {
-		if typ := args[0].Type; !typ.Is(MapForm) || (i == 0 && typ.Nested.Parts[0].Kind != Text) {
+		if typ := args[0].Type; !typ.Is(MapForm) || (i == 0 && typ.Nested.Parts[0].Base() != Text) {
 			return t.fail(c, sql.WrongType, "a MAP whose keys are texts", "%s of %s", c.Name, typ)
 		}
-		return Call("pluck", ArrayOf(args[0].Type.Nested.Parts[i]), elements(t, c, args), Whole(int64(i)))
+		return Call("pluck", sqltype.ArrayOf(args[0].Type.Nested.Parts[i]), elements(t, c, args), Whole(int64(i)))
 	}
 }
 
 func elements(t *translator, c *sql.Call, args []Expr) Expr {
 	switch x := args[0]; {
 	case x.Type.Is(MapForm):
-		return Call("entries", ArrayOf(listOf(PairForm, x.Type.Nested.Parts...)), x)
+		return Call("entries", sqltype.ArrayOf(sqltype.ListOf(PairForm, x.Type.Nested.Parts...)), x)
 	case x.Type.Kind != List || x.Type.Is(RowForm):
 		return t.fail(c, sql.WrongType, "an ARRAY or a MAP", "UNNEST of %s", x.Type)
 	case isSplit(x):
-		return x.As(ArrayOf(Type{Kind: Text}))
+		return x.As(sqltype.ArrayOf(Type{Kind: Text}))
 	default:
 		return x
 	}

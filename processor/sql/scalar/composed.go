@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 )
 
@@ -132,7 +133,7 @@ func OfIntervals(c *sql.Call, s Scope) sql.Expr {
 	if (c.Name != "sum" && c.Name != "avg") || len(c.Args) != 1 || c.Distinct || c.OrderBy != nil {
 		return nil
 	}
-	if x, err := Translate(c.Args[0], Type{}, s); err != nil || !x.Type.interval {
+	if x, err := Translate(c.Args[0], Type{}, s); err != nil || !x.Type.IsInterval() {
 		return nil
 	}
 	return compose(c, "justify_hours("+c.Name+"(sort_key($1)) * (INTERVAL '1 ms' / 1000))", c.Args...)
@@ -148,13 +149,15 @@ var composingFunctions = map[string]function{
 	"or_zero":  {"or_zero(x)", []Kind{Any}, 0, orZero},
 
 	listedValues: {listedValues, []Kind{List, List}, 1, valuesOfList},
-	ofMicros:     {ofMicros, []Kind{Int}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr { return Unpack(x[0], Type{Kind: Time, Micros: true}) }},
+	ofMicros: {ofMicros, []Kind{Int}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr {
+		return Unpack(x[0], Type{Kind: Timestamptz, Micros: true})
+	}},
 }
 
 // orZero writes a value that is never null, and equal for equal arguments. Beside x IS NULL it is the key of a join in which nulls meet.
 func orZero(t *translator, c *sql.Call, args []Expr) Expr {
 	switch x := args[0]; {
-	case x.Type.Kind.numeric():
+	case x.Type.Kind.IsNumber():
 		return t.formula(c, "coalesce($1, 0)", x)
 	case x.Type.Kind == List, x.Type.Kind == Any:
 		return t.fail(c.Args[0], sql.WrongType, "a number, a text, a boolean or a time; CAST makes one", "could not identify an equality operator for a value that is %s", x.Type)
@@ -169,25 +172,27 @@ func uncut(_ *translator, _ *sql.Call, args []Expr) Expr {
 
 // collected returns the type of the list that an aggregate makes of values of a type.
 func collected(item Type) Type {
-	return Type{Kind: List, items: item.Kind, inner: &Nested{Form: ArrayForm, Parts: []Type{item}}}
+	return Type{Kind: List, Items: item.Base(), Inner: &Nested{Form: ArrayForm, Parts: []Type{item}}}
 }
 
 // arrayOfItems returns the type of an array with the items of an aggregate's list.
 func arrayOfItems(list Type) Type {
-	element := Type{Kind: cmp.Or(list.items, Any)}
-	element.Micros = element.Kind == Time
+	element := Type{Kind: cmp.Or(list.Items, Any)}
+	element.Micros = element.IsTime()
 	if element.Kind == Decimal {
 		element.Scale = -1
 	}
-	if list.inner == nil || list.inner.Form != ArrayForm {
-		return ArrayOf(element)
+	if list.Inner == nil || list.Inner.Form != ArrayForm {
+		return sqltype.ArrayOf(element)
 	}
-	item := list.inner.Parts[0]
-	element.json, element.inner = item.json, cmp.Or(item.Nested, item.inner)
-	element.local = item.local && !item.date
-	array := ArrayOf(element)
-	if !item.date { // a list has dates as times, and an array as their texts
-		array.inner = list.inner
+	item := list.Inner.Parts[0]
+	element.Inner = cmp.Or(item.Nested, item.Inner)
+	if item.IsJSON() || item.Kind == sqltype.Timestamp {
+		element.Kind = item.Kind
+	}
+	array := sqltype.ArrayOf(element)
+	if !item.IsDate() { // a list has dates as times, and an array as their texts
+		array.Inner = list.Inner
 	}
 	return array
 }

@@ -6,17 +6,17 @@ import "github.com/watershed-db/watershed/processor/sql"
 const declaredDigits, declaredPlaces = 38, 12
 
 // Declaration returns a column's type that holds the values of t. It is JSON if those are not known.
-func (t Type) Declaration() sql.Type {
+func Declaration(t Type) sql.Type {
 	switch {
-	case t.Kind == Int && t.narrow:
+	case t.Kind == Int && t.Narrow:
 		return sql.Type{Name: "int"}
 	case t.Kind == Decimal && t.Scale < 0:
 		return sql.Type{Name: "decimal", Args: []int{declaredDigits, declaredPlaces}}
 	case t.Kind == Decimal:
 		return sql.Type{Name: "decimal", Args: []int{declaredDigits, t.Scale}}
-	case t.Kind == Time && !t.date:
+	case t.IsTime() && !t.IsDate():
 		declared := sql.Type{Name: "timestamptz", Args: []int{3}}
-		if t.local {
+		if t.IsLocal() {
 			declared.Name = "timestamp"
 		}
 		if t.Micros {
@@ -26,9 +26,9 @@ func (t Type) Declaration() sql.Type {
 	case t.Kind == List && t.Nested != nil:
 		declared := sql.Type{Name: string(t.Nested.Form)}
 		for i, part := range t.Nested.Parts {
-			declared.Parts = append(declared.Parts, sql.ColumnDef{Type: part.Declaration()})
+			declared.Parts = append(declared.Parts, sql.ColumnDef{Type: Declaration(part)})
 			if i < len(t.Nested.Names) {
-				declared.Parts[i].Name = t.Nested.Names[i]
+				declared.Parts[i].Name = NameOf(t.Nested.Names[i], sql.Pos{})
 			}
 		}
 		return declared

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/sql"
@@ -15,24 +16,21 @@ import (
 // get that spelling.
 
 // JSONText is JSON that the clients of reads get as a text, as they do a job's columns. Beside what is no JSON it acts as one.
-var JSONText = Type{Kind: Text, json: true, Alias: "text"}
-
-// HasJSON reports whether the type is JSON, or has a part that is.
-func (t Type) HasJSON() bool { return t.jsonPlaces() != "" }
+var JSONText = Type{Kind: sqltype.JSON, Alias: "text"}
 
 // jsonPlaces returns the pattern by which a job file's functions find the JSON in a value, or "" if there is none.
-func (t Type) jsonPlaces() string { return t.pattern(false) }
+func jsonPlaces(t Type) string { return placesPattern(t, false) }
 
-// pattern is jsonPlaces. With numbered, it also marks the rows that have no names.
-func (t Type) pattern(numbered bool) string {
-	n := cmp.Or(t.Nested, t.inner)
+// placesPattern is jsonPlaces. With numbered, it also marks the rows that have no names.
+func placesPattern(t Type, numbered bool) string {
+	n := cmp.Or(t.Nested, t.Inner)
 	switch {
-	case t.json:
+	case t.IsJSON():
 		return "j"
 	case n == nil || t.Kind != List:
 		return ""
 	}
-	parts := lists.Map(n.Parts, func(part Type) string { return cmp.Or(part.pattern(numbered), "_") })
+	parts := lists.Map(n.Parts, func(part Type) string { return cmp.Or(placesPattern(part, numbered), "_") })
 	switch {
 	case numbered && n.Form == RowForm && n.Names == nil:
 		return "{" + strings.Join(parts, "") + "}"
@@ -49,10 +47,10 @@ func atJSON(function string, x Expr, of, gives Type) Expr {
 	switch {
 	case !of.HasJSON() || x.Equal(Null):
 		return x
-	case of.json:
+	case of.IsJSON():
 		return Call(function, gives, x)
 	}
-	return Call(function, gives, x, Quoted(of.jsonPlaces()))
+	return Call(function, gives, x, Quoted(jsonPlaces(of)))
 }
 
 // Key returns x in the one spelling of all values that equal it.
@@ -63,7 +61,7 @@ func keyAs(x Expr, of Type) Expr {
 	if _, done := argumentOf("json_canonical", x); done {
 		return x
 	}
-	if written, ok := text(x); ok && of.json {
+	if written, ok := text(x); ok && of.IsJSON() {
 		if canonical, ok := expr.CanonicalJSON(written); ok {
 			return Quoted(canonical).As(x.Type)
 		}
@@ -74,31 +72,31 @@ func keyAs(x Expr, of Type) Expr {
 // Ordered returns what sorts as x does in SQL. It is x unless its type NeedsOrdering.
 func Ordered(x Expr) Expr {
 	ordered := withNullsFirst(x)
-	if !x.Type.hasItems() || x.Equal(Null) {
+	if !hasItems(x.Type) || x.Equal(Null) {
 		return ordered
 	}
 	return Call("nulls_last", ordered.Type, ordered)
 }
 
 // NeedsOrdering reports whether the values of a type sort otherwise in SQL than in a job file: JSON, INET, and what may have null items.
-func (t Type) NeedsOrdering() bool { return t.HasJSON() || t.IsInet() || t.hasItems() }
+func NeedsOrdering(t Type) bool { return t.HasJSON() || t.Kind == sqltype.Inet || hasItems(t) }
 
 // hasItems reports whether the type is an array or a row of SQL, and no list that only the translation makes.
-func (t Type) hasItems() bool { return t.Kind == List && cmp.Or(t.Nested, t.inner) != nil }
+func hasItems(t Type) bool { return t.Kind == List && cmp.Or(t.Nested, t.Inner) != nil }
 
 // withNullsFirst is Ordered, except that null items stay the least.
 func withNullsFirst(x Expr) Expr {
-	if x.Type.hasItems() {
+	if hasItems(x.Type) {
 		return orderedAs(x, x.Type).As(Type{Kind: List})
 	}
-	if x.Type.IsInet() {
+	if x.Type.Kind == sqltype.Inet {
 		return inetOrder(x)
 	}
 	return orderedAs(x, x.Type)
 }
 
 func orderedAs(x Expr, of Type) Expr {
-	return atJSON("json_sort_key", x, of, Type{Kind: of.Kind})
+	return atJSON("json_sort_key", x, of, Type{Kind: of.Base()})
 }
 
 // SortKey returns what sorts as x does in a job file.
@@ -106,7 +104,7 @@ func SortKey(x Expr) Expr { return Ordered(Pack(x)) }
 
 // needsSortKey reports whether the values of a type don't sort as they are.
 func needsSortKey(t Type) bool {
-	return t.sortsPacked() || t.NeedsOrdering()
+	return sortsPacked(t) || NeedsOrdering(t)
 }
 
 // comparedAs returns operands in the form that keyAs or orderedAs gives them, if one of them has JSON.
@@ -129,17 +127,17 @@ func (t *translator) comparedAs(form func(Expr, Type) Expr, list []sql.Expr, ope
 }
 
 // isOnlyJSON reports whether an expression is JSON that no client takes for a text.
-func isOnlyJSON(x Expr) bool { return x.Type.json && x.Type.Alias == "" }
+func isOnlyJSON(x Expr) bool { return x.Type.IsJSON() && x.Type.Alias == "" }
 
 // jsonLiteral returns a text in quotes as JSON, and reports whether it is that and its place wants it.
 func (t *translator) jsonLiteral(e *sql.Literal, want Type) (Expr, bool) {
-	if !want.json || !expr.IsJSON(e.Text) {
+	if !want.IsJSON() || !expr.IsJSON(e.Text) {
 		return Null, false
 	}
 	if t.reader != nil {
 		return Quoted(e.Text).As(JSONText), true
 	}
-	return Quoted(e.Text).As(JSON), true
+	return Quoted(e.Text).As(jsonType), true
 }
 
 // asJSON casts a text. Earlier versions give null for one that is not valid.
@@ -155,12 +153,12 @@ func (t *translator) asJSON(x Expr, to Type) Expr {
 func (t *translator) joinedJSON(e *sql.Binary, x, y Expr) (Expr, bool) {
 	isJSON := func(written sql.Expr, x Expr) bool {
 		s, _ := text(x)
-		return x.Type.json || (isUntyped(written) && expr.IsJSON(s))
+		return x.Type.IsJSON() || (isUntyped(written) && expr.IsJSON(s))
 	}
 	if !isJSON(e.X, x) || !isJSON(e.Y, y) || (!isOnlyJSON(x) && !isOnlyJSON(y)) {
 		return Null, false
 	}
-	typ := JSON
+	typ := jsonType
 	if t.reader != nil && (!isOnlyJSON(x) || !isOnlyJSON(y)) {
 		typ = JSONText
 	}
@@ -169,16 +167,16 @@ func (t *translator) joinedJSON(e *sql.Binary, x, y Expr) (Expr, bool) {
 
 // withoutNames translates JSON minus a name or an array of names, and reports whether it is that.
 func (t *translator) withoutNames(e *sql.Binary, x, y Expr) (Expr, bool) {
-	if e.Op != "-" || !x.Type.json {
+	if e.Op != "-" || !x.Type.IsJSON() {
 		return Null, false
 	}
 	switch {
 	case y.Equal(Null):
-		return Null.As(JSON), true
-	case y.Type.Kind == Text && (!y.Type.json || isUntyped(e.Y)):
-		return Choice(IsNull(y), Null, Call("json_without", JSON, x, Row(y)), JSON), true
-	case y.Type.Is(ArrayForm) && y.Type.Element().Kind == Text:
-		return Call("json_without", JSON, x, y), true
+		return Null.As(jsonType), true
+	case y.Type.Base() == Text && (!y.Type.IsJSON() || isUntyped(e.Y)):
+		return Choice(IsNull(y), Null, Call("json_without", jsonType, x, Row(y)), jsonType), true
+	case y.Type.Is(ArrayForm) && y.Type.Element().Base() == Text:
+		return Call("json_without", jsonType, x, y), true
 	}
 	return t.fail(e, sql.WrongType, "a name, or an array of names", "operator does not exist: %s - %s", x.Type, y.Type), true
 }
@@ -206,9 +204,9 @@ const (
 var documentFunctions = map[string]function{
 	AsKey:      {AsKey, []Kind{Any}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr { return Key(x[0]) }},
 	jsonOrNull: {jsonOrNull, []Kind{Any}, 0, func(t *translator, _ *sql.Call, x []Expr) Expr { return t.inJSON(x[0]) }},
-	jsonMerged: {jsonMerged, []Kind{List}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr { return Call("json_concat", JSON, x...) }},
+	jsonMerged: {jsonMerged, []Kind{List}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr { return Call("json_concat", jsonType, x...) }},
 	jsonPair: {jsonPair, []Kind{Any, Any}, 0, func(t *translator, _ *sql.Call, x []Expr) Expr {
-		return Call("json_pair", JSON, asText(x[0]), t.inJSON(x[1]))
+		return Call("json_pair", jsonType, asText(x[0]), t.inJSON(x[1]))
 	}},
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/sql"
@@ -26,7 +27,7 @@ type writer func(t *translator, c *sql.Call, args []Expr) Expr
 // as writes a call of a job file's function with the same arguments.
 func as(name string, gives Kind) writer {
 	return func(_ *translator, _ *sql.Call, args []Expr) Expr {
-		return Call(name, Type{Kind: gives, narrow: gives == Int}, args...)
+		return Call(name, Type{Kind: gives, Narrow: gives == Int}, args...)
 	}
 }
 
@@ -172,10 +173,10 @@ func (t *translator) constant(e sql.Expr, what string) string {
 
 func oneOf(t *translator, c *sql.Call, _ []Expr) Expr {
 	args, typ := t.either(c.Args, Type{}, c.Name)
-	if typ.interval {
+	if typ.IsInterval() {
 		return intervalOf(Call(c.Name, integers, lists.Map(args, microsOf)...))
 	}
-	if (typ.json || typ.IsInet()) && c.Name != "coalesce" {
+	if (typ.IsJSON() || typ.Kind == sqltype.Inet) && c.Name != "coalesce" {
 		return t.extremeByComparison(c, args, typ)
 	}
 	return Call(c.Name, typ, args...)
@@ -201,12 +202,12 @@ func row(t *translator, c *sql.Call, _ []Expr) Expr {
 		args[i] = t.argument(c, i, Any)
 	}
 	inner := &Nested{Form: RowForm, Parts: lists.Map(args, func(x Expr) Type { return x.Type })}
-	return Call("row", Type{Kind: List, inner: inner}, args...)
+	return Call("row", Type{Kind: List, Inner: inner}, args...)
 }
 
 // rounded returns the type of a number that is made whole. PostgreSQL rounds an integer as a float.
 func rounded(typ Type) Type {
-	typ.Scale, typ.fraction = min(typ.Scale, 0), typ.Kind == Int
+	typ.Scale, typ.Fraction = min(typ.Scale, 0), typ.Kind == Int
 	return typ
 }
 
@@ -217,7 +218,7 @@ func rounding(name string) writer {
 func round(t *translator, c *sql.Call, args []Expr) Expr {
 	x := args[0]
 	switch {
-	case len(args) == 1 && x.Type.Kind == Float && !x.Type.exact:
+	case len(args) == 1 && x.Type.Kind == Float && !x.Type.Exact:
 		return Call("round_even", x.Type, x)
 	case len(args) == 1:
 		return Call("round", rounded(x.Type), x)
@@ -233,11 +234,11 @@ func round(t *translator, c *sql.Call, args []Expr) Expr {
 }
 
 func sign(_ *translator, _ *sql.Call, args []Expr) Expr {
-	return Call("sign", Type{Kind: Int, fraction: true}, args...)
+	return Call("sign", Type{Kind: Int, Fraction: true}, args...)
 }
 
 func div(_ *translator, _ *sql.Call, args []Expr) Expr {
-	return Call("div", Type{Kind: Int, fraction: true}, args...)
+	return Call("div", Type{Kind: Int, Fraction: true}, args...)
 }
 
 func mod(t *translator, c *sql.Call, _ []Expr) Expr {

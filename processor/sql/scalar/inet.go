@@ -1,15 +1,13 @@
 package scalar
 
 import (
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 )
 
 // An INET is the text that PostgreSQL prints. Unlike the other textual types, it does not sort as that text does.
 
-var inetType = Type{Kind: Text, textual: inet}
-
-// IsInet reports whether the type is INET.
-func (t Type) IsInet() bool { return t.textual == inet }
+var inetType = sqltype.Of(sqltype.Inet)
 
 var inetFunctions = map[string]function{
 	"host":        {"host(inet)", nil, 0, ofInet("split_part($1, '/', 1)")},
@@ -22,7 +20,7 @@ var inetFunctions = map[string]function{
 // address translates what must be an INET.
 func (t *translator) address(e sql.Expr, what string) Expr {
 	x := t.expr(e, inetType)
-	if !x.Type.IsInet() && !x.Equal(Null) {
+	if x.Type.Kind != sqltype.Inet && !x.Equal(Null) {
 		return t.fail(e, sql.WrongType, "a cast such as ip::inet", "%s must be inet, not %s", what, x.Type)
 	}
 	return x

@@ -13,7 +13,7 @@ const (
 var integers = Type{Kind: Int}
 
 // intervalOf returns the interval of some microseconds.
-func intervalOf(micros Expr) Expr { return Call("interval", Interval, micros) }
+func intervalOf(micros Expr) Expr { return Call("interval", intervalType, micros) }
 
 // microsOf undoes intervalOf.
 func microsOf(x Expr) Expr {
@@ -54,8 +54,8 @@ func justifyHours(t *translator, c *sql.Call, _ []Expr) Expr {
 	if len(c.Args) != 1 {
 		return t.misuse(c)
 	}
-	x := t.expr(c.Args[0], Interval)
-	if !x.Type.interval && !x.Equal(Null) {
+	x := t.expr(c.Args[0], intervalType)
+	if !x.Type.IsInterval() && !x.Equal(Null) {
 		return t.fail(c.Args[0], sql.WrongType, sql.CastOrOther, "the argument of %s must be an interval, not %s", c.Name, x.Type)
 	}
 	return intervalOf(microsOf(x))
@@ -70,25 +70,25 @@ func (t *translator) interval(e *sql.Interval) Expr {
 
 // temporal translates arithmetic whose operands are times or intervals. It reports whether it knows the operator for these.
 func (t *translator) temporal(e *sql.Binary, x, y Expr) (Expr, bool) {
-	if (e.Op == "+" && y.Type.Kind == Time) || (e.Op == "*" && y.Type.interval) {
+	if (e.Op == "+" && y.Type.IsTime()) || (e.Op == "*" && y.Type.IsInterval()) {
 		x, y = y, x
 	}
 	adds := e.Op == "+" || e.Op == "-"
-	fine := Type{Kind: Time, Micros: true, local: x.Type.local}
+	fine := Type{Kind: timestampKind(x.Type.IsLocal()), Micros: true}
 	switch a, b := x.Type, y.Type; {
-	case e.Op == "-" && a.date && b.date:
-		return Call("div", Type{Kind: Int, narrow: true}, Infix(ticks(x, Date), "-", ticks(y, Date), integers), Whole(millisPerDay)), true
-	case e.Op == "-" && a.Kind == Time && b.Kind == Time:
+	case e.Op == "-" && a.IsDate() && b.IsDate():
+		return Call("div", Type{Kind: Int, Narrow: true}, Infix(ticks(x, dateType), "-", ticks(y, dateType), integers), Whole(millisPerDay)), true
+	case e.Op == "-" && a.IsTime() && b.IsTime():
 		return intervalOf(Infix(ticks(x, fine), "-", ticks(y, fine), integers)), true
-	case adds && a.date && b.Kind == Int:
-		return ofTicks(Infix(ticks(x, Date), e.Op, Infix(y, "*", Whole(millisPerDay), integers), integers), Date), true
-	case adds && a.Kind == Time && b.interval:
+	case adds && a.IsDate() && b.Kind == Int:
+		return ofTicks(Infix(ticks(x, dateType), e.Op, Infix(y, "*", Whole(millisPerDay), integers), integers), dateType), true
+	case adds && a.IsTime() && b.IsInterval():
 		return ofTicks(Infix(ticks(x, fine), e.Op, microsOf(y), integers), fine), true
-	case adds && a.interval && b.interval:
+	case adds && a.IsInterval() && b.IsInterval():
 		return t.withDays(Infix(microsOf(x), e.Op, microsOf(y), integers), Infix(daysOf(x), e.Op, daysOf(y), integers)), true
-	case e.Op == "*" && a.interval && b.Kind.numeric():
+	case e.Op == "*" && a.IsInterval() && b.Kind.IsNumber():
 		return t.scaled(x, func(micros Expr) Expr { return t.formula(e, "($1 * $2)::bigint", micros, y) }), true
-	case e.Op == "/" && a.interval && b.Kind.numeric():
+	case e.Op == "/" && a.IsInterval() && b.Kind.IsNumber():
 		return t.scaled(x, func(micros Expr) Expr { return t.formula(e, "($1 / $2::float8)::bigint", micros, y) }), true
 	}
 	return Null, false
@@ -115,7 +115,7 @@ func (t *translator) extractOfInterval(c *sql.Call, field string, x Expr) Expr {
 	default:
 		x = t.formula(c, intervalParts[field], timePart)
 	}
-	x.Type.exact = x.Type.Kind == Float && c.Name == "extract"
+	x.Type.Exact = x.Type.Kind == Float && c.Name == "extract"
 	return x
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/sql"
 )
@@ -14,7 +15,7 @@ import (
 var jsonFunctions = map[string]function{
 	"json_value":             {"json_value(s, '$.a[0]')", []Kind{Text, Text, Any, Any}, 2, jsonValue},
 	"json_exists":            {"json_exists(s, '$.a[0]')", []Kind{Text, Text}, 0, means("CASE WHEN $1 IS NOT NULL THEN json_query($1, $2) IS NOT NULL END")},
-	"json_items":             {"json_items(s)", []Kind{Text}, 0, jsonItems(JSON, False)},
+	"json_items":             {"json_items(s)", []Kind{Text}, 0, jsonItems(jsonType, False)},
 	"json_items_text":        {"json_items_text(s)", []Kind{Text}, 0, jsonItems(Type{Kind: Text}, True)},
 	"json_extract_path":      {"json_extract_path(s, 'a', 'b')", nil, 0, jsonExtract},
 	"json_extract_path_text": {"json_extract_path_text(s, 'a', 'b')", nil, 0, jsonExtract},
@@ -63,12 +64,12 @@ func jsonValue(t *translator, c *sql.Call, args []Expr) Expr {
 
 func jsonQuery(t *translator, c *sql.Call, args []Expr) Expr {
 	path, _ := t.jsonPath(c)
-	return Call("json_query", JSON, args[0], path)
+	return Call("json_query", jsonType, args[0], path)
 }
 
 func jsonItems(element Type, asTexts Expr) writer {
 	return func(_ *translator, _ *sql.Call, args []Expr) Expr {
-		return Call("json_items", ArrayOf(element), args[0], asTexts)
+		return Call("json_items", sqltype.ArrayOf(element), args[0], asTexts)
 	}
 }
 
@@ -77,22 +78,22 @@ func pathItems(t *translator, c *sql.Call, args []Expr) Expr {
 	if problem := expr.QueryProblem(path); problem != nil {
 		return t.fail(c.Args[1], sql.Unsupported, problem.Expected+"; conditions in WHERE", "%s", problem.What)
 	}
-	return Call("json_select", ArrayOf(JSON), args[0], Quoted(path))
+	return Call("json_select", sqltype.ArrayOf(jsonType), args[0], Quoted(path))
 }
 
 func jsonSet(t *translator, c *sql.Call, _ []Expr) Expr {
 	if len(c.Args) != 3 {
 		return t.misuse(c)
 	}
-	path := t.expr(c.Args[1], ArrayOf(Type{Kind: Text}))
-	if !path.Type.Is(ArrayForm) || path.Type.Element().Kind != Text {
+	path := t.expr(c.Args[1], sqltype.ArrayOf(Type{Kind: Text}))
+	if !path.Type.Is(ArrayForm) || path.Type.Element().Base() != Text {
 		return t.fail(c.Args[1], sql.WrongType, "'{a,b}' or ARRAY['a', 'b']", "the path of %s must be an array of texts, not %s", c.Name, path.Type)
 	}
-	value := t.expr(c.Args[2], JSON)
-	if !value.Type.json && !value.Equal(Null) {
+	value := t.expr(c.Args[2], jsonType)
+	if !value.Type.IsJSON() && !value.Equal(Null) {
 		return t.fail(c.Args[2], sql.WrongType, "to_jsonb(x)", "the value of %s must be JSON, not %s", c.Name, value.Type)
 	}
-	return Call("json_set", JSON, t.argument(c, 0, Text), path, value)
+	return Call("json_set", jsonType, t.argument(c, 0, Text), path, value)
 }
 
 // jsonOperator translates ->, ->>, #> and #>>.
@@ -109,7 +110,7 @@ func (t *translator) jsonOperator(e *sql.Binary) Expr {
 		if at.Type.Kind != Int {
 			at = t.require(e.Y, at, Text, "the right of "+e.Op)
 		}
-		x = Call("json_get", JSON, x, at)
+		x = Call("json_get", jsonType, x, at)
 	}
 	if strings.HasSuffix(e.Op, ">>") {
 		return Call("json_text", Type{Kind: Text}, x)
@@ -120,9 +121,9 @@ func (t *translator) jsonOperator(e *sql.Binary) Expr {
 // descend follows names. One that is a number also counts the items of an array.
 func descend(x Expr, names []string) Expr {
 	for _, name := range names {
-		member := Call("json_get", JSON, x, Quoted(name))
+		member := Call("json_get", jsonType, x, Quoted(name))
 		if index, err := strconv.ParseInt(name, 10, 32); err == nil {
-			member = Call("coalesce", JSON, Call("json_get", JSON, x, Whole(index)), member)
+			member = Call("coalesce", jsonType, Call("json_get", jsonType, x, Whole(index)), member)
 		}
 		x = member
 		if x.root.size > expr.MaxLongBytes { // it is refused
@@ -143,26 +144,26 @@ func jsonExtract(t *translator, c *sql.Call, _ []Expr) Expr {
 // inJSON writes a value as JSON, also null.
 func (t *translator) inJSON(x Expr) Expr {
 	switch {
-	case x.Type.json:
-		return Call("coalesce", JSON, x, Quoted("null"))
+	case x.Type.IsJSON():
+		return Call("coalesce", jsonType, x, Quoted("null"))
 	case isWrittenRow(x): // its times keep their types
 		fields := make([]Expr, len(x.root.args))
 		for i, arg := range x.root.args {
-			fields[i] = t.jsonField(fmt.Sprint("f", i+1), Expr{arg, x.Type.inner.Parts[i]})
+			fields[i] = t.jsonField(fmt.Sprint("f", i+1), Expr{arg, x.Type.Inner.Parts[i]})
 		}
 		return enclosed("{", fields, "}")
-	case x.Type.pattern(true) != "":
-		return Call("to_json", JSON, x, Quoted(x.Type.pattern(true)))
-	case x.Type.Kind == Time:
-		x = Call("format_time", Type{Kind: Text}, x, Quoted(strings.NewReplacer(" ", "T", "-07", "-07:00").Replace(x.Type.layout())))
+	case placesPattern(x.Type, true) != "":
+		return Call("to_json", jsonType, x, Quoted(placesPattern(x.Type, true)))
+	case x.Type.IsTime():
+		x = Call("format_time", Type{Kind: Text}, x, Quoted(strings.NewReplacer(" ", "T", "-07", "-07:00").Replace(layout(x.Type))))
 	}
-	return Call("to_json", JSON, x)
+	return Call("to_json", jsonType, x)
 }
 
 // isWrittenRow reports whether an expression is ROW(...) itself.
 func isWrittenRow(x Expr) bool {
 	_, isCall := argumentOf("row", x)
-	return isCall && x.Type.Nested == nil && x.Type.inner != nil && x.Type.inner.Form == RowForm && x.Type.inner.Names == nil
+	return isCall && x.Type.Nested == nil && x.Type.Inner != nil && x.Type.Inner.Form == RowForm && x.Type.Inner.Names == nil
 }
 
 // jsonField writes a field of an object.
@@ -179,7 +180,7 @@ func enclosed(open string, parts []Expr, end string) Expr {
 		}
 		pieces = append(pieces, part)
 	}
-	return concatenated(append(pieces, Quoted(end))).As(JSON)
+	return concatenated(append(pieces, Quoted(end))).As(jsonType)
 }
 
 // concatenated joins any number of texts.
@@ -195,7 +196,7 @@ func buildArray(t *translator, c *sql.Call, _ []Expr) Expr {
 }
 
 func toJSON(t *translator, _ *sql.Call, args []Expr) Expr {
-	return Choice(IsNull(args[0]), Null, t.inJSON(args[0]), JSON)
+	return Choice(IsNull(args[0]), Null, t.inJSON(args[0]), jsonType)
 }
 
 func jsonObject(t *translator, c *sql.Call, _ []Expr) Expr {
@@ -216,7 +217,7 @@ func jsonObject(t *translator, c *sql.Call, _ []Expr) Expr {
 			after = "}"
 		}
 		name := Quoted(t.constant(c.Args[i], "a name"))
-		x = Call("concat", JSON, x, t.inJSON(name), Quoted(":"), t.inJSON(t.argument(c, i+1, Any)), Quoted(after))
+		x = Call("concat", jsonType, x, t.inJSON(name), Quoted(":"), t.inJSON(t.argument(c, i+1, Any)), Quoted(after))
 	}
 	return x
 }
@@ -227,7 +228,7 @@ func jsonArray(t *translator, c *sql.Call, _ []Expr) Expr {
 	for i := range items {
 		items[i] = t.formula(c, "',' || to_json($1)::text", t.argument(c, i, Any))
 	}
-	return t.formula(c, "'[' || substr($1, 2) || ']'", Call("concat", Type{Kind: Text}, items...)).As(JSON)
+	return t.formula(c, "'[' || substr($1, 2) || ']'", Call("concat", Type{Kind: Text}, items...)).As(jsonType)
 }
 
 func isJSON(t *translator, c *sql.Call, args []Expr) Expr {

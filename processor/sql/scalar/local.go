@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/sql"
 )
@@ -18,8 +19,8 @@ func namesLocalTime(t sql.Type) bool {
 // AsDeclared returns the type with those of its times local that a declaration has as TIMESTAMP.
 func AsDeclared(t Type, written sql.Type) Type {
 	switch {
-	case t.Kind == Time && !t.date && namesLocalTime(written):
-		t.local, t.declared = true, true
+	case t.IsTime() && !t.IsDate() && namesLocalTime(written):
+		t.Kind, t.OfColumn = sqltype.Timestamp, true
 	case t.Nested != nil && len(t.Nested.Parts) == len(written.Parts):
 		n := *t.Nested
 		n.Parts = slices.Clone(n.Parts)
@@ -32,8 +33,10 @@ func AsDeclared(t Type, written sql.Type) Type {
 }
 
 // ZonedAs returns a type of times that is local exactly if a declared column of another type is.
-func (t Type) ZonedAs(other Type) Type {
-	t.local, t.declared = other.local, other.declared
+func ZonedAs(t, other Type) Type {
+	if t.IsTime() && !t.IsDate() {
+		t.Kind, t.OfColumn = timestampKind(other.IsLocal()), other.OfColumn
+	}
 	return t
 }
 
@@ -47,7 +50,7 @@ func AsRead(written sql.Type) sql.Type {
 
 // fromZone returns the instant at which the clocks of a zone show a local time. If they do twice, PostgreSQL takes the second.
 func fromZone(x, zone Expr) Expr {
-	typ := Type{Kind: Time, Micros: x.Type.Micros}
+	typ := Type{Kind: Timestamptz, Micros: x.Type.Micros}
 	if name, _ := text(zone); name == "UTC" {
 		return Call("from_zone", typ, x, zone)
 	}
@@ -56,13 +59,13 @@ func fromZone(x, zone Expr) Expr {
 
 // firstFromZone translates from_zone, which takes the first, as Flink does.
 func firstFromZone(t *translator, c *sql.Call, args []Expr) Expr {
-	return Call("from_zone", Type{Kind: Time, Micros: args[0].Type.Micros}, args[0], t.zone(c.Args[1]))
+	return Call("from_zone", Type{Kind: Timestamptz, Micros: args[0].Type.Micros}, args[0], t.zone(c.Args[1]))
 }
 
 // dateAsInstant gives a date the type that PostgreSQL prefers where a function takes both kinds of times.
 func (t *translator) dateAsInstant(x Expr) Expr {
 	switch {
-	case !x.Type.date:
+	case !x.Type.IsDate():
 		return x
 	case t.reader == nil:
 		return x.As(instants)
@@ -74,7 +77,7 @@ func (t *translator) dateAsInstant(x Expr) Expr {
 
 // localText returns what is read of a text as a time of a type. A local time ignores an offset.
 func (t *translator) localText(x Expr, to Type) Expr {
-	if !to.local || x.Type.Kind != Text {
+	if !to.IsLocal() || x.Type.Base() != Text {
 		return x
 	}
 	return Call("without_offset", x.Type, x)
@@ -83,11 +86,11 @@ func (t *translator) localText(x Expr, to Type) Expr {
 // localLiteral translates a time in quotes that has an offset, and reports whether it is one that a local time ignores.
 func (t *translator) localLiteral(e *sql.Literal, want Type) (Expr, bool) {
 	local := expr.WithoutOffset(e.Text)
-	if !want.local || local == e.Text {
+	if !want.IsLocal() || local == e.Text {
 		return Null, false
 	}
-	x, ok := t.read(local, Time)
-	if zoned, _ := t.read(e.Text, Time); want.declared && !zoned.Equal(x) {
+	x, ok := t.read(local, Timestamptz)
+	if zoned, _ := t.read(e.Text, Timestamptz); want.OfColumn && !zoned.Equal(x) {
 		x = x.noted("this offset by none, as PostgreSQL does beside a TIMESTAMP. " + declareInstants)
 	}
 	return x, ok
@@ -98,7 +101,7 @@ const declareInstants = "If the column holds instants, declare it TIMESTAMPTZ"
 // notedAsLocal warns that a column is read as the local time of a zone, which its author may have meant the other way round.
 func notedAsLocal(x, column, zone Expr) Expr {
 	name, _ := text(zone)
-	if !column.Type.declared || name == "UTC" {
+	if !column.Type.OfColumn || name == "UTC" {
 		return x
 	}
 	return x.noted(fmt.Sprintf("this TIMESTAMP by the instant at which clocks in %s show it, as PostgreSQL does. %s; otherwise cast it to timestamp",

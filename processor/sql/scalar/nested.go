@@ -3,70 +3,23 @@ package scalar
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/sql"
 )
-
-// Nested says what a List holds.
-type Nested struct {
-	Form  Form
-	Names []sql.Name // of a row's members
-	Parts []Type     // as in sql.Type
-}
-
-// Form is a kind of Nested, by the name of its type.
-type Form string
-
-// The forms. A pair is an entry of a map, or an element with its number.
-const (
-	RowForm   Form = "row"
-	ArrayForm Form = "array"
-	MapForm   Form = "map"
-	PairForm  Form = "pair"
-)
-
-func listOf(f Form, parts ...Type) Type {
-	return Type{Kind: List, Nested: &Nested{Form: f, Parts: parts}}
-}
-
-// ArrayOf returns the type of arrays with elements of a type.
-func ArrayOf(element Type) Type { return listOf(ArrayForm, element) }
-
-// Is reports whether the type is nested in that form.
-func (t Type) Is(f Form) bool { return t.Nested != nil && t.Nested.Form == f }
-
-// Element returns the type of an array's elements. That of another list's is Any.
-func (t Type) Element() Type {
-	if t.Is(ArrayForm) {
-		return t.Nested.Parts[0]
-	}
-	return Type{Kind: Any}
-}
-
-// Member returns the position of a row's member, or -1. Letter case matters only where it tells two members apart.
-func (t Type) Member(name string) int {
-	if !t.Is(RowForm) {
-		return -1
-	}
-	if i := slices.IndexFunc(t.Nested.Names, func(n sql.Name) bool { return n.Written == name }); i >= 0 {
-		return i
-	}
-	return slices.IndexFunc(t.Nested.Names, func(n sql.Name) bool { return strings.EqualFold(n.Written, name) })
-}
 
 // maxMembers bounds the members of a row.
 const maxMembers = 1024
 
 // nestedType is TypeOf for a type with parts, whose types ofPart gives.
 func nestedType(t sql.Type, ofPart func(sql.Type) (Type, error)) (Type, error) {
-	n := &Nested{Form: Form(t.Name)}
+	n := &Nested{Form: sqltype.Form(t.Name)}
 	for i, part := range t.Parts {
 		typ, err := ofPart(part.Type)
-		if _, ok := textuals[textual(part.Type.Name)]; ok && err != nil {
+		if _, ok := textualKinds[part.Type.Name]; ok && err != nil {
 			return Type{}, sql.Errorf(part.Type, sql.Unsupported, "TEXT, and a cast where it is used", "a nested %s is not supported", part.Type.Name)
 		}
 		if err != nil {
@@ -75,33 +28,33 @@ func nestedType(t sql.Type, ofPart func(sql.Type) (Type, error)) (Type, error) {
 		switch {
 		case i == maxMembers:
 			return Type{}, sql.Errorf(part.Name, sql.TooComplex, "", "a row of more than %d members", maxMembers)
-		case n.Form == MapForm && i == 0 && typ.Kind != Text && typ.Kind != Int:
+		case n.Form == MapForm && i == 0 && typ.Base() != Text && typ.Kind != Int:
 			return Type{}, sql.Errorf(part.Type, sql.Unsupported, "texts or integers", "the keys of a map are %s", typ)
-		case n.Form == RowForm && slices.ContainsFunc(n.Names, func(other sql.Name) bool { return other.Written == part.Name.Written }):
+		case n.Form == RowForm && slices.ContainsFunc(n.Names, func(other sqltype.Name) bool { return other.Written == part.Name.Written }):
 			return Type{}, sql.Errorf(part.Name, sql.WrongValue, "another name", "the name %q is taken", part.Name.Written)
 		case n.Form == RowForm:
-			n.Names = append(n.Names, part.Name)
+			n.Names = append(n.Names, sqltype.Name{Text: part.Name.Text, Written: part.Name.Written})
 		}
-		typ.Micros = typ.Kind == Time && !typ.date && (len(part.Type.Args) == 0 || part.Type.Args[0] > 3)
+		typ.Micros = typ.IsTime() && !typ.IsDate() && (len(part.Type.Args) == 0 || part.Type.Args[0] > 3)
 		n.Parts = append(n.Parts, typ)
 	}
 	return Type{Kind: List, Nested: n}, nil
 }
 
 // holds reports whether the values of another type are values of t as they are.
-func (t Type) holds(other Type) bool {
+func holds(t, other Type) bool {
 	a, b := t.Nested, other.Nested
 	if a == nil || b == nil {
 		widens := (t.Kind == Float && other.Kind == Int) || (t.Kind == Decimal && other.Kind == Decimal && t.Scale < 0)
-		return widens || (a == b && t.Kind == other.Kind && t.Scale == other.Scale && t.date == other.date && (t.Micros || !other.Micros))
+		return widens || (a == b && t.Base() == other.Base() && t.Scale == other.Scale && t.IsDate() == other.IsDate() && (t.Micros || !other.Micros))
 	}
-	sameName := func(x, y sql.Name) bool { return x.Written == y.Written }
-	return a.Form == b.Form && slices.EqualFunc(a.Names, b.Names, sameName) && slices.EqualFunc(a.Parts, b.Parts, Type.holds)
+	sameName := func(x, y sqltype.Name) bool { return x.Written == y.Written }
+	return a.Form == b.Form && slices.EqualFunc(a.Names, b.Names, sameName) && slices.EqualFunc(a.Parts, b.Parts, holds)
 }
 
 // asPart returns x as a nested value holds it.
 func asPart(x Expr) Expr {
-	if x.Type.date {
+	if x.Type.IsDate() {
 		return asText(x)
 	}
 	return x
@@ -110,7 +63,7 @@ func asPart(x Expr) Expr {
 // OfPart returns the value of a type that a part of a nested value holds. A job file does not know the types of parts.
 func OfPart(part Expr, typ Type) Expr {
 	switch {
-	case typ.Kind == Time:
+	case typ.IsTime():
 		return timestamp(typ, part).As(typ)
 	case typ.Kind == Decimal && typ.Scale < 0:
 		return Call("numeric", typ, part)
@@ -130,6 +83,11 @@ func flatRow(items []Expr) Expr {
 	return Call("row", typ, lists.Map(items, asPart)...)
 }
 
+// NameOf returns the name of a row's member as a query would write it at a place.
+func NameOf(n sqltype.Name, at sql.Pos) sql.Name {
+	return sql.Name{Pos: at, Text: n.Text, Written: n.Written}
+}
+
 // MemberOf returns the member at a position of a row.
 func MemberOf(row Expr, i int) Expr {
 	n := row.Type.Nested
@@ -146,10 +104,10 @@ func (t *translator) part(e *sql.Index, x Expr) Expr {
 		if i := x.Type.Member(name); i >= 0 {
 			return MemberOf(x, i)
 		}
-		names := lists.Map(n.Names, func(n sql.Name) string { return n.Written })
+		names := lists.Map(n.Names, func(n sqltype.Name) string { return n.Written })
 		return t.fail(e, sql.UnknownColumn, "", "field %q does not exist in the row%s", strict.Shorten(name), strict.DidYouMean(name, names))
 	case n.Form == MapForm:
-		return OfPart(Call("member", Type{Kind: Any}, x, asText(t.typed(e.At, n.Parts[0].Kind, "the key"))), n.Parts[1])
+		return OfPart(Call("member", Type{Kind: Any}, x, asText(t.typed(e.At, n.Parts[0].Base(), "the key"))), n.Parts[1])
 	case n.Form == ArrayForm:
 		at := t.typed(e.At, Int, "the index")
 		if i, constant := integer(at); constant && i < 1 {
@@ -180,18 +138,18 @@ func (t *translator) castNested(e *sql.Cast) Expr {
 		return t.construct(e, c.Args, to)
 	}
 	x := t.expr(e.X, to)
-	collected := Type{Kind: List, Nested: x.Type.inner}
+	collected := Type{Kind: List, Nested: x.Type.Inner}
 	switch {
 	case x.Equal(Null):
 		return Call("list", to, x)
-	case to.holds(x.Type) && to.keepsTextuals(x.Type):
+	case holds(to, x.Type) && keepsTextuals(to, x.Type):
 		return x.As(to)
-	case x.Type.Is(ArrayForm) && x.Type.inner != nil && to.holds(collected) && to.keepsTextuals(collected):
+	case x.Type.Is(ArrayForm) && x.Type.Inner != nil && holds(to, collected) && keepsTextuals(to, collected):
 		return x.As(to)
-	case to.Is(ArrayForm) && to.Element().Kind == Text && !to.Element().IsTextual() && isSplit(x):
+	case to.Is(ArrayForm) && to.Element().Base() == Text && !to.Element().IsTextual() && isSplit(x):
 		return x.As(to)
 	case to.Is(RowForm) && x.Type.Is(RowForm):
-		members := lists.Map(x.Type.Nested.Names, func(n sql.Name) sql.Expr { return sql.MemberOf(e.X, n) })
+		members := lists.Map(x.Type.Nested.Names, func(n sqltype.Name) sql.Expr { return sql.MemberOf(e.X, NameOf(n, e.Pos)) })
 		return Choice(IsNull(x), Null, t.construct(e, members, to), to)
 	}
 	return t.fail(e, sql.WrongType, "a type whose parts have the same names and types", "cannot cast type %s to %s", x.Type, e.To)

@@ -45,7 +45,7 @@ func trunc(t *translator, c *sql.Call, args []Expr) Expr {
 }
 
 func toBits(t *translator, c *sql.Call, args []Expr) Expr {
-	return Call(c.Name, Type{Kind: Int, narrow: t.bounded(c, args, 1, 64) <= 32}, args...)
+	return Call(c.Name, Type{Kind: Int, Narrow: t.bounded(c, args, 1, 64) <= 32}, args...)
 }
 
 // in96Bits keeps the places that the types of a sum or a product give, since typed sinks need them.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 )
 
@@ -22,7 +23,7 @@ func (t *translator) unary(e *sql.Unary, want Type) Expr {
 		return Not(Call("coalesce", boolean, t.typed(e.X, Bool, "the operand of IS FALSE"), True))
 	}
 	x := t.expr(e.X, want)
-	if x.Type.interval && e.Op == "-" {
+	if x.Type.IsInterval() && e.Op == "-" {
 		return t.scaled(x, negative)
 	}
 	t.wantNumber(e, x.Type, "the operand of "+e.Op)
@@ -33,7 +34,7 @@ func (t *translator) unary(e *sql.Unary, want Type) Expr {
 }
 
 func (t *translator) wantNumber(at sql.Node, typ Type, what string) {
-	if !typ.Kind.numeric() && typ.Kind != Any && typ.Kind != Unknown {
+	if !typ.Kind.IsNumber() && typ.Kind != Any && typ.Kind != Unknown {
 		t.fail(at, sql.WrongType, sql.CastOrOther, "%s must be a number, not %s", what, typ)
 	}
 }
@@ -97,7 +98,7 @@ func (t *translator) comparable(list []sql.Expr, what string) ([]Expr, Type) {
 // meeting converts the operands that need it to the type that all have in common.
 func meeting(out []Expr, all Type) []Expr {
 	for i, x := range out {
-		if all.Kind == Time || all.Kind == Float && x.Type.Kind == Decimal {
+		if all.IsTime() || all.Kind == Float && x.Type.Kind == Decimal {
 			out[i] = convert(x, all)
 		}
 	}
@@ -121,10 +122,10 @@ func (t *translator) comparison(e *sql.Binary) Expr {
 	if operands[0].Equal(Null) || operands[1].Equal(Null) { // a job file refuses == null
 		return Null.As(boolean)
 	}
-	if typ.interval {
+	if typ.IsInterval() {
 		operands = lists.Map(operands, microsOf)
 	}
-	if !equality && operands[0].Type.IsInet() && operands[1].Type.IsInet() {
+	if !equality && operands[0].Type.Kind == sqltype.Inet && operands[1].Type.Kind == sqltype.Inet {
 		operands = lists.Map(operands, inetOrder)
 	}
 	form := orderedAs
@@ -164,12 +165,12 @@ func (t *translator) concatenation(e *sql.Binary) Expr {
 	if t.reader != nil && x.root.form == textForm && y.root.form == textForm { // drivers put patterns together so
 		return Quoted(x.root.name + y.root.name)
 	}
-	if x.Type.Is(ArrayForm) && x.Type.holds(y.Type) { // here null is as an empty array
+	if x.Type.Is(ArrayForm) && holds(x.Type, y.Type) { // here null is as an empty array
 		return Call("coalesce", x.Type, Call("chain", x.Type, x, y), x, y)
 	}
 	t.refuseBytes(e.X, x, "the left of ||")
 	t.refuseBytes(e.Y, y, "the right of ||")
-	kinds := []Kind{x.Type.Kind, y.Type.Kind}
+	kinds := []Kind{x.Type.Base(), y.Type.Base()}
 	if slices.Contains(kinds, List) || !slices.ContainsFunc(kinds, func(k Kind) bool { return k == Text || k == Any || k == Unknown }) {
 		return t.fail(e, sql.WrongType, "a text on one side", "operator does not exist: %s || %s", x.Type, y.Type)
 	}
@@ -189,7 +190,7 @@ func (t *translator) arithmetic(e *sql.Binary) Expr {
 	t.err = cmp.Or(t.err, clash)
 	operands = meeting(operands, typ)
 	x, y := operands[0], operands[1]
-	if typ.Kind == Time {
+	if typ.IsTime() {
 		return t.fail(e, sql.Unsupported, "the difference of two times, or a time plus or minus INTERVAL '1' HOUR",
 			"%s between times is not supported", e.Op)
 	}
@@ -197,19 +198,19 @@ func (t *translator) arithmetic(e *sql.Binary) Expr {
 	switch {
 	case e.Op == "%" && typ.Kind == Float:
 		return t.fail(e, sql.WrongType, "integers or decimals", "operator does not exist: %[1]s %% %[1]s", typ)
-	case e.Op == "/" && (typ.Kind == Decimal || typ.total):
+	case e.Op == "/" && (typ.Kind == Decimal || typ.Total):
 		return Call("quotient", Type{Kind: Decimal, Scale: -1}, x, y)
-	case e.Op == "/" && typ.Kind == Int && typ.fraction:
+	case e.Op == "/" && typ.Kind == Int && typ.Fraction:
 		typ = Type{Kind: Float}
 	case e.Op == "/" && typ.Kind == Int:
 		return Call("div", typ, x, y)
 	case e.Op == "/" && typ.Kind == Decimal && typ.Scale >= 0:
-		typ = x.Type.places(aggregate.QuotientPlaces)
+		typ = places(x.Type, aggregate.QuotientPlaces)
 	case e.Op == "*" && typ.Kind == Decimal:
-		typ = x.Type.places(y.Type.Scale)
+		typ = places(x.Type, y.Type.Scale)
 	}
 	if typ.Kind == Decimal {
-		typ.unscaled = x.Type.total || y.Type.total || x.Type.unscaled || y.Type.unscaled
+		typ.Unscaled = x.Type.Total || y.Type.Total || x.Type.Unscaled || y.Type.Unscaled
 	}
 	return Infix(x, e.Op, y, typ)
 }

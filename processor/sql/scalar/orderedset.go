@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 )
 
@@ -117,16 +118,16 @@ func (t *translator) orderedSet(c *sql.Call) Aggregate {
 		return Aggregate{}
 	}
 	x := t.argument(&sql.Call{Pos: c.Pos, Name: c.Name, Args: []sql.Expr{c.OrderBy[0].Expr}}, 0, takes)
-	if x.Type.sortsPacked() { // OfMicros has replaced the calls without OVER
+	if sortsPacked(x.Type) { // OfMicros has replaced the calls without OVER
 		t.fail(c, sql.Unsupported, "a number, such as extract(epoch FROM x)", "%s of times or intervals is not supported with OVER", c.Name)
 	}
 	if x.Type.HasJSON() && c.Name != "mode" {
 		t.fail(c, sql.Unsupported, "a number or a text, such as (doc ->> 'n')::numeric", "%s of JSON is not supported", c.Name)
 	}
-	if x.Type.hasItems() && c.Name != "mode" {
+	if hasItems(x.Type) && c.Name != "mode" {
 		t.fail(c, sql.Unsupported, "one of its items", "%s of an array or a row is not supported", c.Name)
 	}
-	if x.Type.IsInet() && c.Name != "mode" {
+	if x.Type.Kind == sqltype.Inet && c.Name != "mode" {
 		t.fail(c, sql.Unsupported, "min or max", "%s of inet is not supported", c.Name)
 	}
 	a := Aggregate{Name: c.Name, Args: []Expr{Key(x)}, Type: x.Type}
@@ -153,7 +154,7 @@ func OfMicros(c *sql.Call, s Scope) sql.Expr {
 	packed.OrderBy = []sql.Order{order}
 	switch {
 	case err != nil:
-	case x.Type.interval:
+	case x.Type.IsInterval():
 		return sql.Fill(c, "justify_hours($1 * (INTERVAL '1 ms' / 1000))", &packed)
 	case x.Type.Micros && c.Name != "percentile_cont":
 		return &sql.Call{Pos: c.Pos, Name: ofMicros, Args: []sql.Expr{&packed}}

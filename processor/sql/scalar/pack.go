@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/sql"
 )
@@ -13,10 +14,10 @@ func Pack(x Expr) Expr {
 	if inner, ok := argumentOf("copied", x); ok {
 		return Copied(Pack(inner.As(x.Type)))
 	}
-	if x.Type.interval {
+	if x.Type.IsInterval() {
 		return microsOf(x)
 	}
-	if x.Type.Kind == Time {
+	if x.Type.IsTime() {
 		return ticks(x, x.Type)
 	}
 	return x
@@ -31,10 +32,10 @@ func Copied(x Expr) Expr {
 
 // Unpack returns the value of a type whose packed form x gives.
 func Unpack(x Expr, typ Type) Expr {
-	if typ.interval {
+	if typ.IsInterval() {
 		return intervalOf(x)
 	}
-	if typ.Kind == Time {
+	if typ.IsTime() {
 		return ofTicks(x, typ)
 	}
 	return x.As(typ)
@@ -57,8 +58,8 @@ func Item(row Expr, i, n int, typ Type) Expr { return Unpack(nested(row, i, n), 
 
 // Typed returns an Item so that a job file knows its type. In derive, the items of a list have none.
 func Typed(x Expr) Expr {
-	switch name := map[Kind]string{Int: "int", Float: "float", Text: "string"}[x.Type.Kind]; {
-	case x.Type.total, x.Type.wide:
+	switch name := map[Kind]string{Int: "int", Float: "float", Text: "string"}[x.Type.Base()]; {
+	case x.Type.Total, x.Type.Wide:
 		return Call("numeric", x.Type, x)
 	case x.Type.Nested != nil:
 		return Call("list", x.Type, x)
@@ -74,7 +75,7 @@ func Typed(x Expr) Expr {
 
 // OfKey returns a member of a key in its type. A decimal without fixed places comes back from a key as the float that prints the same.
 func OfKey(x Expr) Expr {
-	if x.Type.total || (x.Type.Kind == Decimal && x.Type.Scale < 0) {
+	if x.Type.Total || (x.Type.Kind == Decimal && x.Type.Scale < 0) {
 		return Call("numeric", x.Type, x)
 	}
 	return x
@@ -94,26 +95,23 @@ func Reversed(x Expr) (Expr, bool) {
 	if x.Type.Kind == Bool {
 		return Not(x), true
 	}
-	return negative(x), x.Type.Kind.numeric()
+	return negative(x), x.Type.Kind.IsNumber()
 }
 
 // sortsPacked reports whether the texts of a type don't sort as their values, as times of three and of six places don't.
-func (t Type) sortsPacked() bool { return t.Micros || t.interval }
+func sortsPacked(t Type) bool { return t.Micros || t.IsInterval() }
 
 // OfField reads a record's field as a date, which may be a number of days, or as a decimal with the places that it has.
 func OfField(x Expr) Expr {
-	if x.Type.date {
+	if x.Type.IsDate() {
 		return Call("truncate_time", x.Type, Call("fit_date", x.Type, x), Quoted("day"))
-	}
-	if x.Type.date {
-		return Call("truncate_time", x.Type, Call("fit_time", x.Type, x, Quoted("ms")), Quoted("day"))
 	}
 	return Call("numeric", x.Type, x)
 }
 
 // Sorts reports whether the packed values of the type are numbers or texts in the order of SQL.
-func (t Type) Sorts() bool {
-	return (t.Kind.numeric() || t.Kind == Text || t.Kind == Time) && !t.json && !t.IsInet()
+func Sorts(t Type) bool {
+	return (t.Kind.IsNumber() || t.Base() == Text || t.IsTime()) && !t.IsJSON() && t.Kind != sqltype.Inet
 }
 
 // TranslateCompared translates expressions that are compared with each other, and packs them alike.

@@ -155,7 +155,7 @@ func (g *generator) row() (row []crdt.Value, written []string) {
 	for _, c := range columns[:len(values)] {
 		s := g.pick(values[c.name])
 		v := crdt.Text(s)
-		switch c.Kind {
+		switch c.Base() {
 		case Bool:
 			v = crdt.Bool(s == "true")
 		case Int:
@@ -234,7 +234,7 @@ func compare(t *testing.T, all []sample, rows [][]crdt.Value, inserted []string,
 			t.Errorf("%s\n  as %s: %v, %v", p.text, x, err, err2)
 			continue
 		}
-		if numbers := expr.Tree(program).Numbers; x.Type.Kind == Int && !x.Type.fraction && numbers != expr.Integers {
+		if numbers := expr.Tree(program).Numbers; x.Type.Kind == Int && !x.Type.Fraction && numbers != expr.Integers {
 			t.Errorf("%s\n  as %s is no column of integers", p.text, x)
 		}
 		for r, row := range rows {
@@ -264,17 +264,17 @@ func compare(t *testing.T, all []sample, rows [][]crdt.Value, inserted []string,
 
 // equal reports whether a value is of its type, and the one that PostgreSQL gives in JSON.
 func equal(v crdt.Value, typ Type, want any) bool {
-	if typ.json && !v.IsNull() {
+	if typ.IsJSON() && !v.IsNull() {
 		return postgres.SameJSON(v.Text(), want)
 	}
 	switch want := want.(type) {
 	case bool:
 		return typ.Kind == Bool && v == crdt.Bool(want)
 	case string:
-		if at, ok := instant(want); typ.Kind == Time {
+		if at, ok := instant(want); typ.IsTime() {
 			return ok && v == crdt.Text(times.MicroText(at.UnixMicro()))
 		}
-		return typ.Kind == Text && v == crdt.Text(want)
+		return typ.Base() == Text && v == crdt.Text(want)
 	case json.Number:
 		if f, _ := want.Float64(); typ.Kind == Float {
 			return v == crdt.Float(f)

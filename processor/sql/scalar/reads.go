@@ -5,36 +5,19 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 )
 
 // This file has what only reads need.
 
 // Integer is an Int of 32 bits to PostgreSQL.
-var Integer = Type{Kind: Int, narrow: true}
-
-// Declared returns the type as a client knows it, without what only says how its values came about.
-func (t Type) Declared() Type {
-	d := Type{Kind: t.Kind, Scale: t.Scale, Nested: t.Nested, Alias: t.Alias, local: t.local, date: t.date, interval: t.interval, json: t.json}
-	if t.Is(ArrayForm) {
-		return ArrayOf(t.Element().Declared().Widened())
-	}
-	return d
-}
-
-// Widened returns the type with room for any places.
-func (t Type) Widened() Type {
-	t.Micros = t.Kind == Time && !t.date
-	if t.Kind == Decimal {
-		t.Scale = -1
-	}
-	return t
-}
+var Integer = Type{Kind: Int, Narrow: true}
 
 // AsArray gives the parts of a text the type of an array of texts. As a column they have none, and are jsonb to clients.
 func (x Expr) AsArray() Expr {
 	if x.Type.Kind == List && isSplit(x) {
-		return x.As(ArrayOf(Type{Kind: Text}))
+		return x.As(sqltype.ArrayOf(Type{Kind: Text}))
 	}
 	return x
 }
@@ -92,20 +75,20 @@ func (r Reader) TranslateAggregate(c *sql.Call, s Scope) (Aggregate, error) {
 
 // meet converts between instants and local times, so that x is what a type is. r is nil in a job.
 func (r *Reader) meet(x Expr, to Type) Expr {
-	if r == nil || x.Type.Kind != Time || to.Kind != Time || x.Type.local == to.local {
+	if r == nil || !x.Type.IsTime() || !to.IsTime() || x.Type.IsLocal() == to.IsLocal() {
 		return x
 	}
-	typ := Type{Kind: Time, Micros: x.Type.Micros, local: to.local}
+	typ := Type{Kind: timestampKind(to.IsLocal()), Micros: x.Type.Micros}
 	switch {
 	case r.Zone == "" || x.Equal(Null):
 		return x.As(typ)
-	case to.local:
+	case to.IsLocal():
 		return Call("to_zone", typ, x, Quoted(r.Zone))
 	}
 	return fromZone(x, Quoted(r.Zone))
 }
 
-var instants = Type{Kind: Time}
+var instants = Type{Kind: Timestamptz}
 
 // translated stands in a tree for an operand, so that it is not translated twice.
 type translated struct {
@@ -132,9 +115,11 @@ func (t *translator) inSession(e sql.Expr, want Type) (Expr, bool) {
 	}
 	switch e := e.(type) {
 	case *sql.Literal:
-		if e.Kind == sql.String && want.Kind == Time && !want.local && !withOffset.MatchString(e.Text) {
+		if e.Kind == sql.String && want.IsTime() && !want.IsLocal() && !withOffset.MatchString(e.Text) {
 			x := t.literal(e, want)
-			x.Type.local = true
+			if x.Type.Kind == Timestamptz {
+				x.Type.Kind = sqltype.Timestamp
+			}
 			return t.reader.meet(x, instants), true
 		}
 	case *sql.Cast:
@@ -147,35 +132,37 @@ func (t *translator) inSession(e sql.Expr, want Type) (Expr, bool) {
 
 func (t *translator) castInSession(e sql.Cast) (Expr, bool) {
 	to, err := TypeOf(e.To)
-	if err != nil || (to.Kind != Time && to.Kind != Text) || (e.Try && isUntyped(e.X)) {
+	if err != nil || (!to.IsTime() && to.Base() != Text) || (e.Try && isUntyped(e.X)) {
 		return Null, false
 	}
-	to.local = to.date || namesLocalTime(e.To)
+	if namesLocalTime(e.To) {
+		to.Kind = sqltype.Timestamp
+	}
 	x := t.expr(e.X, to)
 	if _, written := e.X.(*sql.Literal); !written {
 		x = t.reader.meet(x, to)
 	}
-	if to.Kind == Text {
+	if to.Base() == Text {
 		x = t.reader.printed(x)
 	}
 	e.X = translated{e.X.Place(), x}
 	cast := t.cast(&e)
-	if x.Type.Kind != Text || to.Kind != Time || to.local {
+	if x.Type.Base() != Text || !to.IsTime() || to.IsLocal() {
 		return cast, true
 	}
-	return Choice(Infix(x, "matches", Quoted(withOffset.String()), boolean), cast, t.reader.meet(cast.As(LocalTime), to), cast.Type), true
+	return Choice(Infix(x, "matches", Quoted(withOffset.String()), boolean), cast, t.reader.meet(cast.As(localType), to), cast.Type), true
 }
 
 // printed returns the text of an instant in the session's zone, a date as the session prints it, and all else as it is. r is nil in a job.
 func (r *Reader) printed(x Expr) Expr {
 	if r != nil && r.Midnights {
-		x.Type.date = false
+		x.Type = undated(x.Type)
 	}
-	if r == nil || r.Zone == "" || x.Type.Kind != Time || x.Type.local {
+	if r == nil || r.Zone == "" || !x.Type.IsTime() || x.Type.IsLocal() {
 		return x
 	}
 	typ := Type{Kind: Text}
-	return Call("regexp_replace", typ, Call("format_time", typ, x, Quoted(x.Type.layout()+":00"), Quoted(r.Zone)), Quoted(":00$"), Quoted(""))
+	return Call("regexp_replace", typ, Call("format_time", typ, x, Quoted(layout(x.Type)+":00"), Quoted(r.Zone)), Quoted(":00$"), Quoted(""))
 }
 
 // shiftInSession adds months and days by the calendar of the zone, and then the rest of an interval.
@@ -194,11 +181,11 @@ func (t *translator) shiftInSession(e sql.Binary) (Expr, bool) {
 		return t.binary(&sql.Binary{Pos: e.Pos, Op: e.Op, X: translated{e.X.Place(), x}, Y: &sql.Interval{Pos: by.Pos, Months: months, Millis: millis}})
 	}
 	x := t.expr(e.X, instants)
-	if x.Type.interval {
+	if x.Type.IsInterval() {
 		return t.temporal(&e, x, t.interval(by))
 	}
 	days := by.Days * millisPerDay
-	return shift(t.reader.meet(shift(t.reader.meet(x, LocalTime), by.Months, days), x.Type), 0, by.Millis-days), true
+	return shift(t.reader.meet(shift(t.reader.meet(x, localType), by.Months, days), x.Type), 0, by.Millis-days), true
 }
 
 // timeArguments has the functions that read a clock or a calendar, and the position of their time.
@@ -221,9 +208,9 @@ func (t *translator) callInSession(c sql.Call) (Expr, bool) {
 	switch c.Name {
 	case "date_trunc", "to_char":
 		if r.Midnights {
-			x.Type.date = false
+			x.Type = undated(x.Type)
 		}
-		if x.Type.date || len(c.Args) == 3 {
+		if x.Type.IsDate() || len(c.Args) == 3 {
 			x = r.meet(x, instants)
 		}
 	case "date_bin":
@@ -232,12 +219,12 @@ func (t *translator) callInSession(c sql.Call) (Expr, bool) {
 		}
 	default:
 		if i == 0 || !strings.EqualFold(t.constant(c.Args[0], "a field"), "epoch") {
-			x = r.meet(x, LocalTime)
+			x = r.meet(x, localType)
 		}
 	}
 	c.Args[i] = translated{c.Args[i].Place(), x}
 	result := t.call(&c)
-	if (c.Name == "date_trunc" || c.Name == "to_char") && !x.Type.local {
+	if (c.Name == "date_trunc" || c.Name == "to_char") && !x.Type.IsLocal() {
 		result = withZone(result, r.Zone)
 	}
 	return result, true

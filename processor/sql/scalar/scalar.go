@@ -128,10 +128,10 @@ func (t *translator) require(e sql.Node, x Expr, kind Kind, what string) Expr {
 	if kind == Text {
 		t.refuseBytes(e, x, what)
 	}
-	switch has := x.Type.Kind; {
-	case kind == Time && has == Any:
-		return convert(x, Type{Kind: Time})
-	case has == kind, has == Any, has == Unknown, kind == Float && has.numeric():
+	switch has := x.Type.Base(); {
+	case kind == Timestamptz && has == Any:
+		return convert(x, Type{Kind: Timestamptz})
+	case has == kind, has == Any, has == Unknown, kind == Float && has.IsNumber():
 		return x
 	case kind == Float:
 		return t.fail(e, sql.WrongType, sql.CastOrOther, "%s must be a number, not %s", what, x.Type)
@@ -159,9 +159,11 @@ func (t *translator) together(list []sql.Expr, want Type, what string) (out []Ex
 				want = all
 			}
 			out[i] = t.expr(e, want)
-			if adapts && out[i].Type.Kind == Time {
-				out[i].Type.local = want.local
-				out[i].Type.date = want.date
+			if adapts && out[i].Type.IsTime() {
+				out[i].Type.Kind = Timestamptz
+				if want.IsLocal() {
+					out[i].Type.Kind = want.Kind
+				}
 			}
 			both, ok := common(all, out[i].Type)
 			if !ok && clash == nil {

@@ -23,8 +23,8 @@ var columns = []column{
 	{"i", Type{Kind: Int}, "bigint"}, {"j", Type{Kind: Int}, "bigint"}, {"f", Type{Kind: Float}, "float8"}, {"g", Type{Kind: Float}, "float8"},
 	{"d", Type{Kind: Decimal, Scale: 2}, "numeric(12,2)"}, {"e", Type{Kind: Decimal, Scale: 3}, "numeric(9,3)"},
 	{"s", Type{Kind: Text}, `text COLLATE "C"`}, {"u", Type{Kind: Text}, `text COLLATE "C"`}, {"b", Type{Kind: Bool}, "bool"},
-	{"t", Type{Kind: Time}, "timestamptz"}, {"w", Type{Kind: Time}, "timestamptz"}, {"m", Type{Kind: Time, Micros: true}, "timestamptz"},
-	{"k", LocalTime, "timestamp"}, {"p", JSON, "jsonb"}, {"q", JSON, "jsonb"},
+	{"t", Type{Kind: Timestamptz}, "timestamptz"}, {"w", Type{Kind: Timestamptz}, "timestamptz"}, {"m", Type{Kind: Timestamptz, Micros: true}, "timestamptz"},
+	{"k", localType, "timestamp"}, {"p", jsonType, "jsonb"}, {"q", jsonType, "jsonb"},
 	{"x", Type{Kind: Any}, ""}, {"l", Type{Kind: List}, ""},
 }
 
@@ -55,12 +55,12 @@ func translate(text string) (Expr, error) {
 
 // compile reads a translation as a job does.
 func compile(text string) (*expr.Program, error) {
-	types := map[Kind]expr.Type{Bool: expr.Bool, Int: expr.Number, Float: expr.Number, Decimal: expr.Number, Text: expr.Text, Time: expr.Text, List: expr.List, Any: expr.Any}
+	types := map[Kind]expr.Type{Bool: expr.Bool, Int: expr.Number, Float: expr.Number, Decimal: expr.Number, Text: expr.Text, Timestamptz: expr.Text, List: expr.List, Any: expr.Any}
 	numbers := map[Kind]expr.Numbers{Int: expr.Integers, Float: expr.Floats, Decimal: expr.Decimals}
 	fields := expr.Scope{Field: func(path []string) (expr.Binding, string) {
 		i := slotOf(path[0])
 		c := columns[i]
-		return expr.Binding{Slot: i, Type: types[c.Kind] | expr.Null, Numbers: numbers[c.Kind], Scale: c.Scale, Time: c.Kind == Time}, ""
+		return expr.Binding{Slot: i, Type: types[c.Base()] | expr.Null, Numbers: numbers[c.Base()], Scale: c.Scale, Time: c.IsTime()}, ""
 	}}
 	k := expr.Checker{IsAggregate: func(string) bool { return false },
 		SQLNulls: true, SQLNumbers: true}

@@ -1,6 +1,7 @@
 package scalar
 
 import (
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 )
 
@@ -10,7 +11,7 @@ import (
 func (t *translator) alikeOperands(e *sql.Binary) (x, y Expr) {
 	like := func(other Expr) Type {
 		if other.Type.Kind == List && other.Type.Nested == nil {
-			return ArrayOf(Type{Kind: Text})
+			return sqltype.ArrayOf(Type{Kind: Text})
 		}
 		return other.Type
 	}
@@ -29,11 +30,11 @@ func (t *translator) containment(e *sql.Binary) Expr {
 	if e.Op == "<@" {
 		whole, part = y, x
 	}
-	isDocument := func(x Expr) bool { return x.Type.Kind == Text && !x.Type.IsTextual() && !x.Type.interval }
+	isDocument := func(x Expr) bool { return x.Type.Base() == Text && !x.Type.IsTextual() && !x.Type.IsInterval() }
 	switch {
 	case x.Equal(Null) || y.Equal(Null):
 		return Null.As(boolean)
-	case e.Op == "&&" && x.Type.IsInet():
+	case e.Op == "&&" && x.Type.Kind == sqltype.Inet:
 		return t.subnet(e)
 	case e.Op != "&&" && isDocument(x) && isDocument(y):
 		return Call("json_contains", boolean, whole, part)
@@ -60,12 +61,12 @@ func searchable(a, b Type) bool {
 	}
 	x, y := a.Element(), b.Element()
 	_, alike := common(x, y)
-	return isArray(a) && isArray(b) && alike && x.date == y.date && x.textual == y.textual && x.json == y.json
+	return isArray(a) && isArray(b) && alike && x.IsDate() == y.IsDate() && x.IsJSON() == y.IsJSON() && sameTextual(x, y)
 }
 
 // existence translates ?, ?| and ?&.
 func (t *translator) existence(e *sql.Binary) Expr {
-	texts := ArrayOf(Type{Kind: Text})
+	texts := sqltype.ArrayOf(Type{Kind: Text})
 	keys := Call("json_keys", texts, t.typed(e.X, Text, "the left of "+e.Op))
 	if e.Op == "?" {
 		return t.formula(e, "array_contains($1, $2)", keys, t.typed(e.Y, Text, "the right of ?"))
@@ -87,7 +88,7 @@ func (t *translator) equalsAny(e *sql.Binary) Expr {
 	var x, array Expr
 	if isUntyped(e.Y) {
 		x = t.expr(e.X, Type{Kind: Text})
-		array = t.expr(e.Y, ArrayOf(x.Type))
+		array = t.expr(e.Y, sqltype.ArrayOf(x.Type))
 	} else {
 		array = t.typed(e.Y, List, "what follows ANY or ALL")
 		x = t.expr(e.X, array.Type.Element())
@@ -95,7 +96,7 @@ func (t *translator) equalsAny(e *sql.Binary) Expr {
 	switch element := array.Type.Element(); {
 	case array.Equal(Null):
 		return Null.As(boolean)
-	case !x.Equal(Null) && element.Kind != Any && x.Type.textual != element.textual:
+	case !x.Equal(Null) && element.Kind != Any && !sameTextual(x.Type, element):
 		return t.fail(e, sql.WrongType, "a CAST of one of them", "operator does not exist: %s = %s", x.Type, element)
 	}
 	return t.formula(e, `CASE WHEN array_contains($2, $1) THEN true

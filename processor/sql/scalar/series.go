@@ -3,13 +3,14 @@ package scalar
 import (
 	"regexp"
 
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 )
 
 // seriesFunctions give the rows of PostgreSQL's set-returning functions as arrays, which UNNEST takes apart.
 var seriesFunctions = map[string]function{
 	"series_array":          {"generate_series(1, 10), or two times and an interval", nil, 0, seriesArray},
-	"json_entries":          {"json_entries(s)", []Kind{Text}, 0, jsonEntries(JSON, False)},
+	"json_entries":          {"json_entries(s)", []Kind{Text}, 0, jsonEntries(jsonType, False)},
 	"json_entries_text":     {"json_entries_text(s)", []Kind{Text}, 0, jsonEntries(Type{Kind: Text}, True)},
 	"json_names":            {"json_names(s)", []Kind{Text}, 0, jsonNames},
 	"regexp_split_to_array": {"regexp_split_to_array(s, 'pattern')", []Kind{Text, Text}, 0, regexpSplit},
@@ -34,28 +35,28 @@ func seriesArray(t *translator, c *sql.Call, _ []Expr) Expr {
 		}
 		args = append(args, x)
 	}
-	return Call("series", ArrayOf(Type{Kind: Int, narrow: args[0].Type.narrow && args[1].Type.narrow}), args...)
+	return Call("series", sqltype.ArrayOf(Type{Kind: Int, Narrow: args[0].Type.Narrow && args[1].Type.Narrow}), args...)
 }
 
 // timeSeries gives instants for dates, as PostgreSQL does.
 func (t *translator) timeSeries(c *sql.Call, stride *sql.Interval) Expr {
-	bounds, typ := t.either(c.Args[:2], Type{Kind: Time}, "generate_series")
-	if typ.Kind != Time {
+	bounds, typ := t.either(c.Args[:2], Type{Kind: Timestamptz}, "generate_series")
+	if !typ.IsTime() {
 		return t.fail(c, sql.WrongType, sql.CastOrOther, "the bounds of generate_series with an interval must be times, not %s", typ)
 	}
-	element := Type{Kind: Time, Micros: typ.Micros, local: typ.local && !typ.date}
-	fine := Type{Kind: Time, Micros: true}
-	return Call("series", ArrayOf(element), ticks(bounds[0], fine), ticks(bounds[1], fine), Row(Whole(stride.Months), Whole(stride.Millis)))
+	element := Type{Kind: timestampKind(typ.Kind == sqltype.Timestamp), Micros: typ.Micros}
+	fine := Type{Kind: Timestamptz, Micros: true}
+	return Call("series", sqltype.ArrayOf(element), ticks(bounds[0], fine), ticks(bounds[1], fine), Row(Whole(stride.Months), Whole(stride.Millis)))
 }
 
 func jsonEntries(value Type, asTexts Expr) writer {
 	return func(_ *translator, _ *sql.Call, args []Expr) Expr {
-		return Call("json_entries", ArrayOf(listOf(PairForm, Type{Kind: Text}, value)), args[0], asTexts)
+		return Call("json_entries", sqltype.ArrayOf(sqltype.ListOf(PairForm, Type{Kind: Text}, value)), args[0], asTexts)
 	}
 }
 
 func jsonNames(t *translator, c *sql.Call, args []Expr) Expr {
-	return Call("pluck", ArrayOf(Type{Kind: Text}), jsonEntries(JSON, False)(t, c, args), Whole(0))
+	return Call("pluck", sqltype.ArrayOf(Type{Kind: Text}), jsonEntries(jsonType, False)(t, c, args), Whole(0))
 }
 
 // regexpSplit puts a noncharacter in place of each match, and splits there.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 )
@@ -89,7 +90,7 @@ func similarPattern(t *translator, c *sql.Call, _ []Expr) Expr {
 }
 
 func strToMap(_ *translator, _ *sql.Call, args []Expr) Expr {
-	return Call("map_of", listOf(MapForm, Type{Kind: Text}, Type{Kind: Text}), Call("split_pairs", Type{Kind: List}, args...))
+	return Call("map_of", sqltype.ListOf(MapForm, Type{Kind: Text}, Type{Kind: Text}), Call("split_pairs", Type{Kind: List}, args...))
 }
 
 const (

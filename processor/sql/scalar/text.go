@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/sql"
@@ -78,8 +79,8 @@ func concatWith(t *translator, c *sql.Call, _ []Expr) Expr {
 func (t *translator) printed(list []sql.Expr) []Expr {
 	args := make([]Expr, len(list))
 	for i, arg := range list {
-		switch args[i] = t.expr(arg, Type{Kind: Text}); args[i].Type.Kind {
-		case Time:
+		switch args[i] = t.expr(arg, Type{Kind: Text}); args[i].Type.Base() {
+		case Timestamptz:
 			args[i] = asText(t.reader.printed(args[i]))
 		case Bool: // t or f
 			args[i] = Call("left", Type{Kind: Text}, asText(args[i]), Whole(1))
@@ -89,7 +90,7 @@ func (t *translator) printed(list []sql.Expr) []Expr {
 }
 
 func strpos(_ *translator, _ *sql.Call, args []Expr) Expr {
-	return Infix(Call("position", Type{Kind: Int}, args...), "+", Whole(1), Type{Kind: Int, narrow: true})
+	return Infix(Call("position", Type{Kind: Int}, args...), "+", Whole(1), Type{Kind: Int, Narrow: true})
 }
 
 func startsWith(_ *translator, _ *sql.Call, args []Expr) Expr {
@@ -196,7 +197,7 @@ func regexpGroups(t *translator, c *sql.Call, _ []Expr) Expr {
 	}
 	x, flags := t.argument(c, 0, Text), t.flags(c, 2, "gi")
 	pattern, _ := t.pattern(c.Args[1], strings.Contains(flags, "i"))
-	typ := ArrayOf(ArrayOf(Type{Kind: Text}))
+	typ := sqltype.ArrayOf(sqltype.ArrayOf(Type{Kind: Text}))
 	if !strings.Contains(flags, "g") {
 		return Call("extract_all", typ, x, pattern, Whole(1))
 	}

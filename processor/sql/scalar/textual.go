@@ -7,29 +7,23 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/sql"
 )
 
-// textual is a type whose values are texts in a canonical form, so that they compare, group and sort as any text does.
-type textual string
+// textualKinds has the kinds whose values are texts in a canonical form, by their names.
+var textualKinds = map[string]Kind{"uuid": sqltype.UUID, "time": sqltype.TimeOfDay, "inet": sqltype.Inet, "bytea": sqltype.Bytes}
 
-const (
-	uuid      textual = "uuid"
-	timeOfDay textual = "time"
-	inet      textual = "inet"
-	bytea     textual = "bytea" // as PostgreSQL prints it; only a source and a literal can make one
-)
-
-var textuals = map[textual]struct {
+var textuals = map[Kind]struct {
 	function, example string // the function gives the canonical form in a job file
 	canonical         func(string) (string, bool)
 }{
-	uuid:      {"to_uuid", "a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11", expr.CanonicalUUID},
-	timeOfDay: {"time_of_day", "09:30:00", expr.CanonicalTimeOfDay},
-	inet:      {"to_inet", "192.168.0.0/16", expr.CanonicalInet},
-	bytea:     {"", `\x01ff`, canonicalBytes},
+	sqltype.UUID:      {"to_uuid", "a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11", expr.CanonicalUUID},
+	sqltype.TimeOfDay: {"time_of_day", "09:30:00", expr.CanonicalTimeOfDay},
+	sqltype.Inet:      {"to_inet", "192.168.0.0/16", expr.CanonicalInet},
+	sqltype.Bytes:     {"", `\x01ff`, canonicalBytes},
 }
 
 // canonicalBytes reads bytes in hexadecimal, or those of a text without escapes.
@@ -41,26 +35,17 @@ func canonicalBytes(text string) (string, bool) {
 	return `\x` + hex.EncodeToString([]byte(text)), !strings.Contains(text, `\`)
 }
 
-// IsBytes reports whether the type is BYTEA.
-func (t Type) IsBytes() bool { return t.textual == bytea }
-
 // refuseBytes fails where bytes would be taken for the text that spells them.
 func (t *translator) refuseBytes(at sql.Node, x Expr, what string) {
-	if x.Type.IsBytes() {
+	if x.Type.Kind == sqltype.Bytes {
 		t.fail(at, sql.WrongType, `a cast to text, which gives \x and two digits for each byte`, "%s must be text, not bytea", what)
 	}
 }
 
-// IsTextual reports whether the type is UUID, TIME, INET or BYTEA.
-func (t Type) IsTextual() bool { return t.textual != "" }
-
-// IsTimeOfDay reports whether the type is TIME.
-func (t Type) IsTimeOfDay() bool { return t.textual == timeOfDay }
-
 // ColumnType is TypeOf with UUID, TIME, INET and BYTEA.
 func ColumnType(t sql.Type) (Type, error) {
-	if _, ok := textuals[textual(t.Name)]; ok {
-		return Type{Kind: Text, textual: textual(t.Name)}, nil
+	if kind, ok := textualKinds[t.Name]; ok {
+		return Type{Kind: kind}, nil
 	}
 	if t.Parts != nil {
 		return nestedType(t, ColumnType)
@@ -68,24 +53,27 @@ func ColumnType(t sql.Type) (Type, error) {
 	return TypeOf(t)
 }
 
+// sameTextual reports whether two types are the same one of UUID, TIME, INET and BYTEA, or both none of them.
+func sameTextual(a, b Type) bool { return a.Kind == b.Kind || (!a.IsTextual() && !b.IsTextual()) }
+
 // keepsTextuals reports whether another type, which t holds, has a UUID, a TIME or a BYTEA wherever t does.
-func (t Type) keepsTextuals(other Type) bool {
+func keepsTextuals(t, other Type) bool {
 	if t.Nested == nil || other.Nested == nil {
-		return !t.IsTextual() || t.textual == other.textual
+		return !t.IsTextual() || t.Kind == other.Kind
 	}
-	return slices.EqualFunc(t.Nested.Parts, other.Nested.Parts, Type.keepsTextuals)
+	return slices.EqualFunc(t.Nested.Parts, other.Nested.Parts, keepsTextuals)
 }
 
 // Canonical reads x as a UUID or a TIME. unit is that of a time which is a number, or "".
 func Canonical(x Expr, to Type, unit string) Expr {
 	if unit == "" {
-		return Call(textuals[to.textual].function, to, x)
+		return Call(textuals[to.Kind].function, to, x)
 	}
-	return Call(textuals[to.textual].function, to, x, Quoted(unit))
+	return Call(textuals[to.Kind].function, to, x, Quoted(unit))
 }
 
 func (t *translator) textualLiteral(e *sql.Literal, want Type) Expr {
-	form := textuals[want.textual]
+	form := textuals[want.Kind]
 	text, ok := form.canonical(e.Text)
 	if !ok {
 		return t.fail(e, sql.WrongValue, "a value such as '"+form.example+"'", "'%s' is no %s", strict.Shorten(e.Text), want)
@@ -94,18 +82,18 @@ func (t *translator) textualLiteral(e *sql.Literal, want Type) Expr {
 }
 
 func (t *translator) castTextual(e *sql.Cast, to Type) Expr {
-	if to.IsTimeOfDay() && len(e.To.Args) > 0 && e.To.Args[0] < 6 {
+	if to.Kind == sqltype.TimeOfDay && len(e.To.Args) > 0 && e.To.Args[0] < 6 {
 		return t.fail(e.To, sql.Unsupported, "date_trunc('second', t)::time, or the type without a precision", "a cast to a time of less than six places is not supported")
 	}
 	x := t.expr(e.X, to)
 	switch from := x.Type; {
-	case x.Equal(Null), from.textual == to.textual:
+	case x.Equal(Null), from.Kind == to.Kind:
 		return x.As(to)
-	case to.IsBytes():
+	case to.Kind == sqltype.Bytes:
 		return t.fail(e, sql.Unsupported, "a constant such as '\\x01ff', or a source's column of the type BYTEA", "a cast of %s to bytea is not supported", x.Type)
-	case from.Kind == Time && to.IsTimeOfDay():
-		return Call("format_time", to, t.reader.meet(x, LocalTime), Quoted(expr.TimeOfDayLayout))
-	case from.Kind == Any, from.Kind == Unknown, from.Kind == Text && !from.IsTextual():
+	case from.IsTime() && to.Kind == sqltype.TimeOfDay:
+		return Call("format_time", to, t.reader.meet(x, localType), Quoted(expr.TimeOfDayLayout))
+	case from.Kind == Any, from.Kind == Unknown, from.Base() == Text && !from.IsTextual():
 		return Canonical(x, to, "")
 	}
 	return t.fail(e, sql.WrongType, "a text", "cannot cast type %s to %s", x.Type, to)
@@ -117,8 +105,8 @@ func (t *translator) meetTextual(list []sql.Expr, operands []Expr, what string) 
 	typed, ok := lists.Find(operands, func(x Expr) bool { return x.Type.IsTextual() })
 	for i := 0; ok && i < len(operands); i++ {
 		switch x := operands[i]; {
-		case x.Type.textual == typed.Type.textual, x.Equal(Null):
-		case !typed.Type.IsBytes() && (isUntyped(list[i]) || x.Type.Kind == Any || x.Type.Kind == Unknown):
+		case x.Type.Kind == typed.Type.Kind, x.Equal(Null):
+		case typed.Type.Kind != sqltype.Bytes && (isUntyped(list[i]) || x.Type.Kind == Any || x.Type.Kind == Unknown):
 			operands[i] = Canonical(x, typed.Type, "")
 		case t.reader == nil:
 			t.err = cmp.Or(t.err, mismatch(list[i], what, typed.Type, x.Type, false))

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/internal/zone"
 	"github.com/watershed-db/watershed/processor/sql"
@@ -16,17 +17,17 @@ import (
 var timeFunctions = map[string]function{
 	"extract":      {"extract(hour FROM t)", nil, 0, extract},
 	"date_part":    {"date_part('hour', t)", nil, 0, extract},
-	"year":         {"year(t)", []Kind{Time}, 0, as("year", Int)},
-	"month":        {"month(t)", []Kind{Time}, 0, as("month", Int)},
-	"day":          {"day(t)", []Kind{Time}, 0, as("day", Int)},
-	"hour":         {"hour(t)", []Kind{Time}, 0, as("hour", Int)},
-	"minute":       {"minute(t)", []Kind{Time}, 0, as("minute", Int)},
-	"second":       {"second(t)", []Kind{Time}, 0, as("second", Int)},
+	"year":         {"year(t)", []Kind{Timestamptz}, 0, as("year", Int)},
+	"month":        {"month(t)", []Kind{Timestamptz}, 0, as("month", Int)},
+	"day":          {"day(t)", []Kind{Timestamptz}, 0, as("day", Int)},
+	"hour":         {"hour(t)", []Kind{Timestamptz}, 0, as("hour", Int)},
+	"minute":       {"minute(t)", []Kind{Timestamptz}, 0, as("minute", Int)},
+	"second":       {"second(t)", []Kind{Timestamptz}, 0, as("second", Int)},
 	"date":         {"date(t)", nil, 0, date},
 	"date_trunc":   {"date_trunc('day', t) or date_trunc('day', t, 'zone')", nil, 0, dateTrunc},
 	"date_bin":     {"date_bin(INTERVAL '5' MINUTE, t, origin)", nil, 0, dateBin},
 	"timezone":     {"t AT TIME ZONE 'zone'", nil, 0, timezone},
-	"from_zone":    {"from_zone(t, 'zone')", []Kind{Time, Text}, 0, firstFromZone},
+	"from_zone":    {"from_zone(t, 'zone')", []Kind{Timestamptz, Text}, 0, firstFromZone},
 	"to_char":      {"to_char(t, 'YYYY-MM-DD')", nil, 0, toChar},
 	"to_timestamp": {"to_timestamp(seconds) or to_timestamp(s, 'YYYY-MM-DD')", nil, 0, toTimestamp},
 }
@@ -40,7 +41,7 @@ func timestamp(typ Type, args ...Expr) Expr {
 }
 
 // tick returns the unit that a type of times is counted in: its function, its name, and how many make a millisecond.
-func (t Type) tick() (function, unit string, perMilli int64) {
+func tick(t Type) (function, unit string, perMilli int64) {
 	if t.Micros {
 		return "micros", "us", 1000
 	}
@@ -49,19 +50,19 @@ func (t Type) tick() (function, unit string, perMilli int64) {
 
 // ticks counts a time since 1970, in the unit of a type.
 func ticks(x Expr, typ Type) Expr {
-	function, _, _ := typ.tick()
+	function, _, _ := tick(typ)
 	return Call(function, Type{Kind: Int}, x)
 }
 
 // ofTicks undoes ticks.
 func ofTicks(x Expr, typ Type) Expr {
-	_, unit, _ := typ.tick()
+	_, unit, _ := tick(typ)
 	return timestamp(typ, x, Quoted(unit))
 }
 
 // inTicks returns some milliseconds in the unit of a type.
 func inTicks(ms int64, typ Type) Expr {
-	_, _, perMilli := typ.tick()
+	_, _, perMilli := tick(typ)
 	return Whole(ms * perMilli)
 }
 
@@ -77,12 +78,12 @@ func (t *translator) zone(e sql.Expr) Expr {
 
 // atTimeZone gives what the clocks of a zone show at an instant, or the instant at which they show a local time.
 func (t *translator) atTimeZone(at, in sql.Expr) Expr {
-	x := t.dateAsInstant(t.typed(at, Time, "the left of AT TIME ZONE"))
+	x := t.dateAsInstant(t.typed(at, Timestamptz, "the left of AT TIME ZONE"))
 	zone := t.zone(in)
-	if x.Type.local {
+	if x.Type.IsLocal() {
 		return notedAsLocal(fromZone(x, zone), x, zone)
 	}
-	return Call("to_zone", Type{Kind: Time, Micros: x.Type.Micros, local: true}, x, zone)
+	return Call("to_zone", Type{Kind: sqltype.Timestamp, Micros: x.Type.Micros}, x, zone)
 }
 
 func timezone(t *translator, c *sql.Call, _ []Expr) Expr {
@@ -103,13 +104,13 @@ func (t *translator) shift(e *sql.Binary) (Expr, bool) {
 	if !ok || e.Op != "+" && e.Op != "-" {
 		return Null, false
 	}
-	x := t.expr(from, Type{Kind: Time})
-	if x.Type.interval {
+	x := t.expr(from, Type{Kind: Timestamptz})
+	if x.Type.IsInterval() {
 		return t.temporal(e, x, t.interval(by))
 	}
-	x = t.require(from, x, Time, "what an interval is added to")
+	x = t.require(from, x, Timestamptz, "what an interval is added to")
 	months := by.Months
-	typ := Type{Kind: Time, Micros: x.Type.Micros}.ZonedAs(x.Type)
+	typ := ZonedAs(Type{Kind: Timestamptz, Micros: x.Type.Micros}, x.Type)
 	if e.Op == "-" {
 		months = -months
 	}
@@ -137,17 +138,17 @@ func extract(t *translator, c *sql.Call, _ []Expr) Expr {
 		return t.misuse(c)
 	}
 	field := strings.TrimSuffix(strings.ToLower(t.constant(c.Args[0], "a field")), "s")
-	count, seconds := Type{Kind: Int, fraction: true}, Type{Kind: Float}
-	seconds.exact = c.Name == "extract"
+	count, seconds := Type{Kind: Int, Fraction: true}, Type{Kind: Float}
+	seconds.Exact = c.Name == "extract"
 	if between, ok := c.Args[1].(*sql.Binary); ok && between.Op == "-" && field == "epoch" {
 		if _, shifted := sql.AsInterval(between.Y); !shifted {
-			end := t.expr(between.X, Type{Kind: Time})
-			start := t.expr(between.Y, Type{Kind: Time})
-			if x, ok := t.temporal(between, end, start); ok && start.Type.Kind != Time {
+			end := t.expr(between.X, Type{Kind: Timestamptz})
+			start := t.expr(between.Y, Type{Kind: Timestamptz})
+			if x, ok := t.temporal(between, end, start); ok && !start.Type.IsTime() {
 				return t.formula(c, c.Name+"('epoch', $1)", x)
 			}
-			end = t.require(between.X, end, Time, "the left of -")
-			start = t.require(between.Y, start, Time, "the right of -")
+			end = t.require(between.X, end, Timestamptz, "the left of -")
+			start = t.require(between.Y, start, Timestamptz, "the right of -")
 			both, _ := common(end.Type, start.Type)
 			return Infix(Infix(ticks(end, both), "-", ticks(start, both), count), "/", inTicks(1000, both), seconds)
 		}
@@ -155,14 +156,14 @@ func extract(t *translator, c *sql.Call, _ []Expr) Expr {
 	if age, ok := c.Args[1].(*sql.Call); ok && age.Name == "age" {
 		return t.extractOfAge(field, age).As(count)
 	}
-	x := t.expr(c.Args[1], Type{Kind: Time})
-	if x.Type.IsTimeOfDay() {
+	x := t.expr(c.Args[1], Type{Kind: Timestamptz})
+	if x.Type.Kind == sqltype.TimeOfDay {
 		x = t.sinceMidnight(c, x)
 	}
-	if x.Type.interval {
+	if x.Type.IsInterval() {
 		return t.extractOfInterval(c, field, x)
 	}
-	x = t.require(c.Args[1], x, Time, "argument 2 of "+c.Name)
+	x = t.require(c.Args[1], x, Timestamptz, "argument 2 of "+c.Name)
 	if derivedParts[field] != "" {
 		return t.formula(c, derivedParts[field], x).As(count)
 	}
@@ -204,11 +205,11 @@ func dateTrunc(t *translator, c *sql.Call, _ []Expr) Expr {
 	if !slices.Contains(timeUnits, unit) {
 		return t.fail(c.Args[0], sql.Unsupported, strings.Join(timeUnits, ", "), "the unit '%s' is not supported", strict.Shorten(unit))
 	}
-	x := t.dateAsInstant(t.argument(c, 1, Time))
+	x := t.dateAsInstant(t.argument(c, 1, Timestamptz))
 	if len(c.Args) == 3 {
-		return Call("truncate_time", Type{Kind: Time}, x, Quoted(unit), t.zone(c.Args[2]))
+		return Call("truncate_time", Type{Kind: Timestamptz}, x, Quoted(unit), t.zone(c.Args[2]))
 	}
-	return Call("truncate_time", Type{Kind: Time}.ZonedAs(x.Type), x, Quoted(unit))
+	return Call("truncate_time", ZonedAs(Type{Kind: Timestamptz}, x.Type), x, Quoted(unit))
 }
 
 func dateBin(t *translator, c *sql.Call, _ []Expr) Expr {
@@ -219,8 +220,8 @@ func dateBin(t *translator, c *sql.Call, _ []Expr) Expr {
 	if !ok || stride.Months != 0 || stride.Millis <= 0 {
 		return t.fail(c.Args[0], sql.WrongValue, "a positive interval without months, such as INTERVAL '5' MINUTE", "date_bin can't have this stride")
 	}
-	x, origin := t.argument(c, 1, Time), t.argument(c, 2, Time)
-	return Call("bin_time", Type{Kind: Time, Micros: origin.Type.Micros}.ZonedAs(x.Type), x, Whole(stride.Millis), origin)
+	x, origin := t.argument(c, 1, Timestamptz), t.argument(c, 2, Timestamptz)
+	return Call("bin_time", ZonedAs(Type{Kind: Timestamptz, Micros: origin.Type.Micros}, x.Type), x, Whole(stride.Millis), origin)
 }
 
 func toChar(t *translator, c *sql.Call, _ []Expr) Expr {
@@ -230,11 +231,11 @@ func toChar(t *translator, c *sql.Call, _ []Expr) Expr {
 	if joined := InCalendarParts(c); joined != nil {
 		return t.expr(joined, Type{})
 	}
-	return Call("format_time", Type{Kind: Text}, t.argument(c, 0, Time), t.layout(c.Args[1], false))
+	return Call("format_time", Type{Kind: Text}, t.argument(c, 0, Timestamptz), t.layout(c.Args[1], false))
 }
 
 func toTimestamp(t *translator, c *sql.Call, _ []Expr) Expr {
-	switch typ := (Type{Kind: Time}); len(c.Args) {
+	switch typ := (Type{Kind: Timestamptz}); len(c.Args) {
 	case 1:
 		x := t.argument(c, 0, Float)
 		typ.Micros = x.Type.Kind == Float || x.Type.Scale < 0 || x.Type.Scale > 3
@@ -246,7 +247,7 @@ func toTimestamp(t *translator, c *sql.Call, _ []Expr) Expr {
 			return t.fail(c.Args[1], sql.Unsupported, "a year, a month and a day", "a pattern without a date is not supported")
 		}
 		if strings.Contains(s, ".000000") {
-			return Call("parse_time_us", Type{Kind: Time, Micros: true}, x, layout)
+			return Call("parse_time_us", Type{Kind: Timestamptz, Micros: true}, x, layout)
 		}
 		return Call("parse_time", typ, x, layout)
 	}

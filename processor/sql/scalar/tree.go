@@ -83,7 +83,7 @@ func Whole(n int64) Expr {
 	if n == math.MinInt64 { // its digits are no integer without the sign
 		return Infix(Whole(n+1), "-", Whole(1), Type{Kind: Int})
 	}
-	return build(numberForm, strconv.FormatInt(n, 10), Type{Kind: Int, narrow: n == int64(int32(n))})
+	return build(numberForm, strconv.FormatInt(n, 10), Type{Kind: Int, Narrow: n == int64(int32(n))})
 }
 
 // negative returns -x. That of a positive constant is a constant.

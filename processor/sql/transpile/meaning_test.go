@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 	"github.com/watershed-db/watershed/processor/sql/transpile"
@@ -86,16 +87,16 @@ func FuzzAnExpressionIsRewrittenOrRefused(f *testing.F) {
 			f.Add(hole.ReplaceAllString(strings.Join(slices.Concat(lists.Map(formsOf(typ), variants)...), "\n"), leaf))
 		}
 	}
-	anything := func(e sql.Expr, _ scalar.Type) (scalar.Expr, bool, error) {
+	anything := func(e sql.Expr, _ sqltype.Type) (scalar.Expr, bool, error) {
 		_, ok := e.(*sql.Column)
-		return scalar.Field(scalar.Type{Kind: scalar.Any}, "x"), ok, nil
+		return scalar.Field(sqltype.Type{Kind: sqltype.Any}, "x"), ok, nil
 	}
 	f.Fuzz(func(t *testing.T, lines string) {
 		for text := range strings.Lines(lines) {
 			for _, r := range []transpile.Rewriter{{Engine: transpile.Flink, Zone: "GMT+8"}, {Engine: transpile.RisingWave}} {
 				x, err := rewrite(r, text)
 				if err == nil {
-					_, err = scalar.Translate(x.Expr, scalar.Type{}, anything)
+					_, err = scalar.Translate(x.Expr, sqltype.Type{}, anything)
 				}
 				if e, ok := errors.AsType[*sql.Error](err); err != nil && (!ok || e.Line == 0) {
 					t.Errorf("%s: %v has no place", text, err)

@@ -8,9 +8,9 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/query"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // COPY is a SELECT whose rows are sent in another form. Clients rely on how PostgreSQL cuts that form into messages: one for each row,
@@ -29,7 +29,7 @@ type copyPlan struct {
 	columns []query.Column
 }
 
-func (c *session) planCopy(ctx context.Context, s *sql.Copy, params []scalar.Type) (*plan, error) {
+func (c *session) planCopy(ctx context.Context, s *sql.Copy, params []sqltype.Type) (*plan, error) {
 	selected, err := c.planRows(ctx, s.Select, s.Subscribe, params)
 	if err != nil {
 		return nil, err

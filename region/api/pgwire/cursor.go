@@ -8,13 +8,13 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // A cursor is a portal that is opened and read by statements.
 
-func (c *session) planDeclare(ctx context.Context, d *sql.Declare, params []scalar.Type) (*plan, error) {
+func (c *session) planDeclare(ctx context.Context, d *sql.Declare, params []sqltype.Type) (*plan, error) {
 	rows, err := c.planRows(ctx, d.Select, d.Subscribe, params)
 	if err != nil {
 		return nil, err

@@ -10,10 +10,10 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
 	"github.com/watershed-db/watershed/processor/sql/query"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 	"github.com/watershed-db/watershed/processor/sqljob/project"
 	"github.com/watershed-db/watershed/region/api/ddl"
 )
@@ -166,7 +166,7 @@ func (c *session) planDescription(ctx context.Context, s sql.Statement) (*plan, 
 }
 
 // prepareSelect checks a query, which with Options.DDL may read sources and plain views. It then has a copy of their declarations.
-func (c *session) prepareSelect(ctx context.Context, s *sql.Select, params []scalar.Type) (_ *query.Query, declared bool, _ error) {
+func (c *session) prepareSelect(ctx context.Context, s *sql.Select, params []sqltype.Type) (_ *query.Query, declared bool, _ error) {
 	if !c.server.o.DDL {
 		q, err := query.Prepare(ctx, c.source, s, params)
 		if read := c.unknownDeclarations(ctx, s, err); read != nil {

@@ -2,8 +2,8 @@ package pgwire
 
 import (
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql/query"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // onlyInstants names the setting for programs that know one type of times. They get date and timestamp as timestamptz,
@@ -21,8 +21,8 @@ func (s *settings) described(columns []query.Column) []query.Column {
 		return columns
 	}
 	return lists.Map(columns, func(c query.Column) query.Column {
-		if c.Type.Kind == scalar.Time {
-			c.Type = scalar.Type{Kind: scalar.Time}
+		if c.Type.IsTime() {
+			c.Type = sqltype.Type{Kind: sqltype.Timestamptz}
 		}
 		return c
 	})

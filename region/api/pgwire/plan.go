@@ -8,9 +8,9 @@ import (
 	"unicode/utf8"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/query"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // rows yields the rows of a statement. An error is the last item.
@@ -19,7 +19,7 @@ type rows = iter.Seq2[[]crdt.Value, error]
 // plan is what a statement does. It has either rows or act; that of an empty statement has neither.
 type plan struct {
 	columns  []query.Column
-	params   []scalar.Type
+	params   []sqltype.Type
 	rows     func(ctx context.Context, args []crdt.Value) rows
 	follow   func(ctx context.Context, args []crdt.Value) *feed // in place of rows, for a SUBSCRIBE
 	act      func(by *portal) (tag string, err error)
@@ -33,7 +33,7 @@ type plan struct {
 func (p *plan) hasRows() bool { return p.rows != nil || p.follow != nil }
 
 var (
-	text = scalar.Type{Kind: scalar.Text}
+	text = sqltype.Type{Kind: sqltype.Text}
 	// write matches the statements that would change something.
 	write = regexp.MustCompile(`(?i)^\s*(insert|update|delete|merge|truncate|create|alter|drop|grant|revoke)\b`)
 
@@ -57,7 +57,7 @@ func (c *session) read(text string) ([]sql.Statement, error) {
 }
 
 // plan checks a command. params has the types that the client has given.
-func (c *session) plan(ctx context.Context, what sql.Statement, params []scalar.Type) (*plan, error) {
+func (c *session) plan(ctx context.Context, what sql.Statement, params []sqltype.Type) (*plan, error) {
 	control, _ := what.(*sql.Control)
 	recovers := what == nil || control != nil && (control.Verb == "COMMIT" || strings.HasPrefix(control.Verb, "ROLLBACK"))
 	if c.state == aborted && !recovers {
@@ -90,7 +90,7 @@ func (c *session) plan(ctx context.Context, what sql.Statement, params []scalar.
 	return nil, errWrite
 }
 
-func (c *session) planSelect(ctx context.Context, s *sql.Select, params []scalar.Type) (*plan, error) {
+func (c *session) planSelect(ctx context.Context, s *sql.Select, params []sqltype.Type) (*plan, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer c.interruptible(cancel)()

@@ -20,8 +20,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql/query"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 	"github.com/watershed-db/watershed/region/base/limit"
 )
 
@@ -96,8 +96,8 @@ func (p *port) LogIn(ctx context.Context, _ net.Conn, password string) (context.
 	return ctx, p, nil
 }
 
-func column(name string, kind scalar.Kind) query.Column {
-	return query.Column{Name: name, Type: scalar.Type{Kind: kind, Scale: map[scalar.Kind]int{scalar.Decimal: 2}[kind]}}
+func column(name string, kind sqltype.Kind) query.Column {
+	return query.Column{Name: name, Type: sqltype.Type{Kind: kind, Scale: map[sqltype.Kind]int{sqltype.Decimal: 2}[kind]}}
 }
 
 // Relations has rides with a column of each type, numbers without an end, stuck with no row ever, and remade.
@@ -105,7 +105,7 @@ func (p *port) Relations(context.Context) ([]query.Relation, error) {
 	if p.busy.Load() {
 		clock.Sleep(context.Background(), time.Hour)
 	}
-	n, life := []query.Column{column("n", scalar.Int)}, p.remade.Load()
+	n, life := []query.Column{column("n", sqltype.Int)}, p.remade.Load()
 	return []query.Relation{
 		{Name: "numbers", Columns: n, Scan: p.counted(func(_ context.Context, s query.Scan) (err error) {
 			for i := int64(1); err == nil; i++ {
@@ -113,7 +113,7 @@ func (p *port) Relations(context.Context) ([]query.Relation, error) {
 			}
 			return err
 		})},
-		{Name: "remade", Columns: []query.Column{n[0], column(fmt.Sprint("life", life), scalar.Int)}, Scan: func(_ context.Context, s query.Scan) error {
+		{Name: "remade", Columns: []query.Column{n[0], column(fmt.Sprint("life", life), sqltype.Int)}, Scan: func(_ context.Context, s query.Scan) error {
 			if p.remade.Load() != life {
 				return query.ErrChanged
 			}
@@ -121,8 +121,8 @@ func (p *port) Relations(context.Context) ([]query.Relation, error) {
 			return s.Row([]crdt.Value{crdt.Int(life), crdt.Int(0)})
 		}},
 		{Name: "rides", Scan: p.counted(scanRides), Columns: []query.Column{
-			column("window_start", scalar.Time), column("city", scalar.Text), column("n", scalar.Int), column("fare", scalar.Decimal),
-			column("mean", scalar.Float), column("busy", scalar.Bool), column("best", scalar.List), column("last", scalar.Any),
+			column("window_start", sqltype.Timestamptz), column("city", sqltype.Text), column("n", sqltype.Int), column("fare", sqltype.Decimal),
+			column("mean", sqltype.Float), column("busy", sqltype.Bool), column("best", sqltype.List), column("last", sqltype.Any),
 		}},
 		p.totals(),
 		{Name: "stuck", Columns: n, Scan: p.counted(func(ctx context.Context, _ query.Scan) error {

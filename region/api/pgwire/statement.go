@@ -10,10 +10,10 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/pgcatalog"
 	"github.com/watershed-db/watershed/processor/sql/query"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 	"github.com/watershed-db/watershed/region/api/pgwire/datum"
 )
 
@@ -129,7 +129,7 @@ func (c *session) parse(ctx context.Context, m *pgproto3.Parse) (err error) {
 // prepare plans a statement, and gives a type to each parameter that has none.
 func (c *session) prepare(ctx context.Context, s *statement) error {
 	untyped := func(oid uint32) bool { return oid == 0 || oid == pgtype.UnknownOID }
-	given := make([]scalar.Type, len(s.oids))
+	given := make([]sqltype.Type, len(s.oids))
 	for i, oid := range s.oids {
 		p, ok := datum.ParameterOf(oid, time.UTC)
 		if !ok && !untyped(oid) {
@@ -159,7 +159,7 @@ func (c *session) prepare(ctx context.Context, s *statement) error {
 
 // inferred returns the type of a parameter that the client has left open. In UTC a timestamp is taken as an instant, so that its offset
 // counts, as that of a constant does. Drivers drop the offset of what is described as a timestamp.
-func (c *session) inferred(place scalar.Type) pgcatalog.Type {
+func (c *session) inferred(place sqltype.Type) pgcatalog.Type {
 	t := pgcatalog.TypeOf(place)
 	if t == pgcatalog.Timestamp && c.settings.zone().String() == "UTC" {
 		return pgcatalog.Timestamptz

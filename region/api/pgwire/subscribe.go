@@ -11,9 +11,9 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/phrases"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/query"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // SUBSCRIBE has rows without an end. They are made beside the session, so that it can send what it has before it waits for more, and a
@@ -34,14 +34,14 @@ var errTooSlow = errorf(exhausted, "a client that reads faster, or a subscriptio
 	"the subscriber is too slow: it has taken no row for %s, so the subscription has ended", fetchWithin)
 
 // planRows plans what a COPY or a cursor reads: a subscription, unless that is nil.
-func (c *session) planRows(ctx context.Context, s *sql.Select, subscribe *sql.Subscribe, params []scalar.Type) (*plan, error) {
+func (c *session) planRows(ctx context.Context, s *sql.Select, subscribe *sql.Subscribe, params []sqltype.Type) (*plan, error) {
 	if subscribe != nil {
 		return c.planSubscribe(ctx, subscribe, params)
 	}
 	return c.planSelect(ctx, s, params)
 }
 
-func (c *session) planSubscribe(session context.Context, s *sql.Subscribe, params []scalar.Type) (*plan, error) {
+func (c *session) planSubscribe(session context.Context, s *sql.Subscribe, params []sqltype.Type) (*plan, error) {
 	ctx, cancel := context.WithCancelCause(session)
 	defer cancel(nil)
 	defer c.interruptible(cancel)()

@@ -15,14 +15,14 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/query"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // totals is a relation that begins with the rows a|1 and b|2. It then takes the changes of p.changes: a negative total deletes.
 func (p *port) totals() query.Relation {
-	columns := []query.Column{column("shop", scalar.Text), column("total", scalar.Int)}
+	columns := []query.Column{column("shop", sqltype.Text), column("total", sqltype.Int)}
 	follow := func(ctx context.Context, f query.Following) error {
 		p.scans.Add(1)
 		defer p.scans.Add(-1)

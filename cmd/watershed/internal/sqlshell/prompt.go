@@ -14,11 +14,11 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/output"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/query"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // HistoryFile is in the user's home folder.
@@ -130,10 +130,10 @@ func (s *Shell) describe(all []query.Relation, name string) error {
 		return errors.New(all[i].NoRows)
 	}
 	return s.printPairs("column", "type", lists.Map(all[i].Columns, func(c query.Column) [2]string {
-		switch c.Type.Kind {
-		case scalar.List:
+		switch c.Type.Base() {
+		case sqltype.List:
 			return [2]string{c.Name, "list"}
-		case scalar.Any:
+		case sqltype.Any:
 			return [2]string{c.Name, "any"}
 		}
 		return [2]string{c.Name, c.Type.String()}

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/output"
 	"github.com/watershed-db/watershed/processor/sql/query"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 type relations []query.Relation
@@ -17,7 +17,7 @@ type relations []query.Relation
 func (r relations) Relations(context.Context) ([]query.Relation, error) { return r, nil }
 
 func TestAScriptPrintsRowsUpToItsFirstFailure(t *testing.T) {
-	columns := []query.Column{{Name: "n", Type: scalar.Type{Kind: scalar.Int}}}
+	columns := []query.Column{{Name: "n", Type: sqltype.Type{Kind: sqltype.Int}}}
 	source := relations{
 		{Name: "a-job", Columns: columns, Scan: func(_ context.Context, s query.Scan) error {
 			s.Notice("a region is missing")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql/pgcatalog"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -78,7 +79,7 @@ func appendBinaryArray(b []byte, items [][]byte, oid uint32) []byte {
 
 // array returns the reader of arrays of one dimension.
 func (p Parameter) array() Parameter {
-	return Parameter{scalar.ArrayOf(p.Type.Widened()), p.parseArray, p.decodeArray}
+	return Parameter{sqltype.ArrayOf(p.Type.Widened()), p.parseArray, p.decodeArray}
 }
 
 func (p Parameter) parseArray(s string) (crdt.Value, bool) {

@@ -8,8 +8,8 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql/pgcatalog"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 func decimal(s string) crdt.Value {
@@ -41,9 +41,9 @@ func TestValuesAreWrittenAsPostgreSQLDoesAndReadBack(t *testing.T) {
 		{pgcatalog.Timestamptz, crdt.Text("1969-12-31T23:59:59.990Z"), "1969-12-31 23:59:59.99+00"},
 		{pgcatalog.Timestamp, crdt.Text("2026-03-05T09:00:00.000Z"), "2026-03-05 09:00:00"},
 		{pgcatalog.Date, crdt.Text("1969-12-31T00:00:00.000Z"), "1969-12-31"},
-		{arrayOf(scalar.Int), crdt.ListOf(), "{}"},
-		{arrayOf(scalar.Int), crdt.ListOf(crdt.Int(1), crdt.Null()), "{1,NULL}"},
-		{arrayOf(scalar.Text), crdt.ListOf(crdt.Text(""), crdt.Text("null"), crdt.Text(`a,"\`), crdt.Text("é")), `{"","null","a,\"\\",é}`},
+		{arrayOf(sqltype.Int), crdt.ListOf(), "{}"},
+		{arrayOf(sqltype.Int), crdt.ListOf(crdt.Int(1), crdt.Null()), "{1,NULL}"},
+		{arrayOf(sqltype.Text), crdt.ListOf(crdt.Text(""), crdt.Text("null"), crdt.Text(`a,"\`), crdt.Text("é")), `{"","null","a,\"\\",é}`},
 	} {
 		for _, inBinary := range []bool{false, true} {
 			b, err := Append(nil, c.v, c.of, Form{inBinary, time.UTC})
@@ -95,12 +95,12 @@ func TestParametersAreReadOrRefused(t *testing.T) {
 	}
 }
 
-func arrayOf(k scalar.Kind) pgcatalog.Type {
-	return pgcatalog.TypeOf(scalar.ArrayOf(scalar.Type{Kind: k}))
+func arrayOf(k sqltype.Kind) pgcatalog.Type {
+	return pgcatalog.TypeOf(sqltype.ArrayOf(sqltype.Type{Kind: k}))
 }
 
 func FuzzArray(f *testing.F) {
-	texts := arrayOf(scalar.Text)
+	texts := arrayOf(sqltype.Text)
 	f.Add([]byte(`{a, "b\"" ,NULL}`), false)
 	f.Add(appendBinaryArray(nil, [][]byte{{'a'}, nil}, pgcatalog.Text.OID), true)
 	f.Fuzz(func(t *testing.T, sent []byte, inBinary bool) {

@@ -14,34 +14,34 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql/pgcatalog"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 	"github.com/watershed-db/watershed/processor/times"
 )
 
 // Parameter reads the values that a client sends with one type. Its functions report whether the value is valid.
 type Parameter struct {
-	Type   scalar.Type
+	Type   sqltype.Type
 	text   func(string) (crdt.Value, bool)
 	binary func([]byte) (crdt.Value, bool)
 }
 
 var (
-	asText = Parameter{scalar.Type{Kind: scalar.Text}, parseText, func(b []byte) (crdt.Value, bool) { return parseText(string(b)) }}
-	asInt  = Parameter{scalar.Type{Kind: scalar.Int}, parseInt, decodeInt}
-	asReal = Parameter{scalar.Type{Kind: scalar.Float}, parseFloat, decodeFloat}
+	asText = Parameter{sqltype.Type{Kind: sqltype.Text}, parseText, func(b []byte) (crdt.Value, bool) { return parseText(string(b)) }}
+	asInt  = Parameter{sqltype.Type{Kind: sqltype.Int}, parseInt, decodeInt}
+	asReal = Parameter{sqltype.Type{Kind: sqltype.Float}, parseFloat, decodeFloat}
 
 	parameters = map[uint32]Parameter{
 		pgtype.TextOID: asText, pgtype.VarcharOID: asText, pgtype.BPCharOID: asText, pgtype.NameOID: asText, pgtype.QCharOID: asText,
 		pgtype.Int2OID: asInt, pgtype.Int4OID: asInt, pgtype.Int8OID: asInt, pgtype.OIDOID: asInt,
 		pgtype.Float4OID: asReal, pgtype.Float8OID: asReal,
-		pgtype.TimestamptzOID: {Type: scalar.Type{Kind: scalar.Time}, binary: decodeTime}, // its text depends on the zone
-		pgtype.TimestampOID:   {scalar.LocalTime, parseLocal(0), decodeTime},
-		pgtype.DateOID:        {scalar.Date, parseLocal(24 * time.Hour), decodeTime},
+		pgtype.TimestamptzOID: {Type: sqltype.Type{Kind: sqltype.Timestamptz}, binary: decodeTime}, // its text depends on the zone
+		pgtype.TimestampOID:   {sqltype.Of(sqltype.Timestamp), parseLocal(0), decodeTime},
+		pgtype.DateOID:        {sqltype.Of(sqltype.Date), parseLocal(24 * time.Hour), decodeTime},
 		pgtype.JSONOID:        asText,
-		pgtype.BoolOID:        {scalar.Type{Kind: scalar.Bool}, parseBool, decodeBool},
-		pgtype.NumericOID:     {scalar.Type{Kind: scalar.Decimal, Scale: -1}, crdt.ParseDecimal, decodeNumeric},
-		pgtype.JSONBOID:       {scalar.Type{Kind: scalar.Any}, parseJSON, decodeJSON},
+		pgtype.BoolOID:        {sqltype.Type{Kind: sqltype.Bool}, parseBool, decodeBool},
+		pgtype.NumericOID:     {sqltype.Type{Kind: sqltype.Decimal, Scale: -1}, crdt.ParseDecimal, decodeNumeric},
+		pgtype.JSONBOID:       {sqltype.Type{Kind: sqltype.Any}, parseJSON, decodeJSON},
 		pgtype.IntervalOID:    {asText.Type, parseInterval, decodeInterval},
 		pgtype.UUIDOID:        {asText.Type, parseUUID, decodeUUID},
 	}
@@ -67,7 +67,7 @@ func (p Parameter) Read(b []byte, inBinary bool) (crdt.Value, bool) {
 		return crdt.Null(), true
 	case inBinary:
 		return p.binary(b)
-	case p.Type.Kind == scalar.Text:
+	case p.Type.Base() == sqltype.Text:
 		return p.text(string(b))
 	}
 	return p.text(strings.TrimSpace(string(b)))
