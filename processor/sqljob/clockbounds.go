@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/rewrite"
 )
 
 // This file brings conditions with now() into the one form whose cost does not depend on the rows that stay: a value of the row, compared
@@ -206,11 +206,11 @@ func longest(e sql.Expr) (ms int64, ok bool) {
 	times, unit := int64(1), e
 	if product, isProduct := e.(*sql.Binary); isProduct && product.Op == "*" {
 		unit = product.X
-		if times, ok = bind.WholeNumber(product.Y); !ok {
+		if times, ok = rewrite.WholeNumber(product.Y); !ok {
 			unit = product.Y
-			times, _ = bind.WholeNumber(product.X)
+			times, _ = rewrite.WholeNumber(product.X)
 		}
-	} else if days, isNumber := bind.WholeNumber(e); isNumber {
+	} else if days, isNumber := rewrite.WholeNumber(e); isNumber {
 		times, unit = days, &sql.Interval{Millis: dayMillis}
 	}
 	i, ok := unit.(*sql.Interval)

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
+	"github.com/watershed-db/watershed/processor/sql/rewrite"
 )
 
 // This file warns of each plan that keeps state for ever, where its SQL reads as if that state would end.
@@ -18,7 +18,7 @@ func (s *script) fallbackNotes(isScript bool) (notes []dialect.Note) {
 		notes = append(notes, dialect.Note{Pos: at.Place(), Text: "replaced: " + fmt.Sprintf(format, args...)})
 	}
 	for at := range s.choices.notIn {
-		note(at, bind.NotInNote)
+		note(at, rewrite.NotInNote)
 	}
 	if s.view == nil || optionAt(s.view.Options, "ttl") != nil || boundedByClock(s.stages) {
 		return notes

@@ -10,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/rewrite"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -167,7 +167,7 @@ func (q *sequence) distance(b sql.Bound, of frame) (int64, error) {
 }
 
 func numberOfRows(e sql.Expr) (int64, error) {
-	rows, ok := bind.WholeNumber(e)
+	rows, ok := rewrite.WholeNumber(e)
 	if !ok || rows < 0 || rows > plan.MaxFrameRows {
 		return 0, sql.Errorf(e, sql.WrongValue, "a constant from 0 to "+strconv.Itoa(plan.MaxFrameRows), "frame offset must be a constant number of rows")
 	}

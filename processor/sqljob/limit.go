@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/rewrite"
 )
 
 // ordered returns the rows of a query with ORDER BY. With LIMIT that is a ranking. Without, it is only checked: rows have no order.
@@ -47,7 +47,7 @@ func (p *planner) withOrder(q *sql.Select, sees []*definition, l *link) (*stage,
 	// What is no position is selected once more, after the query's own items.
 	own := all.Items
 	for _, o := range q.OrderBy {
-		if _, position := bind.WholeNumber(o.Expr); !position && !isSelected(o.Expr, own) {
+		if _, position := rewrite.WholeNumber(o.Expr); !position && !isSelected(o.Expr, own) {
 			all.Items = append(slices.Clip(all.Items), sql.Item{Expr: o.Expr})
 		}
 	}
@@ -62,7 +62,7 @@ func (p *planner) withOrder(q *sql.Select, sees []*definition, l *link) (*stage,
 	order := slices.Clone(q.OrderBy)
 	for i, o := range order {
 		var item sql.Item
-		switch n, position := bind.WholeNumber(o.Expr); {
+		switch n, position := rewrite.WholeNumber(o.Expr); {
 		case position && (n < 1 || n > int64(shown)):
 			err = sql.NoPosition(o.Expr.(*sql.Literal), "ORDER BY", shown)
 		case position:
@@ -103,11 +103,11 @@ func isSelected(e sql.Expr, items []sql.Item) bool {
 
 // top returns the rows of the stage that LIMIT and OFFSET keep of each partition.
 func (s *stage) top(q *sql.Select, order []sql.Order, partition []sql.Expr) (*stage, error) {
-	count, ok := bind.WholeNumber(q.Limit)
+	count, ok := rewrite.WholeNumber(q.Limit)
 	if !ok || count < 1 {
 		return nil, sql.Errorf(q.Limit, sql.WrongValue, "a number from 1 to "+strconv.Itoa(aggregate.MaxLength), "argument of LIMIT must be a positive constant")
 	}
-	skipped, ok := bind.WholeNumber(cmp.Or(q.Offset, number(q, 0)))
+	skipped, ok := rewrite.WholeNumber(cmp.Or(q.Offset, number(q, 0)))
 	if !ok || skipped < 0 || (skipped > 0 && q.WithTies) {
 		return nil, sql.Errorf(q.Offset, sql.WrongValue, "a number from 0, and none beside WITH TIES", "argument of OFFSET must be a constant that is not negative")
 	}

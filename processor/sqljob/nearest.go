@@ -5,7 +5,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/rewrite"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -36,7 +36,7 @@ type seek struct {
 
 // firstBy returns what a query is ordered by first, as its FROM names that, if it keeps one row. Otherwise it returns nil.
 func firstBy(q *sql.Select) *sql.Order {
-	if n, _ := bind.WholeNumber(q.Limit); n != 1 || q.Offset != nil || q.Compound != nil {
+	if n, _ := rewrite.WholeNumber(q.Limit); n != 1 || q.Offset != nil || q.Compound != nil {
 		return nil
 	}
 	first := q.OrderBy[0]
@@ -46,7 +46,7 @@ func firstBy(q *sql.Select) *sql.Order {
 
 // itemOr returns the item of a query that a position or a name stands for, or else the expression itself.
 func itemOr(e sql.Expr, q *sql.Select) sql.Expr {
-	if n, ok := bind.WholeNumber(e); ok && n >= 1 && n <= int64(len(q.Items)) && !selectsStar(q) {
+	if n, ok := rewrite.WholeNumber(e); ok && n >= 1 && n <= int64(len(q.Items)) && !selectsStar(q) {
 		return q.Items[n-1].Expr
 	}
 	if item, ok := lists.Find(q.Items, func(item sql.Item) bool { return isSelected(e, []sql.Item{item}) }); ok {

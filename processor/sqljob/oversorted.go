@@ -9,8 +9,8 @@ import (
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
+	"github.com/watershed-db/watershed/processor/sql/rewrite"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -45,7 +45,7 @@ func (q *sequence) addRank(call *sql.Call) (sql.Expr, error) {
 	case "cume_dist":
 		return sql.Fill(call, "$1::float8 / $2", count(frame{byTime: true}), count(frame{whole: true})), nil
 	case "ntile":
-		if buckets, ok := bind.WholeNumber(call.Args[0]); !ok || buckets < 1 {
+		if buckets, ok := rewrite.WholeNumber(call.Args[0]); !ok || buckets < 1 {
 			return nil, sql.Errorf(call.Args[0], sql.WrongValue, usage, "argument of ntile must be a constant greater than zero")
 		}
 		return sql.Fill(call, ntileFormula, count(frame{}), count(frame{whole: true}), call.Args[0]), nil

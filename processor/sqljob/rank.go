@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/rewrite"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -141,7 +141,7 @@ func (r *ranking) limit(where sql.Expr) (rest sql.Expr, _ error) {
 	var bound sql.Expr
 	var last int64
 	for _, e := range sql.Conjuncts(where) {
-		l, ok := bind.LimitOf(e)
+		l, ok := rewrite.LimitOf(e)
 		ok = ok && columnOf(l.Place) == r.place
 		if ok && (bound == nil || l.Last() < last) {
 			bound, last = e, l.Last()

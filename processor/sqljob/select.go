@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/rewrite"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -106,7 +106,7 @@ func refuseClauses(q *sql.Select) error {
 		return sql.Errorf(q, sql.Syntax, "FROM and the name of a source", "a query without FROM is not supported in a job")
 	case joinsGroups(q) && q.SelectsOver():
 		return sql.Errorf(q, sql.Unsupported, "the aggregates in a view, and OVER in a query of it", "OVER beside both aggregates and a subquery is not supported")
-	case q.Distinct && (groups(q) || q.SelectsOver()): // package bind has left it beside HAVING alone
+	case q.Distinct && (groups(q) || q.SelectsOver()): // package rewrite has left it beside HAVING alone
 		return sql.Errorf(q, sql.Unsupported, "SELECT DISTINCT from a subquery that has them", "DISTINCT beside aggregates or OVER is not supported here")
 	}
 	return nil
@@ -255,7 +255,7 @@ func (b *binder) selectFrom(s *stage, q *sql.Select, aggregates bool) (_ *stage,
 		return nil, b.err
 	}
 	if q.Distinct {
-		by = bind.DistinctKey(q, items, func(e sql.Expr) bool { return s.windows.nameOf(e) != "" || (s.cuts() && s.windows.decides(e)) })
+		by = rewrite.DistinctKey(q, items, func(e sql.Expr) bool { return s.windows.nameOf(e) != "" || (s.cuts() && s.windows.decides(e)) })
 	}
 	s.items = items
 	if aggregates {
@@ -295,7 +295,7 @@ func pointers(list []sql.Expr) (to []*sql.Expr) {
 // one item.
 func (b *binder) mayFollowKey(star *sql.Star, q *sql.Select) bool {
 	isPosition := func(key sql.Expr) bool {
-		_, ok := bind.WholeNumber(key)
+		_, ok := rewrite.WholeNumber(key)
 		return ok
 	}
 	return star.Of.Text != "" && !slices.ContainsFunc(q.GroupBy, isPosition)

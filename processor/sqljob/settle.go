@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/rewrite"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -291,7 +291,7 @@ func (j *join) timeBound(e sql.Expr) (op string, ms int64, ok bool) {
 
 // inSeconds turns extract(epoch FROM d) and a number into d and an interval. It leaves other operands as they are.
 func inSeconds(x, y sql.Expr) (_, _ sql.Expr) {
-	seconds, ok := bind.WholeNumber(y)
+	seconds, ok := rewrite.WholeNumber(y)
 	if call, _ := x.(*sql.Call); ok && call != nil && call.Name == "extract" && len(call.Args) == 2 &&
 		sql.Equal(call.Args[0], &sql.Literal{Kind: sql.String, Text: "epoch"}) {
 		return call.Args[1], &sql.Interval{Millis: seconds * 1000}

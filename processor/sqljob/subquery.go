@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/rewrite"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -146,7 +146,7 @@ func (o outer) notInOverNulls(sub *sql.Subquery, partners *stage, l *link) error
 		return err
 	}
 	o.choices.notIn[sub.Pos] = true
-	return o.where(bind.NullTest(sub))
+	return o.where(rewrite.NullTest(sub))
 }
 
 // equatesValue reports whether the left join with a subquery keeps only rows that equal the subquery's value, as in x = (SELECT max(x) ...).
@@ -234,7 +234,7 @@ func groupsFirst(q *sql.Select) *sql.Select {
 // name, dot included, so the subqueries find it in the reader of the groups too.
 func namedKeys(q *sql.Select) (items []sql.Item) {
 	keys := lists.Map(q.GroupBy, func(key sql.Expr) sql.Expr {
-		if _, isPosition := bind.WholeNumber(key); isPosition {
+		if _, isPosition := rewrite.WholeNumber(key); isPosition {
 			return itemOr(key, q)
 		}
 		return key
@@ -316,7 +316,7 @@ func (o outer) partners(sub *sql.Subquery, lax, isValue bool) (*stage, *link, er
 	if isTotal(q) {
 		return nil, nil, sql.Errorf(q, sql.Unsupported, "GROUP BY; or a comparison such as (SELECT count(*) FROM ...) > 1", "EXISTS of aggregates without GROUP BY is not supported")
 	}
-	if n, _ := bind.WholeNumber(q.Limit); sub.Exists && q.Offset == nil && (q.Limit == nil || n > 0) {
+	if n, _ := rewrite.WholeNumber(q.Limit); sub.Exists && q.Offset == nil && (q.Limit == nil || n > 0) {
 		q = unordered(q)
 	}
 	s, l, err := o.planAs(sub, q, isValue)
@@ -409,7 +409,7 @@ func (o outer) value(sub *sql.Subquery) (sql.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	n, _ := bind.WholeNumber(q.Limit)
+	n, _ := rewrite.WholeNumber(q.Limit)
 	if single := s.isSingle() || (n == 1 && !q.WithTies) || s.hasPrimaryKey(l); isTotal(q) || len(s.items) != len(l.keys)+1 || !single {
 		return nil, sql.Errorf(sub, sql.Unsupported, "one item, with aggregates and without GROUP BY and HAVING; or a LEFT JOIN", "a subquery used as an expression may return more than one row or column")
 	}

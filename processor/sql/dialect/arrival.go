@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/rewrite"
 	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
@@ -19,8 +19,8 @@ func timestampColumn(name sql.Name) sql.ColumnDef {
 }
 
 // addArrival is the arrival of a source.
-func (s *source) addArrival() *bind.Column {
-	c := &bind.Column{Name: bind.UnusedName(bind.ArrivedAt, s.columns), Type: s.TypeNamed("timestamptz", 3), Origins: []any{&field{source: s, arrival: true}}}
+func (s *source) addArrival() *rewrite.Column {
+	c := &rewrite.Column{Name: rewrite.UnusedName(rewrite.ArrivedAt, s.columns), Type: s.TypeNamed("timestamptz", 3), Origins: []any{&field{source: s, arrival: true}}}
 	s.defs = append(s.defs, timestampColumn(sql.NameAt(s.table.Name, c.Name)))
 	s.stamped = true
 	return c
@@ -32,7 +32,7 @@ func (s *source) goesByProcessingTime() bool {
 }
 
 // stamp translates a call of a clock.
-func (r *result) stamp(sc *bind.Scope, c *sql.Call) transpile.Typed {
+func (r *result) stamp(sc *rewrite.Scope, c *sql.Call) transpile.Typed {
 	x := r.instant(sc, c)
 	switch c.Name {
 	case "current_date":
@@ -45,7 +45,7 @@ func (r *result) stamp(sc *bind.Scope, c *sql.Call) transpile.Typed {
 
 // instant returns the time that a clock shows. RisingWave's now() goes on after a row is computed, and takes it back, as Watershed's does.
 // Flink reads its clock once for each record.
-func (r *result) instant(sc *bind.Scope, c *sql.Call) transpile.Typed {
+func (r *result) instant(sc *rewrite.Scope, c *sql.Call) transpile.Typed {
 	goesOn := !r.isFlink() && c.Name != "proctime"
 	switch {
 	case goesOn && sc.Filters:

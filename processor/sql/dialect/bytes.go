@@ -6,14 +6,16 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/rewrite"
 	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
-func hasBytes(c *bind.Column) bool { return c.Type.IsBytes() || c.Type.HasPart(transpile.Type.IsBytes) }
+func hasBytes(c *rewrite.Column) bool {
+	return c.Type.IsBytes() || c.Type.HasPart(transpile.Type.IsBytes)
+}
 
 // withEncodedBytes returns the rows of a table or a view as its sinks take them. RisingWave's JSON has bytes in base64.
-func (r *result) withEncodedBytes(of *object, q bind.Rows) bind.Rows {
+func (r *result) withEncodedBytes(of *object, q rewrite.Rows) rewrite.Rows {
 	if !slices.ContainsFunc(q.Columns, hasBytes) {
 		return q
 	}
@@ -55,7 +57,7 @@ func refuseBytes(columns []sql.ColumnDef, system string) {
 }
 
 // refuseSelectedBytes is refuseBytes for a sink that takes its columns from its query.
-func refuseSelectedBytes(at sql.Node, columns []*bind.Column, system string) {
+func refuseSelectedBytes(at sql.Node, columns []*rewrite.Column, system string) {
 	for _, c := range columns {
 		if c.Type.IsBase64() || c.Type.HasPart(transpile.Type.IsBase64) {
 			refuse(at, "a text in column "+strict.Shorten(c.Name), "writing bytes to %s is not supported", system)
@@ -64,7 +66,7 @@ func refuseSelectedBytes(at sql.Node, columns []*bind.Column, system string) {
 }
 
 // refuseHeaders refuses a result with a whole map of headers, which would have null for those that are no texts.
-func refuseHeaders(at sql.Node, columns []*bind.Column) {
+func refuseHeaders(at sql.Node, columns []*rewrite.Column) {
 	for _, c := range columns {
 		if c.Type.IsHeaders() || c.Type.HasPart(transpile.Type.IsHeaders) {
 			refuse(at, transpile.HeaderAdvice, "all headers in one column, %s, are not supported", strict.Shorten(c.Name))

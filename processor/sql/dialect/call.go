@@ -8,13 +8,13 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/rewrite"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
 // Node translates the calls and names that depend on the script's declarations or on its records.
-func (r *result) Node(sc *bind.Scope, e sql.Expr) (none transpile.Typed) {
+func (r *result) Node(sc *rewrite.Scope, e sql.Expr) (none transpile.Typed) {
 	if c, ok := e.(*sql.Call); ok {
 		return r.call(sc, c)
 	}
@@ -30,7 +30,7 @@ func (r *result) Node(sc *bind.Scope, e sql.Expr) (none transpile.Typed) {
 }
 
 // TableCall translates UNNEST, or a table function that the script creates.
-func (r *result) TableCall(sc *bind.Scope, f *sql.From) (_ *sql.Call, list transpile.Type, columns []*bind.Column) {
+func (r *result) TableCall(sc *rewrite.Scope, f *sql.From) (_ *sql.Call, list transpile.Type, columns []*rewrite.Column) {
 	if own := r.functions[f.Call.Name]; own != nil && own.Body == nil {
 		call := r.ownCall(sc, own, f.Call).Expr.(*sql.Call)
 		return call, list, columnsOf(r.Engine, own.Table)
@@ -47,7 +47,7 @@ func (r *result) TableCall(sc *bind.Scope, f *sql.From) (_ *sql.Call, list trans
 	return &call, x.Type, nil
 }
 
-func (r *result) call(sc *bind.Scope, c *sql.Call) (none transpile.Typed) {
+func (r *result) call(sc *rewrite.Scope, c *sql.Call) (none transpile.Typed) {
 	switch f := r.functions[c.Name]; {
 	case f != nil:
 		return r.ownCall(sc, f, c)
@@ -69,7 +69,7 @@ func (r *result) call(sc *bind.Scope, c *sql.Call) (none transpile.Typed) {
 }
 
 // ordered translates a call whose OVER has an order. Flink's streams have their own rules for rows of equal time.
-func (r *result) ordered(sc *bind.Scope, c *sql.Call) transpile.Typed {
+func (r *result) ordered(sc *rewrite.Scope, c *sql.Call) transpile.Typed {
 	first := c.Over.OrderBy[0]
 	if c.Name == "row_number" && len(c.Over.OrderBy) == 1 && !first.Descending {
 		first.Expr = r.InPlaceOfArrival(sc, first.Expr)
@@ -94,12 +94,12 @@ func (r *result) ordered(sc *bind.Scope, c *sql.Call) transpile.Typed {
 	return sc.Translate(c, c)
 }
 
-func ascendsInTime(sc *bind.Scope, o sql.Order) bool {
+func ascendsInTime(sc *rewrite.Scope, o sql.Order) bool {
 	t := sc.Expr(o.Expr).Type
 	return !o.Descending && (t.IsTimestamp() || t.String() == "date")
 }
 
-func (r *result) flinkLag(sc *bind.Scope, c *sql.Call, by *bind.Column) transpile.Typed {
+func (r *result) flinkLag(sc *rewrite.Scope, c *sql.Call, by *rewrite.Column) transpile.Typed {
 	x := sc.Translate(c, c)
 	r.Count(c, x.Type.Size())
 	if !isArrival(by) {
@@ -123,7 +123,7 @@ func isUTF8(e sql.Expr) bool {
 }
 
 // unnested translates the argument of UNNEST. RisingWave would take all levels of an array apart, and Watershed takes one.
-func (r *result) unnested(sc *bind.Scope, e sql.Expr) transpile.Typed {
+func (r *result) unnested(sc *rewrite.Scope, e sql.Expr) transpile.Typed {
 	x := sc.Expr(e)
 	if x.Type.IsHeaders() {
 		refuse(e, transpile.HeaderAdvice, "UNNEST of headers is not supported")
@@ -135,7 +135,7 @@ func (r *result) unnested(sc *bind.Scope, e sql.Expr) transpile.Typed {
 }
 
 // ownCall translates a call of a function that the script creates. One in SQL is written out, with the meaning of the script's engine.
-func (r *result) ownCall(sc *bind.Scope, f *sql.CreateFunction, c *sql.Call) transpile.Typed {
+func (r *result) ownCall(sc *rewrite.Scope, f *sql.CreateFunction, c *sql.Call) transpile.Typed {
 	name := strict.Shorten(f.Name.Written)
 	switch {
 	case f.Body == nil && f.Call == nil:

@@ -5,29 +5,29 @@ import (
 
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/rewrite"
 )
 
 // This file follows keep-first deduplication, whose rows are append-only and keep their event time.
 
 // noteOrder notes a call whose OVER is ordered by a column. Whether a numbering needs its source to go by arrival is decided by
 // settleNumberings.
-func (r *result) noteOrder(sc *bind.Scope, c *sql.Call, by *bind.Column) {
+func (r *result) noteOrder(sc *rewrite.Scope, c *sql.Call, by *rewrite.Column) {
 	byTime := isArrival(by) || slices.ContainsFunc(fieldsOf(by), (*field).hasWatermark)
-	inWindows := slices.ContainsFunc(c.Over.PartitionBy, func(e sql.Expr) bool { return bind.IsBound(sc.ColumnOf(e).Name) })
+	inWindows := slices.ContainsFunc(c.Over.PartitionBy, func(e sql.Expr) bool { return rewrite.IsBound(sc.ColumnOf(e).Name) })
 	if c.Name != "row_number" || !byTime || c.Over.OrderBy[0].Descending || inWindows || r.batch {
 		r.stateful = true
 		r.UseAsTime(by)
 		return
 	}
-	r.binder.Numberings = append(r.binder.Numberings, &bind.Numbering{Call: c, By: by})
+	r.binder.Numberings = append(r.binder.Numberings, &rewrite.Numbering{Call: c, By: by})
 	if !isArrival(by) {
 		r.UseAsTime(by)
 	}
 }
 
 // UseAsTime notes that the result goes by a column.
-func (r *result) UseAsTime(c *bind.Column) {
+func (r *result) UseAsTime(c *rewrite.Column) {
 	useAsTime(c)
 	isTime := func(f *field) bool { return f.arrival || f.hasWatermark() }
 	r.keepsTime = r.keepsTime || (c.Ordered && slices.ContainsFunc(fieldsOf(c), isTime))

@@ -6,7 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/rewrite"
 )
 
 // This file has sinks get a result's rows when its engine would send them, and as often.
@@ -29,7 +29,7 @@ func (f *firing) noteClauses(q *sql.Select, isSubquery bool) {
 		f.mayUpdate = true
 	}
 	f.mayUpdate = f.mayUpdate || q.Qualify != nil || q.SelectsOver()
-	f.stateful = f.stateful || bind.HasTotals(q)
+	f.stateful = f.stateful || rewrite.HasTotals(q)
 }
 
 // noteJoin is noteClauses for a join.
@@ -51,12 +51,12 @@ func (r *result) inheritFiring(other *result) {
 }
 
 // noteGroups notes a query of Flink that groups by only one bound of its windows. Flink sees no window there, and sends each change.
-func (r *result) noteGroups(sc *bind.Scope, q *sql.Select) {
+func (r *result) noteGroups(sc *rewrite.Scope, q *sql.Select) {
 	has := func(bound string) bool {
 		return slices.ContainsFunc(q.GroupBy, func(e sql.Expr) bool { return sc.ColumnOf(e).Name == bound })
 	}
 	if r.isFlink() {
-		r.early = r.early || (!r.batch && q.From.Window != nil && has(bind.WindowStart) != has(bind.WindowEnd))
+		r.early = r.early || (!r.batch && q.From.Window != nil && has(rewrite.WindowStart) != has(rewrite.WindowEnd))
 	}
 }
 

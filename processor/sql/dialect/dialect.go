@@ -13,7 +13,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/rewrite"
 )
 
 // The dialects, as users name them.
@@ -147,7 +147,7 @@ func Translate(text string) (*Translation, error) {
 
 // TranslateContext is Translate that stops when its context ends, with the context's error.
 func TranslateContext(ctx context.Context, text string) (*Translation, error) {
-	full := bind.FullRanks{}
+	full := rewrite.FullRanks{}
 	for {
 		t, err := translateOnce(ctx, text, full)
 		if !full.Learn(err) {
@@ -156,7 +156,7 @@ func TranslateContext(ctx context.Context, text string) (*Translation, error) {
 	}
 }
 
-func translateOnce(ctx context.Context, text string, full bind.FullRanks) (t *Translation, err error) {
+func translateOnce(ctx context.Context, text string, full rewrite.FullRanks) (t *Translation, err error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -171,7 +171,7 @@ func translateOnce(ctx context.Context, text string, full bind.FullRanks) (t *Tr
 	if err != nil {
 		return nil, WithoutSecrets(text, err)
 	}
-	err = bind.Catch(ctx, func() {
+	err = rewrite.Catch(ctx, func() {
 		s := newScript(ctx, name, parsed)
 		s.followRedirects(text)
 		s.FullRanks = full

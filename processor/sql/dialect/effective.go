@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/rewrite"
 )
 
 // This file has what looks like tuning or the details of a connection, but changes what consumers get.
@@ -108,7 +108,7 @@ func (r *result) checkHints(f *sql.From) {
 
 // SkipOrder leaves out an ORDER BY without LIMIT, unless consumers would see it. RisingWave's only lays out a view's storage, and
 // Flink drops that of a subquery.
-func (r *result) SkipOrder(sc *bind.Scope, q *sql.Select, out bind.Rows) {
+func (r *result) SkipOrder(sc *rewrite.Scope, q *sql.Select, out rewrite.Rows) {
 	by := q.OrderBy[0].Expr
 	sorts := slices.ContainsFunc(r.of.inserts, func(in *sql.Insert) bool { return in.Select.Pos == q.Pos }) ||
 		slices.ContainsFunc(r.all, func(o *object) bool { return o.view != nil && o.view.Select == q })
@@ -120,14 +120,14 @@ func (r *result) SkipOrder(sc *bind.Scope, q *sql.Select, out bind.Rows) {
 }
 
 // showsOrder reports whether the result's sink depends on the order of the scope's rows. A table does only if they replace each other.
-func (r *result) showsOrder(sc *bind.Scope) bool {
+func (r *result) showsOrder(sc *rewrite.Scope) bool {
 	return r.hasSink() && (r.sinkOptions(r.of).connector().Text != "jdbc" || (r.of.table.Key != nil && !sc.Grouped))
 }
 
 // isArrivalOrder reports whether a query is ordered by PROCTIME() alone, which changes nothing.
-func (r *result) isArrivalOrder(sc *bind.Scope, q *sql.Select, out bind.Rows) bool {
+func (r *result) isArrivalOrder(sc *rewrite.Scope, q *sql.Select, out rewrite.Rows) bool {
 	by := q.OrderBy[0].Expr
-	selected := sc.Scope(&bind.Relation{Columns: out.Columns})
+	selected := sc.Scope(&rewrite.Relation{Columns: out.Columns})
 	selected.Outer = sc
 	return len(q.OrderBy) == 1 && (sql.IsCall(by, "proctime") || isArrival(selected.ColumnOf(by)))
 }

@@ -5,7 +5,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/rewrite"
 )
 
 // A source has one clock. If a lookup or a deduplication needs it for PROCTIME(), windows by the WATERMARK never close, and no sink can
@@ -27,7 +27,7 @@ func (r *result) noteOpenWindows() {
 }
 
 // InPlaceOfArrival returns the event time of the relation whose PROCTIME() an expression is, if the result needs that. Others stay.
-func (r *result) InPlaceOfArrival(sc *bind.Scope, e sql.Expr) sql.Expr {
+func (r *result) InPlaceOfArrival(sc *rewrite.Scope, e sql.Expr) sql.Expr {
 	if !r.byEventTime[r.name.Text] || !isArrival(sc.ColumnOf(e)) {
 		return e
 	}
@@ -40,6 +40,6 @@ func (r *result) InPlaceOfArrival(sc *bind.Scope, e sql.Expr) sql.Expr {
 }
 
 // hasWatermark reports whether a column is the event time of all its sources.
-func hasWatermark(c *bind.Column) bool {
+func hasWatermark(c *rewrite.Column) bool {
 	return c != nil && c.Origins != nil && lists.All(fieldsOf(c), (*field).hasWatermark)
 }

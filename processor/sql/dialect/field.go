@@ -5,7 +5,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/rewrite"
 	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
@@ -31,7 +31,7 @@ func (s *source) readAsEngine(f *field) {
 		return
 	}
 	name := s.Spelled(f.def.Name)
-	raw := sql.NameAt(name, bind.UnusedName(name.Text+"_field", s.columns))
+	raw := sql.NameAt(name, rewrite.UnusedName(name.Text+"_field", s.columns))
 	d := s.decodingOf(f, typ)
 	lenient := s.lenientCSV && !f.hasWatermark() && (typ.IsNumber() || typ.HasOneSpelling()) && typ.String() != "text"
 	if lenient {

@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/rewrite"
 	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
@@ -17,25 +17,25 @@ import (
 
 // insertedInput returns the columns that are written to a table. Its materialized view has no room for their arrival. So a first pass
 // only notes which results need that, and in the second those translate the inserts for themselves.
-func (r *result) insertedInput(o *object) *bind.Input {
-	in := &bind.Input{Name: o.name, Columns: o.result.columns}
+func (r *result) insertedInput(o *object) *rewrite.Input {
+	in := &rewrite.Input{Name: o.name, Columns: o.result.columns}
 	switch {
 	case !o.result.arrives:
 	case r.reinserts[r.name.Text]:
 		return r.AddView(r.FreeName(o.name, o.name.Text+"_rows"), r.reinserted(o))
 	default:
-		in.Arrival = sync.OnceValue(func() *bind.Column {
+		in.Arrival = sync.OnceValue(func() *rewrite.Column {
 			r.needsArrival[r.name.Text] = true
 			standIn := &field{source: &source{result: r, table: o.table}, arrival: true}
-			return &bind.Column{Name: bind.ArrivedAt, Type: r.TypeNamed("timestamptz", 3), Origins: []any{standIn}}
+			return &rewrite.Column{Name: rewrite.ArrivedAt, Type: r.TypeNamed("timestamptz", 3), Origins: []any{standIn}}
 		})
 	}
 	return in
 }
 
 // reinserted returns the rows of a table with their arrival.
-func (r *result) reinserted(o *object) (all bind.Rows) {
-	arrived := sql.NameAt(o.name, bind.UnusedName(bind.ArrivedAt, o.result.columns))
+func (r *result) reinserted(o *object) (all rewrite.Rows) {
+	arrived := sql.NameAt(o.name, rewrite.UnusedName(rewrite.ArrivedAt, o.result.columns))
 	defs := lists.Filter(o.table.Columns, isWritten)
 	for i, in := range o.inserts {
 		q := r.binder.Query(in.Select)
@@ -59,17 +59,17 @@ func (r *result) reinserted(o *object) (all bind.Rows) {
 		all = all.Selecting(all.Columns).FirstOfEach(key, []sql.Order{{Expr: sql.Reference(arrived), Descending: true, NullsFirst: true}})
 	}
 	hidden := all.Columns[last]
-	return bind.Rows{Select: all.Select, Columns: all.Columns[:last], Arrival: func() *bind.Column { return hidden }}
+	return rewrite.Rows{Select: all.Select, Columns: all.Columns[:last], Arrival: func() *rewrite.Column { return hidden }}
 }
 
 // withUnwritten adds a table's computed columns and virtual metadata to what is written to it.
-func (r *result) withUnwritten(o *object, in *bind.Input) *bind.Input {
+func (r *result) withUnwritten(o *object, in *rewrite.Input) *rewrite.Input {
 	if lists.All(o.table.Columns, isWritten) {
 		return in
 	}
-	q := &bind.Rows{Select: &sql.Select{Pos: o.name.Pos, From: in.ReadBy(o.name)}}
-	written := &bind.Relation{Columns: in.Columns, Arrival: in.Arrival}
-	metadata := new(bind.Relation)
+	q := &rewrite.Rows{Select: &sql.Select{Pos: o.name.Pos, From: in.ReadBy(o.name)}}
+	written := &rewrite.Relation{Columns: in.Columns, Arrival: in.Arrival}
+	metadata := new(rewrite.Relation)
 	sc := r.binder.Scope(written, metadata)
 	sc.Stamps = true
 	virtual := map[string]sql.ColumnDef{}
@@ -77,19 +77,19 @@ func (r *result) withUnwritten(o *object, in *bind.Input) *bind.Input {
 		if def.Virtual {
 			name := r.Spelled(def.Name).Text
 			virtual[name] = def
-			metadata.Columns = append(metadata.Columns, &bind.Column{Name: name, Type: r.Engine.TypeOf(def.Type)})
+			metadata.Columns = append(metadata.Columns, &rewrite.Column{Name: name, Type: r.Engine.TypeOf(def.Type)})
 		}
 	}
-	metadata.Constant = func(c *bind.Column) sql.Expr { return r.insertedMetadata(sc, o, virtual[c.Name]) }
+	metadata.Constant = func(c *rewrite.Column) sql.Expr { return r.insertedMetadata(sc, o, virtual[c.Name]) }
 	needsRecord := func(e sql.Expr) bool {
 		c, isColumn := e.(*sql.Column)
 		return sql.IsCall(e, clocks...) || sql.IsCall(e, "unix_timestamp") && len(e.(*sql.Call).Args) == 0 || isColumn && virtual[r.Spelled(c.Path[0]).Text].Virtual
 	}
 
-	var columns []*bind.Column
+	var columns []*rewrite.Column
 	for _, def := range o.table.Columns {
 		e := cmp.Or[sql.Expr](def.As, sql.Reference(def.Name))
-		c := &bind.Column{Name: r.Spelled(def.Name).Text}
+		c := &rewrite.Column{Name: r.Spelled(def.Name).Text}
 		c.Translate = func() {
 			q.Add(sc.Item(e, c.Name))
 			*c = *q.Columns[len(q.Columns)-1]
@@ -99,13 +99,13 @@ func (r *result) withUnwritten(o *object, in *bind.Input) *bind.Input {
 		}
 		columns = append(columns, c)
 	}
-	out := bind.Rows{Select: q.Select, Columns: columns}
+	out := rewrite.Rows{Select: q.Select, Columns: columns}
 	out.Arrival = sc.ArrivalOf(out)
 	return r.AddView(o.name, out)
 }
 
 // insertedMetadata returns the value of a virtual column.
-func (r *result) insertedMetadata(sc *bind.Scope, o *object, def sql.ColumnDef) sql.Expr {
+func (r *result) insertedMetadata(sc *rewrite.Scope, o *object, def sql.ColumnDef) sql.Expr {
 	switch key := def.Metadata.Text; {
 	case key == "topic":
 		return r.optionsOf(o.table).topic()

@@ -11,7 +11,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/rewrite"
 )
 
 // This file has a sink find the table of PostgreSQL that its engine finds. Flink writes names into its statements as they stand, so
@@ -191,7 +191,7 @@ func (o *options) setZone(kind string) {
 }
 
 // setBase64 tells a sink of PostgreSQL which of a result's columns are bytes. Those that the sink declares go by position.
-func (o *options) setBase64(columns []*bind.Column) {
+func (o *options) setBase64(columns []*rewrite.Column) {
 	var names []string
 	for i, c := range columns {
 		switch {

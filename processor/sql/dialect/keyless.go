@@ -6,7 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/rewrite"
 )
 
 // This file has Flink's tables of Debezium's changes without a primary key. Such a table is a multiset: a change adds the row after it
@@ -21,7 +21,7 @@ func (s *source) isMultiset() bool {
 }
 
 // multiset returns the table's rows. Their query is written last, when it is known which columns are read.
-func (s *source) multiset(name sql.Name) *bind.Input {
+func (s *source) multiset(name sql.Name) *rewrite.Input {
 	s.note(s.table.Name, "replaced: a table without a primary key by a count of each distinct row, so its state grows with every update. "+
 		"As in Flink, updates and deletes must have the whole old row, and a repeated change counts twice. A PRIMARY KEY avoids all three")
 	for i, f := range s.fields {
@@ -30,13 +30,13 @@ func (s *source) multiset(name sql.Name) *bind.Input {
 		}
 	}
 	added, removed := s.images(name, "_after", "debezium"), s.images(name, "_before", "debezium-before")
-	var arrival []*bind.Column
-	in := &bind.Input{Name: name, Columns: s.columns, Arrival: func() *bind.Column {
-		arrival = []*bind.Column{s.arrival()}
+	var arrival []*rewrite.Column
+	in := &rewrite.Input{Name: name, Columns: s.columns, Arrival: func() *rewrite.Column {
+		arrival = []*rewrite.Column{s.arrival()}
 		return arrival[0]
 	}}
 	s.order = append(s.order, input{in, func(name sql.Name) sql.Statement {
-		read := lists.Filter(s.columns, func(c *bind.Column) bool { return fieldsOf(c)[0].read })
+		read := lists.Filter(s.columns, func(c *rewrite.Column) bool { return fieldsOf(c)[0].read })
 		m := multisetQuery{s.table.Name.Pos, slices.Concat(read, arrival)}
 		return &sql.CreateView{Pos: name.Pos, Name: name, Select: m.copies(m.blocks(m.counts(added, removed)))}
 	}})
@@ -48,7 +48,7 @@ func isStored(f *field) bool { return f.def.As == nil && f.def.Metadata == nil &
 
 // images adds a source that reads one of the two rows of each change as an event.
 func (s *source) images(table sql.Name, suffix, envelope string) *sql.From {
-	in := &bind.Input{Name: s.FreeName(table, table.Text+suffix)}
+	in := &rewrite.Input{Name: s.FreeName(table, table.Text+suffix)}
 	s.order = append(s.order, input{in, func(name sql.Name) sql.Statement {
 		c := s.create(name, s.topics[0])
 		c.Table = false
@@ -61,12 +61,12 @@ func (s *source) images(table sql.Name, suffix, envelope string) *sql.From {
 // multisetQuery writes the queries that give each row of a multiset as often as it is there.
 type multisetQuery struct {
 	sql.Pos
-	columns []*bind.Column
+	columns []*rewrite.Column
 }
 
 // own returns a column that the queries add to the table's.
 func (m multisetQuery) own(name string) *sql.Column {
-	return sql.Reference(sql.NameAt(m, bind.UnusedName(name, m.columns)))
+	return sql.Reference(sql.NameAt(m, rewrite.UnusedName(name, m.columns)))
 }
 
 // item returns an expression as such a column. In its text, $1 is the row's number of copies, $2 the position of one, and $3 copiesInBlock.
@@ -77,7 +77,7 @@ func (m multisetQuery) item(name, text string) sql.Item {
 
 // selecting returns a query with an expression of each of the table's columns, which is $1 in its text, and with further items.
 func (m multisetQuery) selecting(from *sql.From, text string, more ...sql.Item) *sql.Select {
-	items := lists.Map(m.columns, func(c *bind.Column) sql.Item {
+	items := lists.Map(m.columns, func(c *rewrite.Column) sql.Item {
 		name := sql.NameAt(m, c.Name)
 		return sql.Item{Expr: sql.Fill(m, text, sql.Reference(name), m.own("copies")), As: name}
 	})
@@ -100,7 +100,7 @@ func (m multisetQuery) counts(added, removed *sql.From) *sql.Select {
 		values = []sql.Expr{text(m, "")}
 	}
 	digest := m.own("digest")
-	identity := sql.Item{Expr: bind.Digest(m, values), As: digest.Path[0]}
+	identity := sql.Item{Expr: rewrite.Digest(m, values), As: digest.Path[0]}
 	changes := &sql.Select{Pos: m.Pos, Compound: &sql.Compound{Pos: m.Pos, Op: "UNION", All: true,
 		Left:  m.selecting(added, "$1", identity, m.item("copies", "1")),
 		Right: m.selecting(removed, "$1", identity, m.item("copies", "-1")),

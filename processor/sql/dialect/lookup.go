@@ -5,13 +5,13 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/rewrite"
 )
 
 // This file has what FOR SYSTEM_TIME reads besides a table of changes: a view, and a topic of events with a primary key.
 
 // LookUp has the versions of a table's rows go by the same clock as the rows that look them up.
-func (r *result) LookUp(table *bind.Relation, at *bind.Column, replaced bool) {
+func (r *result) LookUp(table *rewrite.Relation, at *rewrite.Column, replaced bool) {
 	r.UseAsTime(at)
 	for _, s := range r.sourcesOf(table) {
 		s.lookedUp = true
@@ -25,7 +25,7 @@ func (r *result) LookUp(table *bind.Relation, at *bind.Column, replaced bool) {
 }
 
 // sourcesOf returns the sources of a relation that is looked up.
-func (r *result) sourcesOf(table *bind.Relation) (sources []*source) {
+func (r *result) sourcesOf(table *rewrite.Relation) (sources []*source) {
 	if s := r.sourceOf[table.Input]; s != nil {
 		return []*source{s}
 	}
@@ -41,7 +41,7 @@ func (r *result) sourcesOf(table *bind.Relation) (sources []*source) {
 
 // versionsOf returns what a lookup reads for an input. In a topic of events with a primary key, each record replaces the row of its key.
 // RisingWave's tables are read so anyway.
-func (r *result) versionsOf(in *bind.Input) *bind.Input {
+func (r *result) versionsOf(in *rewrite.Input) *rewrite.Input {
 	s := r.sourceOf[in]
 	if s == nil || s.changes != "" || s.table.Key == nil {
 		return in
@@ -51,7 +51,7 @@ func (r *result) versionsOf(in *bind.Input) *bind.Input {
 }
 
 // oneOfEachKey returns the first or the last of the source's records with each primary key, in the order of arrival.
-func (s *source) oneOfEachKey(records bind.Rows, last bool) bind.Rows {
+func (s *source) oneOfEachKey(records rewrite.Rows, last bool) rewrite.Rows {
 	key := lists.Map(s.table.Key, func(n sql.Name) sql.Expr { return sql.Reference(s.Spelled(n)) })
 	return records.FirstOfEach(key, []sql.Order{{Expr: sql.Reference(sql.NameAt(s.table.Name, recordTime)), Descending: last, NullsFirst: last}})
 }

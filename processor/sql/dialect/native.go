@@ -8,7 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/rewrite"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
@@ -17,31 +17,31 @@ import (
 
 // nativeFile has the declarations of a file in Watershed's SQL.
 type nativeFile struct {
-	pass      *bind.Pass
-	survey    *bind.Survey
+	pass      *rewrite.Pass
+	survey    *rewrite.Survey
 	sources   map[string]*sql.CreateSource
 	views     map[string]*sql.CreateView
 	functions map[string]*sql.CreateFunction
-	bound     map[*sql.Select]bind.Rows // the queries of jobs, once they are bound
-	open      map[*sql.CreateView]bool  // the views that are being bound
-	copied    map[sql.Statement]bool    // the plain views that a job has taken into its WITH
+	bound     map[*sql.Select]rewrite.Rows // the queries of jobs, once they are bound
+	open      map[*sql.CreateView]bool     // the views that are being bound
+	copied    map[sql.Statement]bool       // the plain views that a job has taken into its WITH
 }
 
 // translateNative rewrites each job that has a form which the planner lacks. The other jobs stay as they are written, and are
 // bound by CheckNames.
-func translateNative(ctx context.Context, text string, full bind.FullRanks) (*Translation, error) {
+func translateNative(ctx context.Context, text string, full rewrite.FullRanks) (*Translation, error) {
 	statements, err := sql.Parse(text)
 	if err != nil {
 		return nil, WithoutSecrets(text, err)
 	}
 	notes := map[Note]bool{}
 	f := newNativeFile(statements)
-	f.pass = bind.NewPass(ctx, transpile.Rewriter{Engine: transpile.Watershed, Note: func(at sql.Node, text string) {
+	f.pass = rewrite.NewPass(ctx, transpile.Rewriter{Engine: transpile.Watershed, Note: func(at sql.Node, text string) {
 		notes[Note{at.Place(), "replaced: " + text}] = true
 	}})
 	f.pass.FullRanks = full
 	f.survey = f.pass.NewSurvey(f.views)
-	if err := bind.Catch(ctx, func() { statements = f.rewrite(statements) }); err != nil {
+	if err := rewrite.Catch(ctx, func() { statements = f.rewrite(statements) }); err != nil {
 		return nil, err
 	}
 	return &Translation{Statements: statements, Report: InOrder(notes), native: f}, nil
@@ -53,7 +53,7 @@ func (t *Translation) CheckNames(ctx context.Context, job sql.Statement) error {
 	if t.native == nil {
 		return nil
 	}
-	err := bind.Catch(ctx, func() {
+	err := rewrite.Catch(ctx, func() {
 		switch job := job.(type) {
 		case *sql.CreateView:
 			t.native.rowsOf(job.Select, job.Columns == nil)
@@ -71,7 +71,7 @@ func (t *Translation) CheckNames(ctx context.Context, job sql.Statement) error {
 func newNativeFile(statements []sql.Statement) *nativeFile {
 	f := &nativeFile{
 		sources: map[string]*sql.CreateSource{}, views: map[string]*sql.CreateView{}, functions: map[string]*sql.CreateFunction{},
-		bound: map[*sql.Select]bind.Rows{}, open: map[*sql.CreateView]bool{}, copied: map[sql.Statement]bool{},
+		bound: map[*sql.Select]rewrite.Rows{}, open: map[*sql.CreateView]bool{}, copied: map[sql.Statement]bool{},
 	}
 	for _, statement := range statements {
 		switch st := statement.(type) {
@@ -117,40 +117,40 @@ func (f *nativeFile) rewrite(statements []sql.Statement) []sql.Statement {
 
 // rowsOf binds a job's query. If that is rewritten, it has all plain views that it reads in its WITH, whose names depend on no other
 // job's query. Otherwise the rows have only columns. needsNames is false if the job declares their names.
-func (f *nativeFile) rowsOf(q *sql.Select, needsNames bool) bind.Rows {
+func (f *nativeFile) rowsOf(q *sql.Select, needsNames bool) rewrite.Rows {
 	if rows, ok := f.bound[q]; ok {
 		return rows
 	}
-	j := &nativeJob{nativeFile: f, query: q, inputs: map[string]*bind.Input{}}
-	j.binder = bind.NewBinder(f.pass.WithOwnNames(slices.Concat(lists.SortedKeys(f.sources), lists.SortedKeys(f.views))), j)
-	var rows bind.Rows
+	j := &nativeJob{nativeFile: f, query: q, inputs: map[string]*rewrite.Input{}}
+	j.binder = rewrite.NewBinder(f.pass.WithOwnNames(slices.Concat(lists.SortedKeys(f.sources), lists.SortedKeys(f.views))), j)
+	var rows rewrite.Rows
 	if f.survey.Rewriting(q) {
 		rows = j.binder.Query(q)
-		bind.RefuseUnlimited(rows.Columns...)
+		rewrite.RefuseUnlimited(rows.Columns...)
 		rows.With = j.with
 		f.bound[rows.Select] = rows // CheckNames is asked about that query
 	} else {
 		rows.Columns = j.binder.CheckNames(q)
 	}
 	if needsNames {
-		bind.NameAll(rows.Columns)
+		rewrite.NameAll(rows.Columns)
 	}
 	f.bound[q] = rows
 	return rows
 }
 
-// nativeJob is the bind.Dialect of one job in Watershed's SQL.
+// nativeJob is the rewrite.Dialect of one job in Watershed's SQL.
 type nativeJob struct {
 	*nativeFile
-	bind.Indifferent
+	rewrite.Indifferent
 	query  *sql.Select
-	binder *bind.Binder
-	inputs map[string]*bind.Input
+	binder *rewrite.Binder
+	inputs map[string]*rewrite.Input
 	with   []*sql.CreateView
 }
 
 // Read returns a source or a view of the file.
-func (j *nativeJob) Read(f *sql.From) *bind.Input {
+func (j *nativeJob) Read(f *sql.From) *rewrite.Input {
 	name := f.Name.Text
 	switch view := j.views[name]; {
 	case f.Schema.Text != "":
@@ -171,24 +171,24 @@ func (j *nativeJob) Read(f *sql.From) *bind.Input {
 	return j.inputs[name]
 }
 
-func (j *nativeJob) readView(v *sql.CreateView) *bind.Input {
+func (j *nativeJob) readView(v *sql.CreateView) *rewrite.Input {
 	switch {
 	case v.Materialized && v.Columns != nil: // the planner checks its options, and follows its declared columns
-		return &bind.Input{Name: v.Name, Columns: columnsOf(transpile.Watershed, v.Columns)}
+		return &rewrite.Input{Name: v.Name, Columns: columnsOf(transpile.Watershed, v.Columns)}
 	case v.Materialized:
-		return &bind.Input{Name: v.Name, Columns: j.rowsOf(v.Select, true).Columns}
+		return &rewrite.Input{Name: v.Name, Columns: j.rowsOf(v.Select, true).Columns}
 	}
 	j.copied[v] = v.Options == nil // the planner refuses those
 	return j.AddView(v.Name, j.binder.View(v))
 }
 
 // nativeSource returns the columns of a source, in the order that * gives them.
-func nativeSource(s *sql.CreateSource) *bind.Input {
-	in := &bind.Input{Name: s.Name, Arrival: func() *bind.Column { return &bind.Column{Name: recordTime} }}
+func nativeSource(s *sql.CreateSource) *rewrite.Input {
+	in := &rewrite.Input{Name: s.Name, Arrival: func() *rewrite.Column { return &rewrite.Column{Name: recordTime} }}
 	var fields []string // a query may spell a column as the records do
 	for _, o := range s.Options {
 		if len(o.Path) == 3 && o.Path[0] == "process" && o.Path[1] == "gives" {
-			in.Columns = append(in.Columns, bind.Stored(bind.Column{Name: o.Path[2]}))
+			in.Columns = append(in.Columns, rewrite.Stored(rewrite.Column{Name: o.Path[2]}))
 			fields = append(fields, o.Path[2])
 		}
 	}
@@ -199,21 +199,21 @@ func nativeSource(s *sql.CreateSource) *bind.Input {
 		}
 	}
 	in.HasUnlisted = func(n sql.Name) bool {
-		isListed := slices.ContainsFunc(in.Columns, func(c *bind.Column) bool { return c.Name == n.Text })
+		isListed := slices.ContainsFunc(in.Columns, func(c *rewrite.Column) bool { return c.Name == n.Text })
 		return strings.HasPrefix(n.Written, "$") || (slices.Contains(fields, n.Written) && !isListed)
 	}
 	in.Columns = append(in.Columns, columnsOf(transpile.Watershed, s.Columns)...)
 	return in
 }
 
-func columnsOf(engine transpile.Engine, defs []sql.ColumnDef) []*bind.Column {
-	return lists.Map(defs, func(def sql.ColumnDef) *bind.Column {
-		return bind.Stored(bind.Column{Name: def.Name.Text, Type: engine.TypeOf(def.Type)})
+func columnsOf(engine transpile.Engine, defs []sql.ColumnDef) []*rewrite.Column {
+	return lists.Map(defs, func(def sql.ColumnDef) *rewrite.Column {
+		return rewrite.Stored(rewrite.Column{Name: def.Name.Text, Type: engine.TypeOf(def.Type)})
 	})
 }
 
 // Written returns a plain view that may consist of VALUES.
-func (j *nativeJob) Written(name sql.Name) (*sql.CreateView, *bind.Constants) {
+func (j *nativeJob) Written(name sql.Name) (*sql.CreateView, *rewrite.Constants) {
 	view := j.views[name.Text]
 	if view == nil || view.Materialized {
 		return nil, nil
@@ -223,14 +223,14 @@ func (j *nativeJob) Written(name sql.Name) (*sql.CreateView, *bind.Constants) {
 }
 
 // AddView adds an entry to the job's WITH.
-func (j *nativeJob) AddView(name sql.Name, q bind.Rows) *bind.Input {
+func (j *nativeJob) AddView(name sql.Name, q rewrite.Rows) *rewrite.Input {
 	j.with = append(j.with, &sql.CreateView{Pos: name.Pos, Name: name, Select: q.Select})
-	return &bind.Input{Name: name, Columns: q.Columns, Arrival: q.Arrival}
+	return &rewrite.Input{Name: name, Columns: q.Columns, Arrival: q.Arrival}
 }
 
 // Node keeps a call of a declared function, whatever its name is. An unknown function is reported before its arguments, which may
 // be no columns, as in datediff(DAY, a, b).
-func (j *nativeJob) Node(sc *bind.Scope, e sql.Expr) (none transpile.Typed) {
+func (j *nativeJob) Node(sc *rewrite.Scope, e sql.Expr) (none transpile.Typed) {
 	c, ok := e.(*sql.Call)
 	if !ok {
 		return none
@@ -240,7 +240,7 @@ func (j *nativeJob) Node(sc *bind.Scope, e sql.Expr) (none transpile.Typed) {
 			name, ok := arg.(*sql.Column)
 			return ok && !sc.Has(name)
 		}
-		if !bind.IsClause(c) && scalar.RefuseUnknown(c) != nil && slices.ContainsFunc(c.Args, isUnknown) {
+		if !rewrite.IsClause(c) && scalar.RefuseUnknown(c) != nil && slices.ContainsFunc(c.Args, isUnknown) {
 			panic(scalar.RefuseUnknown(c))
 		}
 		return none
@@ -249,7 +249,7 @@ func (j *nativeJob) Node(sc *bind.Scope, e sql.Expr) (none transpile.Typed) {
 }
 
 // TableCall binds the arguments of UNNEST or of a table function. The planner checks the rest.
-func (j *nativeJob) TableCall(sc *bind.Scope, f *sql.From) (_ *sql.Call, list transpile.Type, columns []*bind.Column) {
+func (j *nativeJob) TableCall(sc *rewrite.Scope, f *sql.From) (_ *sql.Call, list transpile.Type, columns []*rewrite.Column) {
 	call := *f.Call
 	call.Args = nil
 	for _, arg := range f.Call.Args {
@@ -266,6 +266,6 @@ func (j *nativeJob) TableCall(sc *bind.Scope, f *sql.From) (_ *sql.Call, list tr
 }
 
 // Window keeps windows as they are written.
-func (j *nativeJob) Window(by *bind.Column, w sql.Window) (*sql.Window, []*bind.Column) {
-	return &w, []*bind.Column{{Name: bind.WindowStart, Type: by.Type}, {Name: bind.WindowEnd, Type: by.Type}}
+func (j *nativeJob) Window(by *rewrite.Column, w sql.Window) (*sql.Window, []*rewrite.Column) {
+	return &w, []*rewrite.Column{{Name: rewrite.WindowStart, Type: by.Type}, {Name: rewrite.WindowEnd, Type: by.Type}}
 }

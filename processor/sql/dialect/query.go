@@ -6,10 +6,10 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/rewrite"
 )
 
-// The methods in this file implement bind.Observer: bind calls them while it binds the job's queries.
+// The methods in this file implement rewrite.Observer: bind calls them while it binds the job's queries.
 
 // BeginQuery notes whether the query makes one row depend on others.
 func (r *result) BeginQuery(q *sql.Select, isSubquery bool) {
@@ -31,7 +31,7 @@ func (r *result) BeginFrom(f *sql.From) {
 }
 
 // EndSelect follows the engine's own rules for groups.
-func (r *result) EndSelect(sc *bind.Scope, q *sql.Select, out *bind.Rows) {
+func (r *result) EndSelect(sc *rewrite.Scope, q *sql.Select, out *rewrite.Rows) {
 	if q.From == nil {
 		refuse(q, "FROM and a table", "a query without FROM is not supported in a job")
 	}
@@ -55,7 +55,7 @@ func (r *result) EndSelect(sc *bind.Scope, q *sql.Select, out *bind.Rows) {
 }
 
 // Combine checks the operators that group their rows.
-func (r *result) Combine(c sql.Compound, left bind.Rows) {
+func (r *result) Combine(c sql.Compound, left rewrite.Rows) {
 	if c.Op != "UNION" {
 		r.checkRegrouping(c, left.Columns)
 	}
@@ -63,8 +63,8 @@ func (r *result) Combine(c sql.Compound, left bind.Rows) {
 
 // checkRegrouping refuses to group by a key of grouping sets again. Flink's planner takes those keys for unique, and may skip that step.
 // But a key that is null looks like one that is left out.
-func (s *script) checkRegrouping(at sql.Node, by []*bind.Column) {
-	if i := slices.IndexFunc(by, func(c *bind.Column) bool { return c.RolledUp }); i >= 0 && s.isFlink() {
+func (s *script) checkRegrouping(at sql.Node, by []*rewrite.Column) {
+	if i := slices.IndexFunc(by, func(c *rewrite.Column) bool { return c.RolledUp }); i >= 0 && s.isFlink() {
 		refuse(at, "a UNION ALL of one GROUP BY for each set: Flink may give a row twice here",
 			"DISTINCT or GROUP BY of %s, a key of grouping sets, is not supported", strict.Shorten(by[i].Name))
 	}

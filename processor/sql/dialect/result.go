@@ -7,7 +7,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/rewrite"
 	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
@@ -17,7 +17,7 @@ type result struct {
 	*script
 	of          *object
 	name        sql.Name
-	columns     []*bind.Column // nil until its query is translated
+	columns     []*rewrite.Column // nil until its query is translated
 	options     []sql.Option
 	groups      bool // one of its queries does
 	relates     bool // one of its queries relatesRows or is a subquery, or it reads a result that has state
@@ -28,17 +28,17 @@ type result struct {
 	keepsTime   bool // it goes by a time whose rows have passed a ranking or a window function
 
 	firing
-	binder  *bind.Binder
+	binder  *rewrite.Binder
 	expires *sql.Literal // Flink's state TTL, if the job's ttl stands for it
 
-	inputs  map[*object]*bind.Input
+	inputs  map[*object]*rewrite.Input
 	order   []input   // each after those that it reads
 	sources []*source // also those of the results that it reads
 }
 
 // input is a source or a plain view, as one result reads it.
 type input struct {
-	*bind.Input
+	*rewrite.Input
 	// create returns its statement, once all its readers are translated.
 	create func(name sql.Name) sql.Statement
 }
@@ -51,24 +51,24 @@ func (s *script) resultOf(o *object) *result {
 		}
 		return o.result
 	}
-	r := &result{script: s, of: o, name: o.name, inputs: map[*object]*bind.Input{}}
-	r.binder = bind.NewBinder(s.Pass, r)
+	r := &result{script: s, of: o, name: o.name, inputs: map[*object]*rewrite.Input{}}
+	r.binder = rewrite.NewBinder(s.Pass, r)
 	o.result = r
 	defer r.watchSigns()()
 	v := &sql.CreateView{Pos: o.name.Pos, Materialized: true, Name: o.name}
-	var q bind.Rows
+	var q rewrite.Rows
 	if o.view != nil {
 		q = r.viewRows(o.view)
 	} else {
 		q = r.inserted(o, v)
 	}
-	bind.RefuseUnlimited(q.Columns...)
+	rewrite.RefuseUnlimited(q.Columns...)
 	refuseHeaders(o.name, q.Columns)
 	q = r.withEncodedBytes(o, q)
 	v.Select = q.Select
 	v.OnClose = r.onClose()
 	if v.Columns == nil {
-		v.Columns = lists.Map(q.Columns, func(c *bind.Column) sql.ColumnDef {
+		v.Columns = lists.Map(q.Columns, func(c *rewrite.Column) sql.ColumnDef {
 			return sql.ColumnDef{Name: sql.NameAt(v, c.Name), Type: sql.Type{Pos: v.Pos, Name: c.Type.ForSink()}}
 		})
 	}
@@ -181,7 +181,7 @@ func (r *result) writeInputs() {
 }
 
 // Read returns what the result reads for a name after FROM.
-func (r *result) Read(f *sql.From) *bind.Input {
+func (r *result) Read(f *sql.From) *rewrite.Input {
 	in := r.inputOf(r.find(f.Name), r.hints[f.Name.Pos])
 	if f.AsOf != nil {
 		return r.versionsOf(in)
@@ -190,10 +190,10 @@ func (r *result) Read(f *sql.From) *bind.Input {
 }
 
 // inputOf returns what the result reads for a table or a view.
-func (r *result) inputOf(o *object, hints []sql.Option) *bind.Input {
+func (r *result) inputOf(o *object, hints []sql.Option) *rewrite.Input {
 	o.read = true
 	if o.values != nil {
-		bind.RefuseValues(o.values[0].Select)
+		rewrite.RefuseValues(o.values[0].Select)
 	}
 	if hints != nil && o.table != nil && !o.isResult() {
 		return r.tableInput(o, hints)
@@ -213,14 +213,14 @@ func (r *result) inputOf(o *object, hints []sql.Option) *bind.Input {
 }
 
 // AddView adds a plain view to the result's inputs.
-func (r *result) AddView(name sql.Name, q bind.Rows) *bind.Input {
-	in := &bind.Input{Name: name, Columns: q.Columns, Arrival: q.Arrival}
+func (r *result) AddView(name sql.Name, q rewrite.Rows) *rewrite.Input {
+	in := &rewrite.Input{Name: name, Columns: q.Columns, Arrival: q.Arrival}
 	r.order = append(r.order, input{in, func(name sql.Name) sql.Statement { return &sql.CreateView{Pos: name.Pos, Name: name, Select: q.Select} }})
 	return in
 }
 
 // viewRows translates a view.
-func (r *result) viewRows(v *sql.CreateView) bind.Rows {
+func (r *result) viewRows(v *sql.CreateView) rewrite.Rows {
 	if v.Options != nil {
 		for _, own := range r.optionsOf(&sql.Connected{CreateSource: sql.CreateSource{Pos: v.Pos, Options: v.Options}}).finish(operational) {
 			r.options = override(r.options, own)
@@ -231,7 +231,7 @@ func (r *result) viewRows(v *sql.CreateView) bind.Rows {
 }
 
 // resultInput returns the rows that are inserted into a table. They don't pass through its topic, which every region writes in full.
-func (r *result) resultInput(o *object) *bind.Input {
+func (r *result) resultInput(o *object) *rewrite.Input {
 	other := r.resultOf(o)
 	r.relates = r.relates || !other.isStateless()
 	r.inheritFiring(other)
@@ -253,7 +253,7 @@ func (r *result) resultInput(o *object) *bind.Input {
 func isWritten(def sql.ColumnDef) bool { return def.As == nil && !def.Virtual }
 
 // inserted returns all rows that are inserted into a table, and declares its columns and key in a view.
-func (r *result) inserted(o *object, v *sql.CreateView) (all bind.Rows) {
+func (r *result) inserted(o *object, v *sql.CreateView) (all rewrite.Rows) {
 	for _, name := range o.table.Key {
 		v.Key = append(v.Key, r.Spelled(name))
 	}
@@ -279,7 +279,7 @@ func (r *result) inserted(o *object, v *sql.CreateView) (all bind.Rows) {
 }
 
 // followTable notes what a table's key and watermark do with the rows that are inserted.
-func (r *result) followTable(o *object, all bind.Rows) {
+func (r *result) followTable(o *object, all rewrite.Rows) {
 	for _, name := range o.table.Key {
 		r.UseAsKeys(r.ColumnsNamed(all.Columns, name)...)
 	}
@@ -291,7 +291,7 @@ func (r *result) followTable(o *object, all bind.Rows) {
 }
 
 // assigned returns the rows of an INSERT with the names, the order and the types of its table's columns.
-func (r *result) assigned(q bind.Rows, in *sql.Insert, defs []sql.ColumnDef) bind.Rows {
+func (r *result) assigned(q rewrite.Rows, in *sql.Insert, defs []sql.ColumnDef) rewrite.Rows {
 	declared := lists.Map(defs, func(def sql.ColumnDef) string { return r.Spelled(def.Name).Text })
 	given := declared
 	if in.Columns != nil {
@@ -305,13 +305,13 @@ func (r *result) assigned(q bind.Rows, in *sql.Insert, defs []sql.ColumnDef) bin
 	if len(given) != len(q.Columns) {
 		refuse(in, "as many in both", "%s takes %d columns, and the query has %d", strict.Shorten(in.Into.Written), len(given), len(q.Columns))
 	}
-	bind.RefuseUnlimited(q.Columns...)
+	rewrite.RefuseUnlimited(q.Columns...)
 	refuseHeaders(in, q.Columns)
 	r.Count(in, len(defs))
 	q = q.Plain()
 	out := q.WithoutItems()
 	for i, def := range defs {
-		c := bind.Column{Name: declared[i], Type: r.Engine.TypeOf(def.Type)}
+		c := rewrite.Column{Name: declared[i], Type: r.Engine.TypeOf(def.Type)}
 		var e sql.Expr = &sql.Cast{Pos: in.Pos, X: &sql.Literal{Pos: in.Pos}, To: r.Engine.Declare(def.Type)}
 		if at := slices.Index(given, c.Name); at >= 0 {
 			e = must(r.Assign(transpile.Typed{Expr: q.Items[at].Expr, Type: q.Columns[at].Type}, def.Type)).Expr

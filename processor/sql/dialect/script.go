@@ -12,13 +12,13 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/rewrite"
 	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
 // script is what the statements of a script declare, and its translation so far. Only what a result reads is translated.
 type script struct {
-	*bind.Pass
+	*rewrite.Pass
 	settings
 	hints     map[sql.Pos][]sql.Option // by the place of the name before them
 	hintsTTL  bool                     // one of the hints is STATE_TTL
@@ -31,9 +31,9 @@ type script struct {
 	functions map[string]*sql.CreateFunction
 	selects   []*sql.Select
 
-	written    map[string]string       // the names of the translation's relations, by the text of their statements
-	spent      map[string]bool         // the names that have a statement
-	sourceOf   map[*bind.Input]*source // of the inputs that read one as it is
+	written    map[string]string          // the names of the translation's relations, by the text of their statements
+	spent      map[string]bool            // the names that have a statement
+	sourceOf   map[*rewrite.Input]*source // of the inputs that read one as it is
 	statements []sql.Statement
 	notes      map[Note]bool
 	shown      map[string]transpile.Zeros // by result: those whose sign its rows would show
@@ -68,9 +68,9 @@ func newScript(ctx context.Context, dialect string, parsed *sql.Script) *script 
 		hints: map[sql.Pos][]sql.Option{}, objects: map[string][]*object{}, functions: map[string]*sql.CreateFunction{},
 		written: map[string]string{}, notes: map[Note]bool{},
 		spent: map[string]bool{}, shown: map[string]transpile.Zeros{},
-		needsArrival: map[string]bool{}, needsEventTime: map[string]bool{}, sourceOf: map[*bind.Input]*source{}, servers: map[sinkTable]string{},
+		needsArrival: map[string]bool{}, needsEventTime: map[string]bool{}, sourceOf: map[*rewrite.Input]*source{}, servers: map[sinkTable]string{},
 	}
-	s.Pass = bind.NewPass(ctx, transpile.Rewriter{Engine: transpile.RisingWave})
+	s.Pass = rewrite.NewPass(ctx, transpile.Rewriter{Engine: transpile.RisingWave})
 	s.catalogs = parsed.Catalogs
 	if dialect == flink {
 		s.Engine = transpile.Flink
@@ -154,8 +154,8 @@ func (s *script) addTable(t *sql.Connected) {
 	case t.Like != nil:
 		s.inherit(t)
 	}
-	if len(t.Columns) > bind.MaxColumns || len(t.Options) > bind.MaxColumns {
-		refuse(t, "", "more than %d columns or options", bind.MaxColumns)
+	if len(t.Columns) > rewrite.MaxColumns || len(t.Options) > rewrite.MaxColumns {
+		refuse(t, "", "more than %d columns or options", rewrite.MaxColumns)
 	}
 	s.declare(t.Name).table = t
 	if t.Select != nil {

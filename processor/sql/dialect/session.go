@@ -10,7 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/rewrite"
 )
 
 // This file has the engines' settings that change only some results. Each is followed or refused where it has an effect.
@@ -93,7 +93,7 @@ func hasOption(options []sql.Option, name string) bool {
 }
 
 // followFiring notes whether the engine sends windows that are open, and has them count late records if Flink would fire for those.
-func (r *result) followFiring(by *bind.Column, w sql.Window) {
+func (r *result) followFiring(by *rewrite.Column, w sql.Window) {
 	if r.batch {
 		return
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/rewrite"
 	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
@@ -129,7 +129,7 @@ func (o *options) flinkKafka(upserts bool) {
 	}
 }
 
-func (o *options) risingWaveKafka(columns []*bind.Column) {
+func (o *options) risingWaveKafka(columns []*rewrite.Column) {
 	o.setForm(o.risingWaveUpserts())
 	o.setKey("kafka", o.take("primary_key"))
 	if o.oneOf([]string{"json", "avro"}, "ENCODE") == "avro" {
@@ -139,7 +139,7 @@ func (o *options) risingWaveKafka(columns []*bind.Column) {
 		o.set("kafka.decimals", "text")
 		if o.oneOf([]string{"string", "dynamic"}, "jsonb.handling.mode") == "dynamic" {
 			o.set("kafka.json_columns", "document")
-		} else if slices.ContainsFunc(columns, func(c *bind.Column) bool { return c.Type.IsJSON() || c.Type.HasPart(transpile.Type.IsJSON) }) {
+		} else if slices.ContainsFunc(columns, func(c *rewrite.Column) bool { return c.Type.IsJSON() || c.Type.HasPart(transpile.Type.IsJSON) }) {
 			o.set("kafka.json_columns", "text")
 		}
 	}
@@ -173,7 +173,7 @@ var (
 	jdbcDatabase = regexp.MustCompile(`^jdbc:postgresql://[^?]*/([\w-]+)(\?|$)`)
 )
 
-func (o *options) postgres(connector *sql.Literal, columns []*bind.Column) {
+func (o *options) postgres(connector *sql.Literal, columns []*rewrite.Column) {
 	database := o.take("database")
 	var url *sql.Literal
 	if connector.Text == "jdbc" {

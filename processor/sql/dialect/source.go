@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/rewrite"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
@@ -18,8 +18,8 @@ type source struct {
 	*result
 	reading
 	table   *sql.Connected
-	columns []*bind.Column
-	arrival bind.Arrival
+	columns []*rewrite.Column
+	arrival rewrite.Arrival
 	fields  []*field        // of each column
 	defs    []sql.ColumnDef // the computed columns that are read, each after those that it needs
 
@@ -44,7 +44,7 @@ type field struct {
 }
 
 // fieldsOf returns the fields of sources that a column hands on as they are.
-func fieldsOf(c *bind.Column) []*field {
+func fieldsOf(c *rewrite.Column) []*field {
 	return lists.Map(c.Origins, func(origin any) *field { return origin.(*field) })
 }
 
@@ -54,7 +54,7 @@ func (f *field) hasWatermark() bool {
 }
 
 // useAsTime notes that a window, a join or an order goes by the column.
-func useAsTime(c *bind.Column) {
+func useAsTime(c *rewrite.Column) {
 	for _, f := range fieldsOf(c) {
 		s := f.source
 		s.byArrival = s.byArrival || f.arrival
@@ -64,12 +64,12 @@ func useAsTime(c *bind.Column) {
 }
 
 // isArrival reports whether the column is PROCTIME().
-func isArrival(c *bind.Column) bool {
+func isArrival(c *rewrite.Column) bool {
 	return slices.ContainsFunc(fieldsOf(c), func(f *field) bool { return f.arrival })
 }
 
 // tableInput returns the rows of a table with a connector.
-func (r *result) tableInput(o *object, hints []sql.Option) *bind.Input {
+func (r *result) tableInput(o *object, hints []sql.Option) *rewrite.Input {
 	s := &source{result: r, table: o.table, reading: r.optionsOf(o.table, hints...).reading()}
 	if s.table.Columns == nil {
 		refuse(o.name, "the columns that the script reads, with their types: no registry is asked for them", "%s declares no columns", o.written)
@@ -83,9 +83,9 @@ func (r *result) tableInput(o *object, hints []sql.Option) *bind.Input {
 	if s.isMultiset() {
 		return s.multiset(o.name)
 	}
-	var all bind.Rows
+	var all rewrite.Rows
 	for i, topic := range s.topics {
-		in := &bind.Input{Name: o.name, Columns: s.columns, Arrival: s.arrival}
+		in := &rewrite.Input{Name: o.name, Columns: s.columns, Arrival: s.arrival}
 		r.sourceOf[in] = s
 		r.order = append(r.order, input{in, func(name sql.Name) sql.Statement { return s.create(name, topic) }})
 		if len(s.topics) == 1 && s.since == nil && !s.dropsRepeats() {
@@ -104,9 +104,9 @@ func (r *result) tableInput(o *object, hints []sql.Option) *bind.Input {
 func (s *source) dropsRepeats() bool { return !s.isFlink() && s.changes == "" && s.table.Key != nil }
 
 // records returns those records of one topic that the connector gives.
-func (s *source) records(in *bind.Input) bind.Rows {
+func (s *source) records(in *rewrite.Input) rewrite.Rows {
 	at := s.table.Name
-	q := bind.Rows{Select: &sql.Select{Pos: at.Pos, From: in.ReadBy(at)}}
+	q := rewrite.Rows{Select: &sql.Select{Pos: at.Pos, From: in.ReadBy(at)}}
 	for _, c := range s.columns {
 		c.Load()
 		q.Add(sql.Reference(sql.NameAt(at, c.Name)), *c)
@@ -141,7 +141,7 @@ func (s *source) declare(def sql.ColumnDef) {
 		def.Type = bytesAsText(def.Type)
 	}
 	f := &field{source: s, def: def, arrival: sql.IsCall(def.As, "proctime")}
-	c := &bind.Column{Name: s.Spelled(def.Name).Text, Type: s.Engine.TypeOf(def.Type), Origins: []any{f}}
+	c := &rewrite.Column{Name: s.Spelled(def.Name).Text, Type: s.Engine.TypeOf(def.Type), Origins: []any{f}}
 	c.Translate = func() {
 		f.read = true
 		if strings.Contains(c.Name, ".") && def.As == nil && def.Metadata == nil {
@@ -168,7 +168,7 @@ func (s *source) declare(def sql.ColumnDef) {
 			return
 		}
 		defer s.Enter(def.Name)()
-		sc := s.binder.Scope(&bind.Relation{Columns: s.columns, Arrival: s.arrival})
+		sc := s.binder.Scope(&rewrite.Relation{Columns: s.columns, Arrival: s.arrival})
 		sc.Stamps = true
 		x := sc.Expr(def.As)
 		if def.Type.Name != "" {
@@ -215,7 +215,7 @@ func bytesAsText(t sql.Type) sql.Type {
 // addLocal computes a column of metadata that has an instant as the clocks of the script's zone show it.
 func (s *source) addLocal(f *field) {
 	name := s.Spelled(f.def.Name)
-	instant := timestampColumn(sql.NameAt(name, bind.UnusedName(name.Text+"_instant", s.columns)))
+	instant := timestampColumn(sql.NameAt(name, rewrite.UnusedName(name.Text+"_instant", s.columns)))
 	instant.Metadata = metadata(f.def.Metadata)
 	f.def.As = must(s.Assign(transpile.Typed{Expr: sql.Reference(instant.Name), Type: s.Engine.TypeOf(instant.Type)}, f.def.Type)).Expr
 	s.defs = append(s.defs, instant, sql.ColumnDef{Name: name, As: f.def.As})
@@ -262,7 +262,7 @@ func (s *source) create(name, topic sql.Name) *sql.CreateSource {
 		s.keyByRecord(c)
 	}
 	if c.Columns == nil { // records are only counted
-		c.Columns = []sql.ColumnDef{timestampColumn(sql.NameAt(name, bind.ArrivedAt))}
+		c.Columns = []sql.ColumnDef{timestampColumn(sql.NameAt(name, rewrite.ArrivedAt))}
 	}
 	return c
 }
@@ -278,7 +278,7 @@ func (s *source) keyByRecord(c *sql.CreateSource) {
 
 // named reads one of the source's columns, and returns its name.
 func (s *source) named(n sql.Name) sql.Name {
-	return sql.NameAt(n, s.binder.Scope(&bind.Relation{Columns: s.columns}).Find(n).Name)
+	return sql.NameAt(n, s.binder.Scope(&rewrite.Relation{Columns: s.columns}).Find(n).Name)
 }
 
 // stored returns the declaration of a column that records have, unless it is of no use and could be refused.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/rewrite"
 )
 
 // addValues notes an INSERT of VALUES into a table of RisingWave that has no other rows.
@@ -20,9 +20,9 @@ func (s *script) addValues(in *sql.Insert) {
 }
 
 // insertedConstants returns the rows that the script inserts into a table.
-func (s *script) insertedConstants(o *object) *bind.Constants {
+func (s *script) insertedConstants(o *object) *rewrite.Constants {
 	t := o.table
-	c := &bind.Constants{Names: bind.NamesOf(t.Columns)}
+	c := &rewrite.Constants{Names: rewrite.NamesOf(t.Columns)}
 	index := func(names []sql.Name, n sql.Name) int {
 		return slices.IndexFunc(names, func(other sql.Name) bool { return other.Text == n.Text })
 	}
@@ -69,7 +69,7 @@ func keyText(e sql.Expr) string {
 }
 
 // Written returns the query of a view, or the rows that the script inserts into a table.
-func (r *result) Written(name sql.Name) (*sql.CreateView, *bind.Constants) {
+func (r *result) Written(name sql.Name) (*sql.CreateView, *rewrite.Constants) {
 	o := r.find(name)
 	o.read = true
 	if o.values != nil {

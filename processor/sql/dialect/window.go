@@ -7,22 +7,22 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/zone"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/rewrite"
 	"github.com/watershed-db/watershed/processor/sql/transpile"
 )
 
 // Window translates windows that go by a column. Only Flink's have window_time.
-func (r *result) Window(by *bind.Column, w sql.Window) (*sql.Window, []*bind.Column) {
+func (r *result) Window(by *rewrite.Column, w sql.Window) (*sql.Window, []*rewrite.Column) {
 	out, bound := r.windowBy(by, w)
-	added := []*bind.Column{{Name: bind.WindowStart, Type: bound}, {Name: bind.WindowEnd, Type: bound}}
+	added := []*rewrite.Column{{Name: rewrite.WindowStart, Type: bound}, {Name: rewrite.WindowEnd, Type: bound}}
 	if r.isFlink() {
-		added = append(added, &bind.Column{Name: bind.WindowTime, Type: by.Type})
+		added = append(added, &rewrite.Column{Name: rewrite.WindowTime, Type: by.Type})
 	}
 	return out, added
 }
 
 // windowBy translates windows that go by a column, and returns the type of their bounds.
-func (r *result) windowBy(by *bind.Column, w sql.Window) (*sql.Window, transpile.Type) {
+func (r *result) windowBy(by *rewrite.Column, w sql.Window) (*sql.Window, transpile.Type) {
 	r.UseAsTime(by)
 	r.followFiring(by, w)
 	w.Time = sql.NameAt(w.Time, by.Name)
@@ -92,7 +92,7 @@ func (r *result) align(w *sql.Window, local bool) {
 
 // checkClocks refuses local windows if their zone has summer time, unless they step by whole days or can merge the hour that repeats.
 // Flink cuts them by its clocks, and Watershed by real time.
-func (r *result) checkClocks(by *bind.Column, w *sql.Window) {
+func (r *result) checkClocks(by *rewrite.Column, w *sql.Window) {
 	if len(w.Args) == 0 || (w.Kind != "session" && w.Args[0].(*sql.Interval).Millis%day == 0) || r.mergeRepeatedHour(by, w) {
 		return
 	}
@@ -103,7 +103,7 @@ func (r *result) checkClocks(by *bind.Column, w *sql.Window) {
 }
 
 // mergeRepeatedHour has the sources of local windows count the hour that repeats as Flink does, and reports whether that is needed and possible.
-func (r *result) mergeRepeatedHour(by *bind.Column, w *sql.Window) bool {
+func (r *result) mergeRepeatedHour(by *rewrite.Column, w *sql.Window) bool {
 	winter, summer := offsets(r.Zone)
 	size := w.Args[0].(*sql.Interval).Millis
 	if winter == summer || w.Kind != "tumble" || len(w.Args) > 1 || (summer-winter)%size != 0 {
@@ -115,7 +115,7 @@ func (r *result) mergeRepeatedHour(by *bind.Column, w *sql.Window) bool {
 	}
 	r.note(w, "replaced: the window_end that the clocks of %s skip in spring by the time that they show then", r.Zone)
 	r.mergesHour = r.mergesHour || by.Origins != nil
-	return by.Origins != nil || (r.mergesHour && by.Name == bind.WindowTime)
+	return by.Origins != nil || (r.mergesHour && by.Name == rewrite.WindowTime)
 }
 
 // offsets returns by how many milliseconds a known zone is ahead of UTC. The year is fixed, since a translation must not change.
@@ -136,7 +136,7 @@ func checkSessions(q *sql.Select) {
 	}
 	onlyBounds := lists.All(q.GroupBy, func(e sql.Expr) bool {
 		c, ok := e.(*sql.Column)
-		return ok && bind.IsBound(c.Path[len(c.Path)-1].Text)
+		return ok && rewrite.IsBound(c.Path[len(c.Path)-1].Text)
 	})
 	if q.GroupBy == nil || !onlyBounds {
 		refuse(w, "PARTITION BY with the columns of GROUP BY", "sessions that several keys share are not supported")

@@ -8,8 +8,8 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
+	"github.com/watershed-db/watershed/processor/sql/rewrite"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 	"github.com/watershed-db/watershed/processor/sqljob"
 )
@@ -118,7 +118,7 @@ func (s *statement) resolve(named func(string) []*statement) {
 	}
 	for _, call := range uses.Calls {
 		switch found := find(call.Name, function); {
-		case found == nil && !bind.IsClause(call) && !IsBuiltIn(call.Name):
+		case found == nil && !rewrite.IsClause(call) && !IsBuiltIn(call.Name):
 			s.uncalled = append(s.uncalled, call.Name)
 		case found != nil && found[0].file != s.file && scalar.RefuseUnknown(call) == nil:
 			s.overrides = append(s.overrides, found...)

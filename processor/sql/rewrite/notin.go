@@ -1,4 +1,4 @@
-package bind
+package rewrite
 
 import (
 	"github.com/watershed-db/watershed/processor/sql"

@@ -1,7 +1,7 @@
-// Package bind resolves the names in a job's queries, and rewrites the relational forms that the planner lacks into joins, unions,
+// Package rewrite resolves the names in a job's queries, and rewrites the relational forms that the planner lacks into joins, unions,
 // groups and rankings. All dialects of SQL use it, Watershed's own included. Its functions panic with an *sql.Error; see Catch.
 // The package is pure.
-package bind
+package rewrite
 
 import (
 	"cmp"
