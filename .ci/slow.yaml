@@ -13,7 +13,7 @@ steps:
   - name: nodes
     seconds: 130
     packages: [region, region/jobs/coordinator, region/raft/placement, region/wan/upkeep, region/raft/checkpoint, region/api/console, internal/objects]
-    paths: [region/api/service, region/jobs/workflow, region/api/access, region/api/read]
+    paths: [region/api/service, region/jobs/lifecycle, region/jobs/progress, region/jobs/workflow, region/api/access, region/api/read]
   - name: shards
     seconds: 80
     packages: [region/shard, region/raft/group, region/raft/group/internal/store, region/shard/verdict, region/node/migrate, keyspace, crdt, internal/long]
@@ -67,7 +67,7 @@ steps:
   - name: edits
     seconds: 300
     packages: [jepsen/internal/edits]
-    paths: [processor/inherit, processor/batcher/cutover.go, processor/sqljob, region/jobs/backfill, region/jobs/switching, region/wan/peer/copy.go, region/api/service]
+    paths: [processor/inherit, processor/batcher/cutover.go, processor/sqljob, region/jobs/backfill, region/jobs/switching, region/wan/peer/copy.go, region/api/service, region/jobs/lifecycle, region/jobs/progress]
 
   - name: e2e-sql
     seconds: 160
@@ -136,7 +136,7 @@ steps:
   - name: e2e-teams
     seconds: 60
     e2e: [marked, teams]
-    paths: [region/api/access, region/api/service, region/api/redact, proto/watershed/v1, docs/operations/teams.md, docs/runbook.md]
+    paths: [region/api/access, region/api/service, region/jobs/lifecycle, region/api/redact, proto/watershed/v1, docs/operations/teams.md, docs/runbook.md]
   - name: e2e-kubernetes
     seconds: 130
     e2e: [helm, kubernetes, machines, production]
@@ -148,7 +148,7 @@ steps:
   - name: e2e-billing
     seconds: 340
     e2e: [billing]
-    paths: [examples/billing, jepsen/e2e/billingshop_test.go, region/jobs/coordinator, region/jobs/switching, region/api/service/replayplan.go, region/wan/peer/copy.go]
+    paths: [examples/billing, jepsen/e2e/billingshop_test.go, region/jobs/coordinator, region/jobs/switching, region/jobs/lifecycle/replayplan.go, region/wan/peer/copy.go]
   - name: e2e-alerts
     seconds: 200
     e2e: [alerts]

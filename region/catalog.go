@@ -18,7 +18,7 @@ func (n *Node) leadCatalog(first *replica.Replica, leads *coordinator.Coordinato
 	first.Lead(n.server.Workflows.KeepFormat)
 	first.Lead(func(ctx context.Context) { n.server.Workflows.KeepVerdicts(ctx, leads) })
 	first.Lead(func(ctx context.Context) { n.server.Workflows.KeepLineages(ctx, first.Changed) })
-	first.Lead(func(ctx context.Context) { n.server.RecordCutovers(ctx, first.Changed) })
+	first.Lead(func(ctx context.Context) { n.server.Jobs.RecordCutovers(ctx, first.Changed) })
 	if !n.o.Config.Witness() {
 		first.Lead(n.server.Autoscaler.Run)
 		first.Lead(n.server.Workflows.KeepClock)

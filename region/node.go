@@ -43,6 +43,7 @@ import (
 	"github.com/watershed-db/watershed/region/flow/repair"
 	"github.com/watershed-db/watershed/region/jobs/audit"
 	"github.com/watershed-db/watershed/region/jobs/coordinator"
+	"github.com/watershed-db/watershed/region/jobs/lifecycle"
 	"github.com/watershed-db/watershed/region/node/admission"
 	"github.com/watershed-db/watershed/region/node/integrity"
 	"github.com/watershed-db/watershed/region/node/peering"
@@ -268,12 +269,12 @@ func (n *Node) wire() (err error) {
 	o := service.Options{
 		Config: c, Version: n.o.Version, Router: n.env.Router, Conns: n.env.Conns, Coordinator: leads, Reassigner: n.reassigner,
 		Logger: n.o.Logger.Named("service"), Registerer: n.metrics.Node, Readers: n.readers, Bounds: n.bounds, Admission: n.admission,
-		Functions: n.o.Parts.Functions, Folds: n.o.Parts.Folds, Targets: n.o.Parts.checkSink, Fits: n.o.Parts.fitSink,
-		CancelStatement: n.cancelStatement, Places: n.o.Parts.placeOf, Guard: n.env.Guard, ProbeKey: n.prober.Key(), Stalls: n.openStalls(first, leads), Memory: n.bufferMemory,
+		CancelStatement: n.cancelStatement, Guard: n.env.Guard, ProbeKey: n.prober.Key(), Stalls: n.openStalls(first, leads), Memory: n.bufferMemory,
 		ReadMemory: n.readMemory, InPhases: n.o.inPhases,
 	}
-	o.Rules, o.Topics = n.rules, n.o.Parts.Topics
-	o.TrySink, o.Check = n.o.Parts.trySink, n.check
+	o.Checks = lifecycle.Checks{Functions: n.o.Parts.Functions, Folds: n.o.Parts.Folds, CheckSink: n.o.Parts.checkSink, Rules: n.rules,
+		Fits: n.o.Parts.fitSink, TrySink: n.o.Parts.trySink, Places: n.o.Parts.placeOf}
+	o.Topics, o.Check = n.o.Parts.Topics, n.check
 	o.Logs, _ = n.o.Parts.Logs.(standby.Logs)
 	o.Audit = audit.Options{Logs: n.o.Parts.Reread, Dir: filepath.Join(c.Data, datadir.RecountFolder), Room: n.disk.Room, Fatal: n.o.Fatal,
 		Every: n.o.AuditEvery}

@@ -50,22 +50,6 @@ func Row(r *rows.Row, id uint32, generation string) *watershedv1.Row {
 	return out
 }
 
-// Point converts a source and its point.
-func Point(s crdt.Source, p crdt.Point) *watershedv1.SourcePoint {
-	return &watershedv1.SourcePoint{
-		Input: uint32(s.Input), Region: string(s.Region), Topic: s.Topic, Partition: s.Partition, Incarnation: s.Incarnation,
-		Offset: p.Offset, WatermarkMs: p.Watermark, Chain: p.Chain[:], Last: p.Last[:], Counts: p.Counts[:],
-	}
-}
-
-// SourceOf returns the source that a point belongs to.
-func SourceOf(p *watershedv1.SourcePoint) crdt.Source {
-	return crdt.Source{
-		Input: uint16(p.GetInput()), Region: crdt.RegionID(p.GetRegion()), Topic: p.GetTopic(), Partition: p.GetPartition(),
-		Incarnation: p.GetIncarnation(),
-	}
-}
-
 // ShardState returns what an answer from a state reflects.
 func ShardState(r *replica.Replica, region string, st *shard.State, g *shard.StageView, omitPoints bool) *watershedv1.ShardState {
 	out := &watershedv1.ShardState{
@@ -74,7 +58,7 @@ func ShardState(r *replica.Replica, region string, st *shard.State, g *shard.Sta
 	}
 	if !omitPoints {
 		points := g.Points()
-		out.Points = lists.Map(points.Sources(), func(s crdt.Source) *watershedv1.SourcePoint { return Point(s, points[s]) })
+		out.Points = lists.Map(points.Sources(), func(s crdt.Source) *watershedv1.SourcePoint { return apivalue.Point(s, points[s]) })
 	}
 	if !g.Regional() {
 		out.Missing = lists.Strings(st.Unreachable)

@@ -12,10 +12,10 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/pace"
+	"github.com/watershed-db/watershed/processor/apivalue"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/api/answer"
 	"github.com/watershed-db/watershed/region/api/redact"
 	"github.com/watershed-db/watershed/region/base/limit"
 	"github.com/watershed-db/watershed/region/shard"
@@ -224,7 +224,7 @@ func BenchmarkTellingAWatcher(b *testing.B) {
 			row := &rows.Row{Key: []byte("x"), KeyValues: []crdt.Value{crdt.Text("x")}, Values: []crdt.Value{crdt.Int(7), crdt.Text("note")}}
 			state := &watershedv1.ShardState{Shard: 3}
 			for p := range int32(8) { // partitions: points are most of a message
-				state.Points = append(state.Points, answer.Point(crdt.Source{Topic: "rides", Region: "us-east", Partition: p}, crdt.Point{Offset: 1 << 20}))
+				state.Points = append(state.Points, apivalue.Point(crdt.Source{Topic: "rides", Region: "us-east", Partition: p}, crdt.Point{Offset: 1 << 20}))
 			}
 			t := &changes{g: emptyStage(), state: state, rows: []*rows.Row{row}}
 			b.ReportAllocs()

@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/apivalue"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/api/answer"
 	"github.com/watershed-db/watershed/region/base/config"
@@ -266,11 +267,11 @@ func (r *regionEnds) hear(told *watershedv1.SourcesResponse, err error) {
 	default:
 		ends := map[crdt.Source]int64{}
 		for _, p := range of[0].GetEnds().GetLogs() {
-			end, known := r.ends[answer.SourceOf(p)]
+			end, known := r.ends[apivalue.SourceOf(p)]
 			if !known || p.GetOffset() < end {
 				end = p.GetOffset()
 			}
-			ends[answer.SourceOf(p)] = end
+			ends[apivalue.SourceOf(p)] = end
 		}
 		r.ends = ends
 	}

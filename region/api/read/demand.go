@@ -39,7 +39,7 @@ func (s *Server) prepareLinearizable(ctx context.Context, r *replica.Replica, q 
 	}
 	for i, x := range q.segments {
 		if w := asked[i].Wait(ctx); len(w) > 0 {
-			came := Await(ctx, r, flushedWithin, x.reaches(w)) == nil
+			came := r.Await(ctx, flushedWithin, x.reaches(w)) == nil
 			s.waited.WithLabelValues(strconv.FormatBool(came)).Inc()
 		}
 	}

@@ -56,7 +56,7 @@ type part struct {
 // may not know about it. So Find says that it does not exist only if the state holds everything that the region has
 // acknowledged.
 func (s *Server) Find(ctx context.Context, what, name string, look func(*shard.State) bool) error {
-	if Await(ctx, s.o.Router.Replica(0), knownWithin, look) == nil {
+	if s.o.Router.Replica(0).Await(ctx, knownWithin, look) == nil {
 		return nil
 	}
 	if err := s.SyncCatalog(ctx, fmt.Sprintf("whether there is a %s %q", what, name)); err != nil {
@@ -77,24 +77,6 @@ func (s *Server) SyncCatalog(ctx context.Context, asked string) error {
 	return nil
 }
 
-// Await waits until a replica's state is as wanted, but at most for within.
-func Await(ctx context.Context, r *replica.Replica, within time.Duration, wanted func(*shard.State) bool) error {
-	if wanted(r.State()) { // the usual case, in which Changed would wait for the command being applied
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, within)
-	defer cancel()
-	for {
-		changed := r.Changed()
-		if wanted(r.State()) {
-			return nil
-		}
-		if err := clock.Await(ctx, changed); err != nil {
-			return err
-		}
-	}
-}
-
 // awaitBusy is Await for a state that a busy shard may delay. within counts from when one of the delaying replicas was last
 // busy, and the whole wait is at most router.BusyWithin. It counts rounds, not time: a round also lasts for as long as r stores a
 // command, after which r no longer seems busy.
@@ -103,7 +85,7 @@ func (s *Server) awaitBusy(ctx context.Context, r *replica.Replica, within time.
 	defer cancel()
 	for idle := busyAfter; ; idle += busyAfter {
 		lags := s.o.Router.WatchLag(r, delaying)
-		err := Await(ctx, r, busyAfter, wanted)
+		err := r.Await(ctx, busyAfter, wanted)
 		switch {
 		case err == nil || ctx.Err() != nil:
 			return err
@@ -139,7 +121,7 @@ func (s *Server) awaitPoints(ctx context.Context, r *replica.Replica, q *query, 
 	defer stop()
 	var err error
 	if q.sel.local { // another node's replica may be further
-		err = Await(ctx, r, seenWithin, reached)
+		err = r.Await(ctx, seenWithin, reached)
 	} else {
 		err = s.awaitBusy(ctx, r, seenWithin, []*replica.Replica{r}, reached)
 	}

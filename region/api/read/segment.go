@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/apivalue"
 	"github.com/watershed-db/watershed/processor/flush"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rowid"
@@ -128,7 +129,7 @@ func (x *segment) wanted(v view, members []crdt.RegionID) flush.Offsets {
 	w := flush.Offsets{}
 	first := v.lineage.Generations[len(v.lineage.Generations)-1].Number == 1
 	for _, p := range x.seen {
-		source := answer.SourceOf(p)
+		source := apivalue.SourceOf(p)
 		if v.serving().Regional() && !slices.Contains(v.serving().Among(members), source.Region) {
 			continue
 		}
@@ -213,7 +214,7 @@ func (v view) reflects(st *shard.State, alone func(*shard.StageView) *watershedv
 // lowerPoints lowers points to those of a generation that serves the windows up to an end, where what it has not read may count in them.
 func lowerPoints(points []*watershedv1.SourcePoint, g *shard.StageView, end int64, records *recordRanges) {
 	for i := range points {
-		source := answer.SourceOf(points[i])
+		source := apivalue.SourceOf(points[i])
 		for input, in := range g.Plan.Sources() {
 			if in.Topic != source.Topic {
 				continue
@@ -221,7 +222,7 @@ func lowerPoints(points []*watershedv1.SourcePoint, g *shard.StageView, end int6
 			own := source
 			own.Input = uint16(input)
 			if at, ok := g.Point(own); ok && at.Offset < points[i].GetOffset() && !isFinal(g.Spec, end, at.Watermark) && !records.endBy(own, at.Offset) {
-				points[i] = answer.Point(source, at)
+				points[i] = apivalue.Point(source, at)
 			}
 		}
 	}

@@ -5,9 +5,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/watershed-db/watershed/region/base/config"
 	"github.com/watershed-db/watershed/region/base/limit"
 	"github.com/watershed-db/watershed/region/shard/catalog"
@@ -60,35 +57,6 @@ func newBounds(c config.Limits, shown *limit.Set) *bounds {
 func (s *Server) show(shown *limit.Set) {
 	shown.Show("jobs", func() int64 { return s.bounds.jobs }, func() int64 { return int64(s.o.Router.State(0).Catalog().Live()) },
 		s.bounds.refusedJobs.Load)
-}
-
-// roomForJob is roomForAnother for a job with a new name.
-func (s *Server) roomForJob(name string) error {
-	if _, there := s.o.Router.State(0).Catalog().Serving(name); there {
-		return nil
-	}
-	return s.roomForAnother()
-}
-
-// roomForAnother refuses a generation if there are as many as allowed. Those that begin at the same moment may exceed the limit a
-// little. The refusal names no time to wait, since only people can make room.
-func (s *Server) roomForAnother() error {
-	r := s.o.Router.State(0).Catalog()
-	if int64(r.Live()) < s.bounds.jobs {
-		return nil
-	}
-	s.bounds.refusedJobs.Add(1)
-	return status.Errorf(codes.ResourceExhausted, "jobs: the deployment has %d, and the limit is %d; delete one, or raise limits.jobs", r.Live(), s.bounds.jobs)
-}
-
-// roomForAll refuses some generations unless there is room for all.
-func (s *Server) roomForAll(n int) error {
-	live := s.o.Router.State(0).Catalog().Live()
-	if n == 0 || int64(live+n) <= s.bounds.jobs {
-		return nil
-	}
-	s.bounds.refusedJobs.Add(1)
-	return status.Errorf(codes.ResourceExhausted, "jobs: the deployment has %d, the limit is %d, and the file needs %d more; delete some, or raise limits.jobs", live, s.bounds.jobs, n)
 }
 
 // unary returns the bound for a unary call, or nil for calls that must always get through.

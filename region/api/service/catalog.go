@@ -16,6 +16,7 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/api/access"
 	"github.com/watershed-db/watershed/region/api/answer"
+	"github.com/watershed-db/watershed/region/jobs/lifecycle"
 	"github.com/watershed-db/watershed/region/shard"
 	"github.com/watershed-db/watershed/region/shard/catalog"
 )
@@ -69,11 +70,11 @@ func definitionsOf(r *catalog.Catalog) []definition {
 	for _, name := range r.Declarations() {
 		all = append(all, definition{declarationKind, name, r.Declaration(name)})
 	}
-	for _, ref := range refsOf(r, false) {
-		if job.PinsAPipe(ref.entry.Pinned) {
-			pipes = append(pipes, definition{"pipe", ref.name(), ref.entry.File})
+	for _, ref := range lifecycle.RefsOf(r, false) {
+		if job.PinsAPipe(ref.Entry.Pinned) {
+			pipes = append(pipes, definition{"pipe", ref.Name(), ref.Entry.File})
 		} else {
-			all = append(all, definition{"job", ref.name(), ref.entry.File})
+			all = append(all, definition{"job", ref.Name(), ref.Entry.File})
 		}
 	}
 	return append(all, pipes...)

@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"runtime"
 	"time"
 
 	"github.com/watershed-db/watershed/internal/lists"
@@ -11,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/region/api/history"
 	"github.com/watershed-db/watershed/region/api/summary"
 	"github.com/watershed-db/watershed/region/base/cost"
+	"github.com/watershed-db/watershed/region/jobs/lifecycle"
 )
 
 // Costs implements the service.
@@ -45,8 +47,8 @@ func (s *Server) askOwnRegion(in *reportv1.ReportRequest) (_ *reportv1.RegionRep
 func (r *Reporter) reportCosts(name string, end int64) *watershedv1.CostsResponse {
 	jobs := r.costedJobs()
 	if name != "" {
-		ref, known := refTo(r.o.Router.State(0).Catalog(), name)
-		jobs = lists.Filter(jobs, func(j cost.Job) bool { return known && j.ID == ref.generation.ID })
+		ref, known := lifecycle.RefTo(r.o.Router.State(0).Catalog(), name)
+		jobs = lists.Filter(jobs, func(j cost.Job) bool { return known && j.ID == ref.Generation.ID })
 	}
 	costs := r.book.Recent(r.withSizes(jobs))
 	for _, j := range costs {
@@ -60,9 +62,9 @@ func (r *Reporter) reportCosts(name string, end int64) *watershedv1.CostsRespons
 // costedJobs lists the generations of jobs and pipes that this region runs.
 func (r *Reporter) costedJobs() (jobs []cost.Job) {
 	first := r.o.Router.State(0)
-	for _, ref := range refsOf(first.Catalog(), true) {
-		if g := first.Generation(ref.generation.ID); g != nil && !g.Dormant() {
-			jobs = append(jobs, cost.Job{ID: g.ID, Name: ref.name(), Stages: lists.Map(g.Plan.Stages, (*plan.Stage).Label)})
+	for _, ref := range lifecycle.RefsOf(first.Catalog(), true) {
+		if g := first.Generation(ref.Generation.ID); g != nil && !g.Dormant() {
+			jobs = append(jobs, cost.Job{ID: g.ID, Name: ref.Name(), Stages: lists.Map(g.Plan.Stages, (*plan.Stage).Label)})
 		}
 	}
 	return jobs
@@ -104,4 +106,26 @@ func (r *Reporter) sampleCosts(step time.Duration, rates *history.Rates) map[his
 		}
 	}
 	return figures
+}
+
+// reportLoad returns what lifecycle.Autoscaler needs to know of this node.
+func (r *Reporter) reportLoad() *reportv1.Load {
+	load := &reportv1.Load{Cores: float64(runtime.GOMAXPROCS(0)), Overloaded: r.o.Gauges.Overloaded()}
+	lineages := r.o.Router.State(0).Catalog().Lineages()
+	for _, here := range r.o.Router.Local().All() {
+		if !here.IsLeader() || here.Shard() == 0 { // it has no keys of a narrow job
+			continue
+		}
+		for _, l := range lineages {
+			if g := here.State().Generation(l.Serving().ID); r.Jobs.MayWiden(g) {
+				s := &reportv1.ShardLoad{Generation: g.ID[:], Shard: uint32(here.Shard())}
+				for _, bytes := range here.StageBytes(g) {
+					s.StateBytes += bytes
+				}
+				load.Shards = append(load.Shards, s)
+			}
+		}
+	}
+	r.book.AddLoad(load)
+	return load
 }

@@ -7,8 +7,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/apivalue"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/api/answer"
 	"github.com/watershed-db/watershed/region/flow/consistency"
 )
 
@@ -33,7 +33,7 @@ func (s *Server) cutOf(ctx context.Context, id crdt.GenerationID) *watershedv1.C
 		out.Remedy = consistency.Remedy(survey)
 	}
 	if holder := survey.Holder().Holder; holder.Region != "" {
-		out.Holder = answer.Point(holder, crdt.Point{})
+		out.Holder = apivalue.Point(holder, crdt.Point{})
 	}
 	return out
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/processor/plan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/jobs/lifecycle"
 	"github.com/watershed-db/watershed/region/shard"
 	"github.com/watershed-db/watershed/region/shard/catalog"
 	"github.com/watershed-db/watershed/region/wan/absence"
@@ -56,48 +57,14 @@ func (s *Server) describeDefaults(d catalog.Defaults) *watershedv1.DefaultsRespo
 
 // namesOfJobs returns the names of the serving jobs that match, with those of folds apart.
 func namesOfJobs(first *shard.State, match func(*plan.Plan) bool) (jobs, folds []string) {
-	for _, ref := range refsOf(first.Catalog(), false) {
-		switch g := first.Generation(ref.generation.ID); {
+	for _, ref := range lifecycle.RefsOf(first.Catalog(), false) {
+		switch g := first.Generation(ref.Generation.ID); {
 		case g == nil || !match(g.Plan):
 		case absence.Folds(g.Plan):
-			folds = append(folds, ref.name())
+			folds = append(folds, ref.Name())
 		default:
-			jobs = append(jobs, ref.name())
+			jobs = append(jobs, ref.Name())
 		}
 	}
 	return jobs, folds
-}
-
-// waitingSinks returns the sinks that would wait for a lost region, although nobody has chosen that, and the setting that lets them go on.
-func (s *Server) waitingSinks(j *plan.Plan) (names, advice string) {
-	choice := absence.ChoiceOf(j, s.o.Router.State(0).Catalog().Defaults())
-	if choice.Partial || j.SaysUnreachable() || len(s.Workflows.Holders()) < 2 || j.Scope.Regional {
-		return "", ""
-	}
-	return absence.Names(absence.Stoppable(j)), outageAdvice(j)
-}
-
-// outageAdvice says how a job chooses between partial rows and waiting, in the language that it is written in.
-func outageAdvice(j *plan.Plan) string {
-	const away = "; during an outage, `watershed region away REGION` unblocks the sinks"
-	either := j.SourceMap().Either
-	partial := either("emit.unreachable to {partial: 400ms}", "emit.unreachable.partial = '400ms' on the view")
-	wait := either("to `wait`", "emit.unreachable = 'wait'") + " to keep waiting"
-	switch {
-	case absence.Folds(j): // SQL has no folds
-		return "set emit.unreachable to wait, or to {partial: 30s} if the fold may get that region's events late"
-	case j.Emit.Waits: // the deployment's default does not hold for appended rows
-		return "set " + partial + " if appended rows may lack that region's events, or " + wait + away
-	}
-	return "set " + partial + " to emit partial rows, or " + wait +
-		"; `watershed job defaults --unreachable " + absence.Advised + "` sets the default for all jobs" + away
-}
-
-// waitWarnings says what it means that a job waits for all regions, unless somebody has chosen that.
-func (s *Server) waitWarnings(j *plan.Plan) []string {
-	names, advice := s.waitingSinks(j)
-	if names == "" {
-		return nil
-	}
-	return []string{"its sinks get no new rows while any region or its log is down (" + names + "): " + advice}
 }

@@ -3,10 +3,10 @@ package service
 import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor/apivalue"
 	"github.com/watershed-db/watershed/processor/job"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/api/answer"
 	"github.com/watershed-db/watershed/region/jobs/coordinator"
 	"github.com/watershed-db/watershed/region/shard"
 	"github.com/watershed-db/watershed/region/shard/catalog"
@@ -17,7 +17,7 @@ func (s *Server) sourcesOf(e catalog.Entry, states []*shard.State, stands map[ke
 	stopped, expired := states[0].Catalog().Stopped(e.Generation), expiredOf(e.Generation, states, stands)
 	there := leastElsewhere(stands)
 	for _, at := range leastPoints(states, e.Generation) {
-		src := &watershedv1.JobSource{Point: answer.Point(at.Source, at.Point), LogEnd: -1, Idle: at.Idle}
+		src := &watershedv1.JobSource{Point: apivalue.Point(at.Source, at.Point), LogEnd: -1, Idle: at.Idle}
 		if p := there[at.Source]; p != nil && p.GetOffset() < src.Point.GetOffset() {
 			src.Point, src.Idle = p, false
 		}

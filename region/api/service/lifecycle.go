@@ -1,9 +1,10 @@
 package service
 
 import (
-	"github.com/watershed-db/watershed/crdt"
+	"context"
+
+	"github.com/watershed-db/watershed/processor/sqljob"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
 // lifecycleService changes jobs that run.
@@ -12,25 +13,34 @@ type lifecycleService struct {
 	*Server
 }
 
-// toLineage converts a Lineage for clients.
-func toLineage(l catalog.Lineage) *watershedv1.Lineage {
-	out := &watershedv1.Lineage{Job: l.Job, Id: l.At[:], Held: l.Hold != nil, Cutovers: toCutovers(l), Rescale: toRescale(l)}
-	for _, g := range l.Generations {
-		x := &watershedv1.Generation{Name: g.Label(), Id: g.ID[:], KeepUntilMs: g.KeepUntil, State: stateOf(l, g)}
-		if g.Rate != catalog.Unlimited {
-			x.Rate = &g.Rate
-		}
-		if g.Start != crdt.MinTime {
-			x.StartMs = &g.Start
-		}
-		out.Generations = append(out.Generations, x)
+// Replay implements the service.
+func (s lifecycleService) Replay(ctx context.Context, in *watershedv1.ReplayRequest) (*watershedv1.ReplayResponse, error) {
+	if err := s.syncUnlessDry(ctx, in.GetDryRun()); err != nil {
+		return nil, err
 	}
-	for _, s := range l.Assignment().Outline() {
-		g, _ := l.Generation(s.Generation)
-		out.Timeline = append(out.Timeline, &watershedv1.Segment{AfterMs: s.After, Generation: g.Label()})
+	if name, ok := sqljob.Untranslated(in.GetFileName(), in.GetFile()); ok {
+		return s.replaySQL(ctx, name, in)
 	}
-	for _, d := range l.Dropped {
-		out.Dropped = append(out.Dropped, &watershedv1.DroppedHistory{Region: string(d.Region), Generation: d.Label})
+	return s.Jobs.Replay(ctx, in)
+}
+
+// syncUnlessDry is workflow.Runner.Sync, except that a dry run works in a region that is cut off.
+func (s *Server) syncUnlessDry(ctx context.Context, dry bool) error {
+	if dry {
+		return nil
 	}
-	return out
+	return s.Workflows.Sync(ctx)
+}
+
+// Rescale implements the service.
+func (s lifecycleService) Rescale(ctx context.Context, in *watershedv1.RescaleRequest) (*watershedv1.RescaleResponse, error) {
+	if err := s.syncUnlessDry(ctx, in.GetDryRun()); err != nil {
+		return nil, err
+	}
+	return s.Jobs.Rescale(ctx, in)
+}
+
+// Switch implements the service.
+func (s lifecycleService) Switch(ctx context.Context, in *watershedv1.SwitchRequest) (*watershedv1.SwitchResponse, error) {
+	return s.Jobs.Switch(ctx, in)
 }

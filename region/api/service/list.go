@@ -5,11 +5,13 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/apivalue"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/api/answer"
 	"github.com/watershed-db/watershed/region/jobs/coordinator"
+	"github.com/watershed-db/watershed/region/jobs/lifecycle"
 	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
@@ -20,15 +22,15 @@ func (s jobService) List(ctx context.Context, in *watershedv1.ListJobsRequest) (
 			out, err = there.List(ctx, in, answer.TakesAny)
 			return err
 		}
-		if err := s.reads.SyncCatalog(ctx, "which "+s.kind()+"s there are"); err != nil {
+		if err := s.reads.SyncCatalog(ctx, "which "+s.call().Kind()+"s there are"); err != nil {
 			return err
 		}
 		out = &watershedv1.ListJobsResponse{}
-		states := s.states()
+		states := s.o.Router.States()
 		var size answer.Page
 		for _, ref := range refsFor(states[0].Catalog(), in) {
-			e := ref.entry
-			if ref.name() <= in.GetAfter() || !s.serves(e) && (s.pipes || !in.GetWithPipes()) {
+			e := ref.Entry
+			if ref.Name() <= in.GetAfter() || !s.call().Serves(e) && (s.pipes || !in.GetWithPipes()) {
 				continue
 			}
 			if in.After != nil && size.Full() {
@@ -36,18 +38,18 @@ func (s jobService) List(ctx context.Context, in *watershedv1.ListJobsRequest) (
 				break
 			}
 			j := &watershedv1.Job{
-				Name: ref.name(), Generation: e.Generation[:], File: sourcemap.Strip(e.File), Pipe: job.PinsAPipe(e.Pinned),
-				Columns: answer.ColumnsOf(states[0].Generation(e.Generation)), Lineage: toLineage(ref.lineage), FromSql: sourcemap.Has(e.File), Regional: regionalOf(states[0], e),
+				Name: ref.Name(), Generation: e.Generation[:], File: sourcemap.Strip(e.File), Pipe: job.PinsAPipe(e.Pinned),
+				Columns: answer.ColumnsOf(states[0].Generation(e.Generation)), Lineage: lifecycle.LineageMessage(ref.Lineage), FromSql: sourcemap.Has(e.File), Regional: regionalOf(states[0], e),
 			}
 			if !in.GetFilesOnly() {
 				stands, _ := s.remoteStates(ctx, e.Generation)
 				j = s.describe(ref, states, stands)
 			}
-			if in.GetWithReads() && e.Generation == ref.lineage.Serving().ID {
-				j.Reads = readsOf(states[0], ref.lineage)
+			if in.GetWithReads() && e.Generation == ref.Lineage.Serving().ID {
+				j.Reads = readsOf(states[0], ref.Lineage)
 			}
 			j.Documents = documentsOf(states[0], ref)
-			j.Dates, j.Teams = datesOf(states[0], ref), s.o.Guard.EditorsOf(ref.lineage.Job)
+			j.Dates, j.Teams = datesOf(states[0], ref), s.o.Guard.EditorsOf(ref.Lineage.Job)
 			out.Jobs = append(out.Jobs, j)
 			size.Add(j)
 		}
@@ -61,15 +63,15 @@ func (s jobService) List(ctx context.Context, in *watershedv1.ListJobsRequest) (
 }
 
 // refsFor returns the jobs that a request lists.
-func refsFor(r *catalog.Catalog, in *watershedv1.ListJobsRequest) []jobRef {
+func refsFor(r *catalog.Catalog, in *watershedv1.ListJobsRequest) []lifecycle.Ref {
 	if in.GetOnly() == "" {
-		return refsOf(r, in.GetGenerations())
+		return lifecycle.RefsOf(r, in.GetGenerations())
 	}
 	if l, ok := r.Lineage(in.GetOnly()); ok {
-		return []jobRef{newRef(r, l, l.Serving(), false)}
+		return []lifecycle.Ref{lifecycle.NewRef(r, l, l.Serving(), false)}
 	}
 	if l, _, ok := r.Resolve(in.GetOnly()); ok { // a generation, which is rarely read
-		return lists.Filter(refsOf(r, in.GetGenerations()), func(ref jobRef) bool { return ref.lineage.Job == l.Job })
+		return lists.Filter(lifecycle.RefsOf(r, in.GetGenerations()), func(ref lifecycle.Ref) bool { return ref.Lineage.Job == l.Job })
 	}
 	return nil
 }
@@ -79,7 +81,7 @@ func refsFor(r *catalog.Catalog, in *watershedv1.ListJobsRequest) []jobRef {
 func addLogEnds(jobs []*watershedv1.Job, region string, reaches map[crdt.Source]coordinator.Reach) {
 	for _, j := range jobs {
 		for _, src := range j.GetSources() {
-			if log := catalog.LogOf(answer.SourceOf(src.GetPoint())); string(log.Region) == region && !src.GetSealed() {
+			if log := catalog.LogOf(apivalue.SourceOf(src.GetPoint())); string(log.Region) == region && !src.GetSealed() {
 				if r, ok := reaches[log]; ok {
 					src.LogEnd, src.Read = r.End, max(src.GetRead(), r.Read(src.GetPoint().GetOffset()))
 				}

@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/region/api/history"
 	"github.com/watershed-db/watershed/region/api/summary"
 	"github.com/watershed-db/watershed/region/base/limit"
+	"github.com/watershed-db/watershed/region/jobs/lifecycle"
 	"github.com/watershed-db/watershed/region/raft/placement"
 	"github.com/watershed-db/watershed/region/raft/replica"
 	"github.com/watershed-db/watershed/region/shard"
@@ -162,9 +163,9 @@ func (r *Reporter) observeCatalog(first *shard.State) *history.Catalog {
 		Jobs: map[string]history.Job{}, Tables: map[string]string{}, Nodes: map[string]string{}, Dead: map[string]bool{}, Apart: map[string]bool{},
 		Blank: first.Catalog().Position() == 0, Copied: !first.Owns(),
 	}
-	for _, ref := range refsOf(first.Catalog(), true) {
-		out.Jobs[ref.name()] = history.Job{
-			Pipe: ref.isPipe(), State: stateOf(ref.lineage, ref.generation), Generation: ref.generation.Label(), Position: ref.entry.Position,
+	for _, ref := range lifecycle.RefsOf(first.Catalog(), true) {
+		out.Jobs[ref.Name()] = history.Job{
+			Pipe: ref.IsPipe(), State: lifecycle.StateOf(ref.Lineage, ref.Generation), Generation: ref.Generation.Label(), Position: ref.Entry.Position,
 		}
 	}
 	for _, e := range first.Catalog().Tables() {

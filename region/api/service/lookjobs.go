@@ -16,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/region/base/stall"
 	"github.com/watershed-db/watershed/region/flow/emission"
 	"github.com/watershed-db/watershed/region/jobs/coordinator"
+	"github.com/watershed-db/watershed/region/jobs/lifecycle"
 	"github.com/watershed-db/watershed/region/raft/replica"
 	"github.com/watershed-db/watershed/region/shard"
 	"github.com/watershed-db/watershed/region/shard/catalog"
@@ -35,10 +36,10 @@ func (r *Reporter) lookAtJobs(first *replica.Replica, now int64, rates *history.
 	st := first.State()
 	look, still := &jobLook{byGeneration: map[crdt.GenerationID]*reportv1.JobStatus{}}, map[crdt.GenerationID]standstill{}
 	halts := r.o.Coordinator.Halts()
-	for _, ref := range refsOf(st.Catalog(), true) {
-		id, name := ref.generation.ID, ref.name()
+	for _, ref := range lifecycle.RefsOf(st.Catalog(), true) {
+		id, name := ref.Generation.ID, ref.Name()
 		j := &reportv1.JobStatus{Job: &watershedv1.JobOverview{
-			Name: name, State: stateOf(ref.lineage, ref.generation), Pipe: ref.isPipe(), Regional: regionalOf(st, ref.entry),
+			Name: name, State: lifecycle.StateOf(ref.Lineage, ref.Generation), Pipe: ref.IsPipe(), Regional: regionalOf(st, ref.Entry),
 			RecordsPerSecond: rates.Of(summary.Records, name), RowsPerSecond: rates.Of(summary.Rows, name),
 		}}
 		look.all, look.byGeneration[id] = append(look.all, j), j

@@ -35,7 +35,7 @@ func (s peerService) Summary(ctx context.Context, in *peerv1.SummaryRequest) (*p
 		return nil, err
 	}
 	out := &peerv1.SummaryResponse{Region: region}
-	catalog, states := s.o.Router.Replica(0).State().Catalog(), s.states()
+	catalog, states := s.o.Router.Replica(0).State().Catalog(), s.o.Router.States()
 	out.Registry = s.settledRemote(ctx, coordinator.Settled(catalog, states))
 	out.RegistryEpoch = catalog.Fingerprint(out.Registry)
 	if !catalog.Copied() {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/jobs/lifecycle"
 	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
@@ -29,7 +30,7 @@ func (s lifecycleService) SetRate(ctx context.Context, in *watershedv1.SetRateRe
 	if err != nil {
 		return nil, err
 	}
-	out.Lineage, out.Missing = toLineage(l), s.Workflows.AwaitLineage(ctx, l)
+	out.Lineage, out.Missing = lifecycle.LineageMessage(l), s.Workflows.AwaitLineage(ctx, l)
 	for _, g := range l.Generations {
 		for _, w := range s.o.Coordinator.RetentionWarnings(ctx, g.ID, true) {
 			if !slices.Contains(out.Warnings, w) {

@@ -18,6 +18,7 @@ import (
 	"github.com/watershed-db/watershed/region/api/summary"
 	"github.com/watershed-db/watershed/region/flow/emission"
 	"github.com/watershed-db/watershed/region/jobs/coordinator"
+	"github.com/watershed-db/watershed/region/jobs/lifecycle"
 	"github.com/watershed-db/watershed/region/jobs/sharing"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -73,20 +74,20 @@ func (s *Server) takeoverChecks() (checks []standby.Check) {
 		return checks
 	}
 	var reading []*shard.Generation
-	for _, ref := range refsOf(st.Catalog(), true) {
-		g := st.Generation(ref.generation.ID)
-		if g == nil || ref.generation.StoppedForGood() || g.Regional() { // nobody takes over a regional job
+	for _, ref := range lifecycle.RefsOf(st.Catalog(), true) {
+		g := st.Generation(ref.Generation.ID)
+		if g == nil || ref.Generation.StoppedForGood() || g.Regional() { // nobody takes over a regional job
 			continue
 		}
 		reading = append(reading, g)
 		first := len(checks)
 		checks = append(checks, s.sinkChecks(ref, g)...)
-		checks = append(checks, frozenChecks(ref.name(), g.ID, s.states())...)
+		checks = append(checks, frozenChecks(ref.Name(), g.ID, s.o.Router.States())...)
 		if coordinates && st.Serves(g) {
-			checks = append(checks, s.outageChecks(ref.name(), g.Plan)...)
-			checks = append(checks, s.addedChecks(ref.name(), st, g)...)
+			checks = append(checks, s.outageChecks(ref.Name(), g.Plan)...)
+			checks = append(checks, s.addedChecks(ref.Name(), st, g)...)
 		}
-		checks = append(checks, s.functionChecks(ref.name(), g.Plan, coordinates)...)
+		checks = append(checks, s.functionChecks(ref.Name(), g.Plan, coordinates)...)
 		for i := first; i < len(checks) && st.Paused(g); i++ { // a pause is how an operator lets the other jobs flip
 			checks[i].OfOwner = false
 		}
@@ -107,8 +108,8 @@ func (s *Server) takeoverChecks() (checks []standby.Check) {
 	return checks
 }
 
-func (s *Server) sinkChecks(ref jobRef, g *shard.Generation) []standby.Check {
-	if s.o.TrySink == nil || ref.isPipe() {
+func (s *Server) sinkChecks(ref lifecycle.Ref, g *shard.Generation) []standby.Check {
+	if s.o.TrySink == nil || ref.IsPipe() {
 		return nil
 	}
 	return lists.Map(g.Plan.Emit.Sinks, func(sink sinks.Sink) standby.Check {
@@ -116,10 +117,10 @@ func (s *Server) sinkChecks(ref jobRef, g *shard.Generation) []standby.Check {
 		spec := s.trialSpec(ref, g.Plan, sink)
 		outlet := sinks.OutletOf(sink)
 		// Only an outbox records that a shared target is left to the owner, and a Keyless generation has none.
-		ofOwner := g.OwnerWrites(outlet) || (g.Keyless && ownerWritesInAny(s.states(), g.ID, outlet))
+		ofOwner := g.OwnerWrites(outlet) || (g.Keyless && ownerWritesInAny(s.o.Router.States(), g.ID, outlet))
 		return standby.Check{
-			Kind: standby.Sink, Job: ref.name(), Subject: name, OfOwner: ofOwner,
-			Action: fmt.Sprintf("write the rows of %s to %s", ref.name(), name),
+			Kind: standby.Sink, Job: ref.Name(), Subject: name, OfOwner: ofOwner,
+			Action: fmt.Sprintf("write the rows of %s to %s", ref.Name(), name),
 			Try:    func(ctx context.Context) error { return s.o.TrySink(ctx, spec) },
 		}
 	})
@@ -173,15 +174,15 @@ func ownerWritesInAny(states []*shard.State, id crdt.GenerationID, outlet string
 }
 
 // trialSpec describes one of a job's sinks for an emit.Trier.
-func (s *Server) trialSpec(ref jobRef, j *plan.Plan, sink sinks.Sink) emit.Spec {
-	shards := job.ShardsOf(ref.entry.Pinned, s.o.Shards).Count
+func (s *Server) trialSpec(ref lifecycle.Ref, j *plan.Plan, sink sinks.Sink) emit.Spec {
+	shards := job.ShardsOf(ref.Entry.Pinned, s.o.Shards).Count
 	spec := emit.Spec{
-		Deployment: s.o.Deployment, Region: s.o.Region, Stage: j.Last().Public(), Generation: ref.generation.ID, Tag: ref.entry.Tag.Suffix(),
+		Deployment: s.o.Deployment, Region: s.o.Region, Stage: j.Last().Public(), Generation: ref.Generation.ID, Tag: ref.Entry.Tag.Suffix(),
 		Shard: uint32(shards - 1), Shards: shards, Sinks: []sinks.Sink{sink},
 	}
 	// Another region in the target is no obstacle if the owner would take it over.
 	spec.SharedTarget = j.FallsBackToOwner(sinks.OutletOf(sink))
-	if shared, ok := sharing.In(s.o.Router.State(0), ref.lineage).Sink(spec.Generation, sinks.OutletOf(sink)); ok {
+	if shared, ok := sharing.In(s.o.Router.State(0), ref.Lineage).Sink(spec.Generation, sinks.OutletOf(sink)); ok {
 		spec.Began = shared.Began
 	}
 	return spec
@@ -189,7 +190,7 @@ func (s *Server) trialSpec(ref jobRef, j *plan.Plan, sink sinks.Sink) emit.Spec 
 
 // outageChecks gives a note about the sinks that would stand still if the region were on its own.
 func (s *Server) outageChecks(name string, j *plan.Plan) []standby.Check {
-	names, advice := s.waitingSinks(j)
+	names, advice := s.Jobs.WaitingSinks(j)
 	if names == "" {
 		return nil
 	}

@@ -9,12 +9,14 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/apivalue"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/api/answer"
 	"github.com/watershed-db/watershed/region/api/read"
 	"github.com/watershed-db/watershed/region/jobs/coordinator"
+	"github.com/watershed-db/watershed/region/jobs/progress"
 	"github.com/watershed-db/watershed/region/jobs/workflow"
 	"github.com/watershed-db/watershed/region/raft/group"
 	"github.com/watershed-db/watershed/region/raft/replica"
@@ -58,12 +60,12 @@ func (s *Server) shardStatus(r *replica.Replica, id crdt.GenerationID, omitPoint
 		out.Rejected = s.rejectedOf(r, g)
 		out.State = answer.ShownState(r, s.o.Region, st, g, omitPoints)
 		for _, p := range out.State.GetPoints() {
-			at, _ := g.SourceState(answer.SourceOf(p))
+			at, _ := g.SourceState(apivalue.SourceOf(p))
 			out.Expired = append(out.Expired, at.Expired)
 		}
 		if l := st.Lineage(g); l != nil {
-			out.Lineage, out.Extent = l.At[:], extentOf(r, st, g)
-			out.Copy = copyStatus(st, g, s.o.RegionID())
+			out.Lineage, out.Extent = l.At[:], progress.ExtentOf(r, st, g)
+			out.Copy = progress.CopyStatus(st, g, s.o.RegionID())
 		}
 	}
 	return out
@@ -76,7 +78,7 @@ func expiredOf(id crdt.GenerationID, states []*shard.State, stands map[keyspace.
 		if there := stands[keyspace.ShardID(i)]; there != nil {
 			points := there.GetState().GetPoints()
 			for k := range min(len(points), len(there.GetExpired())) {
-				sums[answer.SourceOf(points[k])] += there.GetExpired()[k]
+				sums[apivalue.SourceOf(points[k])] += there.GetExpired()[k]
 			}
 		} else if st != nil && st.Generation(id) != nil {
 			for _, region := range st.Generation(id).Origins() {
@@ -94,8 +96,8 @@ func leastElsewhere(stands map[keyspace.ShardID]*regionv1.StandResponse) map[crd
 	least := map[crdt.Source]*watershedv1.SourcePoint{}
 	for _, x := range stands {
 		for _, p := range x.GetState().GetPoints() {
-			if known := least[answer.SourceOf(p)]; known == nil || p.GetOffset() < known.GetOffset() {
-				least[answer.SourceOf(p)] = p
+			if known := least[apivalue.SourceOf(p)]; known == nil || p.GetOffset() < known.GetOffset() {
+				least[apivalue.SourceOf(p)] = p
 			}
 		}
 	}

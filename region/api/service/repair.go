@@ -22,6 +22,7 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/api/answer"
 	"github.com/watershed-db/watershed/region/flow/emission"
+	"github.com/watershed-db/watershed/region/jobs/lifecycle"
 	"github.com/watershed-db/watershed/region/jobs/workflow"
 	"github.com/watershed-db/watershed/region/raft/replica"
 )
@@ -100,8 +101,8 @@ func (before blockages) giveUp(list []*watershedv1.SinkRepair, now time.Time) bl
 func (s *Server) repairOrders(in *watershedv1.RepairRequest) (orders []repairOrder, regions []string, err error) {
 	first := s.o.Router.Replica(0)
 	st := first.State()
-	ref, known := refTo(st.Catalog(), in.GetName())
-	if !known || ref.isPipe() {
+	ref, known := lifecycle.RefTo(st.Catalog(), in.GetName())
+	if !known || ref.IsPipe() {
 		return nil, nil, status.Errorf(codes.NotFound, "there is no job %.64q", in.GetName())
 	}
 	regions = lists.Strings(st.Members(first.Config()))
@@ -112,12 +113,12 @@ func (s *Server) repairOrders(in *watershedv1.RepairRequest) (orders []repairOrd
 		}
 	}
 	var all []string
-	for _, generation := range ref.lineage.Generations {
+	for _, generation := range ref.Lineage.Generations {
 		g := st.Generation(generation.ID)
-		if g == nil || !g.Sends() || (ref.only && g.ID != ref.generation.ID) {
+		if g == nil || !g.Sends() || (ref.Only && g.ID != ref.Generation.ID) {
 			continue
 		}
-		regions = running(g.Plan, regions)
+		regions = lifecycle.Running(g.Plan, regions)
 		all = append(all, g.Plan.Emit.Outlets()...)
 		outlets := lists.Filter(g.Plan.Emit.Outlets(), func(outlet string) bool {
 			return slices.Contains([]string{"", outlet, sinks.KindOf(outlet).Name}, in.GetSink())
@@ -129,9 +130,9 @@ func (s *Server) repairOrders(in *watershedv1.RepairRequest) (orders []repairOrd
 	}
 	switch slices.Sort(all); {
 	case len(all) == 0:
-		return nil, nil, status.Errorf(codes.FailedPrecondition, "job %s can't be repaired: it has no sinks, or its rows come from a stateful UDF and are not stored. A repair compares a job's stored rows with a sink, so it needs both", ref.name())
+		return nil, nil, status.Errorf(codes.FailedPrecondition, "job %s can't be repaired: it has no sinks, or its rows come from a stateful UDF and are not stored. A repair compares a job's stored rows with a sink, so it needs both", ref.Name())
 	case len(orders) == 0:
-		return nil, nil, status.Errorf(codes.InvalidArgument, "job %s has no sink %.64q, only %q", ref.name(), in.GetSink(), slices.Compact(all))
+		return nil, nil, status.Errorf(codes.InvalidArgument, "job %s has no sink %.64q, only %q", ref.Name(), in.GetSink(), slices.Compact(all))
 	}
 	return orders, slices.DeleteFunc(regions, func(r string) bool { return slices.Contains(in.GetWithout(), r) }), nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -119,7 +120,7 @@ func (s *Server) CatchUp(ctx context.Context) error {
 // Settled reports whether every shard of this region has reached a position of the catalog.
 func (s *Server) Settled(ctx context.Context, position uint64) bool {
 	catalog := s.o.Router.State(0).Catalog()
-	return coordinator.Settled(catalog, s.states()) >= position && s.settledRemote(ctx, position) >= position
+	return coordinator.Settled(catalog, s.o.Router.States()) >= position && s.settledRemote(ctx, position) >= position
 }
 
 // Room refuses an operation that would make an owner's state here grow while there is no room for it.
@@ -128,4 +129,24 @@ func (s *Server) Room(id keyspace.ShardID, op *ownedtable.Op) error {
 		return r.Room()
 	}
 	return nil
+}
+
+// atCoordinatingNode calls call with the node that coordinates the region and knows about the work on sources, or with nil if that
+// is this node. If no such node answers, this node answers with what it knows.
+func (s *Server) atCoordinatingNode(ctx context.Context, call func(ctx context.Context, there grpc.ClientConnInterface) error) error {
+	incoming, _ := metadata.FromIncomingContext(ctx)
+	leader, known := s.o.Router.Leader(0)
+	if s.o.Coordinator.Leading() || !known || leader.ID == s.o.Node || len(incoming.Get(forwarded)) > 0 {
+		return call(ctx, nil)
+	}
+	conn, err := s.o.Conns.To(leader.ID, leader.GRPC)
+	if err != nil {
+		return call(ctx, nil)
+	}
+	try, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(ctx, forwarded, s.o.Node), 2*time.Second)
+	defer cancel()
+	if err := call(try, conn); !router.Temporary(err) {
+		return err
+	}
+	return call(ctx, nil)
 }

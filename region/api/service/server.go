@@ -25,10 +25,7 @@ import (
 	"github.com/watershed-db/watershed/internal/compression"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/secure"
-	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/topicscan"
 	mirrorv1 "github.com/watershed-db/watershed/proto/watershed/mirror/v1"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
@@ -41,11 +38,12 @@ import (
 	"github.com/watershed-db/watershed/region/api/standby"
 	"github.com/watershed-db/watershed/region/base/config"
 	"github.com/watershed-db/watershed/region/base/limit"
-	"github.com/watershed-db/watershed/region/base/residency"
 	"github.com/watershed-db/watershed/region/base/stall"
 	"github.com/watershed-db/watershed/region/flow/emission"
 	"github.com/watershed-db/watershed/region/jobs/audit"
 	"github.com/watershed-db/watershed/region/jobs/coordinator"
+	"github.com/watershed-db/watershed/region/jobs/lifecycle"
+	"github.com/watershed-db/watershed/region/jobs/progress"
 	"github.com/watershed-db/watershed/region/jobs/workflow"
 	"github.com/watershed-db/watershed/region/raft/reassignment"
 	"github.com/watershed-db/watershed/region/raft/router"
@@ -85,6 +83,7 @@ type Admission interface {
 // Options configures a Server.
 type Options struct {
 	config.Config
+	lifecycle.Checks
 	Version     string
 	Router      *router.Router
 	Conns       *router.Conns // to nodes of any region; the caller closes them
@@ -98,27 +97,14 @@ type Options struct {
 	Gauges      Gauges
 	// Emission returns the sender of a shard's rows, nil if the node has no replica of it.
 	Emission func(keyspace.ShardID) *emission.Emission
-	// Functions returns why this node can't call a job's function, or nil. Without it no job has one.
-	Functions func(context.Context, *plan.Process) error
-	// Folds is the same for folds.
-	Folds Folds
-	// Targets returns why this node can't write to a sink, or nil. It may be nil.
-	Targets func(sinks.Sink) error
-	// Rules returns the rules of residency that are in force on this node.
-	Rules func() residency.Rules
-	// Fits asks whether a shared sink can take a job's rows, as emit.Fitter does. It may be nil.
-	Fits func(context.Context, emit.Spec) error
-	// TrySink returns why this node could not write to a sink, as emit.Trier does. It may be nil, and so may Logs.
-	TrySink func(context.Context, emit.Spec) error
-	Logs    standby.Logs
+	// Logs lets the node try its log for a takeover. It may be nil.
+	Logs standby.Logs
 	// CancelStatement is pgwire.Server.Cancel. It may be nil.
 	CancelStatement func(key []byte) bool
 	// Topics reads the region's log for queries of sources. It may be nil.
 	Topics topicscan.Topics
 	// Check tries the services that the configuration in force names. It may be nil.
-	Check func(context.Context) *reportv1.Checks
-	// Places returns where a sink's target is, as emit.Locator does. It may be nil.
-	Places     func(sinks.Sink) string
+	Check      func(context.Context) *reportv1.Checks
 	Reassigner *reassignment.Reassigner
 	Admission  Admission
 	Peers      Peers
@@ -152,7 +138,9 @@ type Server struct {
 	Workflows  *workflow.Runner // for workflows that begin in this region
 	Auditor    *audit.Auditor
 	Reporter   *Reporter
-	Autoscaler *Autoscaler
+	Jobs       *lifecycle.Manager
+	Autoscaler *lifecycle.Autoscaler
+	progress   *progress.Tracker
 	overview   *overviewService
 	grpc       *grpc.Server // for nodes, and for plain text while that may do everything
 	clients    *grpc.Server // for all others, with the public services alone; nil without TLS
@@ -204,7 +192,9 @@ func New(o Options) *Server {
 	})
 	s.Auditor = audit.New(o.Audit, s.Workflows, o.Router, o.Registerer)
 	s.Reporter, s.overview = newReporter(s), newOverviewService(s)
-	s.Autoscaler = newAutoscaler(s)
+	s.progress = s.newTracker()
+	s.Jobs = s.newJobManager()
+	s.Autoscaler = lifecycle.NewAutoscaler(s.Jobs, o.Registerer)
 	s.health = newHealthService(map[string]func() string{"": s.NotReady, freshService: s.NotFresh})
 	s.inProcess = newPipes()
 	s.bounds = newBounds(o.Limits, o.Bounds)

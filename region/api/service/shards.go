@@ -3,7 +3,6 @@ package service
 import (
 	"context"
 	"fmt"
-	"iter"
 	"maps"
 	"slices"
 
@@ -14,9 +13,11 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
+	"github.com/watershed-db/watershed/region/jobs/progress"
 	"github.com/watershed-db/watershed/region/raft/replica"
 	"github.com/watershed-db/watershed/region/raft/router"
 	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/wan/peer"
 )
 
 // shardService serves workers and nodes of this region, on the leader of the requested shard.
@@ -156,39 +157,15 @@ func (s coordinatorService) Work(stream regionv1.CoordinatorService_WorkServer) 
 	return s.o.Coordinator.Work(stream)
 }
 
-// states lists the states of this node's replicas by shard, nil for shards without one.
-func (s *Server) states() []*shard.State {
-	return lists.Map(keyspace.Shards(s.o.Router.Shards()), s.o.Router.State)
-}
-
 // leastPoints returns, for every source of a generation, its lowest point in any shard.
 func leastPoints(states []*shard.State, id crdt.GenerationID) []shard.SourceState {
 	least := map[crdt.Source]shard.SourceState{}
-	for at := range allPoints(states, id) {
+	for at := range progress.AllPoints(states, id) {
 		if x, ok := least[at.Source]; !ok || at.Point.Offset < x.Point.Offset {
 			least[at.Source] = *at
 		}
 	}
 	return slices.SortedFunc(maps.Values(least), func(a, b shard.SourceState) int { return crdt.CompareSources(a.Source, b.Source) })
-}
-
-// allPoints yields each source of a generation, once for each shard that has it.
-func allPoints(states []*shard.State, id crdt.GenerationID) iter.Seq[*shard.SourceState] {
-	return func(yield func(*shard.SourceState) bool) {
-		for _, st := range states {
-			if st == nil || st.Generation(id) == nil {
-				continue
-			}
-			g := st.Generation(id)
-			for _, region := range g.Origins() {
-				for at := range g.Sources(region) {
-					if !yield(at) {
-						return
-					}
-				}
-			}
-		}
-	}
 }
 
 // advanceOutcomes has the protocol's name for each code that a well-formed Advance can get.
@@ -198,4 +175,13 @@ var advanceOutcomes = map[shard.Code]regionv1.Outcome{
 	shard.Refused:   regionv1.Outcome_OUTCOME_REFUSED,
 	shard.Mismatch:  regionv1.Outcome_OUTCOME_MISMATCH,
 	shard.Unknown:   regionv1.Outcome_OUTCOME_UNKNOWN_GENERATION,
+}
+
+// Copy implements the service.
+func (s shardService) Copy(in *regionv1.CopyRequest, stream regionv1.ShardService_CopyServer) error {
+	r, err := s.replica(in.GetDeployment(), in.GetShard())
+	if err != nil {
+		return err
+	}
+	return peer.SendToChild(r, in, stream.Send)
 }

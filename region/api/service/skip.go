@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/jobs/lifecycle"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -21,14 +22,14 @@ func haltedAt(job string, s crdt.Source, offset int64) string {
 
 // Skip implements the service.
 func (s lifecycleService) Skip(ctx context.Context, in *watershedv1.SkipRequest) (*watershedv1.SkipResponse, error) {
-	ref, err := jobService{Server: s.Server}.findJob(ctx, in.GetName())
+	ref, err := lifecycle.Call{Manager: s.Jobs}.FindJob(ctx, in.GetName())
 	if err != nil {
 		return nil, err
 	}
-	id, state := ref.generation.ID, s.o.Router.State(0)
+	id, state := ref.Generation.ID, s.o.Router.State(0)
 	source, ok := sourceNamed(state.Generation(id), in.GetSource())
 	if !ok {
-		return nil, status.Errorf(codes.NotFound, "job %s does not read %.300q; expected REGION/TOPIC/PARTITION, as `watershed source show` lists it", ref.name(), in.GetSource())
+		return nil, status.Errorf(codes.NotFound, "job %s does not read %.300q; expected REGION/TOPIC/PARTITION, as `watershed source show` lists it", ref.Name(), in.GetSource())
 	}
 	if in.GetOffset() < 0 || in.GetOffset() >= state.Catalog().SkipsBelow(id, source) {
 		if err := s.checkHalted(ctx, ref, source, in.GetOffset()); err != nil {
@@ -59,15 +60,15 @@ func sourceNamed(g *shard.Generation, name string) (crdt.Source, bool) {
 
 // checkHalted fails unless a skip would let a source go on. It also fails for an offset that no record has yet, since a mistyped
 // one would skip whatever comes.
-func (s lifecycleService) checkHalted(ctx context.Context, ref jobRef, source crdt.Source, offset int64) error {
-	at, err := s.findHalt(ctx, ref.generation.ID, source)
+func (s lifecycleService) checkHalted(ctx context.Context, ref lifecycle.Ref, source crdt.Source, offset int64) error {
+	at, err := s.findHalt(ctx, ref.Generation.ID, source)
 	switch {
 	case err != nil:
 		return err
 	case at == nil:
-		return status.Errorf(codes.FailedPrecondition, "no region reports that job %s has stopped at a record of %s: `watershed source show %[2]s` says what it does", ref.name(), source)
+		return status.Errorf(codes.FailedPrecondition, "no region reports that job %s has stopped at a record of %s: `watershed source show %[2]s` says what it does", ref.Name(), source)
 	case offset < at.GetHalt().GetOffset():
-		return status.Errorf(codes.FailedPrecondition, "job %s has stopped at a later record of %s, at offset %d", ref.name(), source, at.GetHalt().GetOffset())
+		return status.Errorf(codes.FailedPrecondition, "job %s has stopped at a later record of %s, at offset %d", ref.Name(), source, at.GetHalt().GetOffset())
 	case offset > at.GetHalt().GetOffset() && offset >= at.GetLogEnd():
 		return status.Errorf(codes.FailedPrecondition, "%s has no record at offset %d yet, and only records that exist can be skipped: the last known one is at offset %d",
 			source, offset, max(at.GetLogEnd()-1, at.GetHalt().GetOffset()))

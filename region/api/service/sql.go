@@ -18,15 +18,16 @@ import (
 	"github.com/watershed-db/watershed/processor/sqljob/project"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/api/access"
+	"github.com/watershed-db/watershed/region/jobs/lifecycle"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
 // A call with SQL translates it as the command line does. Each job file then takes the way of one that a client has sent.
 
 // translate returns the jobs and pipes of SQL.
-func (s jobService) translate(ctx context.Context, name string, text []byte) ([]*sqljob.File, error) {
+func (s *Server) translate(ctx context.Context, name string, text []byte, replay bool) ([]*sqljob.File, error) {
 	catalog := s.o.Router.State(0).Catalog()
-	d := sqljob.Deployment{Replay: s.replay}
+	d := sqljob.Deployment{Replay: replay}
 	d.Running = func(name string, _ bool) ([]byte, error) {
 		live, _ := catalog.Serving(name)
 		return live.File, nil
@@ -66,60 +67,52 @@ func (s *Server) deployedSQL(ctx context.Context, name string) (string, error) {
 	return "", project.ErrNoSQL
 }
 
-func (s jobService) validateSQL(ctx context.Context, name string, text []byte) (*watershedv1.ValidateJobResponse, error) {
-	files, err := s.translate(ctx, name, text)
+func (s jobService) validateSQL(ctx context.Context, c lifecycle.Call, name string, text []byte) (*watershedv1.ValidateJobResponse, error) {
+	files, err := s.translate(ctx, name, text, c.ForReplay)
 	if status.Code(err) == codes.PermissionDenied {
 		return nil, err
 	} else if err != nil {
-		return &watershedv1.ValidateJobResponse{Problems: findingsOf(err).problems, Findings: &watershedv1.Findings{}}, nil
+		return &watershedv1.ValidateJobResponse{Problems: lifecycle.Problems(err), Findings: &watershedv1.Findings{}}, nil
 	}
 	if len(files) > 1 {
-		return s.batchOf(files).validate(ctx)
+		return c.BatchOf(files).Validate(ctx)
 	}
-	out, err := s.validate(ctx, name, files[0].Text)
+	out, err := c.Validate(ctx, name, files[0].Text)
 	if err == nil {
 		out.Warnings = append(out.Warnings, files[0].Warnings...)
 	}
 	return out, err
 }
 
-func (s jobService) applySQL(ctx context.Context, name string, text []byte) (*watershedv1.ApplyJobResponse, error) {
-	files, err := s.translate(ctx, name, text)
+func (s jobService) applySQL(ctx context.Context, c lifecycle.Call, name string, text []byte) (*watershedv1.ApplyJobResponse, error) {
+	files, err := s.translate(ctx, name, text, c.ForReplay)
 	if err != nil {
-		return nil, findingsOf(err).refusal(codes.InvalidArgument)
+		return nil, lifecycle.Invalid(err)
 	}
 	if len(files) > 1 {
-		return s.batchOf(files).apply(ctx)
+		return c.BatchOf(files).Apply(ctx)
 	}
-	out, err := s.apply(ctx, name, files[0].Text)
+	out, err := c.Apply(ctx, name, files[0].Text)
 	if err == nil {
 		out.Warnings = append(out.Warnings, files[0].Warnings...)
 	}
 	return out, err
-}
-
-// sureRefusal returns why a valid file can't be applied, as far as this node's catalog tells.
-func (s *Server) sureRefusal(j *plan.Plan) error {
-	if live, runs := s.o.Router.State(0).Catalog().Serving(j.Name); runs && !live.Means(j) {
-		return s.refused(j, shard.Result{Generation: live.Generation, Reason: reasonOtherMeaning})
-	}
-	return s.checkApplied(j)
 }
 
 // replaySQL is Replay with the translation of the job that the request names, or of the only one.
 func (s lifecycleService) replaySQL(ctx context.Context, name string, in *watershedv1.ReplayRequest) (*watershedv1.ReplayResponse, error) {
 	var f *sqljob.File
-	files, err := jobService{Server: s.Server, replay: !in.GetIfChanged()}.translate(ctx, name, in.GetFile())
+	files, err := s.translate(ctx, name, in.GetFile(), !in.GetIfChanged())
 	if err == nil {
 		f, err = sqljob.Pick(files, in.GetName())
 	}
 	if err != nil {
-		return nil, findingsOf(err).refusal(codes.InvalidArgument)
+		return nil, lifecycle.Invalid(err)
 	}
 	in = proto.CloneOf(in)
 	in.FileName = name
 	in.File = f.Text
-	out, err := s.replay(ctx, in)
+	out, err := s.Jobs.Replay(ctx, in)
 	if err == nil {
 		out.Warnings = append(out.Warnings, f.Warnings...)
 	}
@@ -135,8 +128,8 @@ func ownDates(p *plan.Plan) []string {
 }
 
 // documentsOf returns the columns that are JSON in a job's SQL.
-func documentsOf(first *shard.State, ref jobRef) []string {
-	g := first.Generation(ref.entry.Generation)
+func documentsOf(first *shard.State, ref lifecycle.Ref) []string {
+	g := first.Generation(ref.Entry.Generation)
 	if g == nil {
 		return nil
 	}
@@ -144,16 +137,16 @@ func documentsOf(first *shard.State, ref jobRef) []string {
 }
 
 // datesOf returns the columns that are dates in a job's SQL. One is left out while another generation serves times under its name.
-func datesOf(first *shard.State, ref jobRef) []string {
-	g := first.Generation(ref.entry.Generation)
+func datesOf(first *shard.State, ref lifecycle.Ref) []string {
+	g := first.Generation(ref.Entry.Generation)
 	if g == nil {
 		return nil
 	}
 	dates := ownDates(g.Plan)
-	if ref.only || dates == nil {
+	if ref.Only || dates == nil {
 		return dates
 	}
-	for segment := range ref.lineage.Assignment().Segments() {
+	for segment := range ref.Lineage.Assignment().Segments() {
 		other := first.Generation(segment.Generation)
 		if other == nil {
 			continue

@@ -19,6 +19,7 @@ import (
 	"github.com/watershed-db/watershed/region/api/read"
 	"github.com/watershed-db/watershed/region/base/config"
 	"github.com/watershed-db/watershed/region/base/stall"
+	"github.com/watershed-db/watershed/region/jobs/lifecycle"
 	"github.com/watershed-db/watershed/region/jobs/workflow"
 )
 
@@ -45,7 +46,7 @@ func (s jobService) Show(ctx context.Context, in *watershedv1.ShowJobRequest) (*
 // showToRegion answers another region. If this one has no sources of the job, only its coordinator knows why.
 func (s jobService) showToRegion(ctx context.Context, in *watershedv1.ShowJobRequest) (out *watershedv1.ShowJobResponse, err error) {
 	reg := s.o.Router.State(0).Catalog()
-	if ref, known := refTo(reg, in.GetName()); !known || len(reg.Decided(ref.generation.ID)) > 0 {
+	if ref, known := lifecycle.RefTo(reg, in.GetName()); !known || len(reg.Decided(ref.Generation.ID)) > 0 {
 		return s.ownStalls(ctx, in.GetName()), nil
 	}
 	err = s.atCoordinator(ctx, func(ctx context.Context, there watershedv1.JobServiceClient) error {
@@ -62,13 +63,13 @@ func (s jobService) showToRegion(ctx context.Context, in *watershedv1.ShowJobReq
 // ownStalls returns what only this region knows of a job. A job that is not known here has no stalls.
 func (s jobService) ownStalls(ctx context.Context, name string) *watershedv1.ShowJobResponse {
 	j := &watershedv1.Job{Name: name}
-	if ref, known := refTo(s.o.Router.State(0).Catalog(), name); known {
+	if ref, known := lifecycle.RefTo(s.o.Router.State(0).Catalog(), name); known {
 		ctx, cancel := answer.WithHalfTimeout(ctx, read.LeaderWithin)
 		defer cancel()
-		j.Regional = regionalOf(s.o.Router.State(0), ref.entry)
-		s.addStalls(ctx, ref.generation.ID, j, false)
-		warn(j, s.Reporter.takeoverWarnings(ref.name())...)
-		if warning, causes := s.o.Coordinator.ReadsNothing(ref.generation.ID); warning != "" {
+		j.Regional = regionalOf(s.o.Router.State(0), ref.Entry)
+		s.addStalls(ctx, ref.Generation.ID, j, false)
+		warn(j, s.Reporter.takeoverWarnings(ref.Name())...)
+		if warning, causes := s.o.Coordinator.ReadsNothing(ref.Generation.ID); warning != "" {
 			warn(j, strings.Join(append([]string{warning}, causes...), "; "))
 		}
 	}
@@ -123,8 +124,8 @@ func (s jobService) stallsElsewhere(ctx context.Context, name string) *watershed
 	first, all := s.o.Router.Replica(0), &watershedv1.Job{}
 	st := first.State()
 	members := st.Members(first.Config())
-	if ref, known := refTo(st.Catalog(), name); known && st.Generation(ref.generation.ID).Regional() {
-		members = lists.Filter(members, st.Generation(ref.generation.ID).Plan.Scope.RunsIn)
+	if ref, known := lifecycle.RefTo(st.Catalog(), name); known && st.Generation(ref.Generation.ID).Regional() {
+		members = lists.Filter(members, st.Generation(ref.Generation.ID).Plan.Scope.RunsIn)
 		warn(all, lostHomes(members, st.Unreachable)...)
 	}
 	others := lists.Filter(s.o.Others(), func(r config.Region) bool {
@@ -136,7 +137,7 @@ func (s jobService) stallsElsewhere(ctx context.Context, name string) *watershed
 	in := &watershedv1.ShowJobRequest{Name: name, OwnStalls: true}
 	for i, answer := range workflow.Each(others, workflow.All, func(region config.Region) (out *watershedv1.ShowJobResponse, err error) {
 		err = s.AtRegion(ctx, region.Name, func(ctx context.Context, there grpc.ClientConnInterface) error {
-			out, err = s.client(there).Show(ctx, in)
+			out, err = s.call().Client(there).Show(ctx, in)
 			return err
 		})
 		return out, err

@@ -71,3 +71,11 @@ func (s *Server) TopicsElsewhere(ctx context.Context, names []string) (all []coo
 	}
 	return all
 }
+
+// LogStarts implements the service.
+func (s peerService) LogStarts(ctx context.Context, in *peerv1.LogStartsRequest) (*peerv1.LogStartsResponse, error) {
+	if err := s.checkTopicsRequest(in.GetHello(), in.GetTopics()); err != nil {
+		return nil, err
+	}
+	return s.o.Coordinator.LogStarts(ctx, in.GetTopics())
+}

@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
+	"github.com/watershed-db/watershed/region/jobs/lifecycle"
 	"github.com/watershed-db/watershed/region/jobs/workflow"
 	"github.com/watershed-db/watershed/region/wan/stepdown"
 )
@@ -21,7 +22,7 @@ import (
 func (s *Server) TryOutlet(ctx context.Context, o stepdown.Outlet) error {
 	st := s.o.Router.State(0)
 	g := st.Generation(o.Generation)
-	ref, ok := lists.Find(refsOf(st.Catalog(), true), func(ref jobRef) bool { return ref.generation.ID == o.Generation })
+	ref, ok := lists.Find(lifecycle.RefsOf(st.Catalog(), true), func(ref lifecycle.Ref) bool { return ref.Generation.ID == o.Generation })
 	if !ok || g == nil || g.Regional() || s.o.TrySink == nil || len(g.Plan.Emit.SinksOf(o.Name)) == 0 {
 		return fmt.Errorf("can't test the sink %.64q: this node does not know the job or its sink; check the job with `watershed job show`", o.Name)
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/jobs/lifecycle"
 	"github.com/watershed-db/watershed/region/jobs/workflow"
 	"github.com/watershed-db/watershed/region/shard/catalog"
 )
@@ -46,7 +47,7 @@ func describeVersion(r *catalog.Catalog) string {
 		if m := sourcemap.Of(e.File); m != nil && m.SQL != "" {
 			text = m.SQL
 		}
-		parts = append(parts, g.Label()+" ("+stateOf(l, g)+"):\n"+text)
+		parts = append(parts, g.Label()+" ("+lifecycle.StateOf(l, g)+"):\n"+text)
 	}
 	if parts == nil {
 		return "deleted"

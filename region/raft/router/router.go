@@ -77,6 +77,9 @@ func New(o Options) *Router {
 // Shards returns how many shards there are.
 func (r *Router) Shards() int { return r.o.Local.Shards() }
 
+// States returns the State of every shard, by its id.
+func (r *Router) States() []*shard.State { return lists.Map(keyspace.Shards(r.Shards()), r.State) }
+
 // ShardsOf returns the range of a generation. That is all shards if this node's copy of the catalog does not have it.
 func (r *Router) ShardsOf(id crdt.GenerationID) keyspace.ShardRange {
 	if first := r.State(0); first != nil {
