@@ -66,7 +66,7 @@ func (g *grants) checkJob(in any) error {
 		if in.GetAs() != "" {
 			return g.Need(g.Least, access.Jobs, in.GetAs())
 		}
-		return nil // the job's name may be in the file, so replayCall.lineage checks it
+		return nil // the job's name may be in the file, so lifecycle.Manager.Replay asks jobGuard about it
 	}
 	switch name, named := jobNamedBy(in); {
 	case !named:
