@@ -36,9 +36,9 @@ func (m *Match) compareSlots() string {
 		return m.compareTables()
 	case !plan.SameWindow(old.stage.Window, changed.stage.Window):
 		return "its windows have changed"
-	case old.stage.TTL != changed.stage.TTL:
+	case old.TTL != changed.TTL:
 		return "the job's ttl has changed"
-	case old.stage.Plan.Start != changed.stage.Plan.Start:
+	case old.stage.Plan.Start != changed.stage.Plan.Start, old.Start != changed.Start, old.FirstEvent != changed.FirstEvent:
 		return "the job's start has changed"
 	}
 	return ""
@@ -151,7 +151,7 @@ func (m *Match) compareLateness() {
 	}
 	old, changed := m.old.stage, m.new.stage
 	sameCloser := old.ClosedBy == changed.ClosedBy || (old.ClosedBy != nil && changed.ClosedBy != nil && plan.SameWindow(*old.ClosedBy, *changed.ClosedBy))
-	if old.Lateness != changed.Lateness || !sameCloser || m.old.postponesLateRecords() != m.new.postponesLateRecords() {
+	if old.LatenessOf(m.old.Input) != changed.LatenessOf(m.new.Input) || !sameCloser || m.old.postponesLateRecords() != m.new.postponesLateRecords() {
 		m.add(NoItem, "the changed rule for late records")
 	}
 }

@@ -143,7 +143,10 @@ func (c *Conversion) Horizon(old int64) int64 {
 	for _, group := range c.groups {
 		was := group[0].old
 		dropsWindows := was.stage.Window.Kind != keyspace.Global && !c.old.Expires() && !c.new.Expires()
-		dropsEvents := c.old.TTL > 0 && !was.Table
+		dropsEvents := was.TTL > 0
+		if dropsEvents && old != crdt.MinTime && !c.old.HasTTLsOf(c.new) {
+			return c.new.HorizonOfAge(old + 1 + c.old.TTL)
+		}
 		dropsDeletes := was.Table && c.old.ForgetsDeletes && c.new.ForgetsDeletes
 		byClock := c.old.ExpiresByClock() && c.new.ExpiresByClock()
 		if dropsWindows || dropsEvents || dropsDeletes || byClock {

@@ -63,7 +63,7 @@ func (j *draft) showsEventOrder() bool {
 // nil for any other stage, and if the ways from it lead into different windows.
 func (j *draft) countingWindow() (counting *keyspace.Window) {
 	passesOn := func(s *draft) bool { return s.selects != nil && s.onlySlices && s.Window.Kind != keyspace.Global }
-	if !j.readsEvents() || !passesOn(j) {
+	if !j.readsEvents() || !passesOn(j) || j.closesItself {
 		return nil
 	}
 	timeMatters := plan.HasUnique(j.Inputs)

@@ -38,7 +38,8 @@ func (j *draft) stage() *plan.Stage {
 		body = j.windows()
 	}
 	return &plan.Stage{Name: j.stageName, Number: j.number, Inputs: j.Inputs, Key: j.KeyNames, Body: body, Wiring: j.wiring, Inherits: j.inherits,
-		Window: j.Window, Trigger: j.Trigger, Lateness: j.Lateness, Total: j.total, TTL: j.ttl, TellsEvents: j.tellsEvents, ClosedBy: j.closedBy,
-		EachChange: j.eachChange || j.prompted, BySource: j.bySource, Order: j.order,
+		Window: j.Window, Trigger: j.Trigger, Lateness: j.Lateness, Total: j.total, TTL: j.stageTTL(), TellsEvents: j.tellsEvents, ClosedBy: j.closedBy,
+		ClosesItself: j.closesItself,
+		EachChange:   j.eachChange || j.prompted, BySource: j.bySource, Order: j.order,
 		Computed: j.computed, Sorts: j.needsSorting(), Frequencies: j.sortsTopK()}
 }

@@ -94,10 +94,16 @@ func (j *draft) canKeepSourceOrder() bool {
 	return j.Last().properties.Stateless && lists.All(j.Stages(), keyless)
 }
 
+// awaitsSinks reports whether the job is a view of SQL that begins without sinks, as every view of a session does. It begins with what
+// its first topic may need, and could not get afterwards.
+func (j *draft) awaitsSinks() bool {
+	return j.terms.deployed && j.sqlNulls && j.hasRows() && len(j.Emit.Sinks) == 0
+}
+
 // keepsSourceOrder is plan.Stage.BySource. The sinks decide that for a new job. A running one keeps its cells whatever sinks it gets.
 func (j *draft) keepsSourceOrder() bool {
 	if j.terms.begins() {
-		return j.appendsStatelessRows()
+		return j.appendsStatelessRows() || (j.awaitsSinks() && j.canKeepSourceOrder())
 	}
 	return j.terms.stored.SourceOrder && j.canKeepSourceOrder()
 }

@@ -64,11 +64,12 @@ type draft struct {
 	order      *plan.KeptOrder // the same
 	properties plan.Properties // only the last stage has them
 	// What settleChain finds.
-	byEvent     bool             // the order of events shows in the rows of this fed stage, or of one after it
-	tellsEvents bool             // as in plan.Stage
-	closedBy    *keyspace.Window // the same
-	computed    *plan.Computed
-	total       bool // as in plan.Stage
+	byEvent      bool             // the order of events shows in the rows of this fed stage, or of one after it
+	tellsEvents  bool             // as in plan.Stage
+	closedBy     *keyspace.Window // the same
+	closesItself bool             // the file says that no later windows do
+	computed     *plan.Computed
+	total        bool // as in plan.Stage
 
 	selects     *plan.Select     // nil without; with one, Window, Trigger and Lateness repeat its own, and there are no Aggregates
 	show        []int            // as in plan.Windows

@@ -23,14 +23,15 @@ func Load(filename string, src []byte, pins []Pinned) (*plan.Plan, error) {
 	return load(filename, src, termsOf(pins), eitherForm)
 }
 
-// Begin is LoadEither for a generation that begins with some of plan.Stored. SourceOrder and FixedEpoch follow from its sinks.
+// Begin is LoadEither for a generation that begins with some of plan.Stored. SourceOrder and FixedEpoch follow from its sinks, or from
+// those that it may still get.
 func Begin(filename string, src []byte, stored plan.Stored) (*plan.Plan, error) {
-	return load(filename, src, terms{stored: stored}, eitherForm)
+	return load(filename, src, terms{stored: stored, deployed: true}, eitherForm)
 }
 
 // LoadAs reads the file of a generation that has begun again, as if it had another plan.Stored.
 func LoadAs(p *plan.Plan, stored plan.Stored) (*plan.Plan, error) {
-	return load(p.Name, p.File, terms{p.Review.Pins, stored}, eitherForm)
+	return load(p.Name, p.File, terms{pins: p.Review.Pins, stored: stored}, eitherForm)
 }
 
 // loadLike reads another file for the generation that a plan is of.

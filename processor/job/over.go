@@ -193,7 +193,10 @@ func (p *parser) frameBounds(m map[string]strict.Pair, what string, f *plan.Fram
 		f.To = plan.LastRow
 		return
 	}
-	f.To = read(bounds[1], what+"[1]")
+	f.WithoutLaterPeers = f.ByTime && !over.Sorted() && bounds[1].Value == "row"
+	if !f.WithoutLaterPeers {
+		f.To = read(bounds[1], what+"[1]")
+	}
 	switch {
 	case len(p.Errs) > before:
 	case f.From > f.To:

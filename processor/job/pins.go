@@ -62,8 +62,9 @@ func PinsOf(p *plan.Plan) []Pinned {
 
 // terms are what the parser knows of a generation beside its file.
 type terms struct {
-	pins   migrate.Pins // nil for a generation that begins
-	stored plan.Stored
+	pins     migrate.Pins // nil for a generation that begins
+	stored   plan.Stored
+	deployed bool // it begins in a deployment, and not in a run over files
 }
 
 // termsOf returns the terms of a generation that has begun.
@@ -90,7 +91,8 @@ func (t terms) beforeRaise() bool { return t.pins[migrate.BeforeRaise] > 0 }
 // settleStored completes the Stored and the pins of the job's plan.
 func (j *draft) settleStored(p *plan.Plan) {
 	p.Review.Begins = j.terms.begins()
-	p.Stored.FixedEpoch = (p.Review.Begins || p.Stored.FixedEpoch) && p.SendsBeside(p.Emit.TopicOutlet())
+	mayGetTopics := len(p.Emit.Topics()) == 0 && j.sqlNulls && !p.Scope.Regional && (j.awaitsSinks() || !p.Review.Begins)
+	p.Stored.FixedEpoch = (p.Review.Begins || p.Stored.FixedEpoch) && (p.SendsBeside(p.Emit.TopicOutlet()) || mayGetTopics)
 	if !p.Review.Begins {
 		p.Review.Pins = maps.Clone(j.terms.pins)
 		if !p.Stored.FixedEpoch {

@@ -62,7 +62,7 @@ func (j *draft) deliveryNeeds() int64 {
 	if j.properties.Stateless {
 		return max(statelessDelivery, j.Lateness)
 	}
-	return max(statefulDelivery, j.Lateness)
+	return max(statefulDelivery, j.longestLateness())
 }
 
 // maxSession reads how long a session may be. It follows the retention.

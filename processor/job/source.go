@@ -44,6 +44,7 @@ func (p *parser) sourceMembers() []string {
 	known := p.foldMembers([]string{"topic", "format", "csv", "columns", "decimals", "schema", "message", "framing", "unframed", "envelope", "explode",
 		"time", "out_of_orderness", "max_future", "max_past", "idle_after", "start", "not_null", "where", "process", "key", "aggregates"})
 	known = append(known, "unique", "startup", "processing_time", plan.MergeRepeatedHour, "table", "key_format", "copy")
+	known = append(known, "ttl", "allowed_lateness", "first_event")
 	known = append(append(known, readingMembers...), "as")
 	if p.stage.joins {
 		known = append(known, "distinct", "distinct_stage")
@@ -79,7 +80,7 @@ func (p *parser) source(n *yaml.Node, what string, index int) {
 	}
 	p.duration(&in.MaxPast, m["max_past"], what+".max_past", 1)
 	p.computedItems(m, what, s)
-	p.sourceStart(m["start"], what)
+	p.ownOptions(m, what, &in)
 	in.Startup = p.startup(m["startup"], what+".startup")
 	p.processingTime(m["processing_time"], what+".processing_time", s, &in)
 	in.RepeatedHour = p.repeatedHour(m[plan.MergeRepeatedHour], what+"."+plan.MergeRepeatedHour)

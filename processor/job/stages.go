@@ -42,10 +42,11 @@ func (p *parser) stages(root *yaml.Node, m map[string]strict.Pair) {
 	for _, e := range p.graph.entries {
 		name := e.Key.Value
 		p.job.stageName, p.stage.what, p.stage.prefix = name, "the stage "+name, "stages."+name+"."
-		known := []string{"sources", "window", "derive", "having", "show", "join", "over", "select", "expire"}
+		known := []string{"sources", "window", "derive", "having", "show", "join", "over", "select", "expire", "late"}
 		if members := p.Fields(e.Value, p.stage.what, known...); e.Value.Kind == yaml.MappingNode {
 			p.readStage(e.Value, members)
 			p.expire(members["expire"])
+			p.job.closesItself = p.choice(members["late"], p.stage.prefix+"late", "by-own-slices") != ""
 		}
 		p.nextStage()
 	}
@@ -112,6 +113,7 @@ func (p *parser) readStage(n *yaml.Node, m map[string]strict.Pair) {
 		p.settleWindow(n, m)
 	}
 	p.checkConsistentStage(n, m)
+	p.checkOwnOptions()
 	p.checkDistinct()
 	p.derive(m)
 	p.show(m["show"])
@@ -151,6 +153,7 @@ func (p *parser) share() {
 		s.settleChain()
 	}
 	last.settleLateness()
+	last.settleOwnLateness()
 }
 
 // reserved says why a name of the stage's rows is not free, or returns "". what is as for claim.

@@ -33,10 +33,3 @@ func (p *parser) start(s strict.Pair) (start plan.Start, ok bool) {
 	}
 	return start, false
 }
-
-// sourceStart checks the start of a source. A window needs all its sources, so they can't begin at different times.
-func (p *parser) sourceStart(s strict.Pair, what string) {
-	if start, ok := p.start(s); ok && s.Given() && start != p.job.start {
-		p.Fail(s.Value, "the same start at the top of the file: it applies to all sources", "%s.start differs from the job's start", what)
-	}
-}

@@ -89,6 +89,8 @@ func (p *parser) freezing(m strict.Pair) {
 	case len(p.Errs) > 0 || j.freeze == 0:
 	case j.ttl <= j.freeze:
 		p.Fail(m.Key, "a ttl that is longer", "freeze would keep all rows from the sinks")
+	case j.hasOwnTTLs():
+		p.Fail(m.Key, "the same ttl for all sources", "freeze needs events that expire at one age")
 	case !j.isFedEvents() || j.readsEvents() || !j.picksRecords() || j.Aggregates[0].Op != crdt.OpLast || !lists.All(j.Stages(), isGlobal):
 		p.Fail(m.Key, "global stages, the last of which has only last(...) of joined events", "freeze needs rows that each have the time of one event")
 	}

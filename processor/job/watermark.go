@@ -35,10 +35,7 @@ func (j *draft) settleLateness() {
 		return
 	}
 	for _, s := range j.Stages() {
-		s.Lateness = neverLate
-		if s.selects != nil {
-			s.selects.Lateness = neverLate
-		}
+		s.setLateness(neverLate)
 	}
 }
 
@@ -48,6 +45,6 @@ func (j *draft) impliesWatermark() bool {
 		return false
 	}
 	return slices.ContainsFunc(j.Inputs, func(in plan.Input) bool {
-		return !in.Table && !in.ProcessingTime && plan.TimedByLog(&in) && !slices.Contains(j.saysDelay, in.Index)
+		return !in.Table && !in.HasLateness && !in.ProcessingTime && plan.TimedByLog(&in) && !slices.Contains(j.saysDelay, in.Index)
 	})
 }

@@ -43,8 +43,8 @@ func (o *Operator) Contribute(c *batch.Contribution, keyHash uint64) {
 	c.At.Time, c.At.Source, c.At.Offset = o.at, o.source, o.point.Offset-1
 	c.Values, c.Column = o.args, o.input.FirstAggregate
 	c.SetHash(keyHash)
-	if o.ttl > 0 {
-		c.Date(plan.SliceStart(o.ttl, o.at), keyHash)
+	if ttl := o.input.TTL; ttl > 0 {
+		c.Date(plan.SliceStart(ttl, o.at), keyHash)
 	}
 	if o.event != nil {
 		e := crdt.Event{Order: c.At, Number: uint32(o.number), Place: o.place, Values: o.args[0].Text()}
@@ -58,8 +58,8 @@ func (o *Operator) Slot() crdt.Slot { return o.slot }
 
 // Expiry returns the least horizon that drops the last judged record. It agrees with rows.ExpiryOf at the end of every slice.
 func (o *Operator) Expiry() int64 {
-	if o.ttl > 0 && o.table == nil {
-		return o.at
+	if o.input.TTL > 0 {
+		return o.plan.ExpiryOfEvent(o.input, o.at)
 	}
 	return o.slot.Time
 }

@@ -30,7 +30,7 @@ type Operator struct {
 	table      *versioner       // nil unless the input is one
 	peak       *plan.PeakFilter // nil without
 	placed     plan.Members     // as in plan.Keys
-	ttl        int64            // of the events that it reads, or 0
+	plan       *plan.Plan       // may be nil, unless the input has a ttl
 	rules      uint32           // as in plan.Plan
 	window     keyspace.Placer
 	source     *crdt.Source
@@ -63,10 +63,10 @@ func New(stage *plan.Stage, source crdt.Source, layout decode.Layout, at crdt.Po
 	if err != nil {
 		return nil, err
 	}
-	cells := stage.Cells()
-	o := &Operator{evaluator: k, input: &stage.Inputs[source.Input], event: k.FoldEvent(), table: newVersioner(stage, source, layout),
-		peak: stage.PeakFilterOf(int(source.Input)), ttl: stage.TTL, placed: stage.Keys().Placed,
-		window: cells.Window.Placer(cells.Lateness), source: &source, point: at}
+	in := &stage.Inputs[source.Input]
+	o := &Operator{evaluator: k, input: in, plan: stage.Plan, event: k.FoldEvent(), table: newVersioner(stage, source, layout),
+		peak: stage.PeakFilterOf(int(source.Input)), placed: stage.Keys().Placed,
+		window: stage.Cells().Window.Placer(stage.LatenessOf(in)), source: &source, point: at}
 	if stage.Plan != nil {
 		o.rules = stage.Plan.Rules
 	}

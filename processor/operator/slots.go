@@ -48,7 +48,7 @@ func newNamer(stage *plan.Stage, source crdt.Source, idSize int) *namer {
 	if selects == nil {
 		return k
 	}
-	k.lateness = selects.Lateness
+	k.lateness = stage.LatenessOf(in)
 	if in.Distinct != nil {
 		k.source = crdt.AppendSource(nil, anySource(source.Input))
 	}

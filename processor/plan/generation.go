@@ -16,7 +16,7 @@ type Stored struct {
 	SourceOrder  bool // see Stage.BySource
 	UniqueRows   bool // see Input.UniqueRows
 	KeepsDeletes bool // no retention ends the deletes of its tables
-	// FixedEpoch says that every region has always written the job's topics, so the epoch in those does not follow the owners of its shards.
+	// FixedEpoch says that no owner has ever written the job's topics, so the epoch in those does not follow the owners of its shards.
 	// A job never gains it, and loses it once an owner emits its rows or those of a replay, since no later row could outrank those.
 	FixedEpoch bool
 

@@ -61,6 +61,14 @@ type Input struct {
 	KeyFormat recordformat.Format // of the record's key, which Key reads in an Upsert envelope
 	CopyOf    string              // the topic that the file names, if Topic is its copy; else ""
 
+	// TTL is how long its events count, or 0 for ever. It is no shorter than the job's.
+	TTL int64
+	// Start and FirstEvent are Earliest, or a time before which no event counts, whatever the job's start is. Start is rounded up to a window.
+	Start, FirstEvent Start
+	// Lateness judges its records in place of the stage's, if HasLateness. It is shorter.
+	Lateness    int64
+	HasLateness bool
+
 	// Halts says that the records are changes of a table, on which all later results depend. One that is invalid or implausible stops
 	// its partition.
 	Halts bool
@@ -327,6 +335,15 @@ func (in *Input) describeTopic(d *description, prefix string) {
 	}
 	if in.SaysProcessingTime {
 		d.meaning(prefix+"processing_time", "%t", in.ProcessingTime)
+	}
+	if in.Start.Kind == StartAt {
+		d.meaning(prefix+"start", "%d", in.Start.Time)
+	}
+	if in.FirstEvent.Kind == StartAt {
+		d.meaning(prefix+"first_event", "%d", in.FirstEvent.Time)
+	}
+	if in.HasLateness {
+		d.meaning(prefix+"allowed_lateness", "%d", in.Lateness)
 	}
 	if in.RepeatedHour != nil {
 		d.meaning(prefix+MergeRepeatedHour, "%s", in.RepeatedHour)

@@ -97,6 +97,9 @@ func (d *description) stage(s *Stage) {
 	if s.Number > 0 {
 		d.meaning("window.inherited", "%t", s.Inherits)
 	}
+	if s.ClosesItself {
+		d.meaning("late", "by-own-slices")
+	}
 	for _, e := range s.Edges {
 		if !s.Chained() {
 			d.meaning(fmt.Sprintf("sources[%d].stage's number", e.Input), "%d", e.From)

@@ -37,6 +37,7 @@ func New(p Plan) *Plan {
 		p.needs.Pairs = p.needs.Pairs || s.Needs().Pairs
 		p.needs.Versions = p.needs.Versions || s.Needs().Versions
 	}
+	p.ttls = p.differentTTLs()
 	p.Outputs = p.outputs()
 	p.planOutward()
 	p.placeAggregates()

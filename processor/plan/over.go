@@ -32,7 +32,9 @@ type Frame struct {
 	// If the Over is Sorted, ByTime measures its first key, and To may be positive or LastRow.
 	From, To int64
 	ByTime   bool
-	Ranks    Ranks
+	// WithoutLaterPeers says that a frame by event time ends with its own record, and lacks the later ones of the same time.
+	WithoutLaterPeers bool
+	Ranks             Ranks
 }
 
 // Ranks says that a Frame of a Sorted Over gives a rank in place of its aggregate, which is a running count.
@@ -129,6 +131,9 @@ func (o *Over) Programs() []*expr.Program {
 func (o *Over) describe(d *description) {
 	for _, f := range o.Frames {
 		d.meaning("over.values."+f.Name, "%s %d %d %t", f.describe(), f.From, f.To, f.ByTime)
+		if f.WithoutLaterPeers {
+			d.meaning("over.values."+f.Name+".range", "row")
+		}
 		if f.Ranks != NoRank {
 			d.meaning("over.values."+f.Name+".rank", "%d", f.Ranks)
 		}

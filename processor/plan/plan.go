@@ -29,7 +29,7 @@ type Plan struct {
 	// Autoscales says that the job starts on a few shards and widens by itself. Parallelism is then 0.
 	Autoscales bool
 
-	// TTL is how long an event counts, or 0. ForgetsDeletes says of a job without one that its tables keep deletes only for Retention.
+	// TTL is how long an event counts, or 0; some inputs may have a longer one. ForgetsDeletes says of a job without one that its tables keep deletes only for Retention.
 	TTL            int64
 	ForgetsDeletes bool
 	// Freeze is how long before its event expires a row is frozen, or 0. Sinks then get no frozen row, and no retraction at all.
@@ -62,6 +62,7 @@ type Plan struct {
 
 	neverExpires, capsWatermark bool
 	clockLife                   int64
+	ttls                        []int64 // the different ones of its inputs
 
 	byArrival, holdsRows, sendsEarly bool
 	deliveries                       map[string]Delivery // by outlet
@@ -114,9 +115,11 @@ type Stage struct {
 	Frequencies bool
 	// ClosedBy is nil, or the windows of a later stage that count the records of this one. These then say which records are late.
 	ClosedBy *keyspace.Window
+	// ClosesItself says that the file rules that out.
+	ClosesItself bool
 	// Total says that the stage is global and has no key, and that its row exists also without any slot.
 	Total bool
-	TTL   int64 // the job's
+	TTL   int64 // the shortest among its inputs, if it reads only topics and some have events; else the job's
 	// Computed is nil unless the stage is not stored.
 	Computed *Computed
 	// A stage that exists only for reads has one of Groups and Stored. Others have neither.
@@ -224,6 +227,14 @@ func (s *Stage) Cells() Cells {
 		}
 	}
 	return c
+}
+
+// LatenessOf returns how long a window takes the records of one of the stage's inputs after its end.
+func (s *Stage) LatenessOf(in *Input) int64 {
+	if in.HasLateness {
+		return in.Lateness
+	}
+	return s.Body.cells().Lateness
 }
 
 // StageLabel names a stage for people, given its Name, and whether it is the last. An earlier one without a name is the file's own join.

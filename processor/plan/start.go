@@ -69,6 +69,15 @@ func (s *Stage) FirstEvent() int64 {
 	return s.Start.Time
 }
 
+// FirstEventOf is FirstEvent for one input, which may have a later start of its own.
+func (s *Stage) FirstEventOf(in *Input) int64 {
+	own := in.Start.Resolve(0)
+	if s.Selection() == nil {
+		own = FirstWindow(s.Window, own)
+	}
+	return max(s.FirstEvent(), own, in.FirstEvent.Resolve(0))
+}
+
 // FirstHorizon returns the horizon that hides the windows which begin before the stage's start, and no others.
 func (s *Stage) FirstHorizon() int64 {
 	switch w := s.Cells().Window; {

@@ -2,6 +2,8 @@ package plan
 
 import (
 	"cmp"
+	"fmt"
+	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
 )
@@ -37,7 +39,7 @@ func (p *Plan) ExpiredAt(watermark int64, points crdt.Frontier) int64 {
 	if p.TTL > 0 {
 		latest := int64(crdt.MinTime)
 		for source, at := range points {
-			if !p.Sources()[source.Input].Table && at.Watermark != crdt.MaxTime {
+			if p.Sources()[source.Input].TTL > 0 && at.Watermark != crdt.MaxTime {
 				latest = max(latest, at.Watermark)
 			}
 		}
@@ -46,12 +48,55 @@ func (p *Plan) ExpiredAt(watermark int64, points crdt.Frontier) int64 {
 	if watermark == crdt.MinTime || watermark == crdt.MaxTime {
 		return crdt.MinTime
 	}
-	return SliceStart(p.Life(), watermark-p.Life()) - 1
+	return p.HorizonOfAge(watermark)
+}
+
+// HorizonOfAge is ExpiredAt for a finite time that all events have reached. It rises whenever a slice of any input expires.
+func (p *Plan) HorizonOfAge(now int64) int64 {
+	horizon := SliceStart(p.Life(), now-p.Life()) - 1
+	for _, ttl := range p.ttls {
+		horizon = max(horizon, SliceStart(ttl, now-ttl)-1+ttl-p.TTL)
+	}
+	return horizon
+}
+
+// ExpiryOfEvent returns the least horizon that drops an event of a job with a ttl. The horizon trails the watermark by the job's ttl, so
+// an event with a longer one goes that much later.
+func (p *Plan) ExpiryOfEvent(in *Input, time int64) int64 {
+	switch {
+	case in.TTL == 0:
+		return crdt.MaxTime
+	case len(p.ttls) == 1: // every horizon is the end of a slice
+		return time
+	}
+	return SliceStart(in.TTL, time) + SliceOf(in.TTL) - 1 + in.TTL - p.TTL
+}
+
+// HasTTLsOf reports whether a horizon means the same in two jobs with a ttl.
+func (p *Plan) HasTTLsOf(other *Plan) bool { return slices.Equal(p.ttls, other.ttls) }
+
+// differentTTLs returns the job's ttl, and the others that its inputs have.
+func (p *Plan) differentTTLs() []int64 {
+	if p.TTL == 0 {
+		return nil
+	}
+	ttls := []int64{p.TTL}
+	for _, in := range p.topics {
+		if in.TTL > 0 && !slices.Contains(ttls, in.TTL) {
+			ttls = append(ttls, in.TTL)
+		}
+	}
+	return ttls
 }
 
 func (p *Plan) describeExpiry(d *description) {
 	if p.TTL > 0 {
 		d.meaning("ttl", "%d", p.TTL)
+	}
+	for i, in := range p.Sources() {
+		if !in.Table && in.TTL != p.TTL {
+			d.meaning(fmt.Sprintf("the ttl of source %d", i), "%d", in.TTL)
+		}
 	}
 	if p.Freezes() {
 		d.meaning("freeze", "%d", p.Freeze)

@@ -6,13 +6,13 @@ import (
 	"github.com/watershed-db/watershed/processor/record"
 )
 
-// ExpiryOf returns the least horizon that drops a slot which a topic has given. With a ttl that is the time of its events.
+// ExpiryOf returns the least horizon that drops a slot which a topic has given. With a ttl that goes by the time of its events.
 func ExpiryOf(p *plan.Plan, stored crdt.Slot) int64 {
 	if p.TTL == 0 {
 		return stored.Time
 	}
 	if _, in, time := inputOf(p, stored); in != nil && !in.Table {
-		return time
+		return p.ExpiryOfEvent(in, time)
 	}
 	return stored.Time
 }
@@ -25,6 +25,9 @@ func inputOf(p *plan.Plan, stored crdt.Slot) (stage *plan.Stage, in *plan.Input,
 	}
 	if stage.Join() == nil && stage.Inputs[0].Table { // its names are hashes
 		return stage, &stage.Inputs[0], 0
+	}
+	if p.TTL > 0 && stage.TTL == 0 && !stage.Keys().Named { // its aggregates are for all time, and have no names
+		return nil, nil, 0
 	}
 	_, name := record.Cut(key)
 	input, time := record.Head(name)
@@ -43,7 +46,7 @@ func Expired(p *plan.Plan, horizon int64, stored crdt.Slot, cell []byte) bool {
 	case p.ExpiresByClock(): // a later version of another job's row could bring it back
 		return stage.Expiry() != nil && !in.UniqueRows && passedByClock(stage.Expiry(), horizon, cell)
 	case !in.Table:
-		return p.TTL > 0 && time <= horizon
+		return p.TTL > 0 && p.ExpiryOfEvent(in, time) <= horizon
 	}
 	var c record.Cell
 	return plan.HasOwnTimes(in) && c.Read(cell) == nil && Deletes(&c) && max(c.Since, ^c.Time) <= horizon

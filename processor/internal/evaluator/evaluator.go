@@ -65,7 +65,7 @@ func New(stage *plan.Stage, source crdt.Source, layout decode.Layout) (k Evaluat
 		return k, fmt.Errorf("internal error: partition %s belongs to input %d, but the job has only %d inputs", source, source.Input, len(stage.Inputs))
 	}
 	in := &stage.Inputs[source.Input]
-	k = Evaluator{input: in, first: stage.FirstEvent(), maxKey: keyspace.MaxUserKey - len(stage.Prefix),
+	k = Evaluator{input: in, first: stage.FirstEventOf(in), maxKey: keyspace.MaxUserKey - len(stage.Prefix),
 		millis: in.Time.Unit == "ms", row: decode.NewRow(len(in.Fields))}
 	switch body := stage.Body.(type) {
 	case *plan.Windows:

@@ -159,7 +159,7 @@ func (w *timeWalk) slide() *neighbour {
 // reaches reports whether a record is the present one, or follows it within a frame. If that is ByTime, those are its peers:
 // the records with the same time and Over.Order.
 func (w *timeWalk) reaches(f *plan.Frame, row int64) bool {
-	if !f.ByTime {
+	if !f.ByTime || f.WithoutLaterPeers {
 		return row <= w.row+max(f.To, 0) && w.has(row)
 	}
 	if !w.has(row) {

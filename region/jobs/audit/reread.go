@@ -175,8 +175,11 @@ func (c *recount) lacks(in *plan.Input, eventTime int64, why string) {
 		eventTime = f.Window.NextEnd(eventTime) - 1
 	}
 	slot := slotOf(stage, eventTime)
-	if stage.TTL > 0 {
+	if in.TTL > 0 {
 		slot = eventTime
+		if times.InRange(eventTime) {
+			slot = stage.Plan.ExpiryOfEvent(in, eventTime)
+		}
 	}
 	if in.Table { // every later window may read its rows
 		slot = rows.VersionsTime

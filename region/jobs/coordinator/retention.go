@@ -113,7 +113,7 @@ func historyNeeded(j *plan.Plan, in *plan.Input) (needed int64) {
 	case in.Table, j.Needs().Owner:
 		return plan.Forever
 	case j.Last().Window.Kind == keyspace.Global:
-		return cmp.Or(j.TTL, plan.Forever)
+		return cmp.Or(in.TTL, plan.Forever)
 	}
 	for _, s := range j.Stages {
 		span := s.Window.Original().Size + s.Join().Reach() + min(s.Lateness, j.Retention)

@@ -55,7 +55,7 @@ func (w *expiryWalk) beginIfDue(g *shard.Generation) {
 
 	copies := lists.Map(g.Origins(), g.Copy)
 	risen := g.Horizon - w.horizon
-	due := !slices.Equal(w.copies, copies) || risen >= plan.SliceOf(g.Plan.Life()) || (risen > 0 && w.credit > 0)
+	due := !slices.Equal(w.copies, copies) || risen >= plan.SliceOf(g.Plan.Life()) || (risen > 0 && (w.credit > 0 || g.Plan.TTL > 0))
 	crowded := w.sparing.Spared > maxSpared
 	if w.next == nil && (due || crowded) {
 		w.sparing = shard.Sparing{From: g.TablesPassed()}
