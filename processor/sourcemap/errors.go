@@ -70,7 +70,7 @@ func (m *Map) unknownOption(e *strict.Error) {
 	var says map[string]string
 	switch {
 	case parent.of == source:
-		says = SourceSays
+		says = SourceOptionSays
 	case m.Pipe:
 		says = PipeSays
 	case parent.of == view:

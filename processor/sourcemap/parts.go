@@ -76,6 +76,12 @@ func (ps Parts) ImportsAJob(line int) bool {
 	return p.Kind == Imported || p.Kind == Deployed
 }
 
+// IsDeployed reports whether a statement at a line is that of a job which was running before the text was applied.
+func (ps Parts) IsDeployed(line int) bool {
+	p, _ := ps.At(line)
+	return p.Kind == Deployed
+}
+
 // Locate returns where a line of the text was written. name is that of the text's own file.
 func (ps Parts) Locate(name string, line int) (string, int) {
 	p, ok := ps.At(line)

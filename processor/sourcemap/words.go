@@ -1,6 +1,7 @@
 package sourcemap
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -75,6 +76,14 @@ func (m *Map) Say(s strict.Setting) string {
 	}
 	return strings.Join(options("", &document), ", ")
 }
+
+// SourceOptionSays is SourceSays with the fields that only the views which read a source may give it.
+var SourceOptionSays = func() map[string]string {
+	const inView = "it after the name of the MATERIALIZED VIEW"
+	says := map[string]string{"ttl": inView, "allowed_lateness": inView, "first_event": "start after the name of the MATERIALIZED VIEW"}
+	maps.Copy(says, SourceSays)
+	return says
+}()
 
 // ByShard returns the option that gives each shard its own partition of a Kafka sink.
 func (m *Map) ByShard() string {

@@ -70,6 +70,8 @@ type Define struct {
 
 	head int // the characters of Text that are not from the session's text
 	from int // the Pos.Character there of the next one
+
+	addedAt, added int // the characters of Text that WithOption has inserted
 }
 
 // Character returns the Pos.Character in the session's text of a place in Text, or 0 if it has none.
@@ -79,10 +81,36 @@ func (d *Define) Character(line, column int) int {
 		if line--; line > 0 {
 			at += utf8.RuneCountInString(text)
 		} else if at >= d.head && at < utf8.RuneCountInString(d.Text) {
-			return d.from + at - d.head
+			return d.from + at - min(max(at-d.addedAt, 0), d.added) - d.head
 		}
 	}
 	return 0
+}
+
+// WithOption returns the statement of a materialized view or a sink with one more option in its Text. What stays as the client wrote it.
+func (d *Define) WithOption(name, value string) *Define {
+	with, written := *d, name+" = '"+strings.ReplaceAll(value, "'", "''")+"'"
+	if options := OptionsOf(d.What); options != nil {
+		with.addedAt, written = options[0].Character-d.from+d.head, written+", "
+	} else {
+		with.addedAt, written = beforeQuery(d.Text), "WITH ("+written+") "
+	}
+	text := []rune(d.Text)
+	with.Text, with.added = string(text[:with.addedAt])+written+string(text[with.addedAt:]), utf8.RuneCountInString(written)
+	return &with
+}
+
+// beforeQuery returns how many characters of a valid CREATE precede the AS of its query.
+func beforeQuery(text string) int {
+	p := &parser{tokens: scan(text)}
+	for depth := 0; p.next().kind != end && (depth > 0 || !p.sees("as")); p.advance() {
+		if p.sees("(") {
+			depth++
+		} else if p.sees(")") {
+			depth--
+		}
+	}
+	return p.next().Character - 1
 }
 
 // DropObjects is DROP in a session.

@@ -69,3 +69,24 @@ func FuzzParseCommands(f *testing.F) {
 		}
 	})
 }
+
+func TestADefinitionKeepsItsPlacesWithOneMoreOption(t *testing.T) {
+	for written, want := range map[string]string{
+		"MATERIALIZED VIEW v AS":                     "MATERIALIZED VIEW v WITH (z = 'it''s') AS",
+		"MATERIALIZED VIEW \"é as\" (a) /* as */ AS": "MATERIALIZED VIEW \"é as\" (a) /* as */ WITH (z = 'it''s') AS",
+		"MATERIALIZED VIEW v WITH (ttl = '1h') AS":   "MATERIALIZED VIEW v WITH (z = 'it''s', ttl = '1h') AS",
+		"SINK p WITH (kafka.topic = 'p') AS":         "SINK p WITH (z = 'it''s', kafka.topic = 'p') AS",
+	} {
+		const query = " SELECT wrong AS a FROM s"
+		text := "SELECT 1; CREATE OR REPLACE " + written + query
+		statements, err := ParseCommands(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		d := statements[1].(*Define).WithOption("z", "it's")
+		characterOf := func(text string) int { return len([]rune(text[:strings.Index(text, "wrong")])) + 1 }
+		if at := d.Character(1, characterOf(d.Text)); d.Text != "CREATE "+want+query || at != characterOf(text) {
+			t.Errorf("%s becomes %s, with its mistake at %d", text, d.Text, at)
+		}
+	}
+}

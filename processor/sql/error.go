@@ -3,7 +3,11 @@ package sql
 import "fmt"
 
 // Pos is a place in a text. All its numbers count from 1, and in characters.
-type Pos struct{ Line, Column, Character int }
+type Pos struct {
+	Line, Column, Character int
+	// Zone is the time zone of the view whose text this is, or "". Only CopyInZone sets it.
+	Zone string
+}
 
 // Place implements Node for all that embeds a Pos.
 func (p Pos) Place() Pos { return p }

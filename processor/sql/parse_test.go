@@ -105,7 +105,7 @@ func TestSpellingsOfOneExpressionAreEqual(t *testing.T) {
 func TestPlacesCountCharactersWhateverTheLineEnds(t *testing.T) {
 	for _, eol := range []string{"\n", "\r\n", "\r"} {
 		_, err := Parse("\ufeff-- größe" + eol + "SELECT 'é'," + eol + " 'ü' 5")
-		if e, ok := errors.AsType[*Error](err); !ok || e.Pos != (Pos{3, 6, 25 + 2*len(eol)}) {
+		if e, ok := errors.AsType[*Error](err); !ok || e.Pos != (Pos{Line: 3, Column: 6, Character: 25 + 2*len(eol)}) {
 			t.Errorf("%q: got %#v", eol, err)
 		}
 	}

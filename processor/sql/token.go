@@ -57,7 +57,7 @@ func scan(source string) []token { return scanAs(source, false) }
 
 // scanAs is scan for a text that may be a script.
 func scanAs(source string, script bool) []token {
-	s := scanner{strings.TrimPrefix(source, "\ufeff"), Pos{1, 1, 1}, script}
+	s := scanner{strings.TrimPrefix(source, "\ufeff"), Pos{Line: 1, Column: 1, Character: 1}, script}
 	if len(source) > MaxBytes {
 		fail(s.at, TooComplex, "at most 1 MiB", "the text has %d bytes", len(source))
 	}

@@ -72,7 +72,7 @@ func parts(e Expr) []Expr {
 
 // Equal reports whether two expressions are the same but for their places.
 func Equal(a, b Expr) bool {
-	return label(a) == label(b) && slices.EqualFunc(parts(a), parts(b), Equal)
+	return label(a) == label(b) && !inOtherZones(a, b) && slices.EqualFunc(parts(a), parts(b), Equal)
 }
 
 // Walk calls visit with e and all its parts, except those of a node for which it returns false. It skips a nil e.

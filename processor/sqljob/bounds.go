@@ -16,6 +16,9 @@ const inclusiveOption = "window.inclusive"
 // follow tells windows what the view's options say of them.
 func (w *windowing) follow(options []sql.Option) error {
 	w.moved = optionAt(options, "window.offset") != nil || (optionAt(options, "window.zone") != nil && !w.dividesZones())
+	if w.moved {
+		w.moves = textAt(options, "window.zone") + " " + textAt(options, "window.offset")
+	}
 	set := optionAt(options, inclusiveOption)
 	if set != nil && set.Kind != sql.Bool {
 		return sql.Errorf(set, sql.WrongValue, "true or false", "%s is %q", inclusiveOption, strict.Shorten(set.Text))

@@ -1,7 +1,6 @@
 package sqljob
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -31,6 +30,12 @@ func (r result) open() (*File, error) {
 			return r.withKeptJoins(f, tried), nil
 		}
 	}
+	if err == nil && s.inherited != nil {
+		_, err = plain.Plan()
+	}
+	if err != nil && s.inherited != nil && plain != nil {
+		err = withCauses(err, s.inherited)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -40,7 +45,7 @@ func (r result) open() (*File, error) {
 
 // viewOption returns the text of one of the view's options, or "".
 func (s *script) viewOption(path string) string {
-	return cmp.Or(optionAt(s.view.Options, path), new(sql.Literal)).Text
+	return textAt(s.view.Options, path)
 }
 
 // possibleDefaults returns the combinations of values that are worth a translation, in the order of preference.

@@ -113,7 +113,9 @@ func (d Deployment) like(r result, f *File, stored []byte) result {
 		return r
 	}
 	r = r.like(running)
-	if d.Replay && !bindsReplay(running, p) {
+	// A stateless job has the order of its source. Another takes the order that a new sink needs, as it would with that sink from the start.
+	mayGainOrder := running.Last().Order == nil && !running.Last().Stateless
+	if (d.Replay || mayGainOrder) && !bindsReplay(running, p) {
 		r.running = nil
 	}
 	return r

@@ -20,7 +20,7 @@ func (s *script) fallbackNotes(isScript bool) (notes []dialect.Note) {
 	for at := range s.choices.notIn {
 		note(at, rewrite.NotInNote)
 	}
-	if s.view == nil || optionAt(s.view.Options, "ttl") != nil || boundedByClock(s.stages) {
+	if s.view == nil || s.anyViewHas("ttl") || boundedByClock(s.stages) {
 		return notes
 	}
 	retention := optionAt(s.view.Options, "retention")

@@ -194,7 +194,7 @@ func (r result) openTimed(chosen timing) (_ *File, s *script, _ error) {
 	source.Parts, source.Dialect = s.imported.parts, r.dialect
 	source.Sources, source.Times = sourceNames(s.stages), packedTimes(s.stages)
 	f := &File{Name: r.file, Job: r.jobName(), Pipe: source.Pipe, keyJobs: s.keyJobs, OnlyOrder: t.OnlyOrder}
-	f.report = slices.Concat(t.Report, s.fallbackNotes(dialect.IsScript(r.text)), s.sortNotes(), root.notes(), s.orderNotes)
+	f.report = slices.Concat(t.Report, s.fallbackNotes(dialect.IsScript(r.text)), s.sortNotes(), root.notes(), s.orderNotes, s.ttlNotes)
 	if r.defaults.joinTTL {
 		f.report = append(f.report, s.stateTTLNote())
 	}

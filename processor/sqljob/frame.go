@@ -29,6 +29,7 @@ type windowFunction struct {
 type frame struct {
 	from, to          int64
 	unbounded, byTime bool
+	endsAtRow         bool // it lacks the later peers of its row
 
 	// Only a sorted sequence has these.
 	byNumber bool   // the RANGE is not in ms
@@ -63,6 +64,9 @@ func (q *sequence) add(call *sql.Call) (sql.Expr, error) {
 		return q.addNeighbour(call)
 	case call.Name == "row_number" && (call.Args != nil || call.Filter != nil):
 		return nil, sql.Errorf(call, sql.Syntax, "ROW_NUMBER()", "a ranking takes no arguments")
+	case call.Name == "row_number" && call.Over.Within > 0:
+		recent := frame{from: -call.Over.Within, byTime: true, endsAtRow: true}
+		return q.function(call, &windowFunction{frame: recent, aggregate: &sql.Call{Pos: call.Pos, Name: "count"}}), nil
 	case call.Name == "row_number":
 		return q.function(call, &windowFunction{frame: frame{unbounded: true}, aggregate: &sql.Call{Pos: call.Pos, Name: "count"}}), nil
 	}
@@ -208,6 +212,9 @@ func (f *windowFunction) translate(s *stage, name string) (*node, error) {
 	}
 	if f.unbounded {
 		from = "unbounded"
+	}
+	if f.endsAtRow {
+		to = "row"
 	}
 	n.add(list(at, member, bare(at, "", from), bare(at, "", to)))
 	return n, nil

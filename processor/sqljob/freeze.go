@@ -18,7 +18,7 @@ const storedTTLs = 3
 
 // beginsFreezing reports whether some stages must be planned again, since they keep the last row of each key for all time.
 func (s *script) beginsFreezing(stages []*stage) bool {
-	ttl, _ := s.joinTTL()
+	ttl, _ := joinTTLOf(s.view.Options)
 	last := stages[len(stages)-1]
 	s.choices.freezes = ttl > 0 && last.ranking != nil && last.ranking.ofKey && last.windows == nil
 	return s.choices.freezes

@@ -24,7 +24,8 @@ const (
 type planner struct {
 	ctx       context.Context
 	inPipe    bool
-	options   []sql.Option // of the view
+	views     *viewScopes
+	options   []sql.Option // of the materialized view whose query is being planned
 	joinTTL   int64
 	choices   *choices
 	timing    *timing
@@ -54,6 +55,7 @@ type definition struct {
 	source *sql.CreateSource // nil for the others
 	query  *sql.Select
 	job    *sql.CreateView // if it is a materialized view
+	ofFile bool            // it is a statement of the file
 	sees   []*definition   // what the query can read, the nearest first
 }
 
@@ -96,10 +98,7 @@ func (p *planner) try(file *script, q *sql.Select) ([]*stage, error) {
 	p.sorting = &file.sorting
 	p.imported = &file.imported
 	p.functions = map[string]*function{}
-	if file.view != nil {
-		p.options = file.view.Options
-		p.joinTTL, _ = file.joinTTL() // followJoinTTL reports a mistake
-	}
+	q = p.beginTry(file, q)
 	if err := p.sorting.follow(p.options); err != nil {
 		return nil, err
 	}
@@ -116,9 +115,6 @@ func (p *planner) try(file *script, q *sql.Select) ([]*stage, error) {
 	file.reads = nil
 	for _, d := range lists.Filter(p.defined, func(d *definition) bool { return d.job != nil && p.read[d.name] }) {
 		file.reads = append(file.reads, strict.JobName(d.name.Text))
-		if err := file.checkRead(d.job); err != nil {
-			return nil, err
-		}
 	}
 	if err := p.checkUnread(file); err != nil {
 		return nil, err
@@ -172,7 +168,7 @@ func (p *planner) defineAll(relations []sql.Statement) error {
 			} else if st.Options != nil {
 				return sql.Errorf(st.Options[0], sql.Unsupported, "them after the name of the MATERIALIZED VIEW", "a plain view has no options")
 			}
-			d.name, d.query = st.Name, st.Select
+			d.name, d.query, d.ofFile = st.Name, st.Select, true
 		}
 		if names[d.name.Text] {
 			return sql.Errorf(d.name, sql.WrongValue, "another name", "relation %q already exists", d.name.Text)
@@ -262,16 +258,14 @@ func (p *planner) topic(c *sql.CreateSource, f *sql.From) (*stage, error) {
 
 // view returns the rows of a view. A stage that ends in it gets its name.
 func (p *planner) view(d *definition, f *sql.From) (_ *stage, err error) {
+	d = p.inScope(d)
 	s, shared := p.shared[d.query]
 	switch {
 	case p.once[d.query]:
 		p.shared[d.query] = nil
 		return nil, errReadAgain
 	case s == nil:
-		s, err = p.nested(d.query, d.sees, nil)
-		if err == nil {
-			s, _, err = s.declare(d.job)
-		}
+		s, err = p.rowsOfView(d)
 		if err == nil {
 			s, err = p.imported.keepStage(d, s)
 		}

@@ -57,7 +57,7 @@ func (b *binder) ownCall(f *function, call *sql.Call) sql.Expr {
 		}
 		inner := &binder{planner: b.planner, names: namespace{parameters}}
 		f.open = true
-		body := inner.record(f.Body)
+		body := inner.record(sql.CopyInZone(f.Body, call.Zone))
 		f.open = false
 		b.err = inner.err
 		return &sql.Cast{Pos: call.Pos, X: body, To: f.Returns}

@@ -183,7 +183,9 @@ func windowsOf(j *sql.Join, left, right *operand, open []*conditions) (*windowin
 	w := cmp.Or(a, b)
 	lookup := left.from.AsOf != nil || right.from.AsOf != nil
 	if (lookup && w != nil && w.call.Kind != "session") || (a.same(b) && equatesWindows(j, left, right, open)) {
-		return newWindowing(w.call, w.typ), nil
+		kept := newWindowing(w.call, w.typ)
+		kept.moves = w.moves
+		return kept, nil
 	}
 	return nil, nil
 }

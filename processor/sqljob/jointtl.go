@@ -24,9 +24,9 @@ const (
 
 const orTTL = "; or ttl, which also deletes expired rows from sinks"
 
-// joinTTL returns how far apart the records of a regular join may be, in milliseconds, or 0 for any distance.
-func (s *script) joinTTL() (int64, error) {
-	set := optionAt(s.view.Options, joinTTLOption)
+// joinTTLOf returns how far apart the records of a regular join may be, in milliseconds, or 0 for any distance.
+func joinTTLOf(options []sql.Option) (int64, error) {
+	set := optionAt(options, joinTTLOption)
 	if set == nil || set.Text == "forever" {
 		return 0, nil
 	}
@@ -34,7 +34,7 @@ func (s *script) joinTTL() (int64, error) {
 	switch {
 	case err != nil || ms < 1000:
 		return 0, sql.Errorf(set, sql.WrongValue, "a duration of at least 1s, such as '36h'; or 'forever'", "%s is %q", joinTTLOption, strict.Shorten(set.Text))
-	case optionAt(s.view.Options, "ttl") != nil:
+	case optionAt(options, "ttl") != nil:
 		return 0, sql.Errorf(set, sql.WrongValue, "only one of them", "the view has both ttl and %s", joinTTLOption)
 	}
 	return ms, nil
@@ -65,7 +65,10 @@ func (s *stage) hasWindows() bool { return s.windows != nil }
 
 // followJoinTTL checks the planned stages, and sets the options by which the ttl frees state, and makes no record late that may match.
 func (s *script) followJoinTTL() error {
-	ttl, err := s.joinTTL()
+	if err := s.followJoinTTLsBelow(); err != nil {
+		return err
+	}
+	ttl, err := joinTTLOf(s.view.Options)
 	if ttl == 0 {
 		return err
 	}
@@ -76,19 +79,7 @@ func (s *script) followJoinTTL() error {
 	if err := s.checkJoinTTL(set); err != nil || slices.ContainsFunc(s.stages, (*stage).hasWindows) { // windows decide both
 		return err
 	}
-	onlyByTTL := !slices.ContainsFunc(s.stages, func(s *stage) bool { return s.over != nil || (s.join != nil && !s.join.expires) })
-	mayBeLate := false
-	for _, own := range s.stages {
-		for _, input := range own.inputs() {
-			switch in := input.in; {
-			case in.before != nil || in.table:
-			case onlyByTTL && in.time == recordTime && in.node.part(processingTime) == nil && in.node.part("out_of_orderness") == nil:
-				in.node.add(bare(set, processingTime, "true"))
-			default:
-				mayBeLate = true
-			}
-		}
-	}
+	mayBeLate := s.timeByArrival(nil, set)
 	lateness, _ := strict.ParseDuration(s.viewOption("allowed_lateness")) // the job's parser reports a mistake
 	s.view.Options = withDefault(s.view.Options, set, "retention", strict.FormatDuration(max(ttl, lateness)))
 	if retention, err := strict.ParseDuration(s.viewOption("retention")); err == nil {
@@ -98,6 +89,37 @@ func (s *script) followJoinTTL() error {
 		s.view.Options = withDefault(s.view.Options, set, "allowed_lateness", strict.FormatDuration(ttl))
 	}
 	return nil
+}
+
+// followJoinTTLsBelow times the records of the views below the result as their own jobs do.
+func (s *script) followJoinTTLsBelow() error {
+	for _, v := range s.below {
+		switch ttl, _ := joinTTLOf(v.Options); {
+		case ttl == 0 || s.hasWindows(v):
+		case v.Key != nil:
+			return sql.Errorf(s.view.Name, sql.Unsupported, "a source over the sink of "+v.Name.Written,
+				"only sinks have the frozen rows of a view with a primary key: %s", causeOf(v, joinTTLOption))
+		default:
+			s.timeByArrival(v, s.view.Name)
+		}
+	}
+	return nil
+}
+
+// timeByArrival gives processing time to the sources of a view that have no event time, if only the ttl goes by their times. It reports
+// whether others remain, whose records may be late. v is nil for the result.
+func (s *script) timeByArrival(v *sql.CreateView, at sql.Node) (mayBeLate bool) {
+	onlyByTTL := !slices.ContainsFunc(s.stagesKeptBy(v), func(s *stage) bool { return s.over != nil || (s.join != nil && !s.join.expires) })
+	for _, e := range s.events() {
+		switch {
+		case e.keeper != v:
+		case onlyByTTL && e.time == recordTime && e.node.part(processingTime) == nil && e.node.part("out_of_orderness") == nil:
+			e.node.add(bare(at, processingTime, "true"))
+		default:
+			mayBeLate = true
+		}
+	}
+	return mayBeLate
 }
 
 // checkJoinTTL rejects a job that would keep its records anyway. A stage for all time is derived from all of them.

@@ -168,7 +168,7 @@ func TestARunningJobKeepsTheShardsOfItsRows(t *testing.T) {
 		"aggregates into another":       {unordered, appended(counts, "shop"), anew(appended(counts, "shop")), true, "[shop n] by [shop] placed 1"},
 		"aggregates that share a sink":  {unordered, appended(counts, "shop", "rows"), anew(appended(counts, "shop", "rows")), true, "[shop n] warns"},
 		"aggregates without their sink": {nil, appended(counts, "shop"), appended(counts), false, "[shop n] by [shop] placed 1"},
-		"a first sink":                  {nil, appended(changes), appended(changes, "shop"), false, "[row] warns"},
+		"a first sink":                  {nil, appended(changes), appended(changes, "shop"), false, "[row] by [shop]"},
 		"no sink any more":              {nil, appended(changes, "shop"), appended(changes), false, "[row] by [shop]"},
 		"another key":                   {nil, appended(changes, "shop"), appended(changes, "n"), false, "[row] by [shop] warns"},
 		"another key beside its own":    {nil, appended("SELECT * FROM "+lagged, "n"), appended("SELECT * FROM "+lagged, "shop"), false, "[shop row] by [n] warns"},

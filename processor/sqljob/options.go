@@ -28,32 +28,75 @@ func setOptions(to *node, options []sql.Option, says map[string]string) error {
 	return nil
 }
 
-// setViewOptions adds a view's options to its job. Those of windows and of the join go to the stages that have them.
-func setViewOptions(stages []*stage, options []sql.Option) error {
-	root := stages[len(stages)-1]
-	if len(stages) == 1 && root.node.part("window") != nil || len(options) > maxOptions {
+// setViewOptions adds the options of the view, and of those below it, to the job. Those of windows, joins and OVER go to the stages that
+// the same view has made.
+func (s *script) setViewOptions() error {
+	options, err := s.jobOptions()
+	if err != nil {
+		return err
+	}
+	root := s.stages[len(s.stages)-1]
+	if len(s.stages) == 1 && root.node.part("window") != nil && s.below == nil || len(options) > maxOptions {
 		return setOptions(root.node, options, sourcemap.ViewSays)
 	}
-	for _, o := range options {
-		var to []*stage
-		switch path := strings.Join(o.Path, "."); {
-		case o.Path[0] == "join":
-			intervals := slices.ContainsFunc(stages, func(s *stage) bool { return s.join != nil && s.join.interval })
-			to = lists.Filter(stages, func(s *stage) bool { return s.join != nil && s.join.interval == intervals })
-		case o.Path[0] == "over":
-			to = lists.Filter(stages, func(s *stage) bool { return s.over != nil && s.over.forgets() })
-		case path == "window.zone":
-			to = lists.Filter(stages, func(s *stage) bool { return s.windows.ofDays() })
-		case o.Path[0] == "window" && root.node.part("window") == nil && root.windows == nil:
-			root.node.add(globalWindow(o))
-		}
-		if to == nil {
-			to = []*stage{root}
-		}
-		for _, s := range to {
-			if err := setOptions(s.node, []sql.Option{o}, sourcemap.ViewSays); err != nil {
+	for _, v := range s.below {
+		for _, o := range v.Options {
+			if err := setInStages(s.stagesFor(o, v), o); err != nil {
 				return err
 			}
+		}
+	}
+	for _, o := range options {
+		if err := s.setViewOption(root, o); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// setViewOption adds one option of the result. One that no stage takes goes to the last, where the job's parser checks it.
+func (s *script) setViewOption(root *stage, o sql.Option) error {
+	if own := s.stagesFor(o, nil); own != nil {
+		return setInStages(own, o)
+	}
+	path := strings.Join(o.Path, ".")
+	takers := lists.Filter(s.below, func(v *sql.CreateView) bool { return s.stagesFor(o, v) != nil })
+	switch {
+	case slices.ContainsFunc(takers, func(v *sql.CreateView) bool { return textAt(v.Options, path) == o.Value.Text }):
+		return nil
+	case takers != nil:
+		return errChangesRows(o, s.view, path, takers[0])
+	case o.Path[0] == "window" && path != "window.zone" && root.node.part("window") == nil && root.windows == nil:
+		root.node.add(globalWindow(o))
+	}
+	return setInStages([]*stage{root}, o)
+}
+
+// stagesFor returns those stages of a view that take an option, which is none for an option of the whole job. v is nil for the result.
+func (s *script) stagesFor(o sql.Option, v *sql.CreateView) []*stage {
+	kept := s.stagesKeptBy(v)
+	cutting := lists.Filter(s.stages, func(own *stage) bool { return own.cuts() && s.views.owners[own.windows] == v })
+	switch path := strings.Join(o.Path, "."); {
+	case path == joinTTLOption, path == sortedOption: // the planner has followed them
+	case o.Path[0] == "join":
+		intervals := slices.ContainsFunc(kept, func(s *stage) bool { return s.join != nil && s.join.interval })
+		return lists.Filter(kept, func(s *stage) bool { return s.join != nil && s.join.interval == intervals })
+	case o.Path[0] == "over":
+		return lists.Filter(kept, func(s *stage) bool { return s.over != nil && s.over.forgets() })
+	case path == "window.zone":
+		return lists.Filter(cutting, func(s *stage) bool { return s.windows.ofDays() })
+	case path == "window.offset" && v != nil && cutting != nil: // in the view's own job that is the last stage
+		return cutting[len(cutting)-1:]
+	case path == "window.offset":
+		return lists.Filter(cutting, func(own *stage) bool { return own == s.stages[len(s.stages)-1] })
+	}
+	return nil
+}
+
+func setInStages(stages []*stage, o sql.Option) error {
+	for _, s := range stages {
+		if err := setOptions(s.node, []sql.Option{o}, sourcemap.ViewSays); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -84,7 +84,7 @@ func (s *script) dropUnusedWatermark(stages []*stage) bool {
 	if len(stages) > 1 || !keepsLast || first.in.create.Watermark == nil {
 		return false
 	}
-	options := slices.Concat(s.view.Options, first.in.create.Options)
+	options := slices.Concat(slices.Concat(s.optionsOfAll()...), first.in.create.Options)
 	unused := lists.All(eventTimeOptions, func(name string) bool { return optionAt(options, name) == nil })
 	if limit := optionAt(options, "max_future"); !unused || (limit != nil && limit.Text != "none") {
 		return false

@@ -23,6 +23,7 @@ type ranking struct {
 	place     *column     // what the call gives
 	kept      []*column   // of each row
 	ofKey     bool        // it keeps the last row of a primary key, and no query has written it
+	ttl       int64       // in ms, if it is a deduplication; 0 without
 	where     scalar.Expr // its stage's counts, once it is written
 	timing    *timing     // nil unless a query has written its call
 }
@@ -55,6 +56,7 @@ func (b *binder) over(call *sql.Call) *ranking {
 	}
 	r.place = newPlace(call)
 	r.timing = b.timing
+	r.ttl = millisOf(optionAt(b.options, deduplicationTTLOption))
 	return r
 }
 

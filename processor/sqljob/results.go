@@ -75,53 +75,7 @@ func scriptOf(ctx context.Context, statements []sql.Statement, result string) (*
 	if s.view == nil && s.pipe == nil {
 		return nil, sql.Errorf(sql.Pos{Line: 1, Column: 1}, sql.UnknownTable, viewExample, "the file has no job %q", result)
 	}
-	return s, nil
-}
-
-// rowOptions are the options of a view that change its rows.
-var rowOptions = []string{joinTTLOption, "window.zone", "window.offset", "window.inclusive", "allowed_lateness", "max_session", "start", "ttl", "regions", eventTimeOption}
-
-// checkRead fails if the script's result would see other rows of a materialized view than that view's own job has. It computes them
-// again, under its own options.
-func (s *script) checkRead(read *sql.CreateView) error {
-	if err := s.checkScope(read); err != nil {
-		return err
-	}
-	for _, path := range rowOptions {
-		theirs := optionAt(read.Options, path)
-		if theirs == nil {
-			continue
-		}
-		if path == "window.offset" {
-			return sql.Errorf(theirs, sql.Unsupported, "it as the last argument of the window", "another view reads this one, and can't follow its window.offset")
-		}
-		if s.view == nil || optionAt(s.view.Options, path) == nil || optionAt(s.view.Options, path).Text != theirs.Text {
-			return sql.Errorf(theirs, sql.WrongValue, "the same in both", "%s computes the rows of %s again, and has another %s", s.result, read.Name.Written, path)
-		}
-	}
-	return nil
-}
-
-// checkScope keeps a global result from reading a regional view, whose state it would give to all regions, and the other way round.
-func (s *script) checkScope(read *sql.CreateView) error {
-	switch own, theirs := isRegional(s.view), isRegional(read); {
-	case theirs && !own:
-		return sql.Errorf(read.Name, sql.WrongValue, "a view with the same scope, or a source over its sink with envelope = 'regional-rows'",
-			"%s computes the rows of %s again, so their records would leave their region", s.result, read.Name.Written)
-	case own && !theirs:
-		return sql.Errorf(read.Name, sql.WrongValue, "the same scope in both",
-			"%s computes the rows of %s again, from one region's records alone", s.result, read.Name.Written)
-	}
-	return nil
-}
-
-// isRegional reports whether a view, which may be nil, has scope = 'region'.
-func isRegional(v *sql.CreateView) bool {
-	if v == nil {
-		return false
-	}
-	scope := optionAt(v.Options, "scope")
-	return scope != nil && scope.Text == "region"
+	return s, s.inherit()
 }
 
 // optionAt returns the value of an option, or nil.

@@ -13,7 +13,7 @@ func (s *script) takeDelivery() (restore func(root *node)) {
 	if kept == nil || kept.Text != plan.ForDelivery {
 		return func(*node) {}
 	}
-	s.view = new(*s.view)
+	s.view, s.delivers = new(*s.view), true
 	s.view.Options = lists.Filter(s.view.Options, func(o sql.Option) bool { return o.Value != kept })
 	return func(root *node) {
 		if root.part("retention") == nil && root.part("ttl") == nil {

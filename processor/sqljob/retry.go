@@ -131,7 +131,7 @@ func withDefault(options []sql.Option, at sql.Node, name, value string) []sql.Op
 func (s *script) viewOptions() []sql.Option {
 	options := lists.Filter(s.view.Options, func(o sql.Option) bool {
 		switch strings.Join(o.Path, ".") {
-		case joinTTLOption, stateTTLOption, sortedOption, batchOption, inclusiveOption, eventTimeOption:
+		case joinTTLOption, stateTTLOption, sortedOption, batchOption, inclusiveOption, eventTimeOption, deduplicationTTLOption, TimeZoneOption:
 			return false
 		case uniqueKeyOption:
 			return s.view.Key == nil || o.Value.Kind != sql.Bool // the job's parser rejects those
@@ -145,5 +145,5 @@ func (s *script) viewOptions() []sql.Option {
 		options = withDefault(options, s.view, "retention", "forever")
 	}
 	kept := cmp.Or(optionAt(options, "retention"), optionAt(options, "ttl")).Text
-	return withDefault(options, s.view, "allowed_lateness", strings.Replace(kept, "forever", "36500d", 1))
+	return withDefault(options, s.view, "allowed_lateness", strings.Replace(kept, "forever", neverLate, 1))
 }

@@ -45,7 +45,7 @@ func (s *script) asksForEventTime() (bool, error) {
 		return set.Text == "true", nil
 	}
 	choosesEarly := slices.ContainsFunc(s.sinks, func(c *sql.CreateSink) bool { return c.Option("early").Text != "" })
-	return (choosesEarly || s.wantsFinalRows()) && optionAt(s.view.Options, "ttl") == nil, nil
+	return (choosesEarly || s.wantsFinalRows()) && !s.anyViewHas("ttl"), nil
 }
 
 // mayGainByEventTime reports whether a script that was refused may be accepted if its rows keep their event time.

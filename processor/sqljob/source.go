@@ -95,7 +95,7 @@ func newSource(c *sql.CreateSource, inPipe bool, prefix ...string) (*source, err
 	s := &source{create: c, names: []string{c.Name.Text}, metadata: map[string]*column{}, prefix: prefix, time: recordTime}
 	s.clock = mapping(c, "time", text(c, "field", recordTime))
 	s.node = tall(mapping(c, "", s.clock))
-	if err := setOptions(s.node, c.Options, sourcemap.SourceSays); err != nil {
+	if err := setOptions(s.node, c.Options, sourcemap.SourceOptionSays); err != nil {
 		return nil, err
 	}
 	if s.node.part("topic") == nil {

@@ -61,6 +61,9 @@ func (s *stage) filter(where sql.Expr) (_ *stage, err error) {
 		if where, err = s.ranking.limit(where); err != nil {
 			return nil, err
 		}
+		if err := s.followDeduplicationTTL(); err != nil {
+			return nil, err
+		}
 	}
 	if s.ranking.explodes() || (s.grouped && s.needsBounds(where)) || (s.over != nil && where != nil) {
 		if s, err = s.close(&where); err != nil {

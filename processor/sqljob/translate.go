@@ -34,6 +34,12 @@ type script struct {
 	fused     []*stage // those of them that the file lacks; see fuseDistinct
 	unfused   bool     // as in result
 
+	below     []*sql.CreateView // the materialized views that it reads, also through others
+	views     viewScopes
+	inherited []string // why it has options that its view lacks
+	delivers  bool     // its view has retention = 'delivery'
+	ttlNotes  []dialect.Note
+
 	order      keyOrder      // once the view is planned
 	running    *runningOrder // as in result
 	orderNotes []dialect.Note
@@ -122,7 +128,7 @@ func (s *script) jobFile() (*node, error) {
 	restoreDelivery := s.takeDelivery()
 	s.chooseKey()
 	stages, err := stagesOf(s, s.view.Select, false)
-	if err == nil && s.beginsFreezing(stages) {
+	if err == nil && (s.takeTTLsForDeduplication(stages) || s.beginsFreezing(stages)) {
 		stages, err = stagesOf(s, s.view.Select, false)
 	}
 	if err == nil && (s.dropUnusedWatermark(stages) || refineEventTimes(stages)) {
@@ -134,16 +140,17 @@ func (s *script) jobFile() (*node, error) {
 	last := stages[len(stages)-1]
 	s.stages = stages
 	s.own, s.dates, s.documents = s.ownColumns(last), last.dates, last.documents
-	if err := s.followJoinTTL(); err != nil {
+	if err := cmp.Or(s.checkDeduplicationTTL(), s.followJoinTTL()); err != nil {
 		return nil, err
 	}
+	s.followRecordsTTLs()
 	root := last.node
 	root.Pos = s.view.Pos
 	root.add(name, text(s.view, "nulls", "sql"))
 	if len(stages) > 1 {
 		root.add(tall(mapping(s.view, "stages", lists.Map(stages[:len(stages)-1], func(s *stage) *node { return s.node })...)))
 	}
-	if err := cmp.Or(s.addSinks(root), setViewOptions(stages, s.viewOptions())); err != nil {
+	if err := cmp.Or(s.addSinks(root), s.setViewOptions()); err != nil {
 		return nil, err
 	}
 	restoreDelivery(root)
@@ -158,7 +165,7 @@ func (s *script) jobFile() (*node, error) {
 	if w := root.part("window"); len(stages) == 1 && last.grouped && last.windows == nil && len(w.parts) == 1 && s.sinks != nil {
 		w.add(text(s.view, "every", "change"))
 	}
-	followZone(stages)
+	s.followZones()
 	s.fuseDistinct(root)
 	for _, s := range stages {
 		s.placeByStart()
@@ -180,7 +187,7 @@ func (s *script) pipeFile() (*node, error) {
 	from := only.in.node
 	from.name, from.parts = "from", lists.Filter(from.parts, func(n *node) bool { return n.name != "time" && n.name != "out_of_orderness" })
 	root := mapping(s.pipe, "", name, text(s.pipe, "nulls", "sql"), from, only.node.part("select"))
-	if err := setOptions(root, s.pipe.Options, sourcemap.PipeSays); err != nil {
+	if err := setOptions(root, withOption(s.pipe.Options, s.pipe, TimeZoneOption, nil), sourcemap.PipeSays); err != nil {
 		return nil, err
 	}
 	to := root.part("kafka")

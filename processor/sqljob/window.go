@@ -47,6 +47,7 @@ type windowing struct {
 	time      sql.Expr // of the rows that are cut, if the stage has it
 	moved     bool     // by the view's zone or offset
 	inclusive bool     // see inclusiveOption
+	moves     string   // those two options, if it is moved
 }
 
 // newWindowing returns the windows of a call. Their bounds have only a type, since no expression of their own stage can read them.
@@ -65,7 +66,7 @@ func (w *windowing) next() *windowing {
 	}
 	next := newWindowing(w.call, w.typ)
 	end := scalar.Field(w.typ, windowEnd)
-	next.inclusive = w.inclusive
+	next.inclusive, next.moves = w.inclusive, w.moves
 	if w.inclusive {
 		end = scalar.Unpack(scalar.Infix(scalar.Pack(end), "-", scalar.Whole(1), bigint), w.typ)
 	}
@@ -107,7 +108,8 @@ func (w *windowing) as(other *windowing, e sql.Expr) sql.Expr {
 
 // same reports whether both are windows, and the same ones whatever the records are.
 func (w *windowing) same(other *windowing) bool {
-	return w != nil && other != nil && w.call.Kind != "session" && w.call.Kind == other.call.Kind && slices.EqualFunc(w.call.Args, other.call.Args, sql.Equal)
+	return w != nil && other != nil && w.call.Kind != "session" && w.call.Kind == other.call.Kind && w.moves == other.moves &&
+		slices.EqualFunc(w.call.Args, other.call.Args, sql.Equal)
 }
 
 // afterTime returns by how many milliseconds a bound follows window_time, and whether that is the same in all windows.

@@ -10,7 +10,14 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 )
 
-// followZone shifts a job's windows that are shorter than a day, so that they end with its local days: an hour of UTC would lie in two days
+// followZones is followZone for the windows of each view.
+func (s *script) followZones() {
+	for _, v := range append(slices.Clip(s.below), nil) {
+		followZone(lists.Filter(s.stages, func(own *stage) bool { return own.cuts() && s.views.owners[own.windows] == v }))
+	}
+}
+
+// followZone shifts a view's windows that are shorter than a day, so that they end with its local days: an hour of UTC would lie in two days
 // of Kathmandu. All windows of one length move alike, since joins compare them. One that the SQL has shifted itself stays.
 func followZone(stages []*stage) {
 	days, ok := lists.Find(stages, func(s *stage) bool { return s.cuts() && s.windows.node.part("zone") != nil })

@@ -46,7 +46,8 @@ func TranslateAs(e sql.Expr, typ Type, s Scope) (Expr, error) {
 // translator keeps the first error. After it, all that is translated is null.
 type translator struct {
 	scope  Scope
-	reader *Reader // nil in a job
+	reader *Reader // nil in a job, unless inView
+	inView bool    // the present expression is of a view that has a time zone
 	err    error
 	parts  int // translated so far; BETWEEN and CASE x WHEN have their operand several times
 	listed int // bytes of the constants in lists
@@ -62,6 +63,9 @@ func (t *translator) fail(at sql.Node, code sql.Code, expected, format string, a
 func (t *translator) expr(e sql.Expr, want Type) Expr {
 	if t.err != nil {
 		return Null
+	}
+	if zone := e.Place().Zone; zone != "" || t.inView {
+		defer t.enterZone(zone)()
 	}
 	x := Null
 	t.parts++

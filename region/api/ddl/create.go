@@ -31,6 +31,7 @@ func (s Session) define(ctx context.Context, d *sql.Define) error {
 	if err := checkWritten(d); err != nil {
 		return err
 	}
+	d = s.inZone(d)
 	kind, name := sql.Created(d.What)
 	names := []string{name.Text}
 	if sink, ok := d.What.(*sql.CreateSink); ok {
@@ -51,7 +52,11 @@ func (s Session) define(ctx context.Context, d *sql.Define) error {
 		if err != nil {
 			return err
 		}
-		return s.applyWithReaders(ctx, job, old)
+		if err := s.applyWithReaders(ctx, job, old); err != nil {
+			return err
+		}
+		s.reportZone(d, old)
+		return nil
 	})
 }
 

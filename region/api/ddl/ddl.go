@@ -49,6 +49,8 @@ type Session struct {
 	API
 	// AcceptsMissingHistory, KeepsState and ForcesSwitch are the flags of `watershed job apply`.
 	AcceptsMissingHistory, KeepsState, ForcesSwitch bool
+	// Zone is the name of its time zone, or "" for UTC. A materialized view or a pipe that it creates keeps that.
+	Zone string
 	// Notice and Warn take what the client should show at once.
 	Notice, Warn func(text string)
 }

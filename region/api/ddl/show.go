@@ -127,7 +127,7 @@ func (s Session) explain(ctx context.Context, c *project.Catalog, e *sql.Explain
 	} else if e.Of.OrReplace {
 		old = rival(c, e.Of)
 	}
-	d, err := draftJob(c, e.Of, old)
+	d, err := draftJob(c, s.inZone(e.Of), old)
 	if err != nil {
 		return nil, err
 	}

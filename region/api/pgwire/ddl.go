@@ -90,7 +90,7 @@ func (c *session) ddlSession() ddl.Session {
 	return ddl.Session{
 		API: *c.api, Notice: tell("NOTICE", success), Warn: tell("WARNING", "01000"),
 		AcceptsMissingHistory: c.settings.now[acceptMissingHistory] == "on", KeepsState: c.settings.now[keepState] == "on",
-		ForcesSwitch: c.settings.now[forceSwitch] == "on",
+		ForcesSwitch: c.settings.now[forceSwitch] == "on", Zone: c.settings.zone().String(),
 	}
 }
 

@@ -1,0 +1,198 @@
+package sqljob
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/internal/zone"
+	"github.com/watershed-db/watershed/processor/sql"
+)
+
+// A job computes each materialized view that it reads again, and must get that view's own rows. So the planner goes through a view's query
+// under the view's options, and notes what it has made there. viewoptions.go then writes the options where they belong. A plain view has
+// none, and follows the materialized one that reads it.
+
+// TimeZoneOption names the zone in which a view or a pipe reads clocks and calendars, as a session does in its own. Only SQL has it.
+const TimeZoneOption = "time_zone"
+
+// scopedOptions are those that change the stages or the sources of a view. A query that is read under two sets of them is planned twice.
+var scopedOptions = []string{
+	"ttl", "start", "allowed_lateness", "max_session", "window.zone", "window.offset", inclusiveOption, joinTTLOption, deduplicationTTLOption, TimeZoneOption,
+}
+
+// scope is the materialized view or the pipe whose query is being planned.
+type scope struct {
+	options []sql.Option
+	own     string // its scopedOptions
+	path    string // those of its readers too, where they differ
+}
+
+// within returns the scope of a view that is read in this one.
+func (s scope) within(options []sql.Option) scope {
+	values := lists.Map(scopedOptions, func(path string) string { return textAt(options, path) })
+	inner := scope{options: options, own: strings.Join(values, ","), path: s.path}
+	if inner.own != s.own {
+		inner.path += ";" + inner.own
+	}
+	return inner
+}
+
+// viewScopes follows the views of one job through its tries.
+type viewScopes struct {
+	zoned  bool // one of them has a time zone
+	copies map[scopedQuery]*sql.Select
+
+	// Each try sets the rest anew. In both maps, what has no entry is the result's own.
+	root, current scope
+	readers       map[*source]*sourceReaders // of topics
+	owners        map[any]*sql.CreateView    // of each *stage that keeps state, each *windowing, and each sessionInput
+}
+
+type scopedQuery struct {
+	query *sql.Select
+	path  string
+}
+
+// sessionInput stands for the rows of a stage with sessions, as a later stage reads them.
+type sessionInput struct{ *stage }
+
+// sourceReaders are the materialized views that a topic's records pass, the innermost first.
+type sourceReaders struct {
+	views []*sql.CreateView
+	// keeper is the last of the views if that one keeps state, and else nil. Later readers get its rows, and can't choose among the records.
+	keeper *sql.CreateView
+}
+
+// beginTry enters the scope of the result, and returns its query.
+func (p *planner) beginTry(file *script, q *sql.Select) *sql.Select {
+	v := &file.views
+	if v.copies == nil {
+		v.copies = map[scopedQuery]*sql.Select{}
+	}
+	v.root = scope{}.within(sql.OptionsOf(file.job()))
+	v.readers, v.owners = map[*source]*sourceReaders{}, map[any]*sql.CreateView{}
+	p.views = v
+	p.enter(v.root)
+	return v.queryIn(v.root, q)
+}
+
+func (p *planner) enter(s scope) {
+	p.views.current, p.options = s, s.options
+	p.joinTTL, _ = joinTTLOf(s.options) // the view's own job reports a mistake
+}
+
+// inScope returns a view of the file as the present scope reads it, and any other definition as it is.
+func (p *planner) inScope(d *definition) *definition {
+	if !d.ofFile {
+		return d
+	}
+	own, in := *d, p.views.current
+	if d.job != nil {
+		in = in.within(d.job.Options)
+	}
+	own.query = p.views.queryIn(in, d.query)
+	return &own
+}
+
+// queryIn returns the tree that a scope has of a query. Planning marks trees, and finds shared stages by them.
+func (v *viewScopes) queryIn(s scope, q *sql.Select) *sql.Select {
+	if s.path == v.root.path && !v.zoned && optionAt(s.options, deduplicationTTLOption) == nil {
+		return q
+	}
+	key := scopedQuery{q, s.path}
+	if v.copies[key] == nil {
+		name := ""
+		if v.zoned {
+			name, _ = zoneOf(s.options) // inherit has checked it
+		}
+		v.copies[key] = sql.CopyInZone(q, name)
+	}
+	return v.copies[key]
+}
+
+// zoneOf returns the time zone that some options name, as internal/zone spells it.
+func zoneOf(options []sql.Option) (string, error) {
+	set := optionAt(options, TimeZoneOption)
+	if set == nil || strings.EqualFold(set.Text, "UTC") {
+		return "UTC", nil
+	}
+	name, ok := lists.Find(zone.Names(), func(name string) bool { return strings.EqualFold(name, set.Text) })
+	if !ok {
+		return "", sql.Errorf(set, sql.WrongValue, "a name such as 'Europe/Zurich'", "unknown time zone '%s'%s",
+			strict.Shorten(set.Text), strict.DidYouMean(set.Text, zone.Names()))
+	}
+	return name, nil
+}
+
+// rowsOfView plans the query of a view. That of a materialized one is planned in its own scope.
+func (p *planner) rowsOfView(d *definition) (*stage, error) {
+	if d.job == nil {
+		return p.nested(d.query, d.sees, nil)
+	}
+	outer := p.views.current
+	p.enter(outer.within(d.job.Options))
+	defer p.enter(outer)
+	s, err := p.nested(d.query, d.sees, nil)
+	if err == nil {
+		s, _, err = s.declare(d.job)
+	}
+	if err == nil {
+		p.views.claim(d.job, s)
+	}
+	return s, err
+}
+
+// keepsState reports whether the stage's rows depend on several records. UNION ALL only passes them on.
+func (s *stage) keepsState() bool { return s.grouped || s.join != nil || s.over != nil }
+
+// claim gives a view all that its rows are made of, and that no view below it has. The last stage is still open, so a reader may add its
+// own work to that. It then stays the reader's, unless it keeps state already.
+func (v *viewScopes) claim(view *sql.CreateView, last *stage) {
+	own := func(part any) { v.owners[part] = cmp.Or(v.owners[part], view) }
+	kept := map[*stage]bool{} // the view keeps state in it, or after it
+	for _, s := range slices.Backward(last.appendTo(nil)) {
+		if s.keepsState() {
+			own(s)
+			kept[s] = true
+		}
+		if s.cuts() {
+			own(s.windows)
+		}
+		for _, input := range s.inputs() {
+			if before := input.in.before; before != nil {
+				kept[before] = kept[before] || kept[s]
+				own(sessionInput{before})
+			} else {
+				v.read(input.in, view, kept[s])
+			}
+		}
+	}
+}
+
+func (v *viewScopes) read(in *source, view *sql.CreateView, keeps bool) {
+	r := cmp.Or(v.readers[in], new(sourceReaders))
+	v.readers[in] = r
+	if r.keeper != nil {
+		return
+	}
+	r.views = append(r.views, view)
+	if keeps {
+		r.keeper = view
+	}
+}
+
+// keeperOf returns the view below the result that keeps the state of a topic's records, or nil.
+func (v *viewScopes) keeperOf(in *source) *sql.CreateView {
+	if r := v.readers[in]; r != nil {
+		return r.keeper
+	}
+	return nil
+}
+
+// textAt returns the text of an option, or "".
+func textAt(options []sql.Option, path string) string {
+	return cmp.Or(optionAt(options, path), new(sql.Literal)).Text
+}
