@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 )
 
 // The members of rows that hold their window's bounds.
@@ -228,9 +229,16 @@ func parseFlatColumn(f Field, members []Column) FlatColumn {
 	return c
 }
 
-// ParseDocuments reads which of a job's values are JSON, or have such parts.
-func ParseDocuments(f Field, values []Column) []FlatColumn {
-	return lists.Map(f.Members("a mapping such as {attrs: json}"), func(value Field) FlatColumn { return parseFlatColumn(value, values) })
+// DocumentsIn returns a column that says only which parts of a member are JSON.
+func DocumentsIn(member string, t sqltype.Type) FlatColumn {
+	c := FlatColumn{From: member, JSON: t.IsJSON()}
+	switch {
+	case t.Is(sqltype.RowForm):
+		c.Type, c.Parts = "row", lists.Map(t.Nested.Parts, func(part sqltype.Type) FlatColumn { return DocumentsIn("", part) })
+	case t.Is(sqltype.ArrayForm), t.Is(sqltype.MapForm):
+		c.Type, c.Parts = string(t.Nested.Form), []FlatColumn{DocumentsIn("", t.Nested.Parts[len(t.Nested.Parts)-1])}
+	}
+	return c
 }
 
 // parseFlatPart reads a column or a part of one: its type, or a mapping with that.

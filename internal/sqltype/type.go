@@ -59,6 +59,8 @@ type Type struct {
 	Scale  int  // of a Decimal; -1 if it is not known
 	Micros bool // a Timestamp or a Timestamptz that may have microseconds
 	Narrow bool // an Int of at most 32 bits to PostgreSQL, whose sum is a bigint
+	// Verbatim says that JSON is json to PostgreSQL, and not jsonb: its text is as it was written.
+	Verbatim bool
 	// Nested is what a List holds, or nil if that is not known.
 	Nested *Nested
 	Alias  string // only in reads: a type of PostgreSQL's catalog with values of this Kind, such as oid
@@ -116,7 +118,7 @@ func (t Type) Declared() Type {
 	case t.IsTextual():
 		return Type{Kind: Text}
 	}
-	return Type{Kind: t.Kind, Scale: t.Scale, Nested: t.Nested, Alias: t.Alias}
+	return Type{Kind: t.Kind, Scale: t.Scale, Verbatim: t.Verbatim, Nested: t.Nested, Alias: t.Alias}
 }
 
 // Widened returns the type with room for any places.

@@ -84,7 +84,7 @@ var may = map[string][]string{
 
 	"processor/fold":                {"log", "processor/rows", "processor/plan", "crdt", "crdt/wire", "keyspace", "processor/job"},
 	"processor/sheet":               {"crdt"},
-	"processor/migrate":             {"processor/plan"},
+	"processor/migrate":             {"processor/plan", "processor/sourcemap"},
 	"processor/migrate/migratetest": {"processor/job", "processor/migrate"},
 	"processor/job":                 {"processor/migrate", "processor/sourcemap", "processor/times", "processor/rows", "processor/plan", "processor/expr", "internal/recordformat", "internal/sinks", "internal/schema", "crdt", "keyspace", "internal/zone", "internal/strict"},
 	"processor/migrate/retired":     {"crdt", "internal/sinks", "keyspace", "internal/recordformat", "processor/expr", "processor/job", "processor/plan"},
@@ -199,7 +199,7 @@ var may = map[string][]string{
 		"region/raft/replica", "region/raft/router", "region/shard", "region/jobs/workflow"},
 	"region/api/answer": {"crdt", "keyspace", "processor/apivalue", "processor/plan", "proto", "region/raft/replica", "region/shard", "processor/rows"},
 
-	"region/api/pgwire": {"region/api/ddl", "processor/sqljob/project", "region/base/activity", "crdt", "internal/zone", "processor/sql/...", "region/base/limit", "processor/times"},
+	"region/api/pgwire": {"processor/expr", "region/api/ddl", "processor/sqljob/project", "region/base/activity", "crdt", "internal/zone", "processor/sql/...", "region/base/limit", "processor/times"},
 	"region/api/ddl": {"internal/strict", "processor/job", "processor/jobview", "processor/plan", "processor/replays", "processor/sourcemap", "processor/sql",
 		"processor/sql/dialect", "processor/sql/query", "processor/sql/remote", "processor/sqljob", "processor/sqljob/project", "proto", "proto/client", "region/api/answer"},
 	"processor/topicscan": {"crdt", "log", "processor", "processor/bounded", "processor/decode", "processor/job", "processor/plan", "processor/rows"},

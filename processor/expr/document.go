@@ -132,6 +132,27 @@ func sortKeyOfJSON(text string) (_ string, ok bool) {
 	return jsonpath.SortsLast + text, !jsonpath.TooDeep(text)
 }
 
+// PrintedJSON returns JSON as PostgreSQL prints a jsonb. Any other text stays. It fails if the result has more than a limit of bytes.
+func PrintedJSON(text string, limit int) (_ string, ok bool) {
+	if v := jsonpath.Read(text); v != "" {
+		text = v.Printed(limit)
+	}
+	return text, len(text) <= limit
+}
+
+func fnJSONBString(x, _, _ crdt.Value) (crdt.Value, string) {
+	text, _ := PrintedJSON(x.Text(), MaxValue)
+	return boundedText(text)
+}
+
+func fnJSONBText(x, _, _ crdt.Value) (crdt.Value, string) {
+	v := jsonpath.Read(x.Text())
+	if kind := v.Kind(); kind != "object" && kind != "array" && kind != "number" {
+		return jsonText(v), ""
+	}
+	return boundedText(v.Printed(MaxValue))
+}
+
 func fnJSONSpaced(x, _, _ crdt.Value) (crdt.Value, string) {
 	v := jsonpath.Read(x.Text())
 	if kind := v.Kind(); kind != "object" && kind != "array" {

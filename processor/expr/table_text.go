@@ -185,7 +185,7 @@ var jsonFunctions = []function{
 	{
 		name: "json_text", usage: "json_text(text)", takes: []Type{Text}, gives: Text | Null, evaluate: ofJSON(jsonText),
 		doc:   "the JSON value as a string: a JSON string loses its quotes, JSON's `null` becomes null, and any other value is unchanged",
-		inSQL: "`s ->> 'a'`, `#>>`, `jsonb_extract_path_text`",
+		inSQL: "`->>` and `#>>` of a `json`",
 	},
 	{
 		name: "json_type", usage: "json_type(text)", takes: []Type{Text}, gives: Text | Null, evaluate: ofJSON(jsonType),
@@ -258,6 +258,15 @@ var jsonFunctions = []function{
 		name: "json_sort_key", subject: "a comparison", usage: `json_sort_key(x, "[j]")`,
 		takes: []Type{anything, Text}, optional: 1, gives: Text, prepare: rewriting(sortKeyOfJSON),
 		doc: "likewise, a string that sorts as `jsonb` does", inSQL: "used by `<` and `ORDER BY`",
+	},
+	{
+		name: "jsonb_string", subject: "a cast of jsonb to text", usage: "jsonb_string(text)", takes: []Type{Text}, gives: Text, evaluate: fnJSONBString,
+		doc:   "the JSON as PostgreSQL prints a `jsonb`: with spaces, and with the shortest names first. Invalid JSON is unchanged",
+		inSQL: "`s::text`",
+	},
+	{
+		name: "jsonb_text", subject: "->>", usage: "jsonb_text(text)", takes: []Type{Text}, gives: Text | Null, evaluate: fnJSONBText,
+		doc: "like `json_text`, but other values than strings are printed as by `jsonb_string`", inSQL: "`s ->> 'a'`, `#>>`, `jsonb_extract_path_text`",
 	},
 	{
 		name: "json_spaced", usage: "json_spaced(text)", takes: []Type{Text}, gives: Text | Null,

@@ -76,6 +76,8 @@ type draft struct {
 	clamps      []plan.Clamp     // the same
 	sourcesAt   map[int]position // in the file, by input
 	outward     plan.Outward
+	types       plan.Types
+	reads       []string
 	parallelism int // as in plan.Plan
 	consistency
 	keepsShards    bool  // the stored file has no parallelism, and its release no default auto

@@ -12,7 +12,7 @@ import (
 )
 
 // outwardMembers are the members of a file that make its plan.Outward.
-var outwardMembers = []string{"hide", "row_keys", "documents", "json_columns"}
+var outwardMembers = []string{"hide", "row_keys", "json_columns"}
 
 // outward reads how the job's rows look to sinks and readers. It follows the last stage, which may be a hidden one.
 func (p *parser) outward(m map[string]strict.Pair) {
@@ -22,11 +22,21 @@ func (p *parser) outward(m map[string]strict.Pair) {
 	switch {
 	case len(p.Errs) > 0:
 	case j.Fold != nil:
-		p.without(m, "a fold", "only the values that its function gives", "hide", "documents")
+		p.without(m, "a fold", "only the values that its function gives", "hide", typesMember)
 	default:
 		p.hide(m["hide"])
-		if d := m["documents"]; d.Given() {
-			j.outward.Documents = sinks.ParseDocuments(sinkField{p, d.Key, "", "documents", d}, sinkColumnsOf(j.ValueColumns()))
+	}
+}
+
+// noteDocuments tells the sinks that are not flat which values are JSON. Flat ones have the types of their columns. It follows the sinks.
+func (j *draft) noteDocuments() {
+	isFlat := func(s sinks.Sink) bool { return sinks.TraitsOf(s).Flat != nil }
+	if j.types.Partial || lists.All(j.Emit.Sinks, isFlat) {
+		return
+	}
+	for _, c := range j.ValueColumns() {
+		if t := j.types.Rows[c.Name]; t.Declared().HasJSON() {
+			j.outward.Documents = append(j.outward.Documents, sinks.DocumentsIn(c.Name, t))
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/internal/timing"
 	"github.com/watershed-db/watershed/processor/expr"
@@ -57,6 +58,7 @@ func parse(filename string, src []byte, t terms, f form) (*draft, error) {
 		}
 		return nil, p.sourceMap.Errors(p.Errs)
 	}
+	p.job.noteDocuments()
 	p.job.makeRoom()
 	for _, s := range p.job.Stages() {
 		s.noteChangeValues()
@@ -81,6 +83,8 @@ type parser struct {
 	expressions expr.Checker
 	sourceMap   *sourcemap.Map // nil unless the file was translated from SQL
 
+	stageTypes map[string]map[string]sqltype.Type // see plan.Types
+
 	written []string  // topics
 	chosen  plan.Emit // has the early of each outlet so far, also where it is the default
 	schemas schemaFiles
@@ -101,7 +105,7 @@ type taken struct {
 
 var rootMembers = []string{"name", "sources", "window", "allowed_lateness", "retention", "ttl", "max_session", "start", "derive", "having", "show", "emit",
 	"side_outputs", "schemas", "scope", "regions", "edition", "parallelism", "fold", "nulls", "stages", "join", "over", "select", "freeze", plan.KeepOrder,
-	"consistent", transactionsMember, transactionsFromMember}
+	"consistent", transactionsMember, transactionsFromMember, typesMember, readsMember}
 
 func (p *parser) root(root *yaml.Node) {
 	m := p.Fields(root, "the job", slices.Concat(rootMembers, outwardMembers)...)
@@ -115,6 +119,7 @@ func (p *parser) root(root *yaml.Node) {
 	p.duration(&p.job.ttl, m["ttl"], "ttl", minTTL)
 	p.readConsistency(m)
 	p.stages(root, m)
+	p.columnTypes(m)
 	p.outward(m)
 	p.expiry(m)
 	p.freezing(m["freeze"])

@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/expr"
+	"github.com/watershed-db/watershed/processor/migrate"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -53,7 +54,7 @@ func (p *parser) pipe(root *yaml.Node) {
 		p.Fail(root, "a pipe, with from and to; watershed job apply takes jobs", "this file defines a job")
 		return
 	}
-	known := []string{"name", "from", "process", "keep", "to", "side_outputs", "lost_cursor", "scope", "regions", "edition", "select", "nulls", "copy"}
+	known := []string{"name", "from", "process", "keep", "to", "side_outputs", "lost_cursor", "scope", "regions", "edition", "select", "nulls", "copy", readsMember}
 	m := p.Fields(root, "the pipe", known...)
 	if root.Kind != yaml.MappingNode {
 		return
@@ -62,6 +63,10 @@ func (p *parser) pipe(root *yaml.Node) {
 	j.Pipe, j.Window.Kind = new(plan.Pipe), keyspace.Global
 	p.name(root, m, "the pipe")
 	p.regionScope(m)
+	if p.sourceMap != nil {
+		_, j.reads = migrate.Types(p.sourceMap.Former)
+	}
+	p.reads(m[readsMember])
 	p.stage.selects = m["select"].Given()
 	if !p.stage.selects && !m["copy"].Given() {
 		p.without(m, "a pipe without select", "nulls with select only", "nulls")

@@ -10,7 +10,7 @@ import (
 func (j *draft) bare() *plan.Plan {
 	p := plan.New(plan.Plan{Name: j.Name, File: j.File, Stages: lists.Map(j.Stages(), (*draft).stage), Emit: j.Emit, SideOutputs: j.SideOutputs,
 		Retention: j.Retention, OnlyDelivers: j.saysDelivery && j.Retention != plan.Forever,
-		MaxSession: j.MaxSession, SQLNulls: j.sqlNulls, Start: j.start, Stored: j.terms.stored, Outward: j.Last().outward,
+		MaxSession: j.MaxSession, SQLNulls: j.sqlNulls, Start: j.start, Stored: j.terms.stored, Outward: j.Last().outward, Types: j.Last().types, Reads: j.Last().reads,
 		Scope: j.where, Consistent: j.consistent, TTL: j.ttl, Freeze: j.Last().freeze, ForgetsDeletes: j.Last().forgetsDeletes, Parallelism: j.Last().parallelism, Autoscales: j.Last().autoscales()})
 	if j.start.Kind == plan.StartAt {
 		return p.From(j.start.Time)

@@ -42,10 +42,11 @@ func (p *parser) stages(root *yaml.Node, m map[string]strict.Pair) {
 	for _, e := range p.graph.entries {
 		name := e.Key.Value
 		p.job.stageName, p.stage.what, p.stage.prefix = name, "the stage "+name, "stages."+name+"."
-		known := []string{"sources", "window", "derive", "having", "show", "join", "over", "select", "expire", "late"}
+		known := []string{"sources", "window", "derive", "having", "show", "join", "over", "select", "expire", "late", typesMember}
 		if members := p.Fields(e.Value, p.stage.what, known...); e.Value.Kind == yaml.MappingNode {
 			p.readStage(e.Value, members)
 			p.expire(members["expire"])
+			p.packedTypes(members[typesMember])
 			p.job.closesItself = p.choice(members["late"], p.stage.prefix+"late", "by-own-slices") != ""
 		}
 		p.nextStage()

@@ -43,6 +43,9 @@ type Plan struct {
 	OnlyDelivers bool
 
 	Outward Outward
+	Types   Types
+	// Reads has the jobs of the materialized views whose definitions this one has, also through others.
+	Reads []string
 
 	Stored Stored
 	Review Review

@@ -5,7 +5,6 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
-	"github.com/watershed-db/watershed/keyspace"
 )
 
 // A row's key is what its state is stored by, so it may have members that the job's author has not selected. And the name in its
@@ -133,18 +132,4 @@ func (p *Plan) describeOutward(d *description) {
 	if documents := p.Last().Documents(); documents != nil {
 		d.inPlace("documents", "%v", documents)
 	}
-}
-
-// OwnColumns returns the names of the columns that the job's author has selected, in their order. Without SQL that tells, they are
-// those of a flat sink.
-func (p *Plan) OwnColumns() (names []string) {
-	if own := p.SourceMap().OwnColumns(); own != nil {
-		return own
-	}
-	last := p.Last()
-	if last.Selection() == nil && last.Window.Kind != keyspace.Global && !last.HidesBounds() {
-		names = []string{WindowStart, WindowEnd}
-	}
-	names = append(names, lists.Filter(last.members(), func(name string) bool { return !slices.Contains(p.Outward.Hidden, name) })...)
-	return append(names, lists.Map(last.ValueColumns(), func(c RowColumn) string { return c.Name })...)
 }

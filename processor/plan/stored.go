@@ -179,11 +179,3 @@ func (l *storedLayout) add(from StoredColumn, c RowColumn) {
 	l.Columns = append(l.Columns, from)
 	l.gives = append(l.gives, c)
 }
-
-// TimePlaces returns 3 or 6 for a value that is a time to SQL, and that the stage has as milliseconds or microseconds. It is 0 for others.
-func (s *Stage) TimePlaces(value string) int {
-	if s.Stored != nil && !s.Stored.Holder.Keys().Grouped {
-		s = s.Stored.Holder
-	}
-	return s.Plan.SourceMap().TimePlaces(s.Name, value)
-}

@@ -19,33 +19,31 @@ type Map struct {
 	File  string    `json:"file"` // the name of the SQL's file, without its folder
 	SQL   string    `json:"sql"`  // as its author wrote it; "" if the job file has no room for it
 	Pipe  bool      `json:"pipe,omitempty"`
-	Marks []Mapping `json:"marks"`           // in the order of the job file; at least one
-	Dates []string  `json:"dates,omitempty"` // the members of rows that are dates; a job file knows only times
+	Marks []Mapping `json:"marks"` // in the order of the job file; at least one
 
-	// Columns has the members of rows that are the view's columns, in its order.
-	Columns []string `json:"columns,omitempty"`
-	// Documents has the members of rows that are JSON; a job file knows only texts.
-	Documents []string `json:"documents,omitempty"`
 	// Sources has the names of the sources that are not called like their topics, by topic.
 	Sources map[string]string `json:"sources,omitempty"`
-	// Times has the places of the times that stages hand on as numbers, by STAGE.VALUE.
-	Times map[string]int `json:"times,omitempty"`
 
 	// Dialect says as which engine's script the SQL is read, and why, if it does not say so itself.
 	Dialect string `json:"dialect,omitempty"`
-	// Reads has the jobs of the materialized views that the SQL reads, also through others.
-	Reads []string `json:"reads,omitempty"`
 	// Parts says which files the lines of the SQL are from.
 	Parts Parts `json:"parts,omitempty"`
 
-	Version string `json:"version,omitempty"` // Version, or a lower one or "" from an earlier release
+	Former
 }
 
-// Version is that of new maps.
-const Version = "8"
+// Former is what earlier releases have noted in a map, and a job file now says itself. A stored file keeps it, for processor/migrate.
+type Former struct {
+	Columns   []string       `json:"columns,omitempty"`   // the members of rows that are the view's columns, in its order
+	Dates     []string       `json:"dates,omitempty"`     // those that are dates
+	Documents []string       `json:"documents,omitempty"` // those that are JSON
+	Times     map[string]int `json:"times,omitempty"`     // the places of the times that stages hand on as numbers, by STAGE.VALUE
+	Reads     []string       `json:"reads,omitempty"`     // the jobs of the materialized views that the SQL reads
+	Version   string         `json:"version,omitempty"`   // of the translation
+}
 
 // HasDocumentsInKeys reports whether the job's sinks take the JSON in its keys as documents, and not as texts.
-func (m *Map) HasDocumentsInKeys() bool { return m.Version >= Version }
+func (f Former) HasDocumentsInKeys() bool { return f.Version >= "8" }
 
 // WithSQLOf returns the map of the same job file for an edited text, which has its own map. A mark goes to where the member with its
 // path is from there, or else follows the mark before it.
@@ -151,40 +149,8 @@ func (m *Map) Text() string {
 	return m.SQL
 }
 
-// Upstreams returns the map's Reads, if there is a map.
-func (m *Map) Upstreams() []string {
-	if m == nil {
-		return nil
-	}
-	return m.Reads
-}
-
 // Linked reports whether the SQL is from a project, or reads a deployed view by its name.
 func (m *Map) Linked() bool { return m != nil && m.Parts != nil }
-
-// OwnColumns returns the map's Columns, if there is a map.
-func (m *Map) OwnColumns() []string {
-	if m == nil {
-		return nil
-	}
-	return m.Columns
-}
-
-// DateColumns returns the map's Dates, if there is a map.
-func (m *Map) DateColumns() []string {
-	if m == nil {
-		return nil
-	}
-	return m.Dates
-}
-
-// DocumentColumns returns the map's Documents, if there is a map.
-func (m *Map) DocumentColumns() []string {
-	if m == nil {
-		return nil
-	}
-	return m.Documents
-}
 
 // SourceName returns what the SQL calls the source of a topic, or else the topic.
 func (m *Map) SourceName(topic string) string {
@@ -192,14 +158,6 @@ func (m *Map) SourceName(topic string) string {
 		return topic
 	}
 	return cmp.Or(m.Sources[topic], topic)
-}
-
-// TimePlaces returns the entry of Times for a stage's value, or 0.
-func (m *Map) TimePlaces(stage, value string) int {
-	if m == nil || len(m.Times) == 0 {
-		return 0
-	}
-	return m.Times[stage+"."+value]
 }
 
 // markAt returns the last mark at or before a place of the job file.

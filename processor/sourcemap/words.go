@@ -36,11 +36,11 @@ var (
 		"stages": "CREATE VIEW, or WITH before SELECT", "select": "the list of the SELECT", "join.type": "LEFT JOIN or FULL JOIN",
 		"join.on": "ON", "join.range": "a comparison in the join's ON", "join.between": "BETWEEN in the join's ON", "join.lookup": "FOR SYSTEM_TIME AS OF",
 		"over.values": "OVER", "over.order": "ORDER BY after OVER", "over.micros": "TIMESTAMP(6)", "keep_order": "kafka.key among a sink's options",
-		"hide": "the list of the SELECT", "documents": "the type JSONB",
+		"hide": "the list of the SELECT", "types": "the list of the SELECT", "reads": "FROM",
 	}
 	PipeSays = map[string]string{
 		"name": "the sink's name", "from": "CREATE SOURCE", "select": "the list of the SELECT", "keep": "the list of the SELECT",
-		"nulls": "none: null is always as in SQL", "process": "a pipe's file in YAML", "copy": "a pipe's file in YAML",
+		"nulls": "none: null is always as in SQL", "process": "a pipe's file in YAML", "copy": "a pipe's file in YAML", "reads": "FROM",
 		"to": "kafka.topic = 'NAME'", "postgres": ViewAndSink, "files": ViewAndSink, "webhook": ViewAndSink, "valkey": ViewAndSink, "pulsar": ViewAndSink, "mysql": ViewAndSink,
 	}
 )

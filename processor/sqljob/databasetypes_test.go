@@ -80,14 +80,14 @@ func TestARunningJobsDocumentsAreKnownFromItsSQL(t *testing.T) {
 	const text = `CREATE SOURCE s (k JSONB, doc JSONB, note TEXT, docs JSONB[]) WITH (format = 'json');
 		CREATE MATERIALIZED VIEW v (PRIMARY KEY (k)) AS SELECT k, doc, note, docs, jsonb_build_object('a', note) AS built FROM s;
 		CREATE SINK FROM v WITH (postgres.target = 'db', postgres.table = 'v');`
-	for v, want := range map[string][]string{"7": {"built", "doc", "docs"}, sourcemap.Version: {"built", "doc", "docs", "k"}} {
+	for v, want := range map[string][]string{"7": {"built", "doc", "docs"}, "8": {"built", "doc", "docs", "k"}} {
 		f, err := Open("x.sql", []byte(text), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
 		source := sourcemap.Of(f.Text)
 		source.Version = v
-		f.Text = source.Attach(f.Translation(), job.MaxFileBytes)
+		f.Text = source.Attach(withoutTypes(f.Translation()), job.MaxFileBytes)
 		p, err := f.Plan()
 		if err != nil {
 			t.Fatal(err)

@@ -17,7 +17,6 @@ import (
 	"golang.org/x/text/transform"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -44,7 +43,6 @@ type File struct {
 	Kept                  bool     // Text is the running job's, and a new translation would differ
 	OnlyOrder             bool     // as of a dialect.Translation
 
-	types   map[string]sqltype.Type // of the members of its rows, as far as they are known
 	keyJobs []sinkKey
 	report  []dialect.Note // of the whole text, and of its own plan
 
@@ -189,10 +187,9 @@ func (r result) openTimed(chosen timing) (_ *File, s *script, _ error) {
 		return nil, s, inFile(r.file, r.text, err)
 	}
 	text, marks := write(root)
-	source := sourcemap.Map{File: filepath.Base(r.file), SQL: r.kept, Pipe: s.pipe != nil, Marks: marks, Dates: s.dates, Version: sourcemap.Version}
-	source.Columns, source.Documents, source.Reads = s.own, s.documents, s.reads
+	source := sourcemap.Map{File: filepath.Base(r.file), SQL: r.kept, Pipe: s.pipe != nil, Marks: marks}
 	source.Parts, source.Dialect = s.imported.parts, r.dialect
-	source.Sources, source.Times = sourceNames(s.stages), packedTimes(s.stages)
+	source.Sources = sourceNames(s.stages)
 	f := &File{Name: r.file, Job: r.jobName(), Pipe: source.Pipe, keyJobs: s.keyJobs, OnlyOrder: t.OnlyOrder}
 	f.report = slices.Concat(t.Report, s.fallbackNotes(dialect.IsScript(r.text)), s.sortNotes(), root.notes(), s.orderNotes, s.ttlNotes)
 	if r.defaults.joinTTL {
@@ -200,9 +197,6 @@ func (r result) openTimed(chosen timing) (_ *File, s *script, _ error) {
 	}
 	f.Reads = s.reads
 	f.Several = s.several || s.keyJobs != nil || r.key != nil
-	if s.stages != nil {
-		f.types = s.stages[len(s.stages)-1].types
-	}
 	f.Text = source.Attach(job.Bundle(text, r.beside), job.MaxFileBytes)
 	if s.fused != nil {
 		plain, timed := r, chosen

@@ -63,7 +63,8 @@ func (d Deployment) unedited(ctx context.Context, name, text string, beside func
 		if source == nil || !hasSchemas(stored, beside) {
 			return nil
 		}
-		files = append(files, &File{Name: name, Text: stored, Job: headOf(stored).Name, Pipe: source.Pipe, Reads: source.Reads, Kept: true})
+		head := headOf(stored)
+		files = append(files, &File{Name: name, Text: stored, Job: head.Name, Pipe: source.Pipe, Reads: slices.Concat(head.Reads, source.Former.Reads), Kept: true})
 	}
 	results, _ := resultsIn(ctx, text)
 	runs := func(result string) bool {
@@ -158,6 +159,7 @@ func differences(stored []byte, anew *File) []string {
 // fileHead has what this package reads of a job file without checking it.
 type fileHead struct {
 	Name    string
+	Reads   []string
 	Schemas map[string]string
 	Emit    storedSinks
 }

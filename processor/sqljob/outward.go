@@ -5,32 +5,14 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/sql"
 )
 
-// writeOutward tells the job what its rows have beyond the view's columns, and which of those are JSON.
+// writeOutward tells the job what its rows have beyond the view's columns.
 func (s *script) writeOutward(root *node, last *stage) {
 	if last.unselected != nil {
 		root.add(list(s.view, "hide", lists.Map(last.unselected, func(name string) *node { return text(s.view, "", name) })...))
 	}
-	if lists.All(s.sinks, isFlat) { // those have the types of their columns
-		return
-	}
-	documents := tall(mapping(s.view, "documents"))
-	for _, name := range s.own {
-		if t := last.types[name]; documentsIn(t).HasJSON() && !slices.Contains(last.keyed, name) {
-			documents.add(typeNode(name, sql.ColumnDef{Name: sql.Name{Pos: s.view.Pos}}, t, true))
-		}
-	}
-	if documents.parts != nil {
-		root.add(documents)
-	}
-}
-
-func isFlat(c *sql.CreateSink) bool {
-	form := c.Option("form").Text
-	return form != "" && form != sinks.RowsForm
 }
 
 // ownColumns returns the names that the view's columns have in the rows of its last stage. That may have further items; see showBound.

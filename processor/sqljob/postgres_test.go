@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/postgres"
-	"github.com/watershed-db/watershed/processor/sourcemap"
 )
 
 const mixedColumns = "id INT, k INT, doc JSONB, other JSONB, ts TIMESTAMP, tz TIMESTAMPTZ"
@@ -68,7 +68,7 @@ func TestJSONAndTimesGiveTheRowsThatPostgreSQLGives(t *testing.T) {
 			continue
 		}
 		j, _ := f.Plan()
-		got := columnsLike(t, want[0], flatRows(t, j, dir), sourcemap.Of(f.Text).Documents)
+		got := columnsLike(t, want[0], flatRows(t, j, dir), lists.Filter(j.OwnColumns(), func(name string) bool { return j.Types.Rows[name].IsJSON() }))
 		if !reflect.DeepEqual(inOrder(got), inOrder(want)) {
 			t.Errorf("%s\n gives %v\n  want %v", query, inOrder(got), inOrder(want))
 		}

@@ -50,8 +50,6 @@ type stage struct {
 	keyed       []string                // the names of its key's members
 	unselected  []string                // those of them that no item has
 	packedTimes []*column               // that it hands on as numbers
-	dates       []string                // of the last stage: the names of its results that are dates
-	documents   []string                // the same: those that are JSON
 	types       map[string]sqltype.Type // the same: those of its results' types that are known
 }
 
@@ -275,10 +273,6 @@ func (s *stage) finish(showsAppendOnly bool) (stages []*stage, err error) {
 		return nil, err
 	}
 	last.types = last.knownTypes(items)
-	isDate := func(name string) bool { return last.types[name].IsDate() }
-	isJSON := func(name string) bool { return last.types[name].IsJSON() }
-	results := lists.Map(items, func(item sql.Item) string { return item.As.Text })
-	last.dates, last.documents = lists.Filter(results, isDate), lists.Filter(results, isJSON)
 	return stages, nil
 }
 

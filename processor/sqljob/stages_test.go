@@ -44,8 +44,8 @@ func fileOf(query string) string {
 	return file + query
 }
 
-// declarations matches the lines of a job file that fileOf decides.
-var declarations = regexp.MustCompile(`(?m)^ *(name|nulls|format|columns|time): .*\n`)
+// declarations matches the lines of a job file that fileOf decides, and the types that follow from those.
+var declarations = regexp.MustCompile(`(?m)^ *(name|nulls|format|columns|time|types): .*\n`)
 
 func TestQueriesKeepTheirStages(t *testing.T) {
 	datadriven.RunTest(t, "testdata/stages", func(t *testing.T, d *datadriven.TestData) string {

@@ -21,17 +21,3 @@ func sourceNames(stages []*stage) map[string]string {
 	maps.DeleteFunc(names, func(topic, name string) bool { return name == topic })
 	return names
 }
-
-// packedTimes returns sourcemap.Map.Times.
-func packedTimes(stages []*stage) map[string]int {
-	places := map[string]int{}
-	for _, s := range stages {
-		for _, c := range s.packedTimes {
-			places[s.name+"."+c.name] = 3
-			if c.Type.Micros {
-				places[s.name+"."+c.name] = 6
-			}
-		}
-	}
-	return places
-}

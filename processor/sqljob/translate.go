@@ -23,9 +23,6 @@ type script struct {
 	pipe      *sql.CreateSink
 	sinks     []*sql.CreateSink // of the view
 	outputs   []output          // once the view is planned, if it declares columns or has a flat sink
-	own       []string          // as of its last stage
-	dates     []string          // likewise
-	documents []string          // likewise
 	choices   *choices          // of its planners
 	timing    timing
 	sorting   sorting
@@ -139,7 +136,6 @@ func (s *script) jobFile() (*node, error) {
 	}
 	last := stages[len(stages)-1]
 	s.stages = stages
-	s.own, s.dates, s.documents = s.ownColumns(last), last.dates, last.documents
 	if err := cmp.Or(s.checkDeduplicationTTL(), s.followJoinTTL()); err != nil {
 		return nil, err
 	}
@@ -156,6 +152,8 @@ func (s *script) jobFile() (*node, error) {
 	restoreDelivery(root)
 	s.writeOrder(root, last)
 	s.writeOutward(root, last)
+	s.writeTypes(root, last)
+	s.writeReads(root)
 	s.sendEverywhere(root)
 	if err := s.sendOnClose(root); err != nil {
 		return nil, err
@@ -169,7 +167,7 @@ func (s *script) jobFile() (*node, error) {
 	s.fuseDistinct(root)
 	for _, s := range stages {
 		s.placeByStart()
-		s.node.order("name", "nulls", "stages", "sources", "join", "over", "window", "select", plan.KeepOrder, "*", "derive", "having", "show", "hide", "documents", "emit", "side_outputs")
+		s.node.order("name", "nulls", "reads", "stages", "sources", "join", "over", "window", "select", plan.KeepOrder, "*", "derive", "having", "show", "hide", "types", "emit", "side_outputs")
 	}
 	return root, nil
 }
@@ -195,6 +193,7 @@ func (s *script) pipeFile() (*node, error) {
 		return nil, sql.Errorf(s.pipe, sql.WrongValue, "WITH (kafka.topic = 'NAME') after its name", "the sink has no topic")
 	}
 	to.name = "to"
+	s.writeReads(root)
 	return root, nil
 }
 

@@ -126,7 +126,7 @@ func (s scope) ofCells(a *aggregation, c *sql.Call) error {
 	}
 	a.id = call.Call().String()
 	a.gives = call.Type
-	if call.Name == "sum" && call.Type.Kind == sqltype.Int { // as in PostgreSQL, so that it can't overflow
+	if call.Name == "sum" && call.Type.Total { // as in PostgreSQL, so that it can't overflow
 		a.gives = sqltype.Type{Kind: sqltype.Decimal}
 	}
 	if a.gives.Kind == sqltype.Unknown {

@@ -160,7 +160,7 @@ func (l *level) boundable(e sql.Expr) (*slot, bool) {
 		return nil, false
 	}
 	t := s.Type
-	return s, t.Kind != sqltype.Any && t.Kind != sqltype.List && !t.IsInterval() && !t.IsJSON() && !(t.IsLocal() && l.reader.Zone != "")
+	return s, t.Kind != sqltype.Any && t.Kind != sqltype.List && t.Kind != sqltype.Inet && !t.IsInterval() && !t.IsJSON()
 }
 
 // among returns the bound of x = ANY (an array of texts or integers).
@@ -199,6 +199,16 @@ func (l *level) compared(x sql.Expr, op string, with ...sql.Expr) map[int]Bound 
 		if values[j], ok = l.bounding(e, t, epoch); !ok {
 			return nil
 		}
+		if ms, ok := Millis(values[j]); ok && !epoch && l.crossesZones(e, t) { // no offset reaches a day
+			if op == "=" {
+				return nil
+			}
+			const day = 24 * 60 * 60 * 1000
+			values[j] = Time(min(ms+day, times.Max))
+			if op[0] == '>' {
+				values[j] = Time(max(ms-day, times.Min))
+			}
+		}
 		// Bounds compare texts, and those with microseconds don't sort among the others. So the bound widens to whole milliseconds.
 		if ms, ok := Millis(values[j]); ok && t.IsTime() && !equal(values[j], Time(ms)) {
 			if op == "=" || ms == times.Max {
@@ -220,11 +230,23 @@ func (l *level) compared(x sql.Expr, op string, with ...sql.Expr) map[int]Bound 
 	}
 }
 
+// crossesZones reports whether a constant is an instant, and the session's zone converts a local time of a type that is compared with it.
+func (l *level) crossesZones(e sql.Expr, t sqltype.Type) bool {
+	if _, literal := e.(*sql.Literal); literal || !t.IsLocal() || l.reader.Zone == "" {
+		return false
+	}
+	x, err := l.constants().term(e, t)
+	return err != nil || !x.Type.IsLocal()
+}
+
 // bounding returns the value of a constant that is compared with a value of a type. It reports whether that comparison is crdt.Compare,
 // which it is not where SQL converts one side. With roughly, every number is taken as a float.
 func (l *level) bounding(e sql.Expr, t sqltype.Type, roughly bool) (crdt.Value, bool) {
 	if roughly {
 		e = castTo("float8", e)
+	}
+	if _, param := e.(*sql.Param); param && (t.Kind == sqltype.UUID || t.Kind == sqltype.TimeOfDay) { // as the comparison converts it
+		e = castTo(t.String(), e)
 	}
 	x, err := l.constants().term(e, t)
 	if err == nil && x.Type.IsLocal() && t.IsTime() {

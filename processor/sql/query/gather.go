@@ -41,7 +41,7 @@ var gatherers = map[string]gatherer{
 	"percentile_disc": {usage: "percentile_disc(0.5) WITHIN GROUP (ORDER BY x)", takes: []sqltype.Type{{}, floatType}, ordered: true,
 		gives: itself, finish: percentiles(discrete)},
 
-	"json_agg": jsonArray, "jsonb_agg": jsonArray, "json_object_agg": jsonObject, "jsonb_object_agg": jsonObject,
+	"json_agg": jsonArray, "jsonb_agg": asJSONB(jsonArray), "json_object_agg": jsonObject, "jsonb_object_agg": asJSONB(jsonObject),
 
 	"corr":           ofPairs(func(m moments) float64 { return m.xy / math.Sqrt(m.xx*m.yy) }),
 	"covar_pop":      ofPairs(func(m moments) float64 { return m.xy / m.n }),

@@ -14,7 +14,13 @@ import (
 // inJSON is the text of a value in JSON, also of null.
 const inJSON = "coalesce(to_json($1)::text, 'null')"
 
-func jsonType(sqltype.Type) sqltype.Type { return sqltype.Of(sqltype.JSON) }
+func jsonType(sqltype.Type) sqltype.Type { return sqltype.Type{Kind: sqltype.JSON, Verbatim: true} }
+
+// asJSONB returns the aggregate that gives a jsonb where g gives a json.
+func asJSONB(g gatherer) gatherer {
+	g.gives = func(sqltype.Type) sqltype.Type { return sqltype.Of(sqltype.JSON) }
+	return g
+}
 
 var (
 	jsonArray  = gatherer{usage: "json_agg(x ORDER BY y)", takes: []sqltype.Type{{}}, as: []string{inJSON}, gives: jsonType, finish: enclosing("[", "]")}
@@ -90,7 +96,7 @@ func (s scope) rowInJSON(c *sql.Call, columns []name) (scalar.Expr, error) {
 		return scalar.Expr{}, sql.Errorf(c, sql.Unsupported, "json_build_object('a', a)", "a whole row that an outer join may lack is not supported")
 	}
 	values, err := each(columns, func(n name) (*term, error) { return s.result(sql.Fill(c, inJSON, n.expr)) })
-	return s.apply("row", sqltype.Of(sqltype.JSON), values, func(values []crdt.Value) (crdt.Value, error) {
+	return s.apply("row", sqltype.Type{Kind: sqltype.JSON, Verbatim: c.Name != "to_jsonb"}, values, func(values []crdt.Value) (crdt.Value, error) {
 		b := []byte{'{'}
 		for i, v := range values {
 			b = append(crdt.AppendQuoted(b, columns[i].column), ":"+v.Text()+","...)

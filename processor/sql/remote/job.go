@@ -19,7 +19,6 @@ import (
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/apivalue"
 	"github.com/watershed-db/watershed/processor/sql/query"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -58,7 +57,7 @@ func (s source) job(ctx context.Context, listed *watershedv1.Job) (query.Relatio
 			return query.Relation{}, err
 		}
 	}
-	j.setColumns(listed.GetDates(), listed.GetDocuments())
+	j.setColumns(listedTypes(listed))
 	r := query.Relation{Name: j.name, FromSQL: listed.GetFromSql(), Columns: j.columns, Own: j.own(), Edges: firstKey, Scan: j.scan, Part: j.part, Changes: j.changes()}
 	if listed.GetRegional() != nil && s.locate != nil {
 		r.Scan, r.Part, r.Changes = j.scanLocated(s.locate), j.partLocated(s.locate), nil
@@ -66,8 +65,8 @@ func (s source) job(ctx context.Context, listed *watershedv1.Job) (query.Relatio
 	return r, nil
 }
 
-// setColumns derives the columns from those that are listed.
-func (j *job) setColumns(dates, documents []string) {
+// setColumns derives the columns from those that are listed, and from their types in SQL.
+func (j *job) setColumns(types map[string]sqltype.Type) {
 	j.columns = slices.Concat(
 		[]query.Column{{Name: "window_start", Type: timeType}, {Name: "window_end", Type: timeType}},
 		columnsOf(j.listed.GetKey(), j.listed.GetKeyTypes(), true),
@@ -79,13 +78,17 @@ func (j *job) setColumns(dates, documents []string) {
 		}
 	}
 	for i, c := range j.columns {
-		if c.Type.IsTime() && slices.Contains(dates, c.Name) {
-			j.columns[i].Type = sqltype.Of(sqltype.Date)
-		}
-		if c.Type.Base() == sqltype.Text && slices.Contains(documents, c.Name) {
-			j.columns[i].Type = scalar.JSONText
+		if declared, ok := types[c.Name]; ok {
+			j.columns[i].Type = refined(c.Type, declared, j.isUntyped(i))
 		}
 	}
+}
+
+// isUntyped reports whether the job does not determine how the values of a column are held.
+func (j *job) isUntyped(column int) bool {
+	types := slices.Concat(j.listed.GetKeyTypes(), j.listed.GetValueTypes())
+	at := column - firstKey
+	return at >= 0 && at < len(types) && types[at].GetKind() == watershedv1.ColumnType_KIND_ANY
 }
 
 // own returns the relation's Own.
@@ -111,7 +114,7 @@ func (j *job) part(ctx context.Context, name string) (_ query.Relation, err erro
 	if err != nil {
 		return query.Relation{}, err
 	}
-	part.setColumns(nil, nil)
+	part.setColumns(nil)
 	return query.Relation{Name: j.name + "." + name, Columns: part.columns, Scan: part.scan, Changes: part.changes()}, nil
 }
 

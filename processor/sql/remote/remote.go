@@ -101,7 +101,7 @@ func withServing(jobs []*watershedv1.Job) []*watershedv1.Job {
 		name := l.GetTimeline()[len(l.GetTimeline())-1].GetGeneration()
 		first := len(l.GetGenerations()) == 1 && name == j.GetName()+"-v1"
 		if !first && !slices.ContainsFunc(jobs, func(other *watershedv1.Job) bool { return other.GetName() == name }) {
-			jobs = append(jobs, &watershedv1.Job{Name: name, Columns: j.GetColumns(), FromSql: j.GetFromSql(), Dates: j.GetDates(), Documents: j.GetDocuments(),
+			jobs = append(jobs, &watershedv1.Job{Name: name, Columns: j.GetColumns(), FromSql: j.GetFromSql(), Types: j.GetTypes(), Dates: j.GetDates(), Documents: j.GetDocuments(),
 				Regional: j.GetRegional()})
 		}
 	}

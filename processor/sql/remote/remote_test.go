@@ -24,6 +24,7 @@ import (
 // node has the job `rides`, and answers each read with all its rows. Tests in package region read real nodes.
 type node struct {
 	columns *watershedv1.Columns
+	types   map[string]string
 	rows    []*watershedv1.Row
 	older   bool  // it lists no columns
 	cut     bool  // its streams lack their last message
@@ -70,7 +71,7 @@ func (n *node) note(call string, s *watershedv1.Selection) {
 func (n *node) Invoke(_ context.Context, _ string, in, out any, _ ...grpc.CallOption) error {
 	switch out := out.(type) {
 	case *watershedv1.ListJobsResponse:
-		out.Jobs = []*watershedv1.Job{{Name: "clean", Pipe: true}, {Name: "folding"}, {Name: "rides", Lineage: n.lineage}}
+		out.Jobs = []*watershedv1.Job{{Name: "clean", Pipe: true}, {Name: "folding"}, {Name: "rides", Lineage: n.lineage, Types: n.types}}
 		if !n.older {
 			out.Jobs[2].Columns = proto.CloneOf(n.columns)
 		}

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -22,15 +23,15 @@ type Source struct {
 	Columns []string
 	Members []string // of the job's rows, for each column
 
-	File             []byte
-	Listed           *watershedv1.Columns
-	Dates, Documents []string
+	File   []byte
+	Listed *watershedv1.Columns
+	Types  map[string]sqltype.Type // of the members
 }
 
 // Relation returns the rows that the source's topic has in the region of the node behind conn.
 func (s Source) Relation(conn grpc.ClientConnInterface) query.Relation {
 	j := &job{name: s.Name, listed: s.Listed}
-	j.setColumns(s.Dates, s.Documents)
+	j.setColumns(s.Types)
 	r := query.Relation{Name: s.Name, Table: true}
 	var places []int // of the source's columns among the job's
 	for i, member := range s.Members {

@@ -51,6 +51,39 @@ func typeOf(t *watershedv1.ColumnType, key bool) sqltype.Type {
 	return sqltype.Type{Kind: sqltype.Any}
 }
 
+// listedTypes returns what the columns of a job are to SQL. A node of the previous release lists only dates and JSON.
+func listedTypes(j *watershedv1.Job) map[string]sqltype.Type {
+	types := map[string]sqltype.Type{}
+	for _, name := range j.GetDates() {
+		types[name] = sqltype.Of(sqltype.Date)
+	}
+	for _, name := range j.GetDocuments() {
+		types[name] = sqltype.Of(sqltype.JSON)
+	}
+	for name, notation := range j.GetTypes() {
+		if t, ok := sqltype.Parse(notation); ok {
+			types[name] = t
+		}
+	}
+	return types
+}
+
+// refined returns the type of a column, given the one that follows from how its values are held, and the one that its job declares.
+func refined(held, declared sqltype.Type, untyped bool) sqltype.Type {
+	switch {
+	case declared.Kind == sqltype.Any:
+		return held
+	case declared.IsTime() && (held.IsTime() || held.Kind == sqltype.Text || untyped):
+		declared.Micros = !declared.IsDate() && (held.Micros || !held.IsTime())
+		return declared
+	case held.Kind == sqltype.Decimal && declared.Kind == sqltype.Decimal && held.Scale >= 0:
+		return held
+	case untyped, held.Base() == declared.Base(), held.Kind.IsNumber() && declared.Kind.IsNumber():
+		return declared
+	}
+	return held
+}
+
 // unpackTimes replaces the numbers that stand for times in a stage's row.
 func unpackTimes(values []*watershedv1.Value, types []*watershedv1.ColumnType) {
 	for i, v := range values {

@@ -208,6 +208,7 @@ func (t *translator) cast(e *sql.Cast) Expr {
 	if namesLocalTime(e.To) {
 		to.Kind = sqltype.Timestamp
 	}
+	to.Verbatim = e.To.Name == "json"
 	to.Micros = to.IsTime() && (len(e.To.Args) == 0 || e.To.Args[0] > 3)
 	x := t.castTo(e, to)
 	if IsPadded(e.To) {
@@ -262,6 +263,8 @@ func (t *translator) castTo(e *sql.Cast, to Type) Expr {
 		from = Timestamptz // for the advice
 	case to.Base() == Text && x.Type.Kind == sqltype.Inet:
 		return t.formula(e, "host($1) || '/' || masklen($1)", x)
+	case to.Kind == Text && x.Type.IsJSON():
+		return asText(x)
 	case to.Kind == Bool && from == Text:
 		return Call("bool", to, x)
 	case x.Type.Wide && to.Kind == Float:
@@ -319,7 +322,7 @@ func (t *translator) asNumber(x Expr, to Type) Expr {
 func asText(x Expr) Expr {
 	switch typ := (Type{Kind: Text}); {
 	case x.Type.Base() == Text || x.Type.Kind == Unknown:
-		return x.As(typ)
+		return printedJSON(x).As(typ)
 	case !x.Type.IsTime():
 		return Call("string", typ, x)
 	default:

@@ -188,7 +188,7 @@ func arrayOfItems(list Type) Type {
 	item := list.Inner.Parts[0]
 	element.Inner = cmp.Or(item.Nested, item.Inner)
 	if item.IsJSON() || item.Kind == sqltype.Timestamp {
-		element.Kind = item.Kind
+		element.Kind, element.Verbatim = item.Kind, item.Verbatim
 	}
 	array := sqltype.ArrayOf(element)
 	if !item.IsDate() { // a list has dates as times, and an array as their texts

@@ -15,8 +15,32 @@ import (
 // This file gives JSON the equality and the order of PostgreSQL's jsonb. A value keeps its spelling until it is compared, since sinks
 // get that spelling.
 
-// JSONText is JSON that the clients of reads get as a text, as they do a job's columns. Beside what is no JSON it acts as one.
-var JSONText = Type{Kind: sqltype.JSON, Alias: "text"}
+// verbatimType is PostgreSQL's json. It differs from jsonb only in its text, and in what clients are told.
+var verbatimType = Type{Kind: sqltype.JSON, Verbatim: true}
+
+func isJSONB(t Type) bool { return t.IsJSON() && !t.Verbatim }
+
+// printedJSON returns a jsonb with the text that PostgreSQL gives it, and all else as it is.
+func printedJSON(x Expr) Expr {
+	if !isJSONB(x.Type) || x.Equal(Null) {
+		return x
+	}
+	return Call("jsonb_string", x.Type, x)
+}
+
+// partOf returns the type of a part of JSON. That of a text is a json.
+func partOf(whole Type) Type { return Type{Kind: sqltype.JSON, Verbatim: !isJSONB(whole)} }
+
+// givesVerbatim has the functions that give a json, as they do in PostgreSQL.
+var givesVerbatim = []string{"to_json", "row_to_json", "json_build_object", "json_build_array", "json_object", "json_array", "json_query", jsonMerged}
+
+// asNamed gives the result of a function the type json or jsonb, if its name says which.
+func asNamed(function string, x Expr) Expr {
+	if verbatim := slices.Contains(givesVerbatim, function); x.Type.IsJSON() && (verbatim || strings.Contains(function, "jsonb")) {
+		x.Type.Verbatim = verbatim
+	}
+	return x
+}
 
 // jsonPlaces returns the pattern by which a job file's functions find the JSON in a value, or "" if there is none.
 func jsonPlaces(t Type) string { return placesPattern(t, false) }
@@ -117,7 +141,7 @@ func (t *translator) comparedAs(form func(Expr, Type) Expr, list []sql.Expr, ope
 		written, constant := text(x)
 		switch {
 		case !constant || expr.IsJSON(written):
-		case slices.ContainsFunc(operands, isOnlyJSON):
+		case slices.ContainsFunc(operands, func(x Expr) bool { return x.Type.IsJSON() }):
 			t.fail(list[i], sql.WrongValue, `JSON such as '"a"'; or ->> in place of ->, which gives a text`, "'%s' is no json", strict.Shorten(written))
 		default:
 			return operands
@@ -126,18 +150,12 @@ func (t *translator) comparedAs(form func(Expr, Type) Expr, list []sql.Expr, ope
 	return lists.Map(operands, func(x Expr) Expr { return form(x, of.Type) })
 }
 
-// isOnlyJSON reports whether an expression is JSON that no client takes for a text.
-func isOnlyJSON(x Expr) bool { return x.Type.IsJSON() && x.Type.Alias == "" }
-
 // jsonLiteral returns a text in quotes as JSON, and reports whether it is that and its place wants it.
 func (t *translator) jsonLiteral(e *sql.Literal, want Type) (Expr, bool) {
 	if !want.IsJSON() || !expr.IsJSON(e.Text) {
 		return Null, false
 	}
-	if t.reader != nil {
-		return Quoted(e.Text).As(JSONText), true
-	}
-	return Quoted(e.Text).As(jsonType), true
+	return Quoted(e.Text).As(partOf(want)), true
 }
 
 // asJSON casts a text. Earlier versions give null for one that is not valid.
@@ -155,14 +173,10 @@ func (t *translator) joinedJSON(e *sql.Binary, x, y Expr) (Expr, bool) {
 		s, _ := text(x)
 		return x.Type.IsJSON() || (isUntyped(written) && expr.IsJSON(s))
 	}
-	if !isJSON(e.X, x) || !isJSON(e.Y, y) || (!isOnlyJSON(x) && !isOnlyJSON(y)) {
+	if !isJSON(e.X, x) || !isJSON(e.Y, y) || (!x.Type.IsJSON() && !y.Type.IsJSON()) {
 		return Null, false
 	}
-	typ := jsonType
-	if t.reader != nil && (!isOnlyJSON(x) || !isOnlyJSON(y)) {
-		typ = JSONText
-	}
-	return Call("json_concat", typ, Row(x, y)), true
+	return Call("json_concat", jsonType, Row(x, y)), true
 }
 
 // withoutNames translates JSON minus a name or an array of names, and reports whether it is that.
@@ -198,7 +212,7 @@ const (
 
 	jsonOrNull = "JSON value"
 	jsonPair   = "JSON pair"
-	jsonMerged = "JSON object"
+	jsonMerged = "merged json"
 )
 
 var documentFunctions = map[string]function{
@@ -224,6 +238,9 @@ func composedJSON(c *sql.Call) sql.Expr {
 	items := *c
 	items.Name = "array_agg"
 	items.Args = []sql.Expr{&sql.Call{Pos: c.Pos, Name: item, Args: c.Args}}
+	if strings.HasPrefix(c.Name, "jsonb") {
+		finish = strings.Replace(finish, "json", "jsonb", 1)
+	}
 	list := composed(&items, listedOnce)
 	if list == nil {
 		return nil

@@ -124,7 +124,7 @@ func (t *translator) call(c *sql.Call) Expr {
 	case given > expr.MaxArguments && !inPieces[c.Name]:
 		return t.fail(c, sql.TooComplex, fmt.Sprintf("at most %d", expr.MaxArguments), "cannot pass %d arguments to function %s", given, c.Name)
 	case f.takes == nil && (given > 0 || strings.Contains(c.Name, "_build_")):
-		return f.write(t, c, nil)
+		return asNamed(c.Name, f.write(t, c, nil))
 	case f.takes == nil || given > len(f.takes) || given < len(f.takes)-f.optional:
 		return t.misuse(c)
 	}
@@ -132,7 +132,7 @@ func (t *translator) call(c *sql.Call) Expr {
 	for i := range args {
 		args[i] = t.argument(c, i, f.takes[i])
 	}
-	return f.write(t, c, args)
+	return asNamed(c.Name, f.write(t, c, args))
 }
 
 // RefuseUnknown returns the error for a call of what is neither a function nor an aggregate, and nil for other calls.

@@ -15,8 +15,8 @@ import (
 var jsonFunctions = map[string]function{
 	"json_value":             {"json_value(s, '$.a[0]')", []Kind{Text, Text, Any, Any}, 2, jsonValue},
 	"json_exists":            {"json_exists(s, '$.a[0]')", []Kind{Text, Text}, 0, means("CASE WHEN $1 IS NOT NULL THEN json_query($1, $2) IS NOT NULL END")},
-	"json_items":             {"json_items(s)", []Kind{Text}, 0, jsonItems(jsonType, False)},
-	"json_items_text":        {"json_items_text(s)", []Kind{Text}, 0, jsonItems(Type{Kind: Text}, True)},
+	"json_items":             {"json_items(s)", []Kind{Text}, 0, jsonItems},
+	"json_items_text":        {"json_items_text(s)", []Kind{Text}, 0, jsonItemsText},
 	"json_extract_path":      {"json_extract_path(s, 'a', 'b')", nil, 0, jsonExtract},
 	"json_extract_path_text": {"json_extract_path_text(s, 'a', 'b')", nil, 0, jsonExtract},
 	"json_object":            {"json_object('a' VALUE x, 'b' VALUE y)", nil, 0, jsonObject},
@@ -67,10 +67,12 @@ func jsonQuery(t *translator, c *sql.Call, args []Expr) Expr {
 	return Call("json_query", jsonType, args[0], path)
 }
 
-func jsonItems(element Type, asTexts Expr) writer {
-	return func(_ *translator, _ *sql.Call, args []Expr) Expr {
-		return Call("json_items", sqltype.ArrayOf(element), args[0], asTexts)
-	}
+func jsonItems(_ *translator, _ *sql.Call, args []Expr) Expr {
+	return Call("json_items", sqltype.ArrayOf(partOf(args[0].Type)), args[0], False)
+}
+
+func jsonItemsText(_ *translator, _ *sql.Call, args []Expr) Expr {
+	return Call("json_items", sqltype.ArrayOf(Type{Kind: Text}), printedJSON(args[0]), True)
 }
 
 func pathItems(t *translator, c *sql.Call, args []Expr) Expr {
@@ -110,20 +112,28 @@ func (t *translator) jsonOperator(e *sql.Binary) Expr {
 		if at.Type.Kind != Int {
 			at = t.require(e.Y, at, Text, "the right of "+e.Op)
 		}
-		x = Call("json_get", jsonType, x, at)
+		x = Call("json_get", partOf(x.Type), x, at)
 	}
 	if strings.HasSuffix(e.Op, ">>") {
-		return Call("json_text", Type{Kind: Text}, x)
+		return unquoted(x)
 	}
 	return x
+}
+
+// unquoted returns JSON as ->> does.
+func unquoted(x Expr) Expr {
+	if isJSONB(x.Type) {
+		return Call("jsonb_text", Type{Kind: Text}, x)
+	}
+	return Call("json_text", Type{Kind: Text}, x)
 }
 
 // descend follows names. One that is a number also counts the items of an array.
 func descend(x Expr, names []string) Expr {
 	for _, name := range names {
-		member := Call("json_get", jsonType, x, Quoted(name))
+		member := Call("json_get", partOf(x.Type), x, Quoted(name))
 		if index, err := strconv.ParseInt(name, 10, 32); err == nil {
-			member = Call("coalesce", jsonType, Call("json_get", jsonType, x, Whole(index)), member)
+			member = Call("coalesce", member.Type, Call("json_get", partOf(x.Type), x, Whole(index)), member)
 		}
 		x = member
 		if x.root.size > expr.MaxLongBytes { // it is refused
@@ -136,7 +146,7 @@ func descend(x Expr, names []string) Expr {
 func jsonExtract(t *translator, c *sql.Call, _ []Expr) Expr {
 	x := descend(t.argument(c, 0, Text), lists.Map(c.Args[1:], func(e sql.Expr) string { return t.constant(e, "a name") }))
 	if strings.HasSuffix(c.Name, "_text") {
-		return Call("json_text", Type{Kind: Text}, x)
+		return unquoted(x)
 	}
 	return x
 }

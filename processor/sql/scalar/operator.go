@@ -159,9 +159,6 @@ func (t *translator) concatenation(e *sql.Binary) Expr {
 	if joined, ok := t.joinedJSON(e, x, y); ok {
 		return joined
 	}
-	if isOnlyJSON(x) && isOnlyJSON(y) {
-		return t.fail(e, sql.Unsupported, "json_object(...), or casts to text", "|| of JSON is not supported")
-	}
 	if t.reader != nil && x.root.form == textForm && y.root.form == textForm { // drivers put patterns together so
 		return Quoted(x.root.name + y.root.name)
 	}

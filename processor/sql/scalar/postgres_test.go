@@ -65,6 +65,7 @@ var grammar = map[byte][]string{
 		"to_jsonb(array_remove(ARRAY[{o}, {o}, {o}], {o}))"},
 	'M': {"{O} {c} {O}", "{o} {c} {o}", "{O} {c} '{50|1.00|\"a\"|null|true|[]|[1, 2]}'", "{O} IS {|NOT} DISTINCT FROM {O}", "{O} {|NOT} IN ({O}, '1e2', '[1,2.0]')",
 		"{O} BETWEEN {O} AND {O}", "ARRAY[{o}, {o}] = ARRAY[{o}, {o}]", "array_position(ARRAY[{o}, {o}], coalesce({O}, '9.0'))::bigint", "CASE {O} WHEN {O} THEN 'same'::text END", "jsonb_typeof({O})",
+		"{O}::text", "md5({O}::text)", "{O} ->> {'a'|'bb'|1}", "concat({O}, 'x')",
 		"{L} {c} {{L|T}}", "{L} {c} '2026-03-29 02:30{|+02}'", "{L}::text", "concat({L}, '') || {L}", "({L} AT TIME ZONE {z})::text", "timezone({z}, {L})", "{L}::timestamptz::text",
 		"date_trunc('{hour|day}', {L}, {z})::text", "date_trunc('month', {L}::date)::text", "coalesce({L}, {T})::text", "extract({epoch|hour|dow} FROM {L})::float8",
 		"to_char({L} AT TIME ZONE {z}{| AT TIME ZONE 'UTC'}, 'YYYY-MM-DD HH24:MI TZH:TZM')", "to_timestamp('{5/7|12/31|05/7}/2019 {9:05|09:5|23:59}', 'MM/DD/YYYY HH24:MI')",

@@ -10,8 +10,8 @@ import (
 // seriesFunctions give the rows of PostgreSQL's set-returning functions as arrays, which UNNEST takes apart.
 var seriesFunctions = map[string]function{
 	"series_array":          {"generate_series(1, 10), or two times and an interval", nil, 0, seriesArray},
-	"json_entries":          {"json_entries(s)", []Kind{Text}, 0, jsonEntries(jsonType, False)},
-	"json_entries_text":     {"json_entries_text(s)", []Kind{Text}, 0, jsonEntries(Type{Kind: Text}, True)},
+	"json_entries":          {"json_entries(s)", []Kind{Text}, 0, jsonEntries},
+	"json_entries_text":     {"json_entries_text(s)", []Kind{Text}, 0, jsonEntriesText},
 	"json_names":            {"json_names(s)", []Kind{Text}, 0, jsonNames},
 	"regexp_split_to_array": {"regexp_split_to_array(s, 'pattern')", []Kind{Text, Text}, 0, regexpSplit},
 }
@@ -49,14 +49,20 @@ func (t *translator) timeSeries(c *sql.Call, stride *sql.Interval) Expr {
 	return Call("series", sqltype.ArrayOf(element), ticks(bounds[0], fine), ticks(bounds[1], fine), Row(Whole(stride.Months), Whole(stride.Millis)))
 }
 
-func jsonEntries(value Type, asTexts Expr) writer {
-	return func(_ *translator, _ *sql.Call, args []Expr) Expr {
-		return Call("json_entries", sqltype.ArrayOf(sqltype.ListOf(PairForm, Type{Kind: Text}, value)), args[0], asTexts)
-	}
+func entriesOf(value Type) Type {
+	return sqltype.ArrayOf(sqltype.ListOf(PairForm, Type{Kind: Text}, value))
+}
+
+func jsonEntries(_ *translator, _ *sql.Call, args []Expr) Expr {
+	return Call("json_entries", entriesOf(partOf(args[0].Type)), args[0], False)
+}
+
+func jsonEntriesText(_ *translator, _ *sql.Call, args []Expr) Expr {
+	return Call("json_entries", entriesOf(Type{Kind: Text}), printedJSON(args[0]), True)
 }
 
 func jsonNames(t *translator, c *sql.Call, args []Expr) Expr {
-	return Call("pluck", sqltype.ArrayOf(Type{Kind: Text}), jsonEntries(jsonType, False)(t, c, args), Whole(0))
+	return Call("pluck", sqltype.ArrayOf(Type{Kind: Text}), jsonEntries(t, c, args), Whole(0))
 }
 
 // regexpSplit puts a noncharacter in place of each match, and splits there.

@@ -1,7 +1,6 @@
 package scalar
 
 import (
-	"cmp"
 	"fmt"
 
 	"github.com/watershed-db/watershed/internal/sqltype"
@@ -136,9 +135,7 @@ func common(a, b Type) (Type, bool) {
 	case a.IsLocal() && b.IsLocal():
 		both.Kind = sqltype.Timestamp
 	}
-	if both.IsJSON() {
-		both.Alias = cmp.Or(a.Alias, b.Alias)
-	}
+	both.Verbatim = a.Verbatim && b.Verbatim
 	if jsonPlaces(a) == jsonPlaces(b) {
 		both.Inner = a.Inner
 	}

@@ -237,7 +237,7 @@ func (w *rewriting) postgresCast(x Typed, to Type) Typed {
 		offset := renamed(&sql.Call{Pos: x.Expr.Place()}, "date_format", to, w.inZone(x.Expr, []Typed{x, quoted(x.Expr, "XXX")})...)
 		return fill(x.Expr, to, "$1 || replace($2, 'Z', '+00:00')", w.postgresCast(w.onClocks(x), to), offset)
 	case from.kind == jsonb:
-		x = around(x, textType, "nullif($1::text, 'null')")
+		x = around(x, textType, "nullif($1::json::text, 'null')")
 	case to.kind == float:
 		x = exactly(x)
 	case from.isReal():

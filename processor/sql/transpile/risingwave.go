@@ -164,7 +164,7 @@ func (w *rewriting) postgresOperator(e *sql.Binary, x, y Typed) Typed {
 }
 
 // jsonText returns a part of some JSON as a text.
-func jsonText(part Typed) Typed { return around(part, textType, "json_spaced($1::text)") }
+func jsonText(part Typed) Typed { return around(part, textType, "json_spaced($1)") }
 
 // toJSONB writes values as JSON, in which all numbers but integers are doubles.
 func toJSONB(w *rewriting, c *sql.Call, args []Typed) Typed {

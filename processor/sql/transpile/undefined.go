@@ -81,7 +81,7 @@ func (w *rewriting) timeOrNull(x Typed, to Type) Typed {
 func (w *rewriting) castOrNull(x Typed, to Type) Typed {
 	switch from := x.Type; {
 	case from.kind == jsonb && to.kind == boolean:
-		return around(x, to, "CASE $1::text WHEN 'true' THEN true WHEN 'false' THEN false END")
+		return around(x, to, "CASE $1::json::text WHEN 'true' THEN true WHEN 'false' THEN false END")
 	case from.kind == jsonb && to.IsNumber(): // its numbers are doubles
 		return w.castOrNull(w.ifDefined(w.postgresCast(x, doubleType), x), to)
 	case isConstant(x.Expr):

@@ -208,7 +208,7 @@ func TestAViewReadsADeployedOne(t *testing.T) {
 		p.Deployed = running
 		files := mustOpen(t, p)
 		stored := sourcemap.Of(files[0].Text)
-		if len(files) != 1 || !sourcemap.Same(files[0].Text, want.Text) || strings.Contains(stored.SQL, "unread") || !slices.Equal(stored.Reads, []string{"sales"}) {
+		if len(files) != 1 || !sourcemap.Same(files[0].Text, want.Text) || strings.Contains(stored.SQL, "unread") || !slices.Equal(files[0].Reads, []string{"sales"}) {
 			t.Errorf("the jobs are %s, and the first has\n%s", namesOf(files), stored.SQL)
 		}
 	}

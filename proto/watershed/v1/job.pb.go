@@ -638,31 +638,33 @@ type Job struct {
 	Sources       []*JobSource           `protobuf:"bytes,5,rep,name=sources,proto3" json:"sources,omitempty"`
 	Warnings      []string               `protobuf:"bytes,6,rep,name=warnings,proto3" json:"warnings,omitempty"` // e.g. a topic that does not exist
 	Pipe          bool                   `protobuf:"varint,7,opt,name=pipe,proto3" json:"pipe,omitempty"`
-	LeftOut       []*LeftOut             `protobuf:"bytes,8,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"`                 // the latest of each input and outcome, among the sources that the answering region reads
-	Stalls        []*Stall               `protobuf:"bytes,9,rep,name=stalls,proto3" json:"stalls,omitempty"`                                  // only Show fills it
-	Columns       *Columns               `protobuf:"bytes,10,opt,name=columns,proto3" json:"columns,omitempty"`                               // of its rows, in List and Show; unset if StateService can't read it, and from older builds
-	Lineage       *Lineage               `protobuf:"bytes,11,opt,name=lineage,proto3" json:"lineage,omitempty"`                               // in List and Show; unset from older builds
-	Progress      *Progress              `protobuf:"bytes,12,opt,name=progress,proto3" json:"progress,omitempty"`                             // only Show of one generation fills it, such as NAME-v2
-	Repairs       []*SinkRepair          `protobuf:"bytes,30,rep,name=repairs,proto3" json:"repairs,omitempty"`                               // those that are owed, and sinks that may not be read; only Show fills it
-	Sql           string                 `protobuf:"bytes,40,opt,name=sql,proto3" json:"sql,omitempty"`                                       // that file was translated from, as its author wrote it; only Show fills it
-	Doubts        []string               `protobuf:"bytes,41,rep,name=doubts,proto3" json:"doubts,omitempty"`                                 // those of warnings that say why records may not count as the job means them to
-	Outage        *Outage                `protobuf:"bytes,20,opt,name=outage,proto3" json:"outage,omitempty"`                                 // unset unless some of its sources are left out
-	Edition       string                 `protobuf:"bytes,80,opt,name=edition,proto3" json:"edition,omitempty"`                               // never set
-	Translation   string                 `protobuf:"bytes,81,opt,name=translation,proto3" json:"translation,omitempty"`                       // never set
-	SourceMap     []byte                 `protobuf:"bytes,83,opt,name=source_map,json=sourceMap,proto3" json:"source_map,omitempty"`          // the comment that follows file where it is stored, and ties it to sql; only Show fills it
-	Additions     []*Addition            `protobuf:"bytes,21,rep,name=additions,proto3" json:"additions,omitempty"`                           // only Show fills it
-	FromSql       bool                   `protobuf:"varint,45,opt,name=from_sql,json=fromSql,proto3" json:"from_sql,omitempty"`               // file was translated from SQL
-	Dates         []string               `protobuf:"bytes,46,rep,name=dates,proto3" json:"dates,omitempty"`                                   // the columns of KIND_TIME that are dates in that SQL, and so midnights of UTC; only List fills it
-	Documents     []string               `protobuf:"bytes,49,rep,name=documents,proto3" json:"documents,omitempty"`                           // the columns of KIND_TEXT that are JSON in that SQL; only List fills it
-	Regional      *Regional              `protobuf:"bytes,70,opt,name=regional,proto3" json:"regional,omitempty"`                             // unset for a global job
-	Teams         []string               `protobuf:"bytes,47,rep,name=teams,proto3" json:"teams,omitempty"`                                   // that may edit it by a grant in the answering node's file; only List fills it
-	WarningParts  []*WarningParts        `protobuf:"bytes,48,rep,name=warning_parts,json=warningParts,proto3" json:"warning_parts,omitempty"` // of warnings; one without parts counts as a quote of records
-	Shards        *ShardRange            `protobuf:"bytes,82,opt,name=shards,proto3" json:"shards,omitempty"`                                 // that hold its keys; unset for a pipe, with files_only, and from older builds
-	Autoscale     *Autoscale             `protobuf:"bytes,90,opt,name=autoscale,proto3" json:"autoscale,omitempty"`                           // unset unless its parallelism is auto and it can widen; only Show fills it
-	Reads         []*Dependency          `protobuf:"bytes,91,rep,name=reads,proto3" json:"reads,omitempty"`                                   // the materialized views that its SQL reads; List fills it only with with_reads
-	ReadBy        []*Dependency          `protobuf:"bytes,92,rep,name=read_by,json=readBy,proto3" json:"read_by,omitempty"`                   // the jobs that read it, as far as the caller may see them; only Show fills it
-	Stored        []string               `protobuf:"bytes,94,rep,name=stored,proto3" json:"stored,omitempty"`                                 // how an earlier release has laid out its state and its sinks; only Show fills it
-	Cut           *Cut                   `protobuf:"bytes,93,opt,name=cut,proto3" json:"cut,omitempty"`                                       // unset unless the job is consistent; only Show fills it
+	LeftOut       []*LeftOut             `protobuf:"bytes,8,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"`                                                         // the latest of each input and outcome, among the sources that the answering region reads
+	Stalls        []*Stall               `protobuf:"bytes,9,rep,name=stalls,proto3" json:"stalls,omitempty"`                                                                          // only Show fills it
+	Columns       *Columns               `protobuf:"bytes,10,opt,name=columns,proto3" json:"columns,omitempty"`                                                                       // of its rows, in List and Show; unset if StateService can't read it, and from older builds
+	Lineage       *Lineage               `protobuf:"bytes,11,opt,name=lineage,proto3" json:"lineage,omitempty"`                                                                       // in List and Show; unset from older builds
+	Progress      *Progress              `protobuf:"bytes,12,opt,name=progress,proto3" json:"progress,omitempty"`                                                                     // only Show of one generation fills it, such as NAME-v2
+	Repairs       []*SinkRepair          `protobuf:"bytes,30,rep,name=repairs,proto3" json:"repairs,omitempty"`                                                                       // those that are owed, and sinks that may not be read; only Show fills it
+	Sql           string                 `protobuf:"bytes,40,opt,name=sql,proto3" json:"sql,omitempty"`                                                                               // that file was translated from, as its author wrote it; only Show fills it
+	Doubts        []string               `protobuf:"bytes,41,rep,name=doubts,proto3" json:"doubts,omitempty"`                                                                         // those of warnings that say why records may not count as the job means them to
+	Outage        *Outage                `protobuf:"bytes,20,opt,name=outage,proto3" json:"outage,omitempty"`                                                                         // unset unless some of its sources are left out
+	Edition       string                 `protobuf:"bytes,80,opt,name=edition,proto3" json:"edition,omitempty"`                                                                       // never set
+	Translation   string                 `protobuf:"bytes,81,opt,name=translation,proto3" json:"translation,omitempty"`                                                               // never set
+	SourceMap     []byte                 `protobuf:"bytes,83,opt,name=source_map,json=sourceMap,proto3" json:"source_map,omitempty"`                                                  // the comment that follows file where it is stored, and ties it to sql; only Show fills it
+	Additions     []*Addition            `protobuf:"bytes,21,rep,name=additions,proto3" json:"additions,omitempty"`                                                                   // only Show fills it
+	FromSql       bool                   `protobuf:"varint,45,opt,name=from_sql,json=fromSql,proto3" json:"from_sql,omitempty"`                                                       // file was translated from SQL
+	Dates         []string               `protobuf:"bytes,46,rep,name=dates,proto3" json:"dates,omitempty"`                                                                           // the columns of KIND_TIME that are dates in that SQL, and so midnights of UTC; only List fills it
+	Documents     []string               `protobuf:"bytes,49,rep,name=documents,proto3" json:"documents,omitempty"`                                                                   // the columns of KIND_TEXT that are JSON in that SQL; only List fills it
+	Types         map[string]string      `protobuf:"bytes,95,rep,name=types,proto3" json:"types,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // what the columns are to SQL, by name, as the job file spells it; only List fills it
+	ViewName      string                 `protobuf:"bytes,96,opt,name=view_name,json=viewName,proto3" json:"view_name,omitempty"`                                                     // the name of the view as SQL spells it, unless that is the job's with underscores
+	Regional      *Regional              `protobuf:"bytes,70,opt,name=regional,proto3" json:"regional,omitempty"`                                                                     // unset for a global job
+	Teams         []string               `protobuf:"bytes,47,rep,name=teams,proto3" json:"teams,omitempty"`                                                                           // that may edit it by a grant in the answering node's file; only List fills it
+	WarningParts  []*WarningParts        `protobuf:"bytes,48,rep,name=warning_parts,json=warningParts,proto3" json:"warning_parts,omitempty"`                                         // of warnings; one without parts counts as a quote of records
+	Shards        *ShardRange            `protobuf:"bytes,82,opt,name=shards,proto3" json:"shards,omitempty"`                                                                         // that hold its keys; unset for a pipe, with files_only, and from older builds
+	Autoscale     *Autoscale             `protobuf:"bytes,90,opt,name=autoscale,proto3" json:"autoscale,omitempty"`                                                                   // unset unless its parallelism is auto and it can widen; only Show fills it
+	Reads         []*Dependency          `protobuf:"bytes,91,rep,name=reads,proto3" json:"reads,omitempty"`                                                                           // the materialized views that its SQL reads; List fills it only with with_reads
+	ReadBy        []*Dependency          `protobuf:"bytes,92,rep,name=read_by,json=readBy,proto3" json:"read_by,omitempty"`                                                           // the jobs that read it, as far as the caller may see them; only Show fills it
+	Stored        []string               `protobuf:"bytes,94,rep,name=stored,proto3" json:"stored,omitempty"`                                                                         // how an earlier release has laid out its state and its sinks; only Show fills it
+	Cut           *Cut                   `protobuf:"bytes,93,opt,name=cut,proto3" json:"cut,omitempty"`                                                                               // unset unless the job is consistent; only Show fills it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -856,6 +858,20 @@ func (x *Job) GetDocuments() []string {
 		return x.Documents
 	}
 	return nil
+}
+
+func (x *Job) GetTypes() map[string]string {
+	if x != nil {
+		return x.Types
+	}
+	return nil
+}
+
+func (x *Job) GetViewName() string {
+	if x != nil {
+		return x.ViewName
+	}
+	return ""
 }
 
 func (x *Job) GetRegional() *Regional {
@@ -3024,7 +3040,8 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\x05sinks\x18\x1e \x01(\v2\x19.watershed.v1.SinkChangesR\x05sinks\"=\n" +
 	"\vSinkChanges\x12\x14\n" +
 	"\x05added\x18\x01 \x03(\tR\x05added\x12\x18\n" +
-	"\aremoved\x18\x02 \x03(\tR\aremoved\"\xbb\t\n" +
+	"\aremoved\x18\x02 \x03(\tR\aremoved\"\xc6\n" +
+	"\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
 	"\n" +
@@ -3053,6 +3070,8 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\bfrom_sql\x18- \x01(\bR\afromSql\x12\x14\n" +
 	"\x05dates\x18. \x03(\tR\x05dates\x12\x1c\n" +
 	"\tdocuments\x181 \x03(\tR\tdocuments\x122\n" +
+	"\x05types\x18_ \x03(\v2\x1c.watershed.v1.Job.TypesEntryR\x05types\x12\x1b\n" +
+	"\tview_name\x18` \x01(\tR\bviewName\x122\n" +
 	"\bregional\x18F \x01(\v2\x16.watershed.v1.RegionalR\bregional\x12\x14\n" +
 	"\x05teams\x18/ \x03(\tR\x05teams\x12?\n" +
 	"\rwarning_parts\x180 \x03(\v2\x1a.watershed.v1.WarningPartsR\fwarningParts\x120\n" +
@@ -3061,7 +3080,11 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\x05reads\x18[ \x03(\v2\x18.watershed.v1.DependencyR\x05reads\x121\n" +
 	"\aread_by\x18\\ \x03(\v2\x18.watershed.v1.DependencyR\x06readBy\x12\x16\n" +
 	"\x06stored\x18^ \x03(\tR\x06stored\x12#\n" +
-	"\x03cut\x18] \x01(\v2\x11.watershed.v1.CutR\x03cut\"4\n" +
+	"\x03cut\x18] \x01(\v2\x11.watershed.v1.CutR\x03cut\x1a8\n" +
+	"\n" +
+	"TypesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"4\n" +
 	"\n" +
 	"Dependency\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
@@ -3277,7 +3300,7 @@ func file_watershed_v1_job_proto_rawDescGZIP() []byte {
 	return file_watershed_v1_job_proto_rawDescData
 }
 
-var file_watershed_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
+var file_watershed_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
 var file_watershed_v1_job_proto_goTypes = []any{
 	(*ValidateJobRequest)(nil),  // 0: watershed.v1.ValidateJobRequest
 	(*ValidateJobResponse)(nil), // 1: watershed.v1.ValidateJobResponse
@@ -3315,9 +3338,10 @@ var file_watershed_v1_job_proto_goTypes = []any{
 	(*ShowJobResponse)(nil),     // 33: watershed.v1.ShowJobResponse
 	(*DeleteJobRequest)(nil),    // 34: watershed.v1.DeleteJobRequest
 	(*DeleteJobResponse)(nil),   // 35: watershed.v1.DeleteJobResponse
-	(*Columns)(nil),             // 36: watershed.v1.Columns
-	(*SourcePoint)(nil),         // 37: watershed.v1.SourcePoint
-	(*ShardState)(nil),          // 38: watershed.v1.ShardState
+	nil,                         // 36: watershed.v1.Job.TypesEntry
+	(*Columns)(nil),             // 37: watershed.v1.Columns
+	(*SourcePoint)(nil),         // 38: watershed.v1.SourcePoint
+	(*ShardState)(nil),          // 39: watershed.v1.ShardState
 }
 var file_watershed_v1_job_proto_depIdxs = []int32{
 	3,  // 0: watershed.v1.ValidateJobRequest.together:type_name -> watershed.v1.JobFile
@@ -3331,58 +3355,59 @@ var file_watershed_v1_job_proto_depIdxs = []int32{
 	28, // 8: watershed.v1.Job.sources:type_name -> watershed.v1.JobSource
 	25, // 9: watershed.v1.Job.left_out:type_name -> watershed.v1.LeftOut
 	27, // 10: watershed.v1.Job.stalls:type_name -> watershed.v1.Stall
-	36, // 11: watershed.v1.Job.columns:type_name -> watershed.v1.Columns
+	37, // 11: watershed.v1.Job.columns:type_name -> watershed.v1.Columns
 	19, // 12: watershed.v1.Job.lineage:type_name -> watershed.v1.Lineage
 	16, // 13: watershed.v1.Job.progress:type_name -> watershed.v1.Progress
 	26, // 14: watershed.v1.Job.repairs:type_name -> watershed.v1.SinkRepair
 	15, // 15: watershed.v1.Job.outage:type_name -> watershed.v1.Outage
 	18, // 16: watershed.v1.Job.additions:type_name -> watershed.v1.Addition
-	14, // 17: watershed.v1.Job.regional:type_name -> watershed.v1.Regional
-	13, // 18: watershed.v1.Job.warning_parts:type_name -> watershed.v1.WarningParts
-	11, // 19: watershed.v1.Job.shards:type_name -> watershed.v1.ShardRange
-	12, // 20: watershed.v1.Job.autoscale:type_name -> watershed.v1.Autoscale
-	9,  // 21: watershed.v1.Job.reads:type_name -> watershed.v1.Dependency
-	9,  // 22: watershed.v1.Job.read_by:type_name -> watershed.v1.Dependency
-	10, // 23: watershed.v1.Job.cut:type_name -> watershed.v1.Cut
-	37, // 24: watershed.v1.Cut.holder:type_name -> watershed.v1.SourcePoint
-	17, // 25: watershed.v1.Progress.copy:type_name -> watershed.v1.CopyProgress
-	37, // 26: watershed.v1.Addition.cutover:type_name -> watershed.v1.SourcePoint
-	23, // 27: watershed.v1.Lineage.generations:type_name -> watershed.v1.Generation
-	24, // 28: watershed.v1.Lineage.timeline:type_name -> watershed.v1.Segment
-	22, // 29: watershed.v1.Lineage.dropped:type_name -> watershed.v1.DroppedHistory
-	21, // 30: watershed.v1.Lineage.cutovers:type_name -> watershed.v1.Cutover
-	20, // 31: watershed.v1.Lineage.rescale:type_name -> watershed.v1.Rescale
-	37, // 32: watershed.v1.Cutover.offsets:type_name -> watershed.v1.SourcePoint
-	37, // 33: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
-	29, // 34: watershed.v1.JobSource.halt:type_name -> watershed.v1.Halt
-	8,  // 35: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
-	8,  // 36: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
-	38, // 37: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
-	0,  // 38: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	4,  // 39: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	30, // 40: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
-	32, // 41: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
-	34, // 42: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	0,  // 43: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	4,  // 44: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	30, // 45: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
-	32, // 46: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
-	34, // 47: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	1,  // 48: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	6,  // 49: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	31, // 50: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
-	33, // 51: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
-	35, // 52: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	1,  // 53: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	6,  // 54: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	31, // 55: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
-	33, // 56: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
-	35, // 57: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	48, // [48:58] is the sub-list for method output_type
-	38, // [38:48] is the sub-list for method input_type
-	38, // [38:38] is the sub-list for extension type_name
-	38, // [38:38] is the sub-list for extension extendee
-	0,  // [0:38] is the sub-list for field type_name
+	36, // 17: watershed.v1.Job.types:type_name -> watershed.v1.Job.TypesEntry
+	14, // 18: watershed.v1.Job.regional:type_name -> watershed.v1.Regional
+	13, // 19: watershed.v1.Job.warning_parts:type_name -> watershed.v1.WarningParts
+	11, // 20: watershed.v1.Job.shards:type_name -> watershed.v1.ShardRange
+	12, // 21: watershed.v1.Job.autoscale:type_name -> watershed.v1.Autoscale
+	9,  // 22: watershed.v1.Job.reads:type_name -> watershed.v1.Dependency
+	9,  // 23: watershed.v1.Job.read_by:type_name -> watershed.v1.Dependency
+	10, // 24: watershed.v1.Job.cut:type_name -> watershed.v1.Cut
+	38, // 25: watershed.v1.Cut.holder:type_name -> watershed.v1.SourcePoint
+	17, // 26: watershed.v1.Progress.copy:type_name -> watershed.v1.CopyProgress
+	38, // 27: watershed.v1.Addition.cutover:type_name -> watershed.v1.SourcePoint
+	23, // 28: watershed.v1.Lineage.generations:type_name -> watershed.v1.Generation
+	24, // 29: watershed.v1.Lineage.timeline:type_name -> watershed.v1.Segment
+	22, // 30: watershed.v1.Lineage.dropped:type_name -> watershed.v1.DroppedHistory
+	21, // 31: watershed.v1.Lineage.cutovers:type_name -> watershed.v1.Cutover
+	20, // 32: watershed.v1.Lineage.rescale:type_name -> watershed.v1.Rescale
+	38, // 33: watershed.v1.Cutover.offsets:type_name -> watershed.v1.SourcePoint
+	38, // 34: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
+	29, // 35: watershed.v1.JobSource.halt:type_name -> watershed.v1.Halt
+	8,  // 36: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
+	8,  // 37: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
+	39, // 38: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
+	0,  // 39: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	4,  // 40: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	30, // 41: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
+	32, // 42: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
+	34, // 43: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	0,  // 44: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	4,  // 45: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	30, // 46: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
+	32, // 47: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
+	34, // 48: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	1,  // 49: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	6,  // 50: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	31, // 51: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
+	33, // 52: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
+	35, // 53: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	1,  // 54: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	6,  // 55: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	31, // 56: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
+	33, // 57: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
+	35, // 58: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	49, // [49:59] is the sub-list for method output_type
+	39, // [39:49] is the sub-list for method input_type
+	39, // [39:39] is the sub-list for extension type_name
+	39, // [39:39] is the sub-list for extension extendee
+	0,  // [0:39] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_job_proto_init() }
@@ -3403,7 +3428,7 @@ func file_watershed_v1_job_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_job_proto_rawDesc), len(file_watershed_v1_job_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   36,
+			NumMessages:   37,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

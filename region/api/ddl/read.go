@@ -72,7 +72,7 @@ func (api API) relationOf(ctx context.Context, c *project.Catalog, o *project.Ob
 		return unread(err)
 	}
 	rows := remote.Source{
-		Name: o.Name, File: p.File, Listed: answer.Columns(p.Last()), Dates: p.SourceMap().DateColumns(), Documents: p.SourceMap().DocumentColumns(),
+		Name: o.Name, File: p.File, Listed: answer.Columns(p.Last()), Types: p.ColumnTypes(),
 	}
 	for i, column := range files[0].Columns {
 		rows.Columns, rows.Members = append(rows.Columns, source.Columns[i].Name.Text), append(rows.Members, column.Member)

@@ -137,6 +137,7 @@ func (c *session) prepare(ctx context.Context, s *statement) error {
 		}
 		given[i] = p.Type
 	}
+	c.findDocuments(ctx, s, given)
 	plan, err := c.plan(ctx, s.command, given)
 	if err != nil {
 		return err
@@ -155,6 +156,28 @@ func (c *session) prepare(ctx context.Context, s *statement) error {
 		}
 	}
 	return nil
+}
+
+// findDocuments changes the types that are given for parameters of the type jsonb to JSON, where the statement uses them as that.
+func (c *session) findDocuments(ctx context.Context, s *statement, given []sqltype.Type) {
+	open := slices.Clone(given)
+	for i, oid := range s.oids {
+		if oid == pgtype.JSONBOID || oid == pgtype.JSONBArrayOID {
+			open[i] = sqltype.Type{}
+		}
+	}
+	if slices.Equal(open, given) {
+		return
+	}
+	plan, err := c.plan(ctx, s.command, open)
+	if err != nil { // the statement may be right with the given types
+		return
+	}
+	for i, place := range plan.params[:min(len(plan.params), len(given))] {
+		if open[i] != given[i] && place.HasJSON() {
+			given[i] = place
+		}
+	}
 }
 
 // inferred returns the type of a parameter that the client has left open. In UTC a timestamp is taken as an instant, so that its offset
@@ -201,11 +224,15 @@ func (c *session) bind(ctx context.Context, m *pgproto3.Bind) error {
 	}
 	args := make([]crdt.Value, len(s.oids))
 	for i, b := range m.Parameters {
+		var place sqltype.Type
+		if i < len(s.plan.params) {
+			place = s.plan.params[i]
+		}
 		zone := c.settings.zone()
-		if i < len(s.plan.params) && pgcatalog.TypeOf(s.plan.params[i]) == pgcatalog.Timestamp { // the zone may have changed since it was inferred
+		if pgcatalog.TypeOf(place) == pgcatalog.Timestamp { // the zone may have changed since it was inferred
 			zone = time.UTC
 		}
-		p, ok := datum.ParameterOf(s.oids[i], zone)
+		p, ok := datum.ParameterFor(place, s.oids[i], zone)
 		if ok {
 			args[i], ok = p.Read(b, formats(m.ParameterFormatCodes).binary(i))
 		}

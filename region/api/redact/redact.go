@@ -69,7 +69,7 @@ func (c Clearance) needs(message proto.Message, field protoreflect.Name) Level {
 	whySourceWaits := false
 	switch m := message.(type) {
 	case *watershedv1.Job:
-		if slices.Contains([]protoreflect.Name{"file", "sql", "source_map", "columns", "dates", "documents", "additions", "reads", "read_by"}, field) {
+		if slices.Contains([]protoreflect.Name{"file", "sql", "source_map", "columns", "types", "dates", "documents", "additions", "reads", "read_by"}, field) {
 			return Results
 		}
 	case *watershedv1.ReplayResponse:
@@ -159,7 +159,7 @@ func (c Clearance) redactJob(j *watershedv1.Job) {
 	warnings, doubts := c.warnings(j.GetWarnings(), j.GetWarningParts()), c.warnings(j.GetDoubts(), j.GetWarningParts())
 	j.Warnings, j.Doubts, j.WarningParts = nil, nil, nil
 	if c.Level < Results { // a note in their place would be taken for the job's own
-		j.Sql, j.Columns, j.Dates, j.Documents = "", nil, nil, nil
+		j.Sql, j.Columns, j.Types, j.Dates, j.Documents = "", nil, nil, nil, nil
 	}
 	c.redactFields(j)
 	j.Warnings, j.Doubts = warnings, doubts

@@ -15,7 +15,7 @@ import (
 
 // In these responses CARD stands where a record may be quoted, LITERAL where the file may, and LOG where a source says why it waits.
 var responses = map[string]proto.Message{
-	`job {name: "pay" file: "LITERAL" sql: "LITERAL" columns {key: "LITERAL"} dates: "LITERAL" documents: "LITERAL"
+	`job {name: "pay" file: "LITERAL" sql: "LITERAL" columns {key: "LITERAL"} types {key: "LITERAL" value: "LITERAL"} dates: "LITERAL" documents: "LITERAL"
 		warnings: ["CARD", "pay: CARD", "LITERAL"] doubts: "pay: CARD" warning_parts: [{status: "pay: " records: "CARD"}, {file: "LITERAL"}]
 		left_out {reason: "CARD"} stalls: [{kind: "stage" cause: "CARD"}, {kind: "source" cause: "LOG"}] repairs {detail: "CARD" examples: "CARD"}
 		sources {waits: "LOG" point {last: "CARD" chain: "CARD"}}}

@@ -37,7 +37,7 @@ func addDependencies(out *watershedv1.Job, st *shard.State, l catalog.Lineage) {
 
 // readsOf returns the views that a job reads.
 func readsOf(st *shard.State, l catalog.Lineage) []*watershedv1.Dependency {
-	if g := st.Generation(l.Serving().ID); g == nil || g.Plan.SourceMap().Upstreams() == nil {
+	if g := st.Generation(l.Serving().ID); g == nil || g.Plan.Reads == nil {
 		return nil
 	}
 	own := lifecycle.ViewOf(st, l.Job)

@@ -7,11 +7,13 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/apivalue"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/api/answer"
 	"github.com/watershed-db/watershed/region/jobs/coordinator"
 	"github.com/watershed-db/watershed/region/jobs/lifecycle"
+	"github.com/watershed-db/watershed/region/shard"
 	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
@@ -48,8 +50,8 @@ func (s jobService) List(ctx context.Context, in *watershedv1.ListJobsRequest) (
 			if in.GetWithReads() && e.Generation == ref.Lineage.Serving().ID {
 				j.Reads = readsOf(states[0], ref.Lineage)
 			}
-			j.Documents = documentsOf(states[0], ref)
-			j.Dates, j.Teams = datesOf(states[0], ref), s.o.Guard.EditorsOf(ref.Lineage.Job)
+			listTypes(j, states[0], ref)
+			j.Teams = s.o.Guard.EditorsOf(ref.Lineage.Job)
 			out.Jobs = append(out.Jobs, j)
 			size.Add(j)
 		}
@@ -88,4 +90,19 @@ func addLogEnds(jobs []*watershedv1.Job, region string, reaches map[crdt.Source]
 			}
 		}
 	}
+}
+
+// listTypes tells what the columns of a listed job are to SQL.
+func listTypes(j *watershedv1.Job, first *shard.State, ref lifecycle.Ref) {
+	g := first.Generation(ref.Entry.Generation)
+	if g == nil {
+		return
+	}
+	var others []*plan.Plan
+	for segment := range ref.Lineage.Assignment().Segments() {
+		if other := first.Generation(segment.Generation); other != nil && !ref.Only {
+			others = append(others, other.Plan)
+		}
+	}
+	answer.ListTypes(j, g.Plan, others)
 }

@@ -4,22 +4,18 @@ import (
 	"context"
 	"fmt"
 	"io/fs"
-	"slices"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/secure"
-	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sqljob"
 	"github.com/watershed-db/watershed/processor/sqljob/project"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/api/access"
 	"github.com/watershed-db/watershed/region/jobs/lifecycle"
-	"github.com/watershed-db/watershed/region/shard"
 )
 
 // A call with SQL translates it as the command line does. Each job file then takes the way of one that a client has sent.
@@ -117,45 +113,4 @@ func (s lifecycleService) replaySQL(ctx context.Context, name string, in *waters
 		out.Warnings = append(out.Warnings, f.Warnings...)
 	}
 	return out, err
-}
-
-// ownDates returns the dates of one generation. One that began before SQL had dates keeps its types, also when it is applied again.
-func ownDates(p *plan.Plan) []string {
-	if p.Stored.UntypedNumbers {
-		return nil
-	}
-	return p.SourceMap().DateColumns()
-}
-
-// documentsOf returns the columns that are JSON in a job's SQL.
-func documentsOf(first *shard.State, ref lifecycle.Ref) []string {
-	g := first.Generation(ref.Entry.Generation)
-	if g == nil {
-		return nil
-	}
-	return g.Plan.SourceMap().DocumentColumns()
-}
-
-// datesOf returns the columns that are dates in a job's SQL. One is left out while another generation serves times under its name.
-func datesOf(first *shard.State, ref lifecycle.Ref) []string {
-	g := first.Generation(ref.Entry.Generation)
-	if g == nil {
-		return nil
-	}
-	dates := ownDates(g.Plan)
-	if ref.Only || dates == nil {
-		return dates
-	}
-	for segment := range ref.Lineage.Assignment().Segments() {
-		other := first.Generation(segment.Generation)
-		if other == nil {
-			continue
-		}
-		for _, c := range slices.Concat(other.Plan.Last().KeyColumns(), other.Plan.Last().ValueColumns()) {
-			if c.Type == plan.RowTime && !slices.Contains(ownDates(other.Plan), c.Name) {
-				dates = lists.Filter(dates, func(name string) bool { return name != c.Name })
-			}
-		}
-	}
-	return dates
 }

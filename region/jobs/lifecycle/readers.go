@@ -21,7 +21,7 @@ import (
 func ReadersOf(st *shard.State, job string) []catalog.Lineage {
 	return lists.Filter(st.Catalog().Lineages(), func(other catalog.Lineage) bool {
 		reader := st.Generation(other.Serving().ID)
-		return reader != nil && slices.Contains(reader.Plan.SourceMap().Upstreams(), job)
+		return reader != nil && slices.Contains(reader.Plan.Reads, job)
 	})
 }
 
@@ -41,8 +41,7 @@ func leftBehind(st *shard.State, to *plan.Plan, together []string) (jobs []strin
 			if g == nil {
 				return false
 			}
-			m := g.Plan.SourceMap()
-			return !slices.Contains(m.Upstreams(), to.Name) || project.ViewOf(l.Job, m.Text()).HasDefinitionOf(next)
+			return !slices.Contains(g.Plan.Reads, to.Name) || project.ViewOf(l.Job, g.Plan.SourceMap().Text()).HasDefinitionOf(next)
 		}
 		replay, replays := l.Replay()
 		if !slices.Contains(together, l.Job) && !follows(l.Serving()) && !(replays && follows(replay)) {

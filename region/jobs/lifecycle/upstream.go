@@ -64,11 +64,11 @@ func (c Call) begin(ctx context.Context, j *plan.Plan, found *findings) error {
 	if _, runs := reg.Serving(j.Name); runs {
 		return nil
 	}
-	if slices.ContainsFunc(j.SourceMap().Upstreams(), func(name string) bool { return slices.Contains(c.replayed, name) }) {
+	if slices.ContainsFunc(j.Reads, func(name string) bool { return slices.Contains(c.replayed, name) }) {
 		return nil // it will copy a generation that has yet to begin
 	}
 	var upstreams []catalog.Lineage
-	for _, name := range j.SourceMap().Upstreams() {
+	for _, name := range j.Reads {
 		if e, runs := reg.Serving(name); runs && !job.PinsAPipe(e.Pinned) {
 			upstreams = append(upstreams, reg.LineageOf(e))
 		}
@@ -232,7 +232,7 @@ func HistoryWarnings(st *shard.State, g *shard.Generation) (warnings []string) {
 		return nil
 	}
 	h := l.InheritanceOf(began.Generation)
-	totalsOfView := g.Plan.SourceMap().Upstreams() != nil && g.Plan.Last().Window.Kind == keyspace.Global && !g.Plan.Last().Stateless
+	totalsOfView := g.Plan.Reads != nil && g.Plan.Last().Window.Kind == keyspace.Global && !g.Plan.Last().Stateless
 	for _, origin := range g.Origins() {
 		for at := range g.Sources(origin) {
 			in := g.Plan.Sources()[at.Source.Input]

@@ -8,7 +8,7 @@ import (
 func TestASinkKeepsTheKeysAndTheJSONThatItHas(t *testing.T) {
 	const (
 		flat      = "{kafka: {topic: a, form: append, columns: {k: any, doc: json}}}"
-		documents = "documents: {doc: json},"
+		documents = "types: {doc: jsonb},"
 	)
 	for _, c := range []struct{ sink, from, to, want string }{
 		{a, "hide: [l],", "hide: [l],", ""},

@@ -19,7 +19,6 @@ import (
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
-	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sqljob"
 	"github.com/watershed-db/watershed/processor/sqljob/project"
 	"github.com/watershed-db/watershed/proto/client"
@@ -236,7 +235,7 @@ func (d *Deployment) applyAt(ctx context.Context, address string, f jobFile) (*w
 func (d *Deployment) deleteWithReaders(ctx context.Context, address string, f jobFile) error {
 	own := slices.IndexFunc(d.jobs, func(other jobFile) bool { return other.job.Name == f.job.Name })
 	for _, later := range slices.Backward(d.jobs[own+1:]) {
-		if !slices.Contains(sourcemap.Of(later.Text).Upstreams(), f.job.Name) {
+		if !slices.Contains(later.job.Reads, f.job.Name) {
 			continue
 		}
 		if err := d.deleteAt(ctx, address, later); err != nil {

@@ -340,6 +340,26 @@ Global___SinkChanges: _TypeAlias = SinkChanges  # noqa: Y015
 class Job(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
+    @_typing.final
+    class TypesEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
+
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        value: _builtins.str
+        def __init__(
+            self,
+            *,
+            key: _builtins.str = ...,
+            value: _builtins.str = ...,
+        ) -> None: ...
+        _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
+
     NAME_FIELD_NUMBER: _builtins.int
     GENERATION_FIELD_NUMBER: _builtins.int
     STATE_FIELD_NUMBER: _builtins.int
@@ -363,6 +383,8 @@ class Job(_message.Message):
     FROM_SQL_FIELD_NUMBER: _builtins.int
     DATES_FIELD_NUMBER: _builtins.int
     DOCUMENTS_FIELD_NUMBER: _builtins.int
+    TYPES_FIELD_NUMBER: _builtins.int
+    VIEW_NAME_FIELD_NUMBER: _builtins.int
     REGIONAL_FIELD_NUMBER: _builtins.int
     TEAMS_FIELD_NUMBER: _builtins.int
     WARNING_PARTS_FIELD_NUMBER: _builtins.int
@@ -389,6 +411,8 @@ class Job(_message.Message):
     """the comment that follows file where it is stored, and ties it to sql; only Show fills it"""
     from_sql: _builtins.bool
     """file was translated from SQL"""
+    view_name: _builtins.str
+    """the name of the view as SQL spells it, unless that is the job's with underscores"""
     @_builtins.property
     def sources(self) -> _containers.RepeatedCompositeFieldContainer[Global___JobSource]: ...
     @_builtins.property
@@ -438,6 +462,10 @@ class Job(_message.Message):
     @_builtins.property
     def documents(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """the columns of KIND_TEXT that are JSON in that SQL; only List fills it"""
+
+    @_builtins.property
+    def types(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]:
+        """what the columns are to SQL, by name, as the job file spells it; only List fills it"""
 
     @_builtins.property
     def regional(self) -> Global___Regional:
@@ -501,6 +529,8 @@ class Job(_message.Message):
         from_sql: _builtins.bool = ...,
         dates: _abc.Iterable[_builtins.str] | None = ...,
         documents: _abc.Iterable[_builtins.str] | None = ...,
+        types: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
+        view_name: _builtins.str = ...,
         regional: Global___Regional | None = ...,
         teams: _abc.Iterable[_builtins.str] | None = ...,
         warning_parts: _abc.Iterable[Global___WarningParts] | None = ...,
@@ -513,7 +543,7 @@ class Job(_message.Message):
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["autoscale", b"autoscale", "columns", b"columns", "cut", b"cut", "lineage", b"lineage", "outage", b"outage", "progress", b"progress", "regional", b"regional", "shards", b"shards"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["additions", b"additions", "autoscale", b"autoscale", "columns", b"columns", "cut", b"cut", "dates", b"dates", "documents", b"documents", "doubts", b"doubts", "edition", b"edition", "file", b"file", "from_sql", b"from_sql", "generation", b"generation", "left_out", b"left_out", "lineage", b"lineage", "name", b"name", "outage", b"outage", "pipe", b"pipe", "progress", b"progress", "read_by", b"read_by", "reads", b"reads", "regional", b"regional", "repairs", b"repairs", "shards", b"shards", "source_map", b"source_map", "sources", b"sources", "sql", b"sql", "stalls", b"stalls", "state", b"state", "stored", b"stored", "teams", b"teams", "translation", b"translation", "warning_parts", b"warning_parts", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["additions", b"additions", "autoscale", b"autoscale", "columns", b"columns", "cut", b"cut", "dates", b"dates", "documents", b"documents", "doubts", b"doubts", "edition", b"edition", "file", b"file", "from_sql", b"from_sql", "generation", b"generation", "left_out", b"left_out", "lineage", b"lineage", "name", b"name", "outage", b"outage", "pipe", b"pipe", "progress", b"progress", "read_by", b"read_by", "reads", b"reads", "regional", b"regional", "repairs", b"repairs", "shards", b"shards", "source_map", b"source_map", "sources", b"sources", "sql", b"sql", "stalls", b"stalls", "state", b"state", "stored", b"stored", "teams", b"teams", "translation", b"translation", "types", b"types", "view_name", b"view_name", "warning_parts", b"warning_parts", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

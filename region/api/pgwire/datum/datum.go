@@ -12,6 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/special"
+	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/sql/pgcatalog"
 	"github.com/watershed-db/watershed/processor/times"
 )
@@ -38,6 +39,8 @@ func Append(b []byte, v crdt.Value, t pgcatalog.Type, f Form) ([]byte, error) {
 		return append(b, (v.Text() + "\x00")[0]), nil
 	case (t == pgcatalog.Text || t == pgcatalog.Char || t == pgcatalog.JSON || (t == pgcatalog.Interval && !inBinary)) && kind == crdt.KindText:
 		return append(b, v.Text()...), nil
+	case t == pgcatalog.Document && kind == crdt.KindText:
+		return appendDocument(b, v.Text(), inBinary)
 	case t == pgcatalog.JSONB && inBinary:
 		return v.AppendJSON(append(b, jsonbVersion)), nil
 	case t == pgcatalog.JSONB:
@@ -69,10 +72,25 @@ func Append(b []byte, v crdt.Value, t pgcatalog.Type, f Form) ([]byte, error) {
 		}
 	case kind == crdt.KindList:
 		if element, ok := pgcatalog.ElementOf(t.OID); ok {
+			element.Documents = t.Documents
 			return appendArray(b, v, element, f)
 		}
 	}
 	return b, fmt.Errorf("can't send the query's result: the value %.64s can't be encoded as the PostgreSQL type %s of its column. Leave that column out of the query", v.AppendJSON(nil), t.Name)
+}
+
+// maxDocument bounds the text of a jsonb, which is longer than the value where that has exponents.
+const maxDocument = 64 << 20
+
+func appendDocument(b []byte, document string, inBinary bool) ([]byte, error) {
+	text, ok := expr.PrintedJSON(document, maxDocument)
+	if !ok {
+		return b, fmt.Errorf("can't send the query's result: a jsonb has more than %d MiB as a text. Cast that column to json", maxDocument>>20)
+	}
+	if inBinary {
+		b = append(b, jsonbVersion)
+	}
+	return append(b, text...), nil
 }
 
 func boolByte(is, inBinary bool) byte {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/sqltype"
+	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/sql/pgcatalog"
 	"github.com/watershed-db/watershed/processor/times"
 )
@@ -58,6 +59,29 @@ func ParameterOf(oid uint32, zone *time.Location) (Parameter, bool) {
 		p.text = parseInstant(zone)
 	}
 	return p, ok
+}
+
+// ParameterFor is ParameterOf for a parameter whose place in its statement is known. Beside JSON, a jsonb is a document and no value of any kind.
+func ParameterFor(place sqltype.Type, oid uint32, zone *time.Location) (Parameter, bool) {
+	document := Parameter{sqltype.Of(sqltype.JSON), parseDocument, decodeDocument}
+	switch {
+	case oid == pgtype.JSONBOID && place.IsJSON():
+		return document, true
+	case oid == pgtype.JSONBArrayOID && place.Element().IsJSON():
+		return document.array(), true
+	}
+	return ParameterOf(oid, zone)
+}
+
+func parseDocument(s string) (crdt.Value, bool) {
+	return crdt.Text(s), utf8.ValidString(s) && expr.IsJSON(s)
+}
+
+func decodeDocument(b []byte) (crdt.Value, bool) {
+	if len(b) == 0 || b[0] != jsonbVersion {
+		return crdt.Null(), false
+	}
+	return parseDocument(string(b[1:]))
 }
 
 // Read returns the value that b holds, which is null for nil. It reports whether b is valid. The value shares no bytes with b.

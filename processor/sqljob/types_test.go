@@ -1,0 +1,88 @@
+package sqljob
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/sourcemap"
+)
+
+const typedViews = `CREATE SOURCE s (id UUID, n INT, big BIGINT, price DECIMAL(10,2), day DATE, opens TIMESTAMP, at TIMESTAMPTZ(3), doc JSONB,
+		tags TEXT[], place ROW(city TEXT, "Since When" DATE)) WITH (format = 'json');
+	CREATE MATERIALIZED VIEW clean AS SELECT * FROM s WHERE n > 0;`
+
+func viewOfTypes(t *testing.T, query string) (*File, *plan.Plan) {
+	t.Helper()
+	files, err := OpenAll("x.sql", []byte(typedViews+"CREATE MATERIALIZED VIEW v AS "+query), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f, err := Pick(files, "v")
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, err := job.LoadJob("v.yaml", f.Translation())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return f, p
+}
+
+func notationsOf(p *plan.Plan) string {
+	return strings.Join(lists.Map(p.OwnColumns(), func(name string) string { return name + " " + p.Types.Rows[name].Notation() }), ", ")
+}
+
+func TestAJobWithoutItsSourceMapHasItsTypesAndItsViews(t *testing.T) {
+	for query, want := range map[string]string{
+		"SELECT * FROM clean": "id uuid, n int, big bigint, price decimal(38,2), day date, opens timestamp, at timestamptz(3), doc jsonb, " +
+			`tags array<text>, place row<city text, "Since When" date>`,
+		"SELECT sum(n) AS small, day, sum(big) AS large, max(opens) AS opens FROM clean GROUP BY day":           "small bigint, day date, large decimal, opens timestamp",
+		"SELECT window_start, count(*) AS n FROM TUMBLE(clean, opens, INTERVAL '1' HOUR) GROUP BY window_start": "window_start timestamp(3), n bigint",
+		"SELECT doc -> 'a' AS a, to_json(n) AS b, at - at AS c, NULL AS d FROM clean":                           "a jsonb, b json, c interval, d text",
+	} {
+		if _, p := viewOfTypes(t, query); notationsOf(p) != want || !slices.Equal(p.Reads, []string{"clean"}) {
+			t.Errorf("%s has the columns %s, and reads %q", query, notationsOf(p), p.Reads)
+		}
+	}
+}
+
+// withoutTypes returns a translation as earlier releases have written it.
+func withoutTypes(translation []byte) []byte {
+	return regexp.MustCompile(`(?m)^(reads: .*\n| *types:( .*\n|\n( +\S+: \S.*\n)+))`).ReplaceAll(translation, nil)
+}
+
+func TestAFileOfAnEarlierReleaseHasItsTypesInItsSourceMap(t *testing.T) {
+	const query = "SELECT doc, opens, day FROM clean"
+	f, _ := viewOfTypes(t, query)
+	source := sourcemap.Of(f.Text)
+	source.Former = sourcemap.Former{
+		Columns: []string{"doc", "opens", "day"}, Dates: []string{"day"}, Documents: []string{"doc"}, Reads: []string{"clean"}, Version: "8",
+	}
+	stored := source.Attach(withoutTypes(f.Translation()), job.MaxFileBytes)
+	deployed := Deployment{Running: func(name string, _ bool) ([]byte, error) { return map[string][]byte{"v": stored}[name], nil }}
+
+	for _, comment := range []string{"", "-- edited\n"} {
+		files, err := OpenAt(t.Context(), deployed, "x.sql", []byte(comment+typedViews+"CREATE MATERIALIZED VIEW v AS "+query), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		kept, _ := Pick(files, "v")
+		if !sourcemap.Same(kept.Text, stored) || kept.Warnings != nil {
+			t.Errorf("after %q the job changes, or has the warnings %q", comment, kept.Warnings)
+		}
+		p, err := kept.Plan()
+		if err != nil {
+			t.Fatal(err)
+		}
+		types := p.Types.Rows
+		if !types["day"].IsDate() || !types["doc"].IsJSON() || len(types) != 2 || !slices.Equal(p.OwnColumns(), source.Columns) || !slices.Equal(p.Reads, source.Reads) {
+			t.Errorf("after %q the job has types for %q, the columns %q, and reads %q", comment, slices.Collect(maps.Keys(types)), p.OwnColumns(), p.Reads)
+		}
+	}
+}
