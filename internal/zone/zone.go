@@ -54,6 +54,31 @@ func Load(name string) (*time.Location, error) {
 	return time.LoadLocationFromTZData(name, data)
 }
 
+// byLowerName has a function that loads each zone once.
+var byLowerName = sync.OnceValue(func() map[string]func() (*time.Location, error) {
+	all := map[string]func() (*time.Location, error){}
+	for name := range files() {
+		all[strings.ToLower(name)] = sync.OnceValues(func() (*time.Location, error) { return Load(name) })
+	}
+	return all
+})
+
+// maxName is longer than the name of any zone.
+const maxName = 64
+
+// Find returns the zone of a name in any letter case, or nil. Unlike Load, it is cheap enough for each record.
+func Find(name string) *time.Location {
+	if len(name) > maxName {
+		return nil
+	}
+	load := byLowerName()[strings.ToLower(name)]
+	if load == nil {
+		return nil
+	}
+	z, _ := load() // the embedded database is whole
+	return z
+}
+
 // Known reports whether the database has a zone of that name.
 func Known(name string) bool { return name == "UTC" || files()[name] != nil }
 

@@ -104,6 +104,7 @@ const (
 	longPattern    = "has a pattern of more than 1024 bytes"
 	noOrder        = "of values that have no order"
 	outOfYears     = "is not in the years 1 to 9999"
+	noZone         = "has an unknown time zone"
 	noStride       = "takes a whole number of milliseconds above 0"
 	otherLayout    = "of a text that is no time in its layout"
 	otherForm      = "of a value that does not have its form"
@@ -122,7 +123,7 @@ const (
 var functionReasons = []string{overflows, noNumber, offEarth, wrongLength, byZero, tooLong, wrongPlaces, noUUID, noTimeOfDay, noUnit,
 	notWhole, negative, negativeCount, longText, longerText, longPattern, interrupted, noOrder, outOfYears, noStride, otherLayout,
 	otherForm, notFinite, noCharacter, noSeparator, cutList, cutAggregate, noList, noObject, noMembers, largeList, minusZero, longComparison,
-	noJSON, deepJSON, noName, noInet, noStep, longSeries}
+	noJSON, deepJSON, noZone, noName, noInet, noStep, longSeries}
 
 // sizeLimits has the reasons that are limits on the size of a value.
 var sizeLimits = []string{longText, longerText, cutList, cutAggregate, largeList, longSeries}

@@ -206,8 +206,22 @@ func (c *check) zone(call *Node, argument int) *time.Location {
 		c.fail(call.Args[argument].At, expected, "unknown time zone %q%s", strict.Shorten(v.Text()), strict.DidYouMean(v.Text(), zone.Names()))
 		return time.UTC
 	}
-	call.zoned = z != time.UTC
 	return z
+}
+
+// inZone returns the evaluator of a function of a time and a zone, which an argument of the call names or computes.
+func (c *check) inZone(call *Node, argument int, f func(t crdt.Value, z *time.Location) (crdt.Value, string)) evaluator {
+	if argument >= len(call.Args) || call.Args[argument].Value.Kind() == crdt.KindText {
+		z := c.zone(call, argument)
+		return func(t, _, _ crdt.Value) (crdt.Value, string) { return f(t, z) }
+	}
+	return func(t, second, third crdt.Value) (crdt.Value, string) {
+		z := zone.Find([...]crdt.Value{t, second, third}[argument].Text())
+		if z == nil {
+			return t, noZone
+		}
+		return f(t, z)
+	}
 }
 
 func month(t time.Time) int   { return int(t.Month()) }
@@ -234,15 +248,15 @@ var clockUnits = map[string]int64{"second": 1000, "minute": 60_000, "hour": 3_60
 
 func prepareTruncate(c *check, call *Node) evaluator {
 	unit := c.choice(call, 1, slices.Sorted(slices.Values(slices.AppendSeq(slices.Collect(maps.Keys(clockUnits)), maps.Keys(firstDays))))...)
-	z, size, firstDay := c.zone(call, 2), clockUnits[unit], firstDays[unit]
-	return func(t, _, _ crdt.Value) (crdt.Value, string) {
+	size, firstDay := clockUnits[unit], firstDays[unit]
+	return c.inZone(call, 2, func(t crdt.Value, z *time.Location) (crdt.Value, string) {
 		if firstDay == nil { // an hour that the clocks show twice stays two hours
 			return instant(millisOf(t)-remainder(times.ToLocal(millisOf(t), z), size), 0)
 		}
 		local := time.UnixMicro(t.Int()).In(z)
 		m, d := firstDay(local)
 		return instant(times.FromLocal(time.Date(local.Year(), time.Month(m), d, 0, 0, 0, 0, time.UTC).UnixMilli(), z), 0)
-	}
+	})
 }
 
 // remainder returns a modulo a positive b, which is never negative.
@@ -283,10 +297,9 @@ func fnAddMonths(t, y, _ crdt.Value) (crdt.Value, string) {
 // shifting prepares a function that moves a time by the offset of a zone.
 func shifting(shift func(ms int64, z *time.Location) int64) func(*check, *Node) evaluator {
 	return func(c *check, call *Node) evaluator {
-		z := c.zone(call, 1)
-		return func(t, _, _ crdt.Value) (crdt.Value, string) {
+		return c.inZone(call, 1, func(t crdt.Value, z *time.Location) (crdt.Value, string) {
 			return instant(shift(millisOf(t), z), remainder(t.Int(), 1000))
-		}
+		})
 	}
 }
 

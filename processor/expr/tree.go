@@ -95,7 +95,6 @@ type Node struct {
 
 	compute  evalFn    // of what is Computed
 	evaluate evaluator // of a Call
-	zoned    bool      // of a Call: it names a time zone
 	// A Field that is taken as a time is timed if its Scope has a slot for that; see Scope.TimeOf.
 	timed    bool
 	timeSlot int

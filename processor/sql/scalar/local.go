@@ -1,6 +1,7 @@
 package scalar
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -59,7 +60,7 @@ func fromZone(x, zone Expr) Expr {
 
 // firstFromZone translates from_zone, which takes the first, as Flink does.
 func firstFromZone(t *translator, c *sql.Call, args []Expr) Expr {
-	return Call("from_zone", Type{Kind: Timestamptz, Micros: args[0].Type.Micros}, args[0], t.zone(c.Args[1]))
+	return Call("from_zone", Type{Kind: Timestamptz, Micros: args[0].Type.Micros}, args[0], t.anyZone(c.Args[1]))
 }
 
 // dateAsInstant gives a date the type that PostgreSQL prefers where a function takes both kinds of times.
@@ -105,7 +106,7 @@ func notedAsLocal(x, column, zone Expr) Expr {
 		return x
 	}
 	return x.noted(fmt.Sprintf("this TIMESTAMP by the instant at which clocks in %s show it, as PostgreSQL does. %s; otherwise cast it to timestamp",
-		name, declareInstants))
+		cmp.Or(name, "the zone"), declareInstants))
 }
 
 // noted returns a call with a warning.

@@ -76,10 +76,19 @@ func (t *translator) zone(e sql.Expr) Expr {
 	return Quoted(names[i])
 }
 
+// anyZone is zone for a place where the name may also be computed.
+func (t *translator) anyZone(e sql.Expr) Expr {
+	x := t.typed(e, Text, "a time zone")
+	if _, isConstant := text(x); isConstant {
+		return t.zone(translated{e.Place(), x})
+	}
+	return x
+}
+
 // atTimeZone gives what the clocks of a zone show at an instant, or the instant at which they show a local time.
 func (t *translator) atTimeZone(at, in sql.Expr) Expr {
 	x := t.dateAsInstant(t.typed(at, Timestamptz, "the left of AT TIME ZONE"))
-	zone := t.zone(in)
+	zone := t.anyZone(in)
 	if x.Type.IsLocal() {
 		return notedAsLocal(fromZone(x, zone), x, zone)
 	}
@@ -207,7 +216,7 @@ func dateTrunc(t *translator, c *sql.Call, _ []Expr) Expr {
 	}
 	x := t.dateAsInstant(t.argument(c, 1, Timestamptz))
 	if len(c.Args) == 3 {
-		return Call("truncate_time", Type{Kind: Timestamptz}, x, Quoted(unit), t.zone(c.Args[2]))
+		return Call("truncate_time", Type{Kind: Timestamptz}, x, Quoted(unit), t.anyZone(c.Args[2]))
 	}
 	return Call("truncate_time", ZonedAs(Type{Kind: Timestamptz}, x.Type), x, Quoted(unit))
 }

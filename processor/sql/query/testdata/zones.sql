@@ -16,3 +16,4 @@ SELECT DATE '2026-03-05' UNION SELECT min(window_start) FROM plans ORDER BY 1
 SELECT to_char(t, 'Day DY Dy D ID, DD Month MON FMMonth'), to_char(t, 'IYYY-"W"IW WW "Q"Q HH24:MI') FROM generate_series(TIMESTAMPTZ '2026-12-27 02:00Z', '2027-01-09', '50 hours') t
 SELECT TIMESTAMP '2026-11-01 01:30'::timestamptz, TIMESTAMP '2026-11-01 01:30' AT TIME ZONE 'America/New_York', DATE '2026-03-01' AT TIME ZONE 'Asia/Tokyo'
 SELECT date_trunc('day', TIMESTAMP '2026-03-01 22:00', 'Europe/Zurich'), '2026-03-01 23:00-05'::timestamp, '2026-03-01 23:00-05'::text::timestamp, '2026-03-01 23:00-05'::date
+SELECT z, t AT TIME ZONE z, (t AT TIME ZONE z)::date, (t AT TIME ZONE 'UTC') AT TIME ZONE z, date_trunc('day', t, z) FROM (VALUES ('Europe/Berlin'), ('asia/kolkata'), ('UTC'), (NULL)) v (z), generate_series(TIMESTAMPTZ '2026-03-28 21:30Z', '2026-03-29 03:00Z', '1 hour') t ORDER BY z COLLATE "C", t
