@@ -57,9 +57,6 @@ func (p *parser) refuseForeign(mayBeAlias bool) {
 	if !p.seesForeignJoinAt(at) || (mayBeAlias && p.qualifies(t.text)) {
 		return
 	}
-	if t.is("asof") && p.reading {
-		expected = "JOIN LATERAL (SELECT ... ORDER BY ts DESC LIMIT 1)"
-	}
 	if mayBeAlias && p.script == nil {
 		expected += "; or AS before it, if it is an alias"
 	}
@@ -83,10 +80,10 @@ func (p *parser) asOfJoin() (words []string, typ string) {
 	return nil, ""
 }
 
-// seesAsOfJoin reports whether one comes next. Only jobs have it.
+// seesAsOfJoin reports whether one comes next.
 func (p *parser) seesAsOfJoin() bool {
 	words, _ := p.asOfJoin()
-	return words != nil && !p.reading
+	return words != nil
 }
 
 // seesForeignAt reports whether refuseForeign would refuse what comes after some tokens.

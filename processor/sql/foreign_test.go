@@ -24,8 +24,8 @@ func TestNoJoinOfAnotherDialectBecomesAnAlias(t *testing.T) {
 				if word == "outer" && strings.HasPrefix(join, "LEFT") {
 					continue
 				}
-				for i, err := range parseEverywhere(from) {
-					if _, isOwn := asOfJoins[strings.ToLower(fmt.Sprintf(join, word))]; isOwn && i > 0 {
+				for _, err := range parseEverywhere(from) {
+					if _, isOwn := asOfJoins[strings.ToLower(fmt.Sprintf(join, word))]; isOwn {
 						if err != nil {
 							t.Errorf("%s: %v", from, err)
 						}

@@ -103,22 +103,8 @@ func (p *parser) seesLateral() bool {
 	if p.sees("lateral") {
 		return p.peek(1).is("(") || (p.peek(1).isName() && p.peek(2).is("("))
 	}
-	return p.peek(1).is("(") && p.next().kind == word && (p.sees("unnest") || setFunctions[p.next().text] || (p.declares(p.next().text) && !windows[p.next().text]))
+	return p.peek(1).is("(") && p.next().kind == word && (p.sees("unnest") || SetFunctionOf(p.next().text).Array != "" || (p.declares(p.next().text) && !windows[p.next().text]))
 }
-
-// setFunctions has PostgreSQL's functions that give rows, beside unnest.
-var setFunctions = setOf(`generate_series generate_subscripts string_to_table regexp_split_to_table regexp_matches jsonb_path_query
-	json_array_elements json_array_elements_text json_each json_each_text json_object_keys json_to_record json_to_recordset
-	jsonb_array_elements jsonb_array_elements_text jsonb_each jsonb_each_text jsonb_object_keys jsonb_to_record jsonb_to_recordset`)
-
-// IsSetFunction reports whether an expression is a call of one of those.
-func IsSetFunction(e Expr) bool {
-	c, ok := e.(*Call)
-	return ok && c != nil && setFunctions[c.Name] && !c.Declared
-}
-
-// MakesRecords reports whether a call, which may be nil, is one of those whose columns the query declares.
-func MakesRecords(c *Call) bool { return IsSetFunction(c) && strings.Contains(c.Name, "_to_record") }
 
 // columnsOf reads the names after a relation's alias, and their types if its function needs them.
 func (p *parser) columnsOf(f *From) {

@@ -105,7 +105,7 @@ func (p *parser) simpleQuery() *Select {
 }
 
 func (p *parser) seesQualify() bool {
-	return !p.reading && p.sees("qualify") && (p.peek(1).isName() || p.peek(1).is("(") || p.peek(1).kind == number)
+	return p.sees("qualify") && (p.peek(1).isName() || p.peek(1).is("(") || p.peek(1).kind == number)
 }
 
 // items reads an item, or (jsonb_each(x)).*, which stands for two.
@@ -153,11 +153,8 @@ func (p *parser) alias() Name {
 }
 
 func (p *parser) group() Expr {
-	switch t := p.next(); {
-	case p.sees("grouping", "sets") || p.sees("rollup", "(") || p.sees("cube", "("):
-		refuse(t, "ROLLUP, CUBE or GROUPING SETS within ROLLUP or CUBE", "them side by side after GROUP BY")
-	case p.reading && windows[t.text] && p.peek(1).is("("):
-		refuse(t, "a window in GROUP BY", "FROM "+strings.ToUpper(t.text)+"(source, ts, the same intervals) GROUP BY window_start, window_end")
+	if p.sees("grouping", "sets") || p.sees("rollup", "(") || p.sees("cube", "(") {
+		refuse(p.next(), "ROLLUP, CUBE or GROUPING SETS within ROLLUP or CUBE", "them side by side after GROUP BY")
 	}
 	return p.expr()
 }

@@ -37,7 +37,7 @@ type Select struct {
 	Sets       [][]int  // those of ROLLUP, CUBE and GROUPING SETS, as indexes of GroupBy; nil for one set of all
 	Values     [][]Expr // in place of all from Distinct to GroupBy
 
-	Qualify Expr // not in reads; nil without
+	Qualify Expr // nil without
 }
 
 // Compound is UNION, INTERSECT or EXCEPT.

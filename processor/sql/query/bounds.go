@@ -36,6 +36,9 @@ func (p *selection) narrow(asked map[int]Bound) {
 	sure := p.boundsOfAll(always)
 	if p.groups == nil && p.windows.calls == nil && p.distinctOn == nil && !p.Limited() {
 		for i, b := range asked {
+			if i >= len(p.list) { // see withBounds
+				continue
+			}
 			if s := p.slotOf(p.list[i].expr); s != nil {
 				sure[s.index] = sure[s.index].and(b)
 			}

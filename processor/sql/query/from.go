@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"math/bits"
 	"slices"
-	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
@@ -24,12 +23,13 @@ type node struct {
 	table *table // of a relation
 	first int    // its first slot
 
-	parts []*node
-	on    []*condition
-	typ   plan.JoinType
+	parts   []*node
+	on      []*condition
+	typ     plan.JoinType
+	nearest *nearest // of an ASOF JOIN; else nil
 }
 
-func (n *node) isInner() bool { return n.table == nil && n.typ == plan.Inner }
+func (n *node) isInner() bool { return n.table == nil && n.typ == plan.Inner && n.nearest == nil }
 
 // rule returns what a join gives for the rows of a part.
 func (n *node) rule(part int) pairing.Rule { return pairing.RuleOf(n.typ, part) }
@@ -42,7 +42,7 @@ func (n *node) always() []*condition {
 	switch {
 	case n.isInner():
 		return n.on
-	case n.typ == plan.Left:
+	case n.typ == plan.Left, n.nearest != nil:
 		return n.parts[0].always()
 	}
 	return nil
@@ -87,11 +87,11 @@ func (l *level) fromClause(f *sql.From) (*node, error) {
 	switch {
 	case f == nil:
 		return &node{}, nil
-	case f.Window != nil:
-		return nil, sql.Errorf(f.Window, sql.Unsupported, "GROUP BY date_bin(INTERVAL '5' MINUTE, window_start, '2000-01-03'), or a job with these windows",
-			"%s is for jobs, not for reads", strings.ToUpper(f.Window.Kind))
 	case f.AsOf != nil:
-		return nil, sql.Errorf(f.AsOf, sql.Unsupported, "a condition on window_start", "FOR SYSTEM_TIME is for jobs, not for reads")
+		return nil, sql.Errorf(f.AsOf, sql.Unsupported, "ASOF JOIN with a source of the table's changes; or a materialized view",
+			"FOR SYSTEM_TIME needs earlier versions of rows, which a query can't read")
+	case f.Window != nil:
+		return l.leaf(f, func() (*table, error) { return l.windowed(f) })
 	case f.Join != nil:
 		return l.joinClause(f.Join)
 	case f.Lateral:
@@ -118,6 +118,7 @@ func (l *level) leaf(f *sql.From, plan func() (*table, error)) (*node, error) {
 	if err != nil {
 		return nil, err
 	}
+	t = cmp.Or(t.inFrom, t)
 	if l.leaves == maxRelations || len(l.slots)+len(t.columns) > maxSlots {
 		return nil, sql.Errorf(f.Name, sql.TooComplex, "", "FROM has more than %d relations or %d columns", maxRelations, maxSlots)
 	}
@@ -143,7 +144,28 @@ func (l *level) leaf(f *sql.From, plan func() (*table, error)) (*node, error) {
 			n.names = append(n.names, name{relation: undashed(relation), column: c.Name, expr: l.addSlot(f.Name, c, n.has), unlisted: true})
 		}
 	}
+	l.noteDependencies(n)
 	return n, l.memory.take(len(t.columns) * columnBytes)
+}
+
+// noteDependencies notes which of a relation's slots depend on others.
+func (l *level) noteDependencies(n *node) {
+	slots := l.slots[n.first:]
+	if key := n.table.key; key != nil {
+		l.dependencies = append(l.dependencies, dependency{lists.Map(key, func(i int) *slot { return slots[i] }), slots})
+	}
+	w := n.table.window
+	if w == nil {
+		return
+	}
+	l.inWindows = append(l.inWindows, n)
+	bounds := []*slot{slots[w.start], slots[w.end]}
+	if w.byStart {
+		l.dependencies = append(l.dependencies, dependency{bounds[:1], bounds})
+	}
+	if w.byEnd {
+		l.dependencies = append(l.dependencies, dependency{bounds[1:], bounds})
+	}
 }
 
 // columnBytes is about what a plan takes for a column of a relation, with the term that a star makes of it.
@@ -175,7 +197,10 @@ func (l *level) lateral(f *sql.From) (*node, error) {
 	}
 	inner := n.table
 	n.needs |= k.origins()
-	n.table = &table{columns: inner.columns, run: func(r request) error {
+	if f.Call != nil {
+		n.names[0].whole = len(inner.columns) == 1 && !sql.MakesRecords(f.Call)
+	}
+	n.table = &table{columns: inner.columns, window: inner.window, run: func(r request) error {
 		if err := k.bind(l.row); err != nil {
 			return err
 		}
@@ -218,6 +243,10 @@ func (l *level) joinClause(j *sql.Join) (*node, error) {
 			l.equalities = append(l.equalities, e)
 		}
 	}
+	if j.AsOf && err == nil {
+		l.nearest |= right.has
+		n.nearest, err = l.nearestOf(n)
+	}
 	if j.Type == "right" {
 		slices.Reverse(n.parts)
 	}
@@ -252,7 +281,7 @@ func (l *level) nameColumns(n *node, j *sql.Join) (on sql.Expr, _ error) {
 	}
 	all := slices.Concat(left, right)
 	on = j.On
-	for _, column := range using(j, left, right) {
+	for place, column := range using(j, left, right) {
 		pair, err := each([][]name{left, right}, func(side []name) (name, error) { return pick(under(side, ""), column) })
 		if err != nil {
 			return nil, err
@@ -265,7 +294,11 @@ func (l *level) nameColumns(n *node, j *sql.Join) (on sql.Expr, _ error) {
 			all[i].merged = all[i].merged || all[i].expr == x || all[i].expr == y
 		}
 		n.names = append(n.names, name{column: pair[0].column, expr: l.merge(j, x, y)})
-		on = sql.And(on, &sql.Binary{Pos: column.Pos, Op: "=", X: placed(x, column), Y: placed(y, column)})
+		op := "="
+		if j.AsOf && place == len(j.Using)-1 {
+			op = ">="
+		}
+		on = sql.And(on, &sql.Binary{Pos: column.Pos, Op: op, X: placed(x, column), Y: placed(y, column)})
 		if err := l.meter.Check(); err != nil {
 			return nil, err
 		}

@@ -40,7 +40,12 @@ func (s scope) call(c *sql.Call) (x scalar.Expr, ok bool, err error) {
 	case ofCatalog:
 		x, err = s.function(c, f)
 	default:
-		return x, false, nil
+		declared, err := s.declared(c)
+		if declared == nil {
+			return x, err != nil, err
+		}
+		x, err = s.inline(declared, c)
+		return x, true, err
 	}
 	return x, true, err
 }

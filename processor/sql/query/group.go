@@ -36,7 +36,7 @@ func isGrouping(e sql.Expr) bool {
 
 // group translates GROUP BY. It returns nil if the query neither groups nor aggregates.
 func (p *selection) group() (*grouping, error) {
-	entries := slices.Concat(lists.Map(p.list, func(it item) sql.Expr { return it.expr }), sorted(p.OrderBy), p.DistinctOn)
+	entries := slices.Concat(lists.Map(p.list, func(it item) sql.Expr { return it.expr }), sorted(p.OrderBy), p.DistinctOn, sql.Conjuncts(p.Qualify))
 	if p.GroupBy == nil && p.Sets == nil && p.Having == nil && !slices.ContainsFunc(entries, func(e sql.Expr) bool { return has(e, isAggregate) }) {
 		return nil, nil
 	}
@@ -66,7 +66,50 @@ func (p *selection) group() (*grouping, error) {
 	if g.sets == nil {
 		g.sets = [][]int{keys}
 	}
+	for _, d := range p.dependencies {
+		if err := g.addDependents(d); err != nil {
+			return nil, err
+		}
+	}
 	return g, nil
+}
+
+// dependency says that rows which agree in some slots agree in others too, as with a primary key or the bounds of a window.
+type dependency struct{ from, to []*slot }
+
+// addDependents adds the slots that depend on the keys of all sets to those. The groups stay the same, and the query can select the slots.
+func (g *grouping) addDependents(d dependency) error {
+	for _, set := range g.sets {
+		if !lists.All(d.from, func(s *slot) bool { return g.hasKey(set, s) }) {
+			return nil
+		}
+	}
+	for _, s := range d.to {
+		key, err := g.rows().result(&sql.Ref{Pos: g.sel.Pos, To: s})
+		if err != nil {
+			return err
+		}
+		if g.keyOf(key.Expr) >= 0 {
+			continue
+		}
+		g.keys = append(g.keys, key)
+		for i := range g.sets {
+			g.sets[i] = append(g.sets[i], len(g.keys)-1)
+		}
+	}
+	return nil
+}
+
+// hasKey reports whether a set groups by a slot. window_time counts as its window_end.
+func (g *grouping) hasKey(set []int, s *slot) bool {
+	forms := []sql.Expr{&sql.Ref{To: s}}
+	if s.Name == windowEnd {
+		forms = append(forms, lastMillisecond(forms[0]))
+	}
+	return slices.ContainsFunc(forms, func(e sql.Expr) bool {
+		x, err := g.rows().translate(e, sqltype.Type{})
+		return err == nil && slices.Contains(set, g.keyOf(x))
+	})
 }
 
 // groupKey translates an entry of GROUP BY. There a column goes before an item of the same name.
@@ -81,7 +124,7 @@ func (p *selection) groupKey(e sql.Expr) (*term, error) {
 		return nil, err
 	}
 	if i >= 0 {
-		e = p.list[i].expr
+		return p.rows().withAliases(p.list[i].before).result(p.list[i].expr)
 	}
 	return p.rows().result(e)
 }

@@ -65,9 +65,11 @@ func (l *level) arrange(n *node, where []*condition, again bool) producer {
 			early, where = divide(where, n.parts[0].has|outside)
 		}
 		left := side{rows: l.arrange(n.parts[0], early, again), has: n.parts[0].has, Rule: n.rule(0)}
-		return l.filtered(l.join(n.at, left, n.parts[1], n.rule(1), n.on, again), where)
+		j := l.join(n.at, left, n.parts[1], n.rule(1), n.on, again)
+		j.nearest = n.nearest
+		return l.filtered(j.run, where)
 	case again && n.needs == 0:
-		return l.join(n.at, side{rows: once, Rule: onlyPairs}, n, onlyPairs, where, again)
+		return l.join(n.at, side{rows: once, Rule: onlyPairs}, n, onlyPairs, where, again).run
 	}
 	return l.filtered(l.scanner(n, where, request{again: again}), where)
 }
@@ -82,7 +84,7 @@ func (l *level) arrangeInner(n *node, where []*condition, again bool) producer {
 			return (part.needs & n.has).within(has) && slices.ContainsFunc(where, func(c *condition) bool { return c.keys(has, part.has) != nil })
 		}))
 		on, where = divide(where, has|rest[i].has|outside)
-		rows = l.join(rest[i].at, side{rows: rows, has: has, Rule: onlyPairs}, rest[i], onlyPairs, on, again)
+		rows = l.join(rest[i].at, side{rows: rows, has: has, Rule: onlyPairs}, rest[i], onlyPairs, on, again).run
 		has |= rest[i].has
 		rest = slices.Delete(rest, i, i+1)
 	}
@@ -102,8 +104,12 @@ func (c *condition) keys(left, right origins) []*term {
 // scanner returns the producer of a relation's rows. It adds the bounds and the sink to a request.
 func (l *level) scanner(n *node, where []*condition, asked request) producer {
 	used := l.usedSlots(n.has)
+	known := l.boundsOfAll(where)
+	if n.has&l.nearest == 0 {
+		known = joined(l.bounds, known, true)
+	}
 	bounds := map[int]Bound{}
-	for i, b := range joined(l.bounds, l.boundsOfAll(where), true) {
+	for i, b := range known {
 		if l.slots[i].of == n.has {
 			bounds[i-n.first] = b
 		}
@@ -138,14 +144,16 @@ type joiner struct {
 	stream, held side
 	on           []*condition // beside the keys
 	again        bool
-	lasting      bool // the held rows serve all runs
+	lasting      bool     // the held rows serve all runs
+	lateral      bool     // the second side reads the first
+	nearest      *nearest // of an ASOF JOIN; else nil
 
 	store *store           // nil until the rows are held
 	index map[string][]int // numbers of rows
 	id    []byte
 }
 
-func (l *level) join(at sql.Node, left side, right *node, rule pairing.Rule, on []*condition, again bool) producer {
+func (l *level) join(at sql.Node, left side, right *node, rule pairing.Rule, on []*condition, again bool) *joiner {
 	var early []*condition
 	if !rule.Singles {
 		early, on = divide(on, right.has)
@@ -154,8 +162,8 @@ func (l *level) join(at sql.Node, left side, right *node, rule pairing.Rule, on 
 	j.stream.slots = l.usedSlots(left.has)
 	j.held = side{rows: l.arrange(right, early, right.needs != 0), has: right.has, slots: l.usedSlots(right.has), Rule: rule}
 	if right.needs&left.has != 0 {
-		j.on = on
-		return j.runLateral
+		j.on, j.lateral = on, true
+		return j
 	}
 	for _, c := range on {
 		if keys := c.keys(left.has, right.has); keys != nil {
@@ -165,12 +173,15 @@ func (l *level) join(at sql.Node, left side, right *node, rule pairing.Rule, on 
 			j.on = append(j.on, c)
 		}
 	}
-	return j.run
+	return j
 }
 
 func (j *joiner) run(next func() error) error {
+	if j.lateral {
+		return j.runLateral(next)
+	}
 	err := j.hold()
-	if errors.Is(err, errFull) && !j.again { // nothing tells the sizes of relations, but the other side may fit
+	if errors.Is(err, errFull) && !j.again && j.nearest == nil { // nothing tells the sizes of relations, but the other side may fit
 		j.stream, j.held = j.held, j.stream
 		err = j.hold()
 	}
@@ -222,6 +233,9 @@ func (j *joiner) hold() error {
 		}
 		return cmp.Or(j.store.memory.take(size), j.store.add(j.row))
 	})
+	if err == nil && j.nearest != nil {
+		err = j.sortHeld()
+	}
 	if err != nil {
 		j.drop()
 	}
@@ -260,6 +274,9 @@ func (j *joiner) probe(next func() error) error {
 	var candidates []int
 	if ok {
 		candidates = j.index[string(j.id)]
+	}
+	if j.nearest != nil {
+		return j.pairNearest(candidates, next)
 	}
 	j.stream.meeting.Begin(j.stream.Rule, 1)
 	err = j.stream.meeting.Meet(0, len(candidates), func(i int) (bool, error) {

@@ -16,6 +16,7 @@ type name struct {
 	expr             sql.Expr // over slots
 	merged           bool     // it is found only after its relation's name
 	unlisted         bool     // * leaves it out
+	whole            bool     // it is the only value of a function, for which the relation's name stands too
 }
 
 // under returns the names after a relation's name, or for "" those that need none.
@@ -76,6 +77,9 @@ func (l *level) resolve(c *sql.Column) (name, error) {
 	relation, column := split(c)
 	names := under(l.visible, relation.Text)
 	n, err := pick(names, column)
+	if err == nil && n.expr == nil {
+		n, err = l.implied(c, names)
+	}
 	if err == nil && n.expr == nil && relation.Text != "" && names != nil {
 		err = l.unknown(c)
 	}
@@ -83,6 +87,50 @@ func (l *level) resolve(c *sql.Column) (name, error) {
 		l.resolved[c] = n
 	}
 	return n, err
+}
+
+// implied returns what a name stands for that is none of some columns, which are those of its relation. That is zero if there is nothing.
+func (l *level) implied(c *sql.Column, names []name) (name, error) {
+	last := c.Path[len(c.Path)-1]
+	if last.Text == windowTime && names != nil {
+		end, err := pick(names, sql.NameAt(last, windowEnd))
+		if err != nil || end.expr == nil {
+			return name{}, err
+		}
+		return name{column: windowTime, expr: lastMillisecond(placed(end.expr, c))}, nil
+	}
+	if len(c.Path) > 1 {
+		return l.nested(c)
+	}
+	if own := under(l.visible, last.Text); own != nil && own[0].whole && !l.outer.knows(c) {
+		return name{column: last.Text, expr: own[0].expr}, nil
+	}
+	return name{}, nil
+}
+
+// maxNameParts bounds the work on a name with dots.
+const maxNameParts = 16
+
+// nested finds a column that has dots in its name, as "user.id" has, or a member of a column of rows.
+func (l *level) nested(c *sql.Column) (name, error) {
+	for skipped, relation := range []string{"", c.Path[0].Text} {
+		names := under(l.visible, relation)
+		for end := min(len(c.Path), maxNameParts); end > skipped; end-- {
+			n, err := pick(names, sql.NameAt(c, sql.Dotted(c.Path[skipped:end])))
+			s, members := l.slotOf(n.expr), c.Path[end:]
+			if err != nil && len(members) == 0 {
+				return n, err
+			}
+			if s == nil || (len(members) > 0 && s.Type.Member(members[0].Written) < 0) {
+				continue
+			}
+			for _, member := range members {
+				n = name{column: member.Text, expr: sql.MemberOf(placed(n.expr, c), member)}
+			}
+			return n, nil
+		}
+	}
+	return name{}, nil
 }
 
 // slotOf returns the slot that an expression is, or nil.
@@ -111,8 +159,9 @@ func (l *level) unknown(c *sql.Column) error {
 
 // item is one column of the result.
 type item struct {
-	name string
-	expr sql.Expr
+	name   string
+	expr   sql.Expr
+	before []sql.Item // those whose aliases it may use
 }
 
 // maxItems is PostgreSQL's limit on a select list.
@@ -120,18 +169,18 @@ const maxItems = 1664
 
 // items returns the select list, with a relation's columns for each star.
 func (l *level) items(s *sql.Select) (items []item, err error) {
-	for _, it := range s.Items {
+	for i, it := range s.Items {
 		star, ok := it.Expr.(*sql.Star)
 		switch {
 		case !ok:
-			items = append(items, item{cmp.Or(it.As.Text, l.nameOf(it.Expr), weakNameOf(it.Expr)), it.Expr})
+			items = append(items, item{cmp.Or(it.As.Text, l.nameOf(it.Expr), weakNameOf(it.Expr)), it.Expr, s.Items[:i]})
 		case l.leaves == 0:
 			return nil, sql.Errorf(star, sql.Syntax, "FROM and a job or table", "SELECT * with no tables specified is not valid")
 		case star.Of.Text != "" && under(l.visible, star.Of.Text) == nil:
 			return nil, sql.NotInFrom(star, star.Of.Text)
 		default:
 			for _, n := range listedUnder(l.visible, star.Of.Text) {
-				items = append(items, item{n.column, placed(n.expr, star)})
+				items = append(items, item{name: n.column, expr: placed(n.expr, star)})
 			}
 		}
 		if len(items) > maxItems {

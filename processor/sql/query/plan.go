@@ -10,11 +10,12 @@ import (
 // selection is a translated SELECT.
 type selection struct {
 	*sql.Select
-	scope  // of the select list
-	from   *node
-	where  []*condition
-	having *term // nil without
-	list   []item
+	scope   // of the select list
+	from    *node
+	where   []*condition
+	having  *term // nil without
+	qualify *term // the same
+	list    []item
 	// values are the items, then what only ORDER BY and DISTINCT ON need. They read the rows of groups if there are any, else the level's.
 	values        []*term
 	order         ordering
@@ -37,6 +38,11 @@ func (p *planner) query(s *sql.Select, around surroundings) (*table, error) {
 	}
 	l := p.level(around)
 	if s.Compound == nil && s.Values == nil {
+		s, err := l.withWindowAfterFrom(s)
+		if err != nil {
+			return nil, err
+		}
+		l.written = s
 		from, err := l.fromClause(s.From)
 		if err != nil {
 			return nil, err
@@ -76,6 +82,7 @@ func (l *level) selection(s *sql.Select, from *node) (*table, error) {
 			t.untyped[i] = it.expr
 		}
 	}
+	t.inFrom = p.withBounds(t)
 	return t, nil
 }
 
@@ -96,15 +103,39 @@ func (p *selection) planValues() (err error) {
 	grouped := p.scope
 	p.windows = &windowing{scope: grouped}
 	p.sets = &expansion{scope: p.scope}
-	p.values, err = each(p.list, func(it item) (*term, error) { return p.result(it.expr) })
+	p.values, err = each(p.list, func(it item) (*term, error) { return p.withAliases(it.before).result(it.expr) })
 	if err == nil && p.Distinct {
 		p.values, err = each(p.values, p.asKey)
 	}
 	if err != nil {
 		return err
 	}
-	p.having, err = grouped.condition(p.Having, "HAVING")
+	p.having, err = grouped.withAliases(p.Items).condition(p.Having, "HAVING")
+	if err == nil && p.Qualify != nil {
+		windowed := p.withAliases(p.Items)
+		windowed.sets = nil
+		p.qualify, err = windowed.condition(withItems(p.Qualify, p.Items), "QUALIFY")
+	}
 	return err
+}
+
+func (s scope) withAliases(items []sql.Item) scope {
+	s.aliases = items
+	return s
+}
+
+// withItems returns the condition of QUALIFY with the items that it names. An alias takes precedence over a column there, except in
+// the arguments of aggregates and window functions.
+func withItems(condition sql.Expr, items []sql.Item) sql.Expr {
+	return sql.Rewrite(condition, func(e sql.Expr) sql.Expr {
+		if c, ok := e.(*sql.Column); ok && aliased(c, items) >= 0 {
+			return items[aliased(c, items)].Expr
+		}
+		if sql.HasOver(e) || isAggregate(e) {
+			return e
+		}
+		return nil
+	})
 }
 
 func (p *selection) planOrder() error {

@@ -20,7 +20,13 @@ type table struct {
 	untyped map[int]sql.Expr
 	edges   int   // as a Relation's
 	own     []int // the same
+	key     []int // the same
 	mixes   bool  // it is a SELECT with aggregates, OVER or set functions
+	// window is nil unless the rows are in windows. sessions says that those are sessions, which the table itself forms.
+	window   *windowColumns
+	sessions bool
+	// inFrom is what stands for the table after FROM, if that has further columns; see withBounds.
+	inFrom *table
 	// run may be called many times, but not from within itself.
 	run func(request) error
 }
@@ -66,6 +72,9 @@ type planner struct {
 	ticks    int
 	made     int // see maxMadeRows
 
+	bodies    map[*sql.Call]sql.Expr // of the calls of declared functions
+	callDepth int                    // of those that are being translated
+
 	running bool
 	session Session
 	args    []crdt.Value
@@ -80,6 +89,7 @@ type planner struct {
 
 func (q *Query) planner(ctx context.Context, s Session) *planner {
 	p := &planner{Query: q, ctx: ctx, meter: pace.NewMeter(ctx), memory: &memory{at: q.sel}, session: s, checker: newChecker()}
+	p.bodies = map[*sql.Call]sql.Expr{}
 	p.checker.Interrupt = p.meter.Check
 	p.catalog = &pgcatalog.Catalog{Database: s.Database, User: s.User, Settings: s.Settings, List: p.listRelations, Definition: p.fileOf}
 	p.reader.Midnights = s.Midnights

@@ -62,14 +62,19 @@ type Query struct {
 
 	sel       *sql.Select
 	source    Source
-	relations map[string]Relation // by the names that the text has for them
+	relations map[string]Relation            // by the names that the text has for them
+	functions map[string]*sql.CreateFunction // the same; nil for a name that none has
 
 	mixes bool // as its table
 }
 
+func newQuery(source Source, s *sql.Select, params []sqltype.Type) *Query {
+	return &Query{Params: slices.Clone(params), sel: s, source: source, relations: map[string]Relation{}, functions: map[string]*sql.CreateFunction{}}
+}
+
 // Prepare checks a SELECT. It infers the types of the parameters that params lacks or gives as Unknown.
 func Prepare(ctx context.Context, source Source, s *sql.Select, params []sqltype.Type) (*Query, error) {
-	q := &Query{Params: slices.Clone(params), sel: s, source: source, relations: map[string]Relation{}}
+	q := newQuery(source, s, params)
 	if err := q.describe(ctx); err != nil {
 		return nil, err
 	}

@@ -68,10 +68,10 @@ func TestATextInQuotesKeepsItsLineEnds(t *testing.T) {
 
 func TestAWrongQuerySaysWhereAndWhy(t *testing.T) {
 	for text, want := range map[string]string{
-		`SELECT 1 FROM best_countrie`:                                `42P01 1:15: relation "best_countrie" does not exist (did you mean`,
-		`SELECT 1 FROM other.best_countries`:                         `42P01 1:15: schema "other" does not exist`,
-		`SELECT 1 FROM clean`:                                        `42809 1:15: clean is a pipe`,
-		`SELECT 1 FROM TUMBLE(best_countries, t, INTERVAL '1' HOUR)`: `0A000 1:15: TUMBLE is for jobs`,
+		`SELECT 1 FROM best_countrie`:                              `42P01 1:15: relation "best_countrie" does not exist (did you mean`,
+		`SELECT 1 FROM other.best_countries`:                       `42P01 1:15: schema "other" does not exist`,
+		`SELECT 1 FROM clean`:                                      `42809 1:15: clean is a pipe`,
+		`SELECT 1 FROM best_countries FOR SYSTEM_TIME AS OF now()`: `0A000 1:52: FOR SYSTEM_TIME needs`,
 		`SELECT *`:                                                 `42601 1:8: SELECT * with no tables specified`,
 		`SELECT totl FROM best_countries`:                          `42703 1:8: column "totl" does not exist (did you mean`,
 		`SELECT "ShopID" FROM best_countries`:                      `42703 1:8: column "ShopID" does not exist`,

@@ -42,7 +42,7 @@ func (p *planner) named(from *sql.From) (*table, error) {
 }
 
 func (p *planner) tableOf(r Relation, at sql.Node) *table {
-	return &table{columns: r.Columns, edges: r.Edges, own: r.Own, run: func(asked request) error { return p.scan(r, at, asked) }}
+	return &table{columns: r.Columns, edges: r.Edges, own: r.Own, key: r.Key, run: func(asked request) error { return p.scan(r, at, asked) }}
 }
 
 // listedOf returns the positions of the columns that * stands for. own is as in a Relation.

@@ -16,8 +16,11 @@ type step interface {
 }
 
 // run is that of the SELECT's table.
-func (p *selection) run(r request) error {
-	last, err := p.page(r.row)
+func (p *selection) run(r request) error { return p.runWith(r, len(p.list)) }
+
+// runWith is run for rows that have some number of the values.
+func (p *selection) runWith(r request, width int) error {
+	last, err := p.page(r.row, width)
 	if err != nil || last.left == 0 {
 		return err
 	}
@@ -70,6 +73,9 @@ func (p *selection) steps(m *memory, last *page) step {
 	s = &projection{terms: p.values, row: make([]crdt.Value, len(p.values)), memory: m, step: s}
 	if p.sets.calls != nil {
 		s = expander{p.sets, s}
+	}
+	if p.qualify != nil {
+		s = filter{p.qualify, s}
 	}
 	if p.windows.calls != nil {
 		s = p.windows.step(m.part(), s)
@@ -168,16 +174,17 @@ type page struct {
 	skip, left int64
 	last       []crdt.Value // the row that others may tie with. The sorter holds it
 	full       bool
+	width      int
 	out        sink
 }
 
-func (p *selection) page(out sink) (*page, error) {
+func (p *selection) page(out sink, width int) (*page, error) {
 	skip, err := p.offset.count("OFFSET", negativeOffset, 0)
 	if err != nil {
 		return nil, err
 	}
 	left, err := p.limit.count("LIMIT", negativeLimit, noLimit)
-	return &page{of: p, skip: skip, left: left, out: out}, err
+	return &page{of: p, skip: skip, left: left, width: width, out: out}, err
 }
 
 // count returns the number of LIMIT or OFFSET. Null is as if the clause were left out.
@@ -206,7 +213,7 @@ func (p *page) add(row []crdt.Value) error {
 	if p.left <= 0 && p.of.order.compare(p.last, row) != 0 {
 		return p.stop()
 	}
-	if err := p.out(row[:len(p.of.list)]); err != nil {
+	if err := p.out(row[:p.width]); err != nil {
 		return err
 	}
 	p.left--

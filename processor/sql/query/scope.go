@@ -49,7 +49,13 @@ type level struct {
 	computed map[string]string // the names of computed fields, by what they compute
 	answers  map[question]scalar.Expr
 
+	written      *sql.Select // nil for a level that is none of the text
+	groupWindow  *sql.Call   // TUMBLE, HOP or SESSION in its GROUP BY; nil without
+	inWindows    []*node     // the relations whose rows are in windows
+	dependencies []dependency
+
 	leaves     int
+	nearest    origins // the right sides of ASOF JOIN. A row that WHERE rejects may be the nearest, so their scans have no bounds
 	nullable   origins // that an outer join may fill with nulls
 	equalities []equality
 	bounds     map[int]Bound // by slot
@@ -95,7 +101,8 @@ type scope struct {
 	groups   *grouping
 	windows  *windowing
 	sets     *expansion
-	constant bool // nor can a column
+	constant bool       // nor can a column
+	aliases  []sql.Item // that a name may stand for, if no column has it
 }
 
 func (l *level) rows() scope      { return scope{level: l} }
@@ -104,6 +111,10 @@ func (l *level) constants() scope { return scope{level: l, constant: true} }
 // answer is a scalar.Scope.
 func (s scope) answer(e sql.Expr, want sqltype.Type) (x scalar.Expr, ok bool, err error) {
 	if err := s.count(e); err != nil {
+		return x, true, err
+	}
+	if bound := s.groupBound(e); bound != nil {
+		x, err = s.translate(bound, want)
 		return x, true, err
 	}
 	if s.groups != nil {
@@ -176,7 +187,17 @@ func (s scope) column(c *sql.Column) (scalar.Expr, error) {
 	case len(c.Path) == 1 && c.Path[0].Text == "user":
 		return scalar.Quoted(s.session.User), nil
 	}
+	if i := aliased(c, s.aliases); i >= 0 {
+		e := s.aliases[i].Expr
+		s.aliases = s.aliases[:i]
+		return s.translate(e, sqltype.Type{})
+	}
 	return scalar.Expr{}, s.unknown(c)
+}
+
+// aliased returns the index of the item whose alias a name is, or -1.
+func aliased(c *sql.Column, items []sql.Item) int {
+	return slices.IndexFunc(items, func(item sql.Item) bool { return len(c.Path) == 1 && item.As.Text == c.Path[0].Text })
 }
 
 // placed returns what a name stands for, at the place where it is written.

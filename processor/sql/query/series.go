@@ -21,12 +21,17 @@ type series struct {
 }
 
 func isSeries(c *sql.Call) bool {
-	return slices.Contains([]string{"generate_series", "unnest", "generate_subscripts", "_pg_expandarray"}, c.Name)
+	return sql.IsSetFunction(c) || sql.IsCall(c, "unnest", "_pg_expandarray")
 }
 
 func (s scope) series(c *sql.Call) (*series, error) {
-	if c.Name == "generate_series" {
+	switch {
+	case c.Name == "generate_series":
 		return s.progression(c)
+	case c.Name == "unnest" && len(c.Args) > 1:
+		return s.zip(c)
+	case c.Name != "generate_subscripts" && sql.IsSetFunction(c):
+		return s.setFunction(c)
 	}
 	if c.Name == "generate_subscripts" && len(c.Args) == 2 {
 		if dimension, err := s.evaluate(c.Args[1], intType, "the dimension"); err != nil || (s.running && dimension != crdt.Int(1)) {
@@ -40,6 +45,9 @@ func (s scope) series(c *sql.Call) (*series, error) {
 	array, err := s.argument(c, c.Args[0], sqltype.ArrayOf(textType))
 	if err != nil {
 		return nil, err
+	}
+	if array.Type.Is(sqltype.MapForm) && c.Name == "unnest" {
+		return s.entries(c, &sql.Call{Pos: c.Pos, Name: scalar.Elements, Args: c.Args})
 	}
 	array.Expr = array.AsArray()
 	// Each gives one or both of an item and its number.
@@ -140,6 +148,9 @@ func (l *level) tableFunction(f *sql.From) (t *table, err error) {
 		return l.system(&sql.From{Name: sql.Name{Pos: c.Pos, Text: c.Name + "()"}})
 	case isSeries(c):
 		s, err := l.rows().series(c)
+		if err == nil {
+			s, err = l.inColumns(s, f)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -148,9 +159,7 @@ func (l *level) tableFunction(f *sql.From) (t *table, err error) {
 		if t, err = l.valuesList(&sql.Select{Pos: c.Pos, Values: [][]sql.Expr{{c}}}); err != nil {
 			return nil, err
 		}
-	}
-	if len(t.columns) == 1 {
-		t.columns[0].Name = cmp.Or(f.As.Text, f.Call.Name)
+		t.columns[0].Name = cmp.Or(f.As.Text, c.Name)
 	}
 	if f.Ordinality {
 		t = withOrdinality(t)
@@ -182,6 +191,9 @@ func (x *expansion) add(c *sql.Call) (scalar.Expr, error) {
 	if x == nil {
 		return scalar.Expr{}, sql.Errorf(c, sql.Unsupported, "it after FROM, or in the select list", "set-returning function %s is not allowed here", c.Name)
 	}
+	if sql.MakesRecords(c) {
+		return scalar.Expr{}, sql.NoRecordColumns(c)
+	}
 	s, err := x.series(c)
 	if err != nil {
 		return scalar.Expr{}, err
@@ -191,12 +203,17 @@ func (x *expansion) add(c *sql.Call) (scalar.Expr, error) {
 		x.calls = append(x.calls, s)
 		x.current = append(x.current, crdt.Null())
 	}
+	return x.compute(s.id, s.valueType(), ofGroups, func([]crdt.Value) (crdt.Value, error) { return x.current[i], nil }), nil
+}
+
+// valueType returns the type of its value.
+func (s *series) valueType() sqltype.Type {
 	t := s.columns[0].Type
 	if len(s.columns) > 1 {
 		names := lists.Map(s.columns, func(c Column) sqltype.Name { return sqltype.Name{Text: c.Name, Written: c.Name} })
 		t = sqltype.Type{Kind: sqltype.List, Nested: &sqltype.Nested{Form: sqltype.RowForm, Names: names, Parts: typesOf(s.columns)}}
 	}
-	return x.compute(s.id, t, ofGroups, func([]crdt.Value) (crdt.Value, error) { return x.current[i], nil }), nil
+	return t
 }
 
 // value returns a row of the function as one value.
@@ -211,41 +228,14 @@ func (s *series) value(row []crdt.Value) crdt.Value {
 	return crdt.ObjectOf(members...)
 }
 
-// expander is the step of an expansion. It streams the rows of the first call, and holds those of the others.
+// expander is the step of an expansion.
 type expander struct {
 	*expansion
 	next step
 }
 
 func (x expander) add(row []crdt.Value) error {
-	memory := x.memory.part()
-	defer memory.release()
-	others, err := each(x.calls[1:], func(s *series) (values []crdt.Value, _ error) {
-		err := s.run(row, func(made []crdt.Value) error {
-			values = append(values, s.value(made).Clone())
-			return memory.take(sizeOf(made))
-		})
-		return values, err
-	})
-	if err != nil {
-		return err
-	}
-	pass := func(first crdt.Value) error {
-		clear(x.current)
-		x.current[0] = first
-		for i, values := range others {
-			if len(values) > 0 {
-				x.current[i+1] = values[0]
-				others[i] = values[1:]
-			}
-		}
-		return x.next.add(row)
-	}
-	err = x.calls[0].run(row, func(made []crdt.Value) error { return pass(x.calls[0].value(made)) })
-	for err == nil && slices.ContainsFunc(others, func(values []crdt.Value) bool { return len(values) > 0 }) {
-		err = pass(crdt.Null())
-	}
-	return err
+	return x.sideBySide(x.calls, row, x.current, func([]crdt.Value) error { return x.next.add(row) })
 }
 
 func (x expander) end() error { return x.next.end() }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/sqltype"
+	"github.com/watershed-db/watershed/processor/sql"
 )
 
 // Source has the relations that queries read.
@@ -20,6 +21,12 @@ type Source interface {
 type Finder interface {
 	// Find lists the relation of that name, and perhaps others. If it is not among them, Relations may still have it.
 	Find(ctx context.Context, name string) ([]Relation, error)
+}
+
+// FunctionFinder is a Source that has the functions of CREATE FUNCTION.
+type FunctionFinder interface {
+	// FindFunction returns that of a name, or nil.
+	FindFunction(ctx context.Context, name string) (*sql.CreateFunction, error)
 }
 
 // Column is a column of a relation or of a result. Its values are null, or of these kinds:
@@ -43,6 +50,8 @@ type Relation struct {
 	Columns []Column
 	// Own has the positions of the columns that * and the catalog list, in that order, or is nil for all. Names find the others too.
 	Own []int
+	// Key has the positions of the columns of its primary key, or is nil.
+	Key []int
 	// NoRows says why it can't be read, as a pipe can't. It has no Columns and no Scan then, and belongs in no catalog.
 	NoRows string
 	// Edges is the number of its first columns whose least and greatest values it can find without reading all rows.

@@ -80,8 +80,9 @@ func PrepareSubscription(ctx context.Context, source Source, s *sql.Subscribe, p
 	if changes == nil {
 		return nil, sql.Errorf(sel.From.Name, noRows, "a materialized view or a job", "%s can't be subscribed to", sel.From.Name.Text)
 	}
-	sub.relation.Columns, sub.relation.Own, sub.relation.Edges = changes.Columns, nil, 0
-	q := &Query{Params: slices.Clone(params), sel: sel, source: source, relations: map[string]Relation{sub.name: sub.relation}}
+	sub.relation.Columns, sub.relation.Own, sub.relation.Key, sub.relation.Edges = changes.Columns, nil, nil, 0
+	q := newQuery(source, sel, params)
+	q.relations[sub.name] = sub.relation
 	if err := q.describe(ctx); err != nil {
 		return nil, err
 	}

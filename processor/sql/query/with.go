@@ -41,7 +41,7 @@ func (q *namedQuery) use(k *link) *table {
 		}
 		k.used++
 	}
-	return &table{columns: q.table.columns, run: q.run}
+	return &table{columns: q.table.columns, own: q.table.own, window: q.table.window, run: q.run}
 }
 
 func (q *namedQuery) run(r request) error {
@@ -119,6 +119,10 @@ func (p *planner) definition(v *sql.CreateView, recursive bool, around surroundi
 	if err != nil {
 		return nil, err
 	}
+	if _, err := renamed(t.columns, names); err != nil {
+		return nil, err
+	}
+	t = cmp.Or(t.inFrom, t)
 	t.columns, err = renamed(t.columns, names)
 	return t, err
 }

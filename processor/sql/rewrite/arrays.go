@@ -76,7 +76,7 @@ func (p *Pass) withFrom(q *sql.Select) *sql.Select {
 		return q
 	}
 	c, ok := q.Items[0].Expr.(*sql.Call)
-	if !ok || sql.MakesRecords(c) || len(setFunctionOf(c).columns) > 1 || (!p.givesRows(c) && (c.Name != "unnest" || len(c.Args) != 1)) {
+	if !ok || sql.MakesRecords(c) || len(sql.SetFunctionOf(c.Name).Columns) > 1 || (!p.givesRows(c) && (c.Name != "unnest" || len(c.Args) != 1)) {
 		return q
 	}
 	name := sql.NameAt(c, "_element")

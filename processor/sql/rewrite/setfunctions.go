@@ -13,36 +13,6 @@ import (
 
 // This file rewrites PostgreSQL's set-returning functions into UNNEST of an array that has their rows.
 
-// setFunction describes one of them.
-type setFunction struct {
-	arguments int      // 0 leaves their number to the planner
-	array     string   // an expression of the arguments
-	columns   []string // nil for one column, which is named after the relation
-	gives     string   // the type of the last column; "" for that of the first argument
-	// ofJSON is the array with JSON in place of the texts, from which a script's engine makes them in its own way.
-	ofJSON string
-}
-
-var setFunctions = map[string]setFunction{
-	"json_array_elements":      {1, "json_items($1)", []string{"value"}, "jsonb", ""},
-	"json_array_elements_text": {1, "json_items_text($1)", []string{"value"}, "text", "json_items($1)"},
-	"json_each":                {1, "json_entries($1)", []string{"key", "value"}, "jsonb", ""},
-	"json_each_text":           {1, "json_entries_text($1)", []string{"key", "value"}, "text", "json_entries($1)"},
-	"json_object_keys":         {1, "json_names($1)", nil, "text", ""},
-	"json_to_record":           {1, "ARRAY[$1]", nil, "jsonb", ""},
-	"json_to_recordset":        {1, "json_items($1)", nil, "jsonb", ""},
-	"json_path_query":          {2, "json_path_items($1, $2)", nil, "jsonb", ""},
-	"regexp_matches":           {0, "regexp_groups()", nil, "array", ""},
-	"generate_series":          {0, "series_array()", nil, "", ""},
-	"generate_subscripts":      {2, "series_array(1, array_length($1, $2))", nil, "int", ""},
-	"string_to_table":          {2, "string_to_array($1, $2)::text[]", nil, "text", ""},
-	"regexp_split_to_table":    {2, "regexp_split_to_array($1, $2)", nil, "text", ""},
-}
-
-func setFunctionOf(c *sql.Call) setFunction {
-	return setFunctions[strings.Replace(c.Name, "jsonb", "json", 1)]
-}
-
 // givesRows reports whether an expression is a call of a set-returning function that the file's dialect has.
 func (p *Pass) givesRows(e sql.Expr) bool {
 	return sql.IsSetFunction(e) && p.Engine != transpile.Flink
@@ -50,38 +20,35 @@ func (p *Pass) givesRows(e sql.Expr) bool {
 
 // setCall is a translated call of a set-returning function.
 type setCall struct {
-	setFunction
+	sql.SetFunction
 	unnest  *sql.Call
 	typ     transpile.Type // of the last column of unnest
 	respell bool           // that column is JSON, and stands for its text
 }
 
 func (sc *Scope) setCall(c *sql.Call) setCall {
-	s := setCall{setFunction: setFunctionOf(c)}
-	if len(c.Args) == 0 || (s.arguments > 0 && len(c.Args) != s.arguments) || c.Distinct || c.OrderBy != nil || c.Filter != nil || c.Over != nil {
-		panic(sql.Errorf(c, sql.UnknownFunction, "a call as in docs/reference/fields.md#unnest", "function %s does not exist for these arguments", c.Name))
+	s := setCall{SetFunction: sql.SetFunctionOf(c.Name)}
+	if err := s.Check(c); err != nil {
+		panic(err)
 	}
-	s.respell = s.ofJSON != "" && !sc.isNative()
+	s.respell = s.OfJSON != "" && !sc.isNative()
 	if s.respell {
-		s.array, s.gives = s.ofJSON, "jsonb"
+		s.Array, s.Gives = s.OfJSON, "jsonb"
 	}
-	if s.gives == "array" && !sc.isNative() { // the engine's rules have its regular expressions
+	if s.Gives == "array" && !sc.isNative() { // the engine's rules have its regular expressions
 		array := sc.Translate(c, c)
 		s.unnest, s.typ = &sql.Call{Pos: c.Pos, Name: "unnest", Args: []sql.Expr{array.Expr}}, array.Type.Element()
 		return s
 	}
 	args := lists.Map(c.Args, sc.Expr)
 	exprs := lists.Map(args, func(x transpile.Typed) sql.Expr { return x.Expr })
-	array := sql.Fill(c, s.array, exprs...)
-	if s.arguments == 0 {
-		array.(*sql.Call).Args = exprs
-	}
-	switch s.gives {
+	array := s.ArrayOf(c, exprs)
+	switch s.Gives {
 	case "":
 		s.typ = sc.typeOfSeries(c, args)
 	case "array": // the planner knows its elements
 	default:
-		s.typ = sc.TypeNamed(s.gives)
+		s.typ = sc.TypeNamed(s.Gives)
 	}
 	s.unnest = &sql.Call{Pos: c.Pos, Name: "unnest", Args: []sql.Expr{array}}
 	return s
@@ -108,7 +75,7 @@ func (sc *Scope) selectedRows(c *sql.Call) (none transpile.Typed) {
 		return none
 	}
 	s := sc.setCall(c)
-	if len(s.columns) > 1 || sql.MakesRecords(c) {
+	if len(s.Columns) > 1 || sql.MakesRecords(c) {
 		refuse(c, "it after FROM: FROM t, "+c.Name+"(t.doc) AS e", "%s gives several columns, and is not supported here", c.Name)
 	}
 	x := transpile.Typed{Expr: s.unnest, Type: s.typ}
@@ -124,8 +91,8 @@ func (sc *Scope) selectedColumn(e *sql.Index) (none transpile.Typed) {
 		return none
 	}
 	s := sc.setCall(e.X.(*sql.Call))
-	i := slices.Index(s.columns, strings.ToLower(e.At.(*sql.Literal).Text))
-	if i < 0 || len(s.columns) < 2 {
+	i := slices.Index(s.Columns, strings.ToLower(e.At.(*sql.Literal).Text))
+	if i < 0 || len(s.Columns) < 2 {
 		refuse(e, "key or value of jsonb_each; or the function after FROM", "this column of a set-returning function is not supported here")
 	}
 	x := transpile.Typed{Expr: &sql.Index{Pos: e.Pos, X: s.unnest, At: sql.Fill(e, strconv.Itoa(i+1))}, Type: s.typ}
@@ -152,7 +119,7 @@ func (sc *Scope) setFunction(f *sql.From, r *Relation, out *sql.From) {
 	s := sc.setCall(f.Call)
 	r.name = cmp.Or(r.name, f.Call.Name)
 	out.Call = s.unnest
-	names := s.columns
+	names := s.Columns
 	if names == nil {
 		names = []string{r.name}
 	}
@@ -200,15 +167,11 @@ func (sc *Scope) setFunction(f *sql.From, r *Relation, out *sql.From) {
 // fieldsOfRecord returns the columns that a query declares for an object of JSON, and adds their expressions over that object to a map.
 func (sc *Scope) fieldsOfRecord(f *sql.From, computed map[*Column]sql.Expr) (columns []*Column) {
 	if f.Columns == nil {
-		panic(sql.Errorf(f.Call, sql.Syntax, "AS r (id INT, name TEXT) after it", "a column definition list is required for %s", f.Call.Name))
+		panic(sql.NoRecordColumns(f.Call))
 	}
 	for i, name := range f.Columns {
 		c := Stored(Column{Name: sc.Spelled(name).Text, Type: sc.Engine.TypeOf(f.Types[i])})
-		object, field := &sql.Param{Pos: name.Pos, Number: 1}, &sql.Literal{Pos: name.Pos, Kind: sql.String, Text: c.Name}
-		computed[c] = &sql.Cast{Pos: name.Pos, X: sql.Fill(name, "$1 ->> $2", object, field), To: f.Types[i]}
-		if strings.HasPrefix(f.Types[i].Name, "json") {
-			computed[c] = sql.Fill(name, "nullif($1 -> $2, 'null'::jsonb)", object, field)
-		}
+		computed[c] = sql.FieldOfRecord(&sql.Param{Pos: name.Pos, Number: 1}, sc.Spelled(name), f.Types[i])
 		columns = append(columns, c)
 	}
 	return columns

@@ -51,6 +51,20 @@ func (s *Sources) Relations(ctx context.Context) ([]query.Relation, error) {
 	return all, ctx.Err()
 }
 
+// FindFunction implements query.FunctionFinder.
+func (s *Sources) FindFunction(ctx context.Context, name string) (*sql.CreateFunction, error) {
+	s.Listed = true
+	c, err := replays.Catalog(ctx, s.Client, false)
+	if err != nil {
+		return nil, err
+	}
+	o, missing := find(c, sql.KindFunction, sql.Name{Text: name})
+	if missing != nil {
+		return nil, nil
+	}
+	return o.Statement().(*sql.CreateFunction), checkUnique(o, sql.Pos{})
+}
+
 func (api API) relationOf(ctx context.Context, c *project.Catalog, o *project.Object) query.Relation {
 	unread := func(err error) query.Relation {
 		why := err.Error()
@@ -78,11 +92,17 @@ func (api API) relationOf(ctx context.Context, c *project.Catalog, o *project.Ob
 		rows.Columns, rows.Members = append(rows.Columns, source.Columns[i].Name.Text), append(rows.Members, column.Member)
 	}
 	r := rows.Relation(api.Conn)
+	r.Key = lists.Map(source.Key, func(key sql.Name) int {
+		return slices.IndexFunc(r.Columns, func(c query.Column) bool { return c.Name == key.Text })
+	})
+	if len(r.Key) == 0 || slices.Contains(r.Key, -1) { // it may name a member of a row
+		r.Key = nil
+	}
 	r.Definition = func(context.Context) (string, error) { return o.SQL(), nil }
 	return r
 }
 
-// Declared returns the sources and plain views that a query reads, also through such views, each after those that it reads.
+// Declared returns the sources, plain views and functions that a query uses, also through such views, each after those that it reads.
 func (api API) Declared(ctx context.Context, q *sql.Select) (read []*project.Object, _ error) {
 	c, err := replays.Catalog(ctx, api.Client, false)
 	if err != nil {
@@ -91,7 +111,14 @@ func (api API) Declared(ctx context.Context, q *sql.Select) (read []*project.Obj
 	seen := map[*project.Object]bool{}
 	var visit func(sql.Statement)
 	visit = func(s sql.Statement) {
-		for _, from := range sql.UsesOf(s).Relations {
+		uses := sql.UsesOf(s)
+		for _, call := range uses.Calls {
+			if o, ok := lists.Find(c.Named(call.Name), func(o *project.Object) bool { return o.Kind == sql.KindFunction }); ok && !seen[o] {
+				seen[o] = true
+				read = append(read, o)
+			}
+		}
+		for _, from := range uses.Relations {
 			if named := c.Named(from.Name.Text); !slices.ContainsFunc(named, (*project.Object).Runs) {
 				o, ok := lists.Find(named, func(o *project.Object) bool { return isA(o, sql.KindSource) || o.Kind == sql.KindView })
 				if ok && !seen[o] && o.Differs == nil {

@@ -165,13 +165,17 @@ func (c *session) planDescription(ctx context.Context, s sql.Statement) (*plan, 
 	}}, nil
 }
 
-// prepareSelect checks a query, which with Options.DDL may read sources and plain views. It then has a copy of their declarations.
+// prepareSelect checks a query, which with Options.DDL may use sources, plain views and functions. It then has a copy of their declarations.
 func (c *session) prepareSelect(ctx context.Context, s *sql.Select, params []sqltype.Type) (_ *query.Query, declared bool, _ error) {
 	if !c.server.o.DDL {
 		q, err := query.Prepare(ctx, c.source, s, params)
 		if read := c.unknownDeclarations(ctx, s, err); read != nil {
 			last := read[len(read)-1]
-			err = errorf(sql.UnknownTable, turnOnDDL, "%s %q can't be read, because sql.ddl is off", last.Kind, last.Name)
+			code := sql.UnknownTable
+			if last.Kind == sql.KindFunction {
+				code = sql.UnknownFunction
+			}
+			err = errorf(code, turnOnDDL, "%s %q can't be read, because sql.ddl is off", last.Kind, last.Name)
 		}
 		return q, false, err
 	}
@@ -181,17 +185,14 @@ func (c *session) prepareSelect(ctx context.Context, s *sql.Select, params []sql
 		q, err = query.Prepare(ctx, sources, withViews, params)
 		if e, ok := errors.AsType[*sql.Error](err); ok {
 			e.Pos = sql.Pos{} // it may be in the text of a view
-			if e.Code == sql.UnknownFunction || e.Code == sql.Unsupported {
-				e.Expected = "a materialized view, if this is in a plain view: a query has neither declared functions nor the windows of jobs"
-			}
 		}
 	}
 	return q, sources.Listed, err
 }
 
-// unknownDeclarations returns the sources and plain views of a query, if that has failed for an unknown name.
+// unknownDeclarations returns the declarations that a query uses, if that has failed for an unknown name.
 func (c *session) unknownDeclarations(ctx context.Context, s *sql.Select, err error) []*project.Object {
-	if e, ok := errors.AsType[*sql.Error](err); !ok || e.Code != sql.UnknownTable || c.api == nil {
+	if e, ok := errors.AsType[*sql.Error](err); !ok || (e.Code != sql.UnknownTable && e.Code != sql.UnknownFunction) || c.api == nil {
 		return nil
 	}
 	read, _ := c.api.Declared(ctx, s) // the query's own error stands

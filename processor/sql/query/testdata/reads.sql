@@ -114,3 +114,16 @@ WITH d(n, doc) AS (VALUES (1, '{"a":1,"bb":2}'::jsonb), (2, '{"bb":2.0,"a":1}'),
 WITH d(n, doc) AS (VALUES (1, '{"a":1,"bb":2}'::jsonb), (2, '{"bb":2.0,"a":1}'), (3, '9'), (4, '1e2'), (5, '100'), (6, '[]'), (7, NULL), (8, '"a"')) SELECT n, rank() OVER (ORDER BY doc), count(*) OVER (PARTITION BY doc) FROM d ORDER BY 1, 2
 WITH d(n, doc) AS (VALUES (1, '{"a":1,"bb":2}'::jsonb), (2, '{"bb":2.0,"a":1}'), (3, '9'), (4, '1e2'), (5, '100'), (6, '[]'), (7, NULL), (8, '"a"')) SELECT mode() WITHIN GROUP (ORDER BY doc) = '100', percentile_disc(0.4) WITHIN GROUP (ORDER BY doc) = '9' FROM d
 WITH d(n, doc) AS (VALUES (1, '{"a":1,"bb":2}'::jsonb), (2, '{"bb":2.0,"a":1}'), (3, '9'), (4, '1e2'), (5, '100'), (6, '[]'), (7, NULL), (8, '"a"')) SELECT jsonb_build_object('all', array_agg(doc ORDER BY n)) #>> '{all,0,bb}' FROM d
+
+-- Set-returning functions
+SELECT e ->> 'a', value ->> 'a', e.value ->> 'a' FROM jsonb_array_elements('[{"a":1},{"a":"x"},3]') e
+SELECT * FROM jsonb_array_elements_text('["a",null,2]') WITH ORDINALITY
+SELECT k, d.n FROM (VALUES (1, '{"a":1,"b":2}'::jsonb), (2, '{}'), (3, NULL)) d (n, doc) LEFT JOIN LATERAL jsonb_object_keys(doc) k ON true ORDER BY 2, 1
+SELECT * FROM jsonb_each_text('{"a":1,"b":null}')
+SELECT (jsonb_each_text('{"a":1,"b":"x"}')).*, jsonb_array_elements_text('[1,2,3]')
+SELECT * FROM jsonb_to_recordset('[{"id":1,"name":"a"},{"id":2}]') AS r (id INT, name TEXT)
+SELECT * FROM string_to_table('a,b,,c', ','), regexp_split_to_table('x  y', ' +') AS w ORDER BY 1, 2
+SELECT m[2] FROM regexp_matches('a1 b2', '([a-z])([0-9])', 'g') m
+SELECT * FROM unnest(ARRAY[1, 2, 3], ARRAY['a']) WITH ORDINALITY AS u (n, s, place)
+SELECT count(*), (SELECT max(e::int) FROM jsonb_array_elements_text(jsonb_build_array("shopId", 2)) e) FROM plans GROUP BY "shopId" ORDER BY 1, 2
+/* wrong */ SELECT * FROM jsonb_to_record('{}')
