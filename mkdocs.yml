@@ -73,6 +73,7 @@ nav:
       - docs/guides/billing.md
   - Jobs in SQL:
       - docs/reference/sql.md
+      - docs/reference/sql-limits.md
       - docs/reference/fields.md
       - docs/reference/types.md
       - docs/reference/joins.md

@@ -43,6 +43,10 @@ steps:
     packages: [processor/worker, processor/bounded, processor/job, processor/remote, processor/rows, processor/rows/join, processor/rows/over,
       processor/sql/transpile, processor/sql/query, processor/sql/scalar, processor/sqljob, region/api/pgwire, jepsen/cases]
     paths: [processor/expr, processor/plan, processor/decode]
+  - name: compose
+    seconds: 400
+    packages: [jepsen/compose]
+    paths: [processor/sql, processor/sqljob, processor/job, processor/plan, processor/rows, processor/bounded, region/api/ddl, docs/reference/sql-limits.md]
   - name: commands
     seconds: 80
     packages: [cmd/watershed, cmd/watershed/internal/dev, bench]

@@ -304,7 +304,7 @@ var may = map[string][]string{
 
 	"processor/sql":           {"internal/strict"},
 	"processor/sql/pgcatalog": {"crdt", "internal/strict", "processor/sql", "processor/sql/scalar"},
-	"processor/sql/query":     {"proto/subscriber", "processor/frame", "processor/pairing", "processor/plan", "processor/sql/pgcatalog", "crdt", "processor/expr", "internal/strict", "processor/sql", "processor/sql/scalar", "processor/times"},
+	"processor/sql/query":     {"keyspace", "proto/subscriber", "processor/frame", "processor/pairing", "processor/plan", "processor/sql/pgcatalog", "crdt", "processor/expr", "internal/strict", "processor/sql", "processor/sql/scalar", "processor/times"},
 	"processor/sql/remote":    {"proto/subscriber", "processor/times", "processor/sql", "crdt", "processor/apivalue", "processor/sql/query", "processor/sql/scalar", "proto"},
 	"processor/sql/scalar":    {"crdt", "processor/expr", "processor/sql", "internal/strict", "processor/times", "internal/zone"},
 	"processor/frame":         {"crdt", "processor/plan"},
@@ -359,8 +359,11 @@ var may = map[string][]string{
 	"jepsen/valkey":          {"jepsen/child", "jepsen/port"},
 	"jepsen/oidc":            {"jepsen/child", "jepsen/port"},
 	"jepsen/s3":              {"jepsen/child", "jepsen/port"},
-	"jepsen/cases":           {"jepsen/oracle"},
-	"jepsen/e2e":             {"proto", "region/shard", "jepsen/cases", "jepsen/internal", "jepsen/internal/kernel", "jepsen/oracle"},
+	"jepsen/compose": {"crdt", "internal/zone", "log", "processor/bounded", "processor/job", "processor/plan", "processor/rows", "processor/sourcemap", "processor/sql",
+		"processor/sql/pgcatalog", "processor/sql/query", "processor/sqljob", "proto", "proto/client", "region/api/ddl"},
+
+	"jepsen/cases": {"jepsen/oracle"},
+	"jepsen/e2e":   {"proto", "region/shard", "jepsen/cases", "jepsen/internal", "jepsen/internal/kernel", "jepsen/oracle"},
 	// Workloads and faults know nothing of each other: they meet in the journal.
 	"jepsen/internal": {"jepsen/internal/kernel", "jepsen/nexmark", "crdt", "crdt/table", "failover/drill", "failover/workload", "internal/objects", "internal/secure", "jepsen/child", "jepsen/oracle",
 		"internal/compression", "jepsen/iceberg", "jepsen/port", "jepsen/pulsar", "jepsen/valkey", "jepsen/versions", "processor/sdk/go", "proto", "proto/client"},

@@ -1,0 +1,149 @@
+package compose
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/sql"
+)
+
+const limitsPage = "docs/reference/sql-limits.md"
+
+// ofCombinations is the heading of the limits that only combinations of operators meet. The others have examples.
+const ofCombinations = "Combinations"
+
+// limit is a row of a table on the page. Its first cell has a part of an error's text, in backquotes.
+type limit struct {
+	section, subsection string
+	message             string
+	met                 bool
+}
+
+// rejections compares those that the test meets with the page of limits.
+type rejections struct {
+	limits []*limit
+	found  map[string]*cases // by the error's text
+}
+
+// cases has the combinations that are rejected with one error.
+type cases struct {
+	listed       bool
+	ways         []string
+	combinations []string // the shortest first
+}
+
+func readLimits(t *testing.T) *rejections {
+	page, err := os.ReadFile("../../" + limitsPage)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := &rejections{found: map[string]*cases{}}
+	var section, subsection string
+	for line := range strings.SplitSeq(string(page), "\n") {
+		if heading, ok := strings.CutPrefix(line, "## "); ok {
+			section, subsection = heading, ""
+		} else if heading, ok := strings.CutPrefix(line, "### "); ok {
+			subsection = heading
+		} else if row, ok := strings.CutPrefix(line, "| `"); ok {
+			message, _, _ := strings.Cut(row, "`")
+			r.limits = append(r.limits, &limit{section: section, subsection: subsection, message: message})
+		}
+	}
+	return r
+}
+
+// textOf returns what an error says, without its place and its advice.
+func textOf(err error) string {
+	if e, ok := errors.AsType[*sql.Error](err); ok {
+		return e.What
+	}
+	if mistakes, ok := errors.AsType[strict.ErrorList](err); ok {
+		return mistakes[0].What
+	}
+	return err.Error()
+}
+
+// meet reports whether the page lists an error of a way.
+func (r *rejections) meet(w way, err error) (listed bool) {
+	for _, l := range r.limits {
+		if l.section == w.limits && strings.Contains(textOf(err), l.message) {
+			l.met, listed = true, true
+		}
+	}
+	return listed
+}
+
+func (r *rejections) add(w way, c combination, err error) {
+	key := w.limits + ": " + textOf(err)
+	if r.found[key] == nil {
+		r.found[key] = &cases{listed: r.meet(w, err)}
+	}
+	found := r.found[key]
+	if !slices.Contains(found.ways, w.name) {
+		found.ways = append(found.ways, w.name)
+	}
+	found.combinations = slices.Compact(append(found.combinations, c.String()))
+}
+
+// report fails for each rejection that the page lacks. If all combinations have run, it also fails for a limit that has been lifted.
+func (r *rejections) report(t *testing.T, complete bool) {
+	for _, text := range lists.SortedKeys(r.found) {
+		found := r.found[text]
+		summary := fmt.Sprintf("%s\n%d combinations (%s), such as %s", text, len(found.combinations), strings.Join(found.ways, ", "),
+			strings.Join(found.combinations[:min(len(found.combinations), 12)], " "))
+		if found.listed {
+			t.Log(summary)
+		} else {
+			t.Errorf("%s does not list this rejection. %s", limitsPage, summary)
+		}
+	}
+	for _, l := range r.limits {
+		if complete && l.subsection == ofCombinations && !l.met {
+			t.Errorf("%s lists %q, and no combination is rejected for that", limitsPage, l.message)
+		}
+	}
+}
+
+// examples has a text for each limit that needs no combination, by its section.
+var examples = map[string][]string{
+	"Views": {
+		`WITH RECURSIVE r AS (SELECT id FROM events UNION SELECT id / 2 FROM r) SELECT id FROM r`,
+		`SELECT id FROM events LIMIT 1`,
+		`SELECT id, now() AS at FROM events`,
+		`SELECT id, random() AS r FROM events`,
+		`SELECT k FROM events INTERSECT ALL SELECT k FROM clicks`,
+		`SELECT k FROM events EXCEPT ALL SELECT k FROM clicks`,
+		`SELECT id, count(*) OVER (ORDER BY ts GROUPS 1 PRECEDING) AS n FROM events`,
+		`SELECT count(*) AS n FROM events GROUP BY v > (SELECT max(v) FROM clicks)`,
+		`SELECT id, (SELECT v FROM clicks c WHERE c.id = e.id) AS v FROM events e`,
+	},
+	"Queries": {
+		`SELECT e.id, u.bonus FROM events e JOIN users FOR SYSTEM_TIME AS OF e.ts AS u ON u.k = e.k`,
+		`SELECT served(id) AS n FROM events`,
+		`SELECT "$offset" AS line FROM events`,
+		`SELECT k, count(*) AS n FROM (SELECT * FROM SESSION(events, ts, INTERVAL '1' HOUR)) s GROUP BY window_start, k`,
+		`SELECT count(*) AS n FROM events e JOIN users u ON u.k = e.k GROUP BY TUMBLE(e.ts, INTERVAL '1' HOUR)`,
+	},
+}
+
+func TestEachLimitOnThePageHasAnExample(t *testing.T) {
+	page, r := readLimits(t), &runner{topics: writeTopics(t), results: map[string]result{}}
+	for _, w := range ways[:2] {
+		for _, text := range examples[w.limits] {
+			if _, err := w.run(r, t.Context(), combination{{sql: text}}, "UTC"); err == nil || !page.meet(w, err) {
+				t.Errorf("%s %s gives an error that %s lacks, or none: %v", text, w.name, limitsPage, err)
+			}
+		}
+	}
+	for _, l := range page.limits {
+		if !l.met && l.subsection != ofCombinations {
+			t.Errorf("%s lists %q, and no example is rejected for that", limitsPage, l.message)
+		}
+	}
+}
