@@ -85,7 +85,7 @@ func (s FilesSink) nameWarnings(j *Job) []string {
 		return warnAlike(slices.Concat(ownColumns, folderColumns, j.Keys, j.Values), strings.ToLower, "the Parquet columns"+byCase)
 	}
 	return append(warnAlike(j.Keys, strings.ToLower, "the key's members"+byCase),
-		warnAlike(slices.Concat(j.Members, rankMembers, folderColumns, j.Values), strings.ToLower, "the members of JSON Lines"+byCase)...)
+		warnAlike(slices.Concat(j.Members, RankMembers, folderColumns, j.Values), strings.ToLower, "the members of JSON Lines"+byCase)...)
 }
 
 // FileTypes are the types that a column of a Parquet file may be declared to have.

@@ -163,7 +163,7 @@ func parseFlat(m map[string]Field, j *Job, forms []string, only ...string) *Flat
 	members := flatMembers(j)
 	if m["columns"].Given() {
 		for _, field := range m["columns"].Members("a mapping such as {zone: int, trips: bigint}") {
-			f.Columns = append(f.Columns, parseFlatColumn(field, members))
+			f.Columns = append(f.Columns, parseFlatColumn(field, members, j.Written))
 		}
 	} else {
 		own := func(c Column) bool {
@@ -173,6 +173,9 @@ func parseFlat(m map[string]Field, j *Job, forms []string, only ...string) *Flat
 			return !j.Selects || (c.Name != WindowStart && c.Name != WindowEnd)
 		}
 		f.Columns = lists.Map(lists.Filter(members, own), Column.Flat)
+		for i, c := range f.Columns {
+			f.Columns[i].Name = j.Written.NameOf(c.From)
+		}
 	}
 	if len(f.Columns) == 0 {
 		form.Fail("at least one", "the sink has no columns")
@@ -213,9 +216,9 @@ func (c Column) Flat() FlatColumn {
 	return flat
 }
 
-func parseFlatColumn(f Field, members []Column) FlatColumn {
+func parseFlatColumn(f Field, members []Column, written Written) FlatColumn {
 	c := parseFlatPart(f, 0)
-	c.From = cmp.Or(c.From, c.Name)
+	c.From = written.MemberOf(cmp.Or(c.From, c.Name))
 	member, ok := lists.Find(members, func(m Column) bool { return m.Name == c.From })
 	switch {
 	case !ok:

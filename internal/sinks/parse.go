@@ -1,6 +1,7 @@
 package sinks
 
 import (
+	"cmp"
 	"fmt"
 	"iter"
 	"slices"
@@ -52,6 +53,8 @@ type Job struct {
 	Keys, Values, Members []string
 	// Hidden names the members of the key that sinks don't get. Keys then ends with row.
 	Hidden []string
+	// Written has the names that the file gives to some of the Values.
+	Written Written
 	// TextJSON says that JSON is written as a string, unless a sink says otherwise.
 	TextJSON bool
 	// Staged says that the rows are those of a later stage, and EveryRegion that each region sends them to this sink.
@@ -72,6 +75,22 @@ type Job struct {
 	Columns func() []Column
 }
 
+// Written has, by member of a job's rows, the name that its author gave it, if rows need that name for something else.
+type Written map[string]string
+
+// NameOf returns the name that the author knows a member by.
+func (w Written) NameOf(member string) string { return cmp.Or(w[member], member) }
+
+// MemberOf undoes NameOf.
+func (w Written) MemberOf(name string) string {
+	for member, written := range w {
+		if written == name {
+			return member
+		}
+	}
+	return name
+}
+
 // Column is a key or value of a job's rows.
 type Column struct {
 	Name  string
@@ -79,11 +98,11 @@ type Column struct {
 	Scale int    // of a decimal
 }
 
-// rankMembers are what a sink adds to a row, so that its readers can rank versions.
-var rankMembers = []string{"epoch", "generation"}
+// RankMembers are what a sink adds to a row, so that its readers can rank versions.
+var RankMembers = []string{"epoch", "generation"}
 
 // ownColumns are the columns that tables and files have beside those of the job.
-var ownColumns = slices.Concat([]string{"window_start", "window_end", "revision", "complete", "retracted"}, rankMembers)
+var ownColumns = slices.Concat([]string{"window_start", "window_end", "revision", "complete", "retracted"}, RankMembers)
 
 // flatColumns returns Job.Columns for a sink that puts them beside its own. It refuses names that clash.
 func flatColumns(f Field, j *Job, more ...string) []Column {

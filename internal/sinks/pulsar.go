@@ -48,7 +48,7 @@ func parsePulsar(f Field, j *Job) described {
 	if s.Topic != "" && slices.Contains(j.Sources, s.Topic) { // the target may be a region's log
 		m["topic"].Fail("another topic", "%s is %s, which is a source of the job", m["topic"].Path(), s.Topic)
 	}
-	for _, own := range rankMembers {
+	for _, own := range RankMembers {
 		if slices.Contains(j.Values, own) {
 			f.Fail("other names for values than epoch and generation", "the rows of %s would have the member %q twice", f.Path(), own)
 		}

@@ -105,7 +105,7 @@ func parseValkey(f Field, j *Job) described {
 	if ttl := m["ttl"]; ttl.Given() {
 		s.TTL = ttl.Duration(1000, maxTTL)
 	}
-	for _, own := range rankMembers {
+	for _, own := range RankMembers {
 		if slices.Contains(j.Values, own) {
 			f.Fail("other names for values than epoch and generation", "the rows of %s would have the member %q twice", f.Path(), own)
 		}

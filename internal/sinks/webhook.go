@@ -44,7 +44,7 @@ func parseWebhook(f Field, j *Job) described {
 	m := f.Fields("target", "dead_letters")
 	name, named := targetName(m["target"])
 	s := WebhookSink{Endpoint: name}
-	for _, own := range rankMembers {
+	for _, own := range RankMembers {
 		if slices.Contains(j.Values, own) {
 			f.Fail("other names for values than epoch and generation", "the requests of %s would have the member %q twice", f.Path(), own)
 		}

@@ -2,7 +2,9 @@ package strict
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
+	"hash/crc32"
 	"regexp"
 	"strings"
 
@@ -17,13 +19,26 @@ var nameForm = regexp.MustCompile(`^[a-z0-9-]{1,63}$`)
 // IsName reports whether s is a name as NameExpected describes it.
 func IsName(s string) bool { return nameForm.MatchString(s) }
 
-// JobName returns the name of the job that a view of SQL is. SQL has no dashes in plain names, and a job's name has no underscores
-// or capitals. What can name no job stays as it is, for messages.
-func JobName(view string) string {
-	if name := strings.ReplaceAll(strings.ToLower(view), "_", "-"); strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-") == "" {
+// Dashed returns a name of SQL with dashes for its underscores, in lower case. SQL has no dashes in plain names, and a job's name has
+// no underscores or capitals. A name with other characters stays as it is.
+func Dashed(written string) string {
+	if name := strings.ReplaceAll(strings.ToLower(written), "_", "-"); !notInName.MatchString(name) {
 		return name
 	}
-	return view
+	return written
+}
+
+var notInName = regexp.MustCompile(`[^a-z0-9-]+`)
+
+// JobName returns the name of the job that a view of SQL is. If Dashed gives no valid name, it has the view's plain letters and a hash.
+func JobName(view string) string {
+	if name := Dashed(view); view == "" || IsName(name) {
+		return name
+	}
+	const mostLetters = 40 // that leaves room for the suffix of a generation
+	letters := notInName.ReplaceAllString(strings.ToLower(view), "-")
+	letters = strings.Trim(letters[:min(len(letters), mostLetters)], "-")
+	return fmt.Sprintf("%s-%08x", cmp.Or(letters, "view"), crc32.ChecksumIEEE([]byte(view)))
 }
 
 // Name reads a name as NameExpected describes it. It returns the text even if that is not a valid name.

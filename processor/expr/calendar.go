@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/interval"
 	"github.com/watershed-db/watershed/processor/expr/internal/javatime"
 	"github.com/watershed-db/watershed/processor/times"
 )
@@ -22,6 +23,17 @@ func fnIntervalMicros(x, _, _ crdt.Value) (crdt.Value, string) {
 		return x, otherForm
 	}
 	return crdt.Int(us), ""
+}
+
+func fnToInterval(x, _, _ crdt.Value) (crdt.Value, string) {
+	if us, ok := times.ParseInterval(x.Text()); ok { // this form may have microseconds
+		return crdt.Text(times.IntervalText(us)), ""
+	}
+	read, expected := interval.Parse(x.Text())
+	if expected != "" || read.Months != 0 {
+		return x, noInterval
+	}
+	return crdt.Text(times.IntervalText(1000 * read.Millis)), ""
 }
 
 // fnMonthsBetween counts the months that can be added to the earlier time without passing the later one.
@@ -50,6 +62,12 @@ func LettersProblem(pattern string, reads bool) *Problem {
 		return &Problem{At: Whole, What: err.Error(), Expected: someLetters}
 	}
 	return nil
+}
+
+// NamesOffset reports whether one of Java's patterns has an offset from UTC.
+func NamesOffset(pattern string) bool {
+	p, _ := javatime.Compile(pattern, true)
+	return p.HasOffset()
 }
 
 // letters returns the second argument of a call, which is one of Java's patterns.
@@ -89,6 +107,10 @@ func prepareReadTime(c *check, call *Node) evaluator {
 		return reading(javatime.Timestamp)
 	}
 	return reading(c.letters(call, true).Parse)
+}
+
+func prepareReadInstant(c *check, call *Node) evaluator {
+	return reading(c.letters(call, true).Instant)
 }
 
 // prepareScanTime takes a local time that the clocks show twice for the second, as Java's calendar does.

@@ -48,7 +48,7 @@ type evaluator func(x, y, z crdt.Value) (v crdt.Value, reason string)
 // functions is the allow-list of calls.
 //
 // lower, upper, the trims and regular expressions follow the Unicode tables of the Go release: another Unicode version is another version of them.
-var functions = byName()
+var functions map[string]function
 
 // tables has all functions, as docs/reference/expressions.md has them in its tables.
 var tables = [][]function{numberFunctions, listFunctions, textFunctions, jsonFunctions, patternFunctions, timeFunctions, javaTimeFunctions}
@@ -65,7 +65,13 @@ func byName() map[string]function {
 }
 
 // Functions lists the names of the built-in functions, sorted.
-var Functions = slices.Sorted(slices.Values(lists.Map(slices.Concat(tables...), func(f function) string { return f.name })))
+var Functions []string
+
+// The function each checks an expression, which may call functions, so these can't be the variables' initial values.
+func init() {
+	functions = byName()
+	Functions = slices.Sorted(slices.Values(lists.Map(slices.Concat(tables...), func(f function) string { return f.name })))
+}
 
 // anything is what a function takes that looks only at whether values are null or equal.
 const anything = Any | List
@@ -118,12 +124,14 @@ const (
 	cutAggregate   = "has more than 10,000 values or 1 MiB in one group: add DISTINCT or a FILTER, or group by more columns"
 	minusZero      = "is -0, whose sign would be lost"
 	longComparison = "would compare more than 64 MiB"
+	badItem        = "fails for an item"
+	noInterval     = "of a text that is no interval of days, hours, minutes and seconds"
 )
 
 var functionReasons = []string{overflows, noNumber, offEarth, wrongLength, byZero, tooLong, wrongPlaces, noUUID, noTimeOfDay, noUnit,
 	notWhole, negative, negativeCount, longText, longerText, longPattern, interrupted, noOrder, outOfYears, noStride, otherLayout,
 	otherForm, notFinite, noCharacter, noSeparator, cutList, cutAggregate, noList, noObject, noMembers, largeList, minusZero, longComparison,
-	noJSON, deepJSON, noZone, noName, noInet, noStep, longSeries}
+	noJSON, deepJSON, noZone, noName, noInet, noStep, longSeries, badItem, noInterval}
 
 // sizeLimits has the reasons that are limits on the size of a value.
 var sizeLimits = []string{longText, longerText, cutList, cutAggregate, largeList, longSeries}

@@ -182,3 +182,18 @@ func TestATimeIsFormattedWhateverCameBeforeIt(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOffsetThatAPatternNamesIsApplied(t *testing.T) {
+	expect(t, map[string]string{
+		`read_instant("08/Jan/2027:13:17:10 +0130", "dd/MMM/yyyy:HH:mm:ss Z")`: `"2027-01-08T11:47:10.000Z"`,
+		`read_instant("2027-01-08T23:00-05:00", "yyyy-MM-dd'T'HH:mmXXX")`:      `"2027-01-09T04:00:00.000Z"`,
+	})
+}
+
+func TestEachEvaluatesOneExpressionForEveryItem(t *testing.T) {
+	expect(t, map[string]string{
+		`to_json(each(row(1, null, i), "item + 1"))`: `"[2,null,8]"`, `size(each(row("1", "x"), "int(item)"))`: `!fails for an item`,
+		`each(row(1), "i")`: `?only item`, `each(row(row(1)), "each(item, 'item')")`: `?within each`, `each(row(1), t)`: `?written out`,
+		`size(each(steps(1, 10000, 1), "repeat('x', 1000000 + item)"))`: `!too long`,
+	})
+}

@@ -54,6 +54,10 @@ var listFunctions = []function{
 		doc: "a list that sorts as if null items were the greatest", inSQL: "used by `ORDER BY`",
 	},
 	{
+		name: "descending", subject: "an ORDER BY", usage: "descending(x)", takes: []Type{anything}, gives: anything, evaluate: fnDescending,
+		doc: "a value that sorts in the opposite order", inSQL: "used by `ORDER BY`",
+	},
+	{
 		name: "hash_bucket", usage: "hash_bucket(list, n)",
 		takes: []Type{Null | List, Integer}, gives: Number, numbers: Integers, evaluate: fnHashBucket,
 		doc: "a hash of the list, from 0 to n - 1", sql: []string{"hash_bucket"}, inSQL: "used by joins without an equality",
@@ -125,6 +129,10 @@ var listFunctions = []function{
 		name: "pluck", usage: "pluck(list, index)", takes: []Type{aList, Number}, gives: List, evaluate: ofList(fnPluck),
 		doc:   "for a list of lists, the item at the given position of each inner list: `pluck(list, 0)` returns all their first items",
 		inSQL: "used by `map_keys` and `map_values`",
+	},
+	{
+		name: eachName, subject: "a cast of an array", usage: `each(list, "item + 1")`, takes: []Type{aList, Text}, gives: List, prepare: prepareEach,
+		doc: "the values of an expression for each `item` of the list", inSQL: "`a::text[]`",
 	},
 	{
 		name: "compact", usage: "compact(list)", takes: []Type{aList}, gives: List, evaluate: ofList(fnCompact),

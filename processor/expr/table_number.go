@@ -189,6 +189,26 @@ var numberFunctions = []function{
 		doc: "the hyperbolic tangent", sql: []string{"tanh"},
 	},
 	{
+		name: "bit_and", usage: "bit_and(x, y)", takes: []Type{Integer, Integer}, gives: Number, numbers: Integers, evaluate: bitwise(bitAnd),
+		doc: "bitwise AND", inSQL: "`x & y`",
+	},
+	{
+		name: "bit_or", usage: "bit_or(x, y)", takes: []Type{Integer, Integer}, gives: Number, numbers: Integers, evaluate: bitwise(bitOr),
+		doc: "bitwise OR", inSQL: "`x \\| y`",
+	},
+	{
+		name: "bit_xor", usage: "bit_xor(x, y)", takes: []Type{Integer, Integer}, gives: Number, numbers: Integers, evaluate: bitwise(bitXor),
+		doc: "bitwise exclusive OR", inSQL: "`x # y`",
+	},
+	{
+		name: "shift_left", usage: "shift_left(x, y)", takes: []Type{Integer, Integer}, gives: Number, numbers: Integers, evaluate: bitwise(shiftLeft),
+		doc: "x shifted left by y bits", inSQL: "`x << y`",
+	},
+	{
+		name: "shift_right", usage: "shift_right(x, y)", takes: []Type{Integer, Integer}, gives: Number, numbers: Integers, evaluate: bitwise(shiftRight),
+		doc: "x shifted right by y bits", inSQL: "`x >> y`",
+	},
+	{
 		name: "wrap", usage: "wrap(x, bits)",
 		takes: []Type{Number, Integer}, gives: Number, numbers: Integers, prepare: prepareWrap,
 		doc: "the integer part of x as a signed integer of the given width. On overflow it wraps around, as in Java: `wrap(128, 8)` is -128",

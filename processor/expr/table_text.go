@@ -157,6 +157,27 @@ var textFunctions = []function{
 		name: "decode", usage: `decode(text, "base64")`, takes: []Type{Text, Text}, gives: Text, prepare: prepareDecode,
 		doc: "the string decoded from the given encoding; the inverse of `encode`", inSQL: "`from_base64`, `url_decode`",
 	},
+	{
+		name: "to_bytes", subject: "a cast to bytea", usage: "to_bytes(text)", takes: []Type{Text}, gives: Text, evaluate: fnToBytes,
+		doc: "bytes, which are strings such as `\\x01ff`. A backslash in the text begins an escape", inSQL: "`s::bytea`",
+	},
+	{
+		name: "encode_bytes", subject: "encode or convert_from", usage: `encode_bytes(bytes, "hex")`,
+		takes: []Type{Text, Text}, gives: Text, prepare: prepareEncodeBytes,
+		doc: "the bytes as `base64`, `escape`, `hex` or `utf8`", inSQL: "`encode`, `convert_from`",
+	},
+	{
+		name: "decode_bytes", subject: "decode", usage: `decode_bytes(text, "hex")`, takes: []Type{Text, Text}, gives: Text, prepare: prepareDecodeBytes,
+		doc: "the inverse of `encode_bytes`", inSQL: "`decode`, `convert_to`",
+	},
+	{
+		name: "digest_bytes", usage: `digest_bytes(bytes, "sha256")`, takes: []Type{Text, Text}, gives: Text, prepare: prepareDigestBytes,
+		doc: "like `digest`, from bytes to bytes", inSQL: "`sha256(b)` and so on, `digest`",
+	},
+	{
+		name: "format_number", usage: `format_number(x, "FM990.00")`, takes: []Type{Number, Text}, gives: Text, prepare: prepareFormatNumber,
+		doc: "x in a pattern of PostgreSQL, with `9`, `0`, `,`, `.`, `FM`, `S`, `MI` and `PR`", inSQL: "`to_char`",
+	},
 }
 
 // jsonFunctions are those of JSON in texts.

@@ -159,6 +159,10 @@ var timeFunctions = []function{
 		doc: "the number of microseconds in an interval; the inverse of `interval`", inSQL: "used by arithmetic with intervals",
 	},
 	{
+		name: "to_interval", subject: "a cast to interval", usage: "to_interval(text)", takes: []Type{Text}, gives: Text, evaluate: fnToInterval,
+		doc: "an interval without months, from a string such as `90 minutes`", inSQL: "`s::interval`",
+	},
+	{
 		name: "months_between", usage: "months_between(from, to)",
 		takes: []Type{moment, moment}, gives: Number, numbers: Integers, evaluate: fnMonthsBetween,
 		doc: "the number of whole months from the first time to the second", inSQL: "`timestampdiff(MONTH, a, b)`",
@@ -177,8 +181,13 @@ var javaTimeFunctions = []function{
 		name: "read_time", usage: `read_time(text, "yyyy-MM-dd")`,
 		takes: []Type{Text, Text}, optional: 1, gives: Text | Null, time: true, prepare: prepareReadTime,
 		doc: "the string parsed as a time with the given pattern. The form `2026-3-5 9:00:00.25` is always accepted, so the pattern is " +
-			"optional. A UTC offset in the string is ignored",
-		sql: []string{"read_timestamp"},
+			"optional. It is a local time: as in Flink, an offset is not applied",
+		sql: []string{"read_local_timestamp"},
+	},
+	{
+		name: "read_instant", usage: `read_instant(text, "yyyy-MM-dd HH:mm Z")`,
+		takes: []Type{Text, Text}, gives: Text | Null, time: true, prepare: prepareReadInstant,
+		doc: "like `read_time`, but applies the offset", inSQL: "`read_timestamp`, which is `read_time` if its pattern has no offset",
 	},
 	{
 		name: "read_date", usage: "read_date(text)",

@@ -36,7 +36,7 @@ func (p *parser) aggregates(n *yaml.Node, what string, s *scope, input int) {
 			return
 		}
 		name := m.Key.Value
-		claimed := p.claim(m.Key, "aggregate", name, memberName)
+		claimed := p.claim(m.Key, "aggregate", name)
 		a, ok := p.aggregate(m.Value, what+"."+name, s)
 		a.Name, a.Input = name, input
 		switch {

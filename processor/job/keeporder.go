@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/aggregate"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -28,7 +29,7 @@ func (p *parser) keepOrder(m strict.Pair) {
 	if j.selects != nil {
 		members = members[:len(members)-1]
 	}
-	names := slices.Concat(j.valueNames(), members)
+	names := slices.Concat(lists.Map(j.valueNames(), j.outward.Written.NameOf), members)
 	readsTopics := slices.ContainsFunc(j.Inputs, func(in plan.Input) bool { return !in.Staged })
 	expected := "a list of selected values: " + strings.Join(names, ", ")
 	j.order = new(plan.KeptOrder)

@@ -35,7 +35,7 @@ func (j *draft) noteDocuments() {
 		return
 	}
 	for _, c := range j.ValueColumns() {
-		if t := j.types.Rows[c.Name]; t.Declared().HasJSON() {
+		if t := j.types.Rows[j.outward.Written.NameOf(c.Name)]; t.Declared().HasJSON() {
 			j.outward.Documents = append(j.outward.Documents, sinks.DocumentsIn(c.Name, t))
 		}
 	}

@@ -21,10 +21,7 @@ import (
 // defaultIdleAfter is in milliseconds.
 const defaultIdleAfter = int64(30 * 1000)
 
-var (
-	topicName  = regexp.MustCompile(`^[a-zA-Z0-9._-]{1,249}$`)
-	memberName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]{0,62}$`)
-)
+var topicName = regexp.MustCompile(`^[a-zA-Z0-9._-]{1,249}$`)
 
 // form is a kind of file: what messages call it, its members in words, and what reads its root.
 type form struct {
@@ -97,15 +94,9 @@ func newParser(filename string, src []byte, t terms) *parser {
 		expressions: expr.Checker{IsAggregate: isAggregate}, sourceMap: sourcemap.Of(src)}
 }
 
-// taken says what already has a name.
-type taken struct {
-	what string
-	line int
-}
-
 var rootMembers = []string{"name", "sources", "window", "allowed_lateness", "retention", "ttl", "max_session", "start", "derive", "having", "show", "emit",
 	"side_outputs", "schemas", "scope", "regions", "edition", "parallelism", "fold", "nulls", "stages", "join", "over", "select", "freeze", plan.KeepOrder,
-	"consistent", transactionsMember, transactionsFromMember, typesMember, readsMember}
+	"consistent", transactionsMember, transactionsFromMember, typesMember, readsMember, viewMember}
 
 func (p *parser) root(root *yaml.Node) {
 	m := p.Fields(root, "the job", slices.Concat(rootMembers, outwardMembers)...)
@@ -146,31 +137,6 @@ func listed(names []string) string {
 		return ""
 	}
 	return ": " + strings.Join(names, ", ")
-}
-
-// claim takes a name for a member of rows. It reports a malformed name, and one that is taken.
-func (p *parser) claim(n *yaml.Node, what, name string, pattern *regexp.Regexp) bool {
-	const expected = "a name of letters, digits, _, - and ., that begins with a letter or _, at most 63"
-	if pattern != nil && !pattern.MatchString(name) {
-		p.Fail(n, expected, "the %s is named %q", what, strict.Shorten(name))
-		return false
-	}
-	if t, ok := p.names[name]; ok {
-		p.Fail(n, "a unique name for each key column, aggregate and derived value",
-			"duplicate name %q of the %s, taken by the %s at line %d", name, what, t.what, t.line)
-		return false
-	}
-	hidesBound := plan.IsBound(name) && p.job.sqlNulls && p.job.Pipe == nil && p.job.Fold == nil
-	if what != "key" && slices.Contains(rowMembers, name) && !hidesBound {
-		p.Fail(n, "another name", "the %s is named %q, as a member of every row is", what, name)
-		return false
-	}
-	if why := p.reserved(what, name); why != "" {
-		p.Fail(n, "another name", "the %s is named %q, %s", what, name, why)
-		return false
-	}
-	p.names[name] = taken{what, p.sourceMap.Line(n.Line, n.Column)}
-	return true
 }
 
 // rowScope returns the scope of the key's members and the aggregates.
@@ -221,7 +187,7 @@ func (p *parser) derive(m map[string]strict.Pair) {
 				break
 			}
 			name := member.Key.Value
-			claimed := p.claim(member.Key, "derived value", name, memberName)
+			claimed := p.claim(member.Key, "derived value", name)
 			prog := p.expression(member.Value, p.stage.prefix+"derive."+name, s, expr.Any|expr.List)
 			if claimed {
 				p.job.Derived = append(p.job.Derived, plan.Derived{Name: name, Program: prog})

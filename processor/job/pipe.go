@@ -104,6 +104,9 @@ func (p *parser) pipe(root *yaml.Node) {
 		in.Fields[i].Number = s.numbers[i]
 	}
 	in.OfDatabase = mayBeOfDatabase(in) || slices.ContainsFunc(in.Columns, isOfDatabase)
+	if in.Envelope != plan.NoEnvelope {
+		p.settleRecord(&in)
+	}
 	j.Inputs = []plan.Input{in}
 	j.settleAlternatives(p.alternatives)
 }
@@ -112,7 +115,7 @@ func (p *parser) pipe(root *yaml.Node) {
 func (p *parser) from(n *yaml.Node, in *plan.Input, unknown *scope) *scope {
 	known := []string{"topic", "format", "csv", "columns", "idle_after", "where", "not_null"}
 	if p.stage.selects {
-		known = slices.Concat(known, readingMembers, []string{"key_format", "framing"})
+		known = slices.Concat(known, readingMembers, []string{"key_format", "framing", "envelope", "decimals"})
 	}
 	m := p.Fields(n, "from", known...)
 	if n.Kind != yaml.MappingNode {
@@ -128,6 +131,9 @@ func (p *parser) from(n *yaml.Node, in *plan.Input, unknown *scope) *scope {
 	s := p.recordScope(n, m, "from", in)
 	p.without(m, "a source without key_fields", "key_fields as well", "key_format")
 	p.unwrap(m, "from", in, s)
+	if e := m["envelope"]; e.Given() && len(p.Errs) == 0 && !plan.HasImages(in.Envelope) {
+		p.Fail(e.Value, "debezium, whose changes it reads as events; or a job", "a pipe keeps no table, so it can't read the envelope %s", strict.Shorten(e.Value.Value))
+	}
 	p.duration(&in.IdleAfter, m["idle_after"], "from.idle_after", 1)
 	if !p.stage.selects {
 		p.without(m, "a pipe without select", "not_null with select only", "not_null")

@@ -46,7 +46,7 @@ func (p *parser) selected(n *yaml.Node, s *scope) (values []*expr.Program, colum
 			break
 		}
 		name := member.Key.Value
-		claimed := p.claim(member.Key, "selected value", name, memberName)
+		claimed := p.claim(member.Key, "selected value", name)
 		if value := p.expression(member.Value, what+"."+name, s, expr.Any|expr.List); claimed && value != nil {
 			values, columns = append(values, value), append(columns, plan.ColumnOf(name, value))
 		}

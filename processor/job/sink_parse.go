@@ -142,6 +142,7 @@ func (j *draft) forSinks() *sinks.Job {
 		Sources: lists.Map(j.Sources(), func(in plan.Input) string { return in.Topic }), RowInNames: j.terms.stored.RowInNames, HashedKeys: j.terms.stored.HashedKeys}
 	s.Selects = len(j.Inputs) > 0 && len(j.KeyNames) > len(j.Inputs[0].Key)
 	s.Expires = j.ttl > 0
+	s.Written = j.outward.Written
 	s.TextJSON = j.outward.JSONColumns == sinks.JSONAsText
 	if j.hidesMembers() {
 		s.Hidden = j.outward.Hidden

@@ -247,7 +247,7 @@ func (p *parser) key(n *yaml.Node, what string, s *scope, in *plan.Input) {
 func (p *parser) agreeOnKey(n *yaml.Node, what string, names []string, nodes []*yaml.Node, in *plan.Input) {
 	if in.Index == 0 {
 		for i, name := range names {
-			if p.claim(nodes[i], "key", name, nil) {
+			if p.claim(nodes[i], "key", name) {
 				p.job.KeyNames = append(p.job.KeyNames, name)
 			}
 		}

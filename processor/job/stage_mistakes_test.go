@@ -30,7 +30,6 @@ var stageMistakes = []mistake{
 	{"explode of no list", twoStages, "stage: counts", "stage: counts, explode: n", "6:36: sources[0].explode: n is not a list", 0},
 	{"a list as a key", bestCountries, "explode: best}", "explode: best, key: [best]}", "20:48: sources[0].key: best can be a list", 0},
 	{"a key that hides a bound", twoStages, "key: [auction]", "key: [window_end]", `4:59: the key is named "window_end", which is reserved for a field that the next stage receives`, 0},
-	{"a value that sinks get besides", twoStages, "most:", "shard:", `6:40: the aggregate is named "shard", which is reserved for a field that sinks receive`, 0},
 	{"a mistake is not repeated in later stages", bestCountries, "c.country", "country", "9:23: country does not say which source the field belongs to: write o.FIELD or c.FIELD", 0},
 	// order
 	{"an order by no column", twoStages, "stages:", "keep_order: [none]\nstages:", `2:14: keep_order: unknown name "none"`, 0},
@@ -48,7 +47,6 @@ var stageMistakes = []mistake{
 	{"aggregates with select", loneSelect, `9"}`, `9", aggregates: {n: count()}}`, "2:69: sources[0] has aggregates, and its stage has select", 0},
 	{"a union of other names", loneSelect, `9"}`, `9"}, {topic: b, format: json, time: ts, select: {x: y}}`, "2:113: sources[1] selects x; expected the names of the first source", 0},
 	{"a union that lacks a select", twoStages, "aggregates: {most: max(n)}}", "select: {n: n}}, {stage: counts}", `6:44: sources[1] lacks "select"`, 0},
-	{"a value named row", loneSelect, "{price:", "{row:", `3:10: the selected value is named "row"`, 0},
 	{"unique by the record's timestamp", uniqueCount, "time: ts", "time: $timestamp", "2:57: sources[0].unique needs equal times in all copies", 0},
 	{"unique by an element", uniqueCount, "unique: id", "explode: a, unique: a.id", "2:69: sources[0].unique: a.id belongs to an array element", 0},
 	// joins

@@ -7,6 +7,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/expr"
@@ -54,9 +55,11 @@ func (p *parser) stages(root *yaml.Node, m map[string]strict.Pair) {
 	p.stage.what, p.stage.last = "the job", true
 	p.readStage(root, m)
 	p.checkGraph(root)
+	written := p.renameValues(m)
 	if p.stage.joins {
 		p.hiddenStage(cmp.Or(m["join"].Key, m["over"].Key))
 	}
+	p.job.outward.Written = written
 	p.keepOrder(m[plan.KeepOrder])
 	if len(p.Errs) == 0 {
 		p.job.properties = plan.PropertiesOf(lists.Map(p.job.Stages(), (*draft).stage))[p.job.number]
@@ -157,27 +160,12 @@ func (p *parser) share() {
 	last.settleOwnLateness()
 }
 
-// reserved says why a name of the stage's rows is not free, or returns "". what is as for claim.
-func (p *parser) reserved(what, name string) string {
-	read := !p.stage.last || p.stage.joins // by another stage
-	switch {
-	case p.job.Pipe != nil:
-	case name == plan.RowMember && p.stage.selects:
-		return "which is reserved for the last key column of every selected row"
-	case read && slices.Contains([]string{plan.WindowStart, plan.WindowEnd, plan.Rank}, name):
-		return "which is reserved for a field that the next stage receives"
-	case p.stage.last && (read || p.job.revises()) && what != "key" && slices.Contains(stagedMembers, name):
-		return "which is reserved for a field that sinks receive with the rows of downstream stages"
-	}
-	return ""
-}
-
 // stagedMembers are the members that the rows of later stages have in sinks, besides rowMembers.
 var stagedMembers = []string{"shard", "sweep"}
 
 // IsRowMember reports whether rows may have a member of that name besides their values.
 func IsRowMember(name string) bool {
-	return name == plan.RowMember || slices.Contains(rowMembers, name) || slices.Contains(stagedMembers, name)
+	return name == plan.RowMember || slices.Contains(slices.Concat(rowMembers, stagedMembers, sinks.RankMembers), name)
 }
 
 // stagedSource reads a source that is, or must be, an earlier stage.

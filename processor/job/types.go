@@ -7,6 +7,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/migrate"
 	"github.com/watershed-db/watershed/processor/plan"
 )
@@ -17,6 +18,7 @@ import (
 const (
 	typesMember = "types"
 	readsMember = "reads"
+	viewMember  = "view"
 )
 
 // columnTypes reads the types of the job's rows, and the views that it reads. It follows the last stage.
@@ -27,10 +29,21 @@ func (p *parser) columnTypes(m map[string]strict.Pair) {
 		j.types, j.reads = migrate.Types(p.sourceMap.Former)
 	case m[typesMember].Given() && len(p.Errs) == 0:
 		bounds := []plan.RowColumn{{Name: plan.WindowStart, Type: plan.RowTime}, {Name: plan.WindowEnd, Type: plan.RowTime}}
-		j.types.Columns, j.types.Rows = p.types(m[typesMember], typesMember, slices.Concat(j.ValueColumns(), j.KeyColumns(), bounds))
+		values := lists.Map(j.ValueColumns(), func(c plan.RowColumn) plan.RowColumn {
+			c.Name = j.outward.Written.NameOf(c.Name)
+			return c
+		})
+		j.types.Columns, j.types.Rows = p.types(m[typesMember], typesMember, slices.Concat(values, j.KeyColumns(), bounds))
 	}
 	if p.stageTypes != nil {
 		j.types.Stages = p.stageTypes
+	}
+	if view := m[viewMember]; view.Given() {
+		var isText bool
+		j.types.View, isText = p.Text(view.Value, viewMember, "the name of the job's view in SQL")
+		if isText && len(j.types.View) > expr.MaxFieldName {
+			p.Fail(view.Value, "at most 1024 bytes", "the view is named %q", strict.Shorten(j.types.View))
+		}
 	}
 	p.reads(m[readsMember])
 }

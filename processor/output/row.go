@@ -18,11 +18,26 @@ type Rows struct {
 
 // NewRows returns a printer of rows with the given members.
 func NewRows(c *watershedv1.Columns) *Rows {
-	r := &Rows{columns: c, keys: labelsOf(c.GetKey()), values: labelsOf(c.GetValues())}
+	r := &Rows{columns: c, keys: labelsOf(c.GetKey()), values: labelsOf(besideFields(c.GetValues()))}
 	if slices.Contains(c.GetValues(), "window_start") || slices.Contains(c.GetValues(), "window_end") {
 		r.hidden = 2
 	}
 	return r
+}
+
+// besideFields returns the names of values in a row's JSON. As in sinks, the_ goes before one that a field of every row has.
+func besideFields(values []string) []string {
+	names := slices.Clone(values)
+	for i, name := range names {
+		if !slices.Contains([]string{"key", "revision", "complete", "retracted"}, name) {
+			continue
+		}
+		names[i] = "the_" + name
+		for n := 2; slices.Contains(values, names[i]); n++ {
+			names[i] = fmt.Sprintf("the_%s_%d", name, n)
+		}
+	}
+	return names
 }
 
 // check checks that a row has the expected number of members.
@@ -60,8 +75,9 @@ func (r *Rows) AppendJSON(b []byte, row *watershedv1.Row, shard bool) ([]byte, e
 		b = strconv.AppendBool(append(b, `,"complete":`...), row.GetComplete())
 	}
 	if shard {
-		b = append(b, `,"shard":`...)
-		b = strconv.AppendUint(b, uint64(row.GetShard()), 10)
+		if !slices.Contains(r.columns.GetValues(), "shard") {
+			b = strconv.AppendUint(append(b, `,"shard":`...), uint64(row.GetShard()), 10)
+		}
 		if row.GetGeneration() != "" && !slices.Contains(r.columns.GetValues(), "generation") {
 			b = crdt.AppendQuoted(append(b, `,"generation":`...), row.GetGeneration())
 		}
@@ -96,7 +112,7 @@ func appendBounds(b []byte, row *watershedv1.Row) []byte {
 
 // Names returns the names of what Values returns.
 func (r *Rows) Names() []string {
-	return slices.Concat([]string{"window_start", "window_end"}, r.columns.GetKey(), r.columns.GetValues(), []string{"revision", "complete"})[r.hidden:]
+	return slices.Concat([]string{"window_start", "window_end"}, r.columns.GetKey(), besideFields(r.columns.GetValues()), []string{"revision", "complete"})[r.hidden:]
 }
 
 // Values returns a row that is not retracted as flat columns. It fails with ErrRow.

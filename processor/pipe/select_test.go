@@ -168,3 +168,16 @@ func TestADuplicateRowRemainsOneBehindAPipe(t *testing.T) {
 		t.Errorf("the duplicates are %v, want only the first: %v", got, err)
 	}
 }
+
+func TestAPipeSelectsFromTheNewRowsOfDebeziumsChanges(t *testing.T) {
+	m := selecting(t, "format: json, envelope: debezium", `key: id, "Event Type": type`)
+	records := recordsOf(`{"op":"c","after":{"id":1,"type":"paid"}}`, `{"op":"d","before":{"id":1},"after":null}`, `null`,
+		`{"schema":{},"payload":{"op":"r","after":{"id":2,"type":"sent"}}}`, `{"id":3}`)
+	lines, _ := written(t, m, records)
+	want := `out/3 77 key 1 {"key":1,"Event Type":"paid"}
+out/3 77 key 1 {"key":2,"Event Type":"sent"}
+bad/-1 77 key 4 {"id":3}`
+	if got := strings.Join(lines, "\n"); got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}

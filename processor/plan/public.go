@@ -15,6 +15,8 @@ import (
 type Outward struct {
 	// Hidden names the members of the key that they don't get.
 	Hidden []string
+	// Written has the names under which readers and flat sinks get some of the values.
+	Written sinks.Written
 	// PlainKeys says that they get the key as it is stored all the same.
 	PlainKeys bool
 	// Documents has the values that are JSON, or have such parts, for the sinks that are not flat.
@@ -44,6 +46,14 @@ func (s *Stage) ShownMembers() []int { return s.shown }
 
 // HidesMembers reports whether the public key lacks members.
 func (s *Stage) HidesMembers() bool { return s.Opaque && len(s.shown) < len(s.Inputs[0].Key) }
+
+// NameOf returns the name that readers know one of the stage's values by.
+func (s *Stage) NameOf(value RowColumn) string {
+	if s.Plan == nil || s.Stored != nil || !s.Original().IsLast() {
+		return value.Name
+	}
+	return s.Plan.Outward.Written.NameOf(value.Name)
+}
 
 // Documents returns the values that sinks which are not flat write as JSON.
 func (s *Stage) Documents() []sinks.FlatColumn {
@@ -128,6 +138,9 @@ func (s *Stage) namesByOthers(columns []string) bool {
 func (p *Plan) describeOutward(d *description) {
 	if p.Last().Opaque {
 		d.meaning("hide", "%q", slices.Sorted(slices.Values(p.Outward.Hidden)))
+	}
+	if written := p.Outward.Written; written != nil {
+		d.inPlace("the names of columns", "%q", written)
 	}
 	if documents := p.Last().Documents(); documents != nil {
 		d.inPlace("documents", "%v", documents)

@@ -10,6 +10,8 @@ import (
 
 // Types is what a job's columns are to SQL. A RowType only says how values are held: a date is a time there, and JSON a text.
 type Types struct {
+	// View is the name of the job's view, or "" if that is the job's with underscores for dashes.
+	View string
 	// Columns has the job's own columns, in their order. It is nil if the file does not list them.
 	Columns []string
 	// Rows has the types of the job's columns by name, as far as they are known.
@@ -75,5 +77,5 @@ func (p *Plan) OwnColumns() (names []string) {
 		names = []string{WindowStart, WindowEnd}
 	}
 	names = append(names, lists.Filter(last.members(), func(name string) bool { return !slices.Contains(p.Outward.Hidden, name) })...)
-	return append(names, lists.Map(last.ValueColumns(), func(c RowColumn) string { return c.Name })...)
+	return append(names, lists.Map(last.ValueColumns(), last.NameOf)...)
 }

@@ -36,7 +36,7 @@ var (
 		"stages": "CREATE VIEW, or WITH before SELECT", "select": "the list of the SELECT", "join.type": "LEFT JOIN or FULL JOIN",
 		"join.on": "ON", "join.range": "a comparison in the join's ON", "join.between": "BETWEEN in the join's ON", "join.lookup": "FOR SYSTEM_TIME AS OF",
 		"over.values": "OVER", "over.order": "ORDER BY after OVER", "over.micros": "TIMESTAMP(6)", "keep_order": "kafka.key among a sink's options",
-		"hide": "the list of the SELECT", "types": "the list of the SELECT", "reads": "FROM",
+		"hide": "the list of the SELECT", "types": "the list of the SELECT", "reads": "FROM", "view": "the name after VIEW",
 	}
 	PipeSays = map[string]string{
 		"name": "the sink's name", "from": "CREATE SOURCE", "select": "the list of the SELECT", "keep": "the list of the SELECT",

@@ -1,5 +1,10 @@
 package sql
 
+import (
+	"slices"
+	"strings"
+)
+
 // bare has the functions that are called without parentheses.
 var bare = setOf("current_timestamp current_date current_time localtimestamp current_user session_user current_role current_schema current_catalog")
 
@@ -7,6 +12,7 @@ var bare = setOf("current_timestamp current_date current_time localtimestamp cur
 func (p *parser) call() Expr {
 	if p.peek(3).is("(") {
 		_ = p.take("pg_catalog", ".") || p.take("information_schema", ".")
+		p.skipPublic()
 	}
 	t := p.next()
 	c := &Call{Pos: t.Pos, Name: t.text, Declared: p.declares(t.text)}
@@ -65,6 +71,8 @@ func (p *parser) arguments(c *Call) {
 		part := p.nested(p.joined)
 		p.expect("in")
 		c.Name, c.Args = "strpos", []Expr{p.expr(), part}
+	case c.Name == "make_interval" && !c.Declared:
+		p.intervalFields(c)
 	case c.Name == "trim":
 		p.trim(c)
 	default:
@@ -74,6 +82,33 @@ func (p *parser) arguments(c *Call) {
 			p.keywordArguments(c)
 		}
 		c.OrderBy = p.orderBy()
+	}
+}
+
+// IntervalFields names the arguments of make_interval, all of which its Call has.
+var IntervalFields = []string{"years", "months", "weeks", "days", "hours", "mins", "secs"}
+
+// intervalFields reads some of those, by position or by name. The others are 0.
+func (p *parser) intervalFields(c *Call) {
+	c.Args = make([]Expr, len(IntervalFields))
+	given := 0
+	list(p, func() bool {
+		t, i := p.next(), given
+		if p.peek(1).is("=>") || (p.peek(1).is(":") && p.peek(2).is("=")) {
+			i, given = slices.Index(IntervalFields, p.advance().text), len(IntervalFields)
+			_ = p.take("=>") || p.take(":", "=")
+		}
+		if i < 0 || i >= len(c.Args) || c.Args[i] != nil {
+			fail(t, UnknownFunction, "each of "+strings.Join(IntervalFields, ", ")+" at most once, as in days => 3", "make_interval has no such argument")
+		}
+		c.Args[i] = p.expr()
+		given++
+		return true
+	})
+	for i, arg := range c.Args {
+		if arg == nil {
+			c.Args[i] = &Literal{c.Pos, Number, "0"}
+		}
 	}
 }
 

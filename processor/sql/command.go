@@ -202,7 +202,7 @@ func (p *parser) kind(suffix string) Kind {
 const anyKind = "SOURCE, TABLE, VIEW, MATERIALIZED VIEW, SINK or FUNCTION"
 
 func (p *parser) objectName(k Kind) Name {
-	p.take("public", ".")
+	p.skipPublic()
 	return p.createdName("the name of the " + string(k))
 }
 

@@ -8,6 +8,7 @@ import (
 func (p *parser) create(at Pos) Statement {
 	name := func(what string) Name {
 		p.take("if", "not", "exists")
+		p.skipPublic()
 		return p.createdName(what)
 	}
 	p.take("temporary")
@@ -19,8 +20,7 @@ func (p *parser) create(at Pos) Statement {
 	case p.seesAny("materialized", "view"):
 		v := &CreateView{Pos: at, Materialized: p.take("materialized")}
 		p.expect("view")
-		p.take("if", "not", "exists")
-		v.Name = p.createdName("the name of the view")
+		v.Name = name("the name of the view")
 		if v.Materialized {
 			v.Columns, v.Key = p.declared()
 		} else {
@@ -31,6 +31,9 @@ func (p *parser) create(at Pos) Statement {
 		v.Select = p.query()
 		if at := p.next().Pos; v.Materialized && p.take("emit", "on", "window", "close") {
 			v.OnClose = at
+		}
+		if v.Materialized && !p.take("with", "data") { // a view fills itself in either case
+			p.take("with", "no", "data")
 		}
 		return v
 	case p.take("sink"):
@@ -43,7 +46,9 @@ func (p *parser) create(at Pos) Statement {
 		return p.createFunction(&CreateFunction{Pos: at, Name: name("the name of the function")})
 	case p.sees("or", "replace"):
 		refuse(t, "OR REPLACE", "CREATE alone: `watershed job apply` changes a job that runs")
-	case p.seesAny("index", "schema", "database", "catalog", "role", "user", "type", "stream", "extension"):
+	case p.sees("index"), p.sees("unique", "index"):
+		refuse(t, "CREATE INDEX", "a materialized view that groups by those columns, or has them as its PRIMARY KEY: queries look its key up")
+	case p.seesAny("schema", "database", "catalog", "role", "user", "type", "stream", "extension"):
 		refuse(t, "CREATE "+strings.ToUpper(t.text), "CREATE SOURCE, CREATE MATERIALIZED VIEW or CREATE SINK")
 	}
 	p.unexpected("SOURCE, TABLE, VIEW, MATERIALIZED VIEW or SINK")
@@ -53,6 +58,7 @@ func (p *parser) create(at Pos) Statement {
 // sink reads what follows a sink's name. Its options may stand before or after its query.
 func (p *parser) sink(s *CreateSink) *CreateSink {
 	if p.take("from") {
+		p.skipPublic()
 		s.From = p.createdName("the name of the view")
 	} else {
 		s.Options = p.options()
@@ -82,18 +88,17 @@ func (p *parser) source(s *CreateSource) *CreateSource {
 	if p.sees("as") {
 		refuse(p.next(), "CREATE TABLE AS", "CREATE VIEW or CREATE MATERIALIZED VIEW")
 	}
+	constraints := constraints{parser: p, source: s}
 	enclosed(p, func() bool {
-		if t := p.next(); p.sees("primary", "key") {
-			p.primaryKey(s, nil)
-		} else if !p.take("watermark", "for") {
+		switch t := p.next(); {
+		case constraints.ofTable():
+		case !p.take("watermark", "for"):
 			c := p.columnDef()
+			constraints.ofColumn(&c)
 			s.Columns = append(s.Columns, c)
-			if p.sees("primary", "key") {
-				p.primaryKey(s, []Name{c.Name})
-			}
-		} else if s.Watermark != nil {
+		case s.Watermark != nil:
 			fail(t, Syntax, "one for a source", "multiple WATERMARK clauses for one source are not allowed")
-		} else {
+		default:
 			s.Watermark = &Watermark{Column: p.label("the column of the event time")}
 			p.expect("as")
 			s.Watermark.As = p.expr()
@@ -101,6 +106,7 @@ func (p *parser) source(s *CreateSource) *CreateSource {
 		return true
 	})
 	s.Options = p.options()
+	constraints.check()
 	return s
 }
 
@@ -142,6 +148,7 @@ func (p *parser) columnDef() ColumnDef {
 
 func (p *parser) scalarType() Type {
 	p.take("pg_catalog", ".")
+	p.skipPublic()
 	if p.sees("enum", "(") || p.sees("set", "(") { // so that the message can say what to declare
 		n := p.advance()
 		enclosed(p, p.constant)

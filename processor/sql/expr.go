@@ -25,6 +25,9 @@ func (p *parser) not() Expr {
 // test reads IS and what follows it.
 func (p *parser) test() Expr {
 	x := p.comparison()
+	if t := p.next(); p.take("isnull") || p.take("notnull") {
+		x = notIf(t.is("notnull"), &Unary{t.Pos, "IS NULL", x})
+	}
 	for p.sees("is") {
 		at := p.operator().Pos
 		negated := p.take("not")
@@ -169,27 +172,59 @@ func (p *parser) match() Expr {
 			x = &In{t.Pos, x, enclosed(p, p.expr)}
 		}
 	case "between":
-		p.repeat(size)
-		low := p.joined()
-		p.expect("and")
-		x = &Binary{t.Pos, "AND", &Binary{t.Pos, ">=", x, low}, &Binary{t.Pos, "<=", x, p.joined()}}
+		x = p.between(t.Pos, x, size)
 	default:
 		x = &Binary{t.Pos, strings.ToUpper(t.text), x, p.likePattern()}
 	}
 	return notIf(negated, x)
 }
 
+// between reads what follows BETWEEN. size is the tokens of x.
+func (p *parser) between(at Pos, x Expr, size int) Expr {
+	within := func(low, high Expr) Expr {
+		return &Binary{at, "AND", &Binary{at, ">=", x, low}, &Binary{at, "<=", x, high}}
+	}
+	p.repeat(size)
+	symmetric := !p.peek(1).is("and") && p.take("symmetric")
+	before := p.read()
+	low := p.joined()
+	p.expect("and")
+	high := p.joined()
+	if !symmetric {
+		return within(low, high)
+	}
+	p.repeat(2*size + p.read() - before)
+	return &Binary{at, "OR", within(low, high), within(high, low)}
+}
+
 // joining has the operators that bind like ||.
 var joining = strings.Fields("|| ~ ~* !~ !~* -> ->> #> #>> @> <@ && ? ?| ?& << <<= >>=")
 
+// bitwise has more of those, which scripts lack.
+var bitwise = strings.Fields("& | #")
+
 func (p *parser) joined() Expr {
-	x := p.chain(p.sum, joining...)
-	if !p.sees(">", ">") { // they are two tokens, since they may also end a nested type
-		return x
+	x := p.inverted()
+	for {
+		switch {
+		case p.sees(">", ">"): // they are two tokens, since they may also end a nested type
+			at := p.operator().Pos
+			p.advance()
+			x = &Binary{at, ">>", x, p.inverted()}
+		case p.seesAny(joining...), p.script == nil && p.seesAny(bitwise...):
+			x = p.infix(x, p.inverted)
+		default:
+			return x
+		}
 	}
-	at := p.operator().Pos
-	p.advance()
-	return &Binary{at, ">>", x, p.chain(p.sum, joining...)}
+}
+
+// inverted reads ~x, which inverts the bits of an integer.
+func (p *parser) inverted() Expr {
+	if t := p.next(); p.script == nil && p.take("~") {
+		return &Binary{t.Pos, "#", p.nested(p.inverted), &Literal{t.Pos, Number, "-1"}}
+	}
+	return p.sum()
 }
 
 func (p *parser) sum() Expr { return p.chain(p.product, "+", "-") }
@@ -265,7 +300,8 @@ func cast(at Pos, x Expr, to Type) Expr {
 }
 
 // typed has the types whose name may stand before a text.
-var typed = setOf("timestamp timestamptz date time uuid decimal numeric text bigint int integer boolean")
+var typed = setOf("timestamp timestamptz date time uuid decimal numeric text varchar bigint smallint int integer int2 int4 int8 real float4 float8 bool boolean " +
+	"json jsonb bytea inet cidr")
 
 func (p *parser) operand() Expr {
 	t := p.next()
@@ -302,14 +338,16 @@ func (p *parser) operand() Expr {
 		return p.collection()
 	case p.sees("interval") && (p.peek(1).kind == text || p.peek(1).kind == number):
 		return p.interval()
-	case t.kind == word && typed[t.text] && (p.peek(1).kind == text || p.peek(2).is("time") && p.peek(3).is("zone") && !p.peek(1).is("at")):
+	case p.sees("double", "precision") && p.peek(2).kind == text,
+		t.kind == word && typed[t.text] && (p.peek(1).kind == text || p.peek(2).is("time") && p.peek(3).is("zone") && !p.peek(1).is("at")):
 		to := p.typeName()
 		return &Cast{Pos: t.Pos, X: p.constant(), To: to}
 	}
 	if call := p.call(); call != nil {
 		return call
 	}
-	c := &Column{t.Pos, []Name{p.name("a column, a value or a function")}}
+	p.skipPublicOfColumn()
+	c := &Column{p.next().Pos, []Name{p.name("a column, a value or a function")}}
 	for p.take(".") {
 		c.Path = append(c.Path, p.label("a name after the dot"))
 	}
@@ -348,11 +386,16 @@ func (p *parser) choice() Expr {
 func (p *parser) chain(operand func() Expr, operators ...string) Expr {
 	x := operand()
 	for p.seesAny(operators...) {
-		t := p.operator()
-		op, negated := strings.CutPrefix(strings.ToUpper(t.text), "!")
-		x = notIf(negated, &Binary{t.Pos, op, x, operand()})
+		x = p.infix(x, operand)
 	}
 	return x
+}
+
+// infix reads the operator after x, and its other operand.
+func (p *parser) infix(x Expr, operand func() Expr) Expr {
+	t := p.operator()
+	op, negated := strings.CutPrefix(strings.ToUpper(t.text), "!")
+	return notIf(negated, &Binary{t.Pos, op, x, operand()})
 }
 
 // operator moves past an operator, and counts it.

@@ -117,6 +117,9 @@ func (p *parser) relation(f *From) {
 		f.Name = p.qualifiedName()
 		return
 	}
+	if !p.reading {
+		p.skipPublic()
+	}
 	f.Name = p.createdName(what)
 	if p.take(".") {
 		f.Schema, f.Name = f.Name, p.createdName(what)

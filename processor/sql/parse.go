@@ -104,6 +104,7 @@ type parser struct {
 	runes   []rune // of that; nil until they are needed
 
 	functions     map[string]bool // that the text creates; nil until declares is asked
+	inPublic      map[string]bool // the relations that FROM writes with their schema; nil until they are needed
 	qualifiers    map[string]bool // of the statement that ends before the token qualifiersEnd
 	qualifiersEnd int
 }
@@ -223,7 +224,7 @@ func (p *parser) statement() Statement {
 	}
 	p.reading = !p.sees("create")
 	switch {
-	case p.beginsQuery(0), p.sees("("):
+	case p.beginsQuery(0), p.seesAny("(", "table"):
 		return p.query()
 	case p.sees("subscribe"):
 		return p.subscribe()

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/watershed-db/watershed/internal/interval"
 	"github.com/watershed-db/watershed/internal/lists"
 )
 
@@ -24,7 +25,7 @@ const (
 var chained = map[string]int{
 	"OR": bindsOr, "AND": bindsAnd, "||": bindsJoined, "->": bindsJoined, "->>": bindsJoined, "~": bindsJoined, "~*": bindsJoined,
 	"@>": bindsJoined, "<@": bindsJoined, "&&": bindsJoined, "?": bindsJoined, "?|": bindsJoined, "?&": bindsJoined,
-	"<<": bindsJoined, "<<=": bindsJoined, ">>=": bindsJoined,
+	"&": bindsJoined, "|": bindsJoined, "#": bindsJoined, "<<": bindsJoined, "<<=": bindsJoined, ">>=": bindsJoined,
 	"+": bindsSum, "-": bindsSum, "*": bindsProduct, "/": bindsProduct, "%": bindsProduct,
 }
 
@@ -131,8 +132,8 @@ func spellInterval(i *Interval) string {
 	case i.Months != 0:
 		return fmt.Sprintf("INTERVAL '%d' MONTH", i.Months)
 	}
-	unit, _ := lists.Find([]string{"day", "hour", "minute", "second", "millisecond"}, func(unit string) bool { return i.Millis%units[unit].Millis == 0 })
-	return fmt.Sprintf("INTERVAL '%d' %s", i.Millis/units[unit].Millis, strings.ToUpper(unit))
+	unit, _ := lists.Find([]string{"day", "hour", "minute", "second", "millisecond"}, func(unit string) bool { return i.Millis%interval.Units[unit].Millis == 0 })
+	return fmt.Sprintf("INTERVAL '%d' %s", i.Millis/interval.Units[unit].Millis, strings.ToUpper(unit))
 }
 
 func (p printer) call(c *Call) string {

@@ -67,14 +67,14 @@ func (p *parser) anyOrAll(at Pos, op string, negated bool, x Expr) Expr {
 	return notIf(negated, q)
 }
 
-// spelled has PostgreSQL's signs for LIKE, which postgres_fdw writes, and its other operators that only reads have.
-var spelled = map[string]string{"~~": "LIKE", "~~*": "ILIKE", "!~~": "!LIKE", "!~~*": "!ILIKE", "&": "&"}
+// spelled has PostgreSQL's signs for LIKE, which postgres_fdw and pg_dump print.
+var spelled = map[string]string{"~~": "LIKE", "~~*": "ILIKE", "!~~": "!LIKE", "!~~*": "!ILIKE"}
 
 // otherOperators reads those of spelled after x, and OPERATOR(pg_catalog.~) as psql writes it.
 func (p *parser) otherOperators(x Expr) Expr {
-	for p.reading {
+	for p.script == nil {
 		named := p.take("operator", "(", "pg_catalog", ".")
-		if named && !p.seesAny("~", "~*", "!~", "!~*", "=", "<>", "<", "<=", ">", ">=", "||") && spelled[p.next().written] == "" {
+		if named && !p.seesAny("~", "~*", "!~", "!~*", "=", "<>", "<", "<=", ">", ">=", "||", "&") && spelled[p.next().written] == "" {
 			p.unexpected("an operator such as ~ or =")
 		}
 		if !named && spelled[p.next().written] == "" {
@@ -95,7 +95,7 @@ func (p *parser) otherOperators(x Expr) Expr {
 
 // skipCollation moves past COLLATE, if it names the order that texts have anyway.
 func (p *parser) skipCollation() {
-	if !p.reading || !p.take("collate") {
+	if p.script != nil || !p.take("collate") {
 		return
 	}
 	p.take("pg_catalog", ".")

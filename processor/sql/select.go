@@ -69,6 +69,11 @@ func (p *parser) simpleQuery() *Select {
 		return p.values()
 	}
 	s := &Select{Pos: p.next().Pos}
+	if p.script == nil && p.take("table") {
+		s.Items, s.From = []Item{{Expr: &Star{Pos: s.Pos}}}, new(From)
+		p.relation(s.From)
+		return s
+	}
 	overs := len(p.overs)
 	p.expect("select")
 	if p.take("distinct", "on") {
@@ -131,6 +136,7 @@ func (p *parser) item() Item {
 		p.name("a schema")
 		p.expect(".")
 	}
+	p.skipPublicOfColumn()
 	if p.peek(1).is(".") && p.peek(2).is("*") {
 		of := p.name("a relation")
 		p.expect(".", "*")

@@ -2,6 +2,7 @@ package sql
 
 import (
 	"cmp"
+	"regexp"
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
@@ -20,11 +21,18 @@ func (c *CreateSink) Option(name string) *Literal {
 // Upserts reports whether the sink's form is upsert.
 func (c *CreateSink) Upserts() bool { return c.Option("form").Text == "upsert" }
 
+// keyColumn matches a name in a list of them. It needs quotes if it has a comma, or spaces at its ends.
+var keyColumn = regexp.MustCompile(`\s*"((?:[^"]|"")+)"\s*(?:,|$)|[^,]+`)
+
 // Key returns the columns of the sink's option key.
 func (c *CreateSink) Key() (names []Name) {
 	key := c.Option("key")
-	for name := range strings.FieldsFuncSeq(key.Text, func(r rune) bool { return r == ',' }) {
-		name = strings.TrimSpace(name)
+	for _, m := range keyColumn.FindAllStringSubmatch(key.Text, -1) {
+		if inQuotes := strings.ReplaceAll(m[1], `""`, `"`); inQuotes != "" {
+			names = append(names, Name{Pos: key.Pos, Text: inQuotes, Written: inQuotes})
+			continue
+		}
+		name := strings.TrimSpace(m[0])
 		names = append(names, Name{Pos: key.Pos, Text: strings.ToLower(name), Written: name})
 	}
 	return names

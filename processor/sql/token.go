@@ -43,13 +43,13 @@ func (t token) String() string {
 }
 
 // symbols has the longer of two signs with one beginning first.
-var symbols = strings.Fields("!~~* !~~ ~~* ~~ !~* ->> #>> #> @> <@ ?| ?& <<= >>= << :: <= >= <> != == => -> || && !~ ~* ( ) [ ] , ; . + - * / % ^ = < > ~ ? { } : & | !")
+var symbols = strings.Fields("!~~* !~~ ~~* ~~ !~* ->> #>> #> @> <@ ?| ?& <<= >>= << :: <= >= <> != == => -> || && !~ ~* ( ) [ ] , ; . + - * / % ^ = < > ~ ? { } : & | # !")
 
 // scanner cuts a text into tokens.
 type scanner struct {
 	rest   string
 	at     Pos
-	script bool // it also has hints, texts between $$, and values of SET such as 10s
+	script bool // it also has hints, and values of SET such as 10s
 }
 
 // scan returns the tokens of a text. The last one is its end.
@@ -160,7 +160,7 @@ func (s *scanner) token() token {
 		after.skipComment()
 		size = len(s.rest) - len(after.rest)
 		t.text = s.rest[len("/*+") : size-len("*/")]
-	case s.script && strings.HasPrefix(s.rest, "$$"):
+	case first == '$' && dollarQuote.MatchString(s.rest):
 		t.kind = text
 		t.text, size = s.inDollars()
 	case s.script && psqlQuit.MatchString(s.rest):
@@ -202,13 +202,16 @@ func (s *scanner) token() token {
 
 var withUnit = regexp.MustCompile(`^\d+(?i:ms|s|sec|m|min|h|d|[kmg]b?)\b`)
 
-// inDollars returns what stands between the $$ that comes next and its partner, and where that ends.
+var dollarQuote = regexp.MustCompile(`^\$([\pL_][\pL\d_]{0,62})?\$`)
+
+// inDollars returns what stands between the $$ or $tag$ that comes next and its partner, and where that ends.
 func (s *scanner) inDollars() (string, int) {
-	inner, _, closed := strings.Cut(s.rest[2:], "$$")
+	quote := dollarQuote.FindString(s.rest)
+	inner, _, closed := strings.Cut(s.rest[len(quote):], quote)
 	if !closed {
-		fail(s.at, Syntax, "a closing $$", "unterminated dollar-quoted string")
+		fail(s.at, Syntax, "a closing "+quote, "unterminated dollar-quoted string")
 	}
-	return inner, len(inner) + 4
+	return inner, len(inner) + 2*len(quote)
 }
 
 // lowerASCII folds as PostgreSQL does, which leaves other letters alone.
@@ -233,8 +236,6 @@ func (s *scanner) symbol(first rune) string {
 		expected = `the straight quote " around a name, or ' around a text; a word processor may have replaced it`
 	case '–', '—', '−':
 		expected = "the minus sign -, or -- before a comment; a word processor may have replaced it"
-	case '#':
-		expected = "-- before a comment"
 	}
 	fail(s.at, Syntax, expected, "unexpected character %q (%U)", first, first)
 	return ""

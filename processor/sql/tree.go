@@ -252,7 +252,7 @@ type Unary struct {
 	X  Expr
 }
 
-// Binary is one of + - * / % ^ || -> ->> #> #>> = <> < <= > >= ~ ~* AND OR LIKE ILIKE, IS DISTINCT FROM and AT TIME ZONE.
+// Binary is one of + - * / % ^ & | # || -> ->> #> #>> = <> < <= > >= ~ ~* AND OR LIKE ILIKE, IS DISTINCT FROM and AT TIME ZONE.
 // It may also search an array, JSON or a network: @> <@ && ? ?| ?& << <<= >> >>= and = ANY.
 type Binary struct {
 	Pos

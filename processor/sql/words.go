@@ -33,12 +33,12 @@ func (l lack) what(t token) string { return cmp.Or(l.name, strings.ToUpper(t.tex
 var lacking = []lack{
 	{[]string{"into"}, "SELECT INTO", "CREATE MATERIALIZED VIEW name AS SELECT ..., in a job's file"},
 	{[]string{"collate"}, "", "no collation: texts compare by their bytes"},
-	{[]string{"isnull", "notnull"}, "", "IS NULL or IS NOT NULL"},
 	{[]string{"match_recognize"}, "", "a fold, in a job's YAML file"},
 	{[]string{"emit"}, "", "EMIT ON WINDOW CLOSE at the end of a materialized view; or the option early of a sink"},
 	{[]string{"=="}, "the operator ==", "="},
 	{[]string{"&"}, "the operator &", "AND"},
 	{[]string{"|"}, "the operator |", "OR, or || to join texts"},
+	{[]string{"#"}, "the sign #", "-- before a comment"},
 	{[]string{"!"}, "the operator !", "NOT"},
 	{[]string{"?"}, "the parameter ?", "$1"},
 }
@@ -49,6 +49,7 @@ var lackingStatements = []lack{
 	{[]string{"update", "delete", "merge", "truncate"}, "", "`watershed table` to write to a table"},
 	{[]string{"drop", "alter"}, "", "`watershed job apply` or `watershed job delete`"},
 	{[]string{"explain"}, "", "`watershed sql --explain FILE`"},
+	{[]string{"refresh"}, "", "no such statement: a materialized view is always kept up to date"},
 	{[]string{"prepare", "execute"}, "", "a driver's prepared statements"},
-	{strings.Fields("table call do grant revoke listen unlisten notify lock vacuum analyze refresh comment use"), "", "SELECT"},
+	{strings.Fields("call do grant revoke listen unlisten notify lock vacuum analyze comment use"), "", "SELECT"},
 }

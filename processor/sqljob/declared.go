@@ -7,6 +7,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
@@ -212,11 +213,22 @@ type output struct {
 	typ sqltype.Type
 }
 
-var memberName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]{0,62}$`)
+var plainMember = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]{0,62}$`)
+
+// keepsMember reports whether a running job, which may be nil, has a column under a member with the prefix the_. Earlier releases gave
+// that to all names which are not plain, and the job's state and sinks have it.
+func keepsMember(running *plan.Plan, column, member string) bool {
+	if running == nil || (plainMember.MatchString(column) && !job.IsRowMember(column)) {
+		return false
+	}
+	last := running.Last()
+	isValue := slices.ContainsFunc(last.ValueColumns(), func(c plan.RowColumn) bool { return c.Name == member })
+	return slices.Contains(last.Key, member) || (isValue && !job.IsRowMember(column)) // the job file prefixes those itself
+}
 
 // outputs returns the columns of a view whose rows the stage has. It renames the items whose names a job's rows can't have.
-// With showsBounds, queries get bounds under their own names too.
-func (s *stage) outputs(v *sql.CreateView, bounds []string, showsBounds bool) (list []output, _ error) {
+// With showsBounds, queries get bounds under their own names too. running is nil for a new job.
+func (s *stage) outputs(v *sql.CreateView, bounds []string, showsBounds bool, running *plan.Plan) (list []output, _ error) {
 	taken := lists.Map(s.items, func(item sql.Item) string { return item.As.Text })
 	for i, item := range s.items {
 		name := item.As.Text
@@ -228,9 +240,11 @@ func (s *stage) outputs(v *sql.CreateView, bounds []string, showsBounds bool) (l
 		if name != "" && slices.Index(taken, name) < i {
 			return nil, sql.Errorf(item.As, sql.Syntax, "a name of its own", "column %q specified more than once", name)
 		}
-		unfit := !memberName.MatchString(name) || job.IsRowMember(name) || name == "epoch" || name == "generation"
-		if unfit && name != "" && (declares(v) || isBound(name)) && !s.isOwnBound(item) {
-			o.Member = freeName(plainName("the_"+name), taken)
+		member := freeName(plainName("the_"+name), taken)
+		// A PostgreSQL table has columns of its own beside the key's.
+		inTable := !showsBounds && name != "key" && job.IsRowMember(name) && (!s.grouped || indexOf(s.groups, item.Expr) >= 0)
+		if (isBound(name) || (declares(v) && (inTable || keepsMember(running, name, member)))) && name != "" && !s.isOwnBound(item) {
+			o.Member = member
 			s.items[i].As.Text = o.Member
 			taken = append(taken, o.Member)
 			if showsBounds {

@@ -88,9 +88,9 @@ func (s *script) possibleDefaults(running storedSinks) (list []defaults) {
 
 func isTopic(c *sql.CreateSink) bool { return optionAt(c.Options, "kafka.topic") != nil }
 
-// lacksForm leaves out a sink with a key, which means something else in each form, and Protobuf, which has only one.
+// lacksForm leaves out Protobuf, which has only one. A sink's key makes it upsert only if that key names the rows as they are; see suits.
 func lacksForm(c *sql.CreateSink) bool {
-	return isTopic(c) && c.Option("form").Text == "" && c.Key() == nil && c.Option("format").Text != "protobuf"
+	return isTopic(c) && c.Option("form").Text == "" && c.Option("format").Text != "protobuf"
 }
 
 func lacksCorrections(c *sql.CreateSink) bool {

@@ -26,7 +26,7 @@ func Documents(ctx context.Context, running *plan.Plan) (members []sinks.FlatCol
 	}
 	isScript := dialect.IsScript(source.Text())
 	for _, c := range columns {
-		member := sinks.DocumentsIn(c.Name, types[c.Name])
+		member := sinks.DocumentsIn(c.Name, types[running.Last().NameOf(c)])
 		if isScript && c.Type == plan.RowText && !member.JSON {
 			member.Type, member.JSON = "text", true
 		}

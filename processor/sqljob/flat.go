@@ -42,7 +42,7 @@ func (s *script) shape(last *stage) (*stage, error) {
 	}
 	// PostgreSQL's sink gets every value of a row, beside columns of its own with the names of the bounds.
 	toTable := slices.ContainsFunc(s.sinks, func(c *sql.CreateSink) bool { return optionAt(c.Options, "postgres.table") != nil })
-	s.outputs, err = last.outputs(s.view, bounds, !toTable)
+	s.outputs, err = last.outputs(s.view, bounds, !toTable, s.imported.running)
 	return last, err
 }
 

@@ -50,7 +50,7 @@ func (q *sequence) add(call *sql.Call) (sql.Expr, error) {
 	ranks := q.timing.sorts && isRank(call)
 	switch {
 	case call.Name == "nth_value": // package scalar composes the others
-		return nil, sql.Errorf(call, sql.Unsupported, "NTH_VALUE(x, 2) with an ORDER BY in one direction, and without IGNORE NULLS", "this NTH_VALUE is not supported")
+		return nil, sql.Errorf(call, sql.Unsupported, "NTH_VALUE(x, 2) with an ORDER BY, and without IGNORE NULLS", "this NTH_VALUE is not supported")
 	case !neighbour && !ranks && call.Name != "row_number" && !scalar.IsAggregate(call):
 		return nil, sql.Errorf(call, sql.Unsupported, windowFunctions, "%q with OVER is not supported", strict.Shorten(call.Name))
 	case q.order == nil:

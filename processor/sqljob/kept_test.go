@@ -140,3 +140,16 @@ func TestTheStartupModeOfATableIsReplacedWithANote(t *testing.T) {
 		}
 	}
 }
+
+func TestARunningJobKeepsTheMembersThatItsColumnsHadInAnEarlierRelease(t *testing.T) {
+	const view = "CREATE MATERIALIZED VIEW v (%s) AS SELECT k, sum(n), count(*) FROM s GROUP BY k;"
+	text := keptSource + fmt.Sprintf(view, `key, "größe", revision`)
+	running, err := job.LoadEither("x.sql", storedAs(t, text, keptSource+fmt.Sprintf(view, "the_key, the_gr__e, the_revision")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	edited, err := job.LoadEither("x.sql", translated(t, result{}.like(running), text))
+	if err != nil || edited.Meaning() != running.Meaning() {
+		t.Errorf("the job would lose its state: %v", err)
+	}
+}

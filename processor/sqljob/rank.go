@@ -304,8 +304,7 @@ func (r *ranking) by(s *stage) (_ scalar.Expr, greatest bool, err error) {
 			x, ok = scalar.Reversed(x)
 		}
 		if !ok {
-			return x, false, sql.Errorf(o.Expr, sql.Unsupported, "one direction for all texts; numbers and times may have either",
-				"an order of texts in both directions is not supported")
+			x = scalar.Descending(terms[i])
 		}
 		parts = append(parts, x)
 	}

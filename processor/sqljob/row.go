@@ -22,6 +22,7 @@ type row struct {
 	names                     []string // of the items
 	keys, aggregates, derived []member
 	extremes                  []*sql.Call // that bound its quantiles
+	arrays                    []sql.Expr  // that it groups by
 	ops                       []crdt.Op   // of the aggregates that the SELECT calls
 }
 
@@ -44,6 +45,10 @@ func (s *stage) writeGroups(items []sql.Item) error {
 	}
 	if s.union != nil {
 		s.union.addCounts(r)
+	}
+	groups, err := r.takeArrays(groups)
+	if err != nil {
+		return err
 	}
 	var rest []sql.Item // they may use all keys and aggregates, wherever those stand
 	for _, item := range items {
@@ -82,6 +87,23 @@ func (s *stage) writeGroups(items []sql.Item) error {
 		return err
 	}
 	return r.write()
+}
+
+// takeArrays adds the arrays among some groups to the key, and returns the others. A key can't hold a list, so it has an array's JSON,
+// and the array itself is that of any row.
+func (r *row) takeArrays(groups []sql.Expr) (rest []sql.Expr, _ error) {
+	for _, e := range groups {
+		if t, err := r.typeOf(e); err != nil || t.Kind != sqltype.List || r.ranking != nil || r.union != nil {
+			rest = append(rest, e)
+			continue
+		}
+		name := sql.Name{Pos: e.Place(), Text: r.freeName(stemOf(e))}
+		if err := addKeyMember(&r.keys, sql.Item{Expr: callAt(e, "to_json", e), As: name}, r.in.scope); err != nil {
+			return nil, err
+		}
+		r.arrays, r.unselected = append(r.arrays, e), append(r.unselected, name.Text)
+	}
+	return rest, nil
 }
 
 // addKeys adds the members of the key that no item names.
@@ -174,6 +196,9 @@ func nodesOf(members []member) []*node {
 func (r *row) scope(e sql.Expr, _ sqltype.Type) (scalar.Expr, bool, error) {
 	if c := columnOf(e); r.ranking.gives(c) || r.union.gives(c) {
 		return c.Expr, true, nil
+	}
+	if indexOf(r.arrays, e) >= 0 {
+		return r.scope(callAt(e, "any_value", e), sqltype.Type{})
 	}
 	is := func(m member) bool { return sql.Equal(m.of, e) }
 	members := r.keys

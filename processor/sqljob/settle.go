@@ -111,7 +111,7 @@ func (s *stage) findKey(on []sql.Expr) ([]sql.Expr, error) {
 	if j.lookup {
 		on = j.withConstantKeys(on)
 	}
-	rest, all := take(on, func(e sql.Expr) bool { _, ok := j.pair(e); return ok })
+	rest, all := take(lists.Map(on, s.inOneType), func(e sql.Expr) bool { _, ok := j.pair(e); return ok })
 	key := all
 	for i, side := range j.sides {
 		primary, lacking := j.primary(i, all)
@@ -224,6 +224,34 @@ func (s *side) joinsByRowKey() bool {
 		return c != nil && c.field != "" && !strings.HasPrefix(c.field, "key.") && !isBound(c.field)
 	}
 	return s.in.key == nil && s.key != nil && first(allOf(s.key), isValue) == nil
+}
+
+// inOneType returns an equality of numbers from the two sides with both in the type that they are compared in, and all else as it is.
+func (s *stage) inOneType(e sql.Expr) sql.Expr {
+	pair, ok := s.join.pair(e)
+	if !ok {
+		return e
+	}
+	a, _ := s.typeOf(pair[0]) // checkKey reports a mistake
+	b, _ := s.typeOf(pair[1])
+	var to sql.Type
+	switch {
+	case !a.Kind.IsNumber() || !b.Kind.IsNumber() || (a.Kind == b.Kind && a.Scale == b.Scale):
+		return e
+	case a.Kind == sqltype.Float || b.Kind == sqltype.Float:
+		to = sql.Type{Pos: e.Place(), Name: "float8"}
+	case min(a.Scale, b.Scale) >= 0:
+		to = sql.Type{Pos: e.Place(), Name: "numeric", Args: []int{plan.MaxPrecision, max(a.Scale, b.Scale)}}
+	default:
+		return e
+	}
+	want, _ := scalar.TypeOf(to)
+	for i, has := range []sqltype.Type{a, b} {
+		if has.Kind != want.Kind || has.Scale != want.Scale {
+			pair[i] = &sql.Cast{Pos: pair[i].Place(), X: pair[i], To: to}
+		}
+	}
+	return infix(pair[0], "=", pair[1])
 }
 
 // checkKey checks that both sides have one type for a member of the key. Values of two types would be in different places.

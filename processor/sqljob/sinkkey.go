@@ -37,7 +37,7 @@ func IsKeyJob(name, view string) bool {
 
 // jobName returns the name of a view's key job. A checksum stands for columns that a name can't hold.
 func (k sinkKey) jobName(view string) string {
-	name := strict.JobName(view + "_by_" + strings.Join(k.columns(), "_"))
+	name := strict.Dashed(view + "_by_" + strings.Join(k.columns(), "_"))
 	if strict.IsName(name) {
 		return name
 	}

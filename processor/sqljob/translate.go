@@ -104,19 +104,12 @@ func (s *script) add(statement sql.Statement) error {
 }
 
 // nameNode returns the name of a job or pipe.
-func nameNode(what string, n sql.Name) (*node, error) {
-	name := strict.JobName(n.Text)
-	if !strict.IsName(name) {
-		return nil, sql.Errorf(n, sql.WrongValue, "lower-case letters, digits and _, at most 63", "the %s is named %q", what, strict.Shorten(n.Text))
-	}
-	return text(n, "name", name), nil
+func nameNode(n sql.Name) *node {
+	return text(n, "name", strict.JobName(n.Text))
 }
 
 func (s *script) jobFile() (*node, error) {
-	name, err := nameNode("view", s.view.Name)
-	if err != nil {
-		return nil, err
-	}
+	name := nameNode(s.view.Name)
 	asked, err := s.asksForEventTime()
 	if err != nil {
 		return nil, err
@@ -167,16 +160,13 @@ func (s *script) jobFile() (*node, error) {
 	s.fuseDistinct(root)
 	for _, s := range stages {
 		s.placeByStart()
-		s.node.order("name", "nulls", "reads", "stages", "sources", "join", "over", "window", "select", plan.KeepOrder, "*", "derive", "having", "show", "hide", "types", "emit", "side_outputs")
+		s.node.order("name", "view", "nulls", "reads", "stages", "sources", "join", "over", "window", "select", plan.KeepOrder, "*", "derive", "having", "show", "hide", "types", "emit", "side_outputs")
 	}
 	return root, nil
 }
 
 func (s *script) pipeFile() (*node, error) {
-	name, err := nameNode("sink", s.pipe.Name)
-	if err != nil {
-		return nil, err
-	}
+	name := nameNode(s.pipe.Name)
 	stages, err := stagesOf(s, s.pipe.Select, true)
 	if err != nil {
 		return nil, err

@@ -1,8 +1,11 @@
 package sqljob
 
 import (
+	"strings"
+
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sqltype"
+	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 )
 
@@ -19,6 +22,9 @@ func (s *script) writeTypes(root *node, last *stage) {
 		types.add(text(s.view, name, t.Notation()))
 	}
 	root.add(types)
+	if name := s.view.Name; strings.ReplaceAll(name.Text, "_", "-") != strict.JobName(name.Text) && s.jobKey == nil {
+		root.add(text(name, "view", name.Text))
+	}
 	for _, st := range s.stages {
 		if st.packedTimes != nil {
 			st.node.add(st.packedTypes())

@@ -5,6 +5,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sqltype"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
@@ -93,7 +94,7 @@ func (s *stage) takeKey(items []sql.Item, key []sql.Expr, is func(member int, e 
 	taken, rest := lists.Map(items, func(item sql.Item) string { return item.As.Text }), slices.Clone(items)
 	for member, e := range key {
 		name := sql.Name{Pos: e.Place(), Text: freeName(stemOf(e), taken)}
-		if i := slices.IndexFunc(rest, func(item sql.Item) bool { return is(member, item.Expr) && !isBound(item.As.Text) }); i >= 0 {
+		if i := slices.IndexFunc(rest, func(item sql.Item) bool { return is(member, item.Expr) && mayNameKey(item.As.Text) }); i >= 0 {
 			name = rest[i].As
 			rest = slices.Delete(rest, i, i+1)
 		} else if !slices.ContainsFunc(items, func(item sql.Item) bool { return is(member, item.Expr) }) {
@@ -104,6 +105,9 @@ func (s *stage) takeKey(items []sql.Item, key []sql.Expr, is func(member int, e 
 	}
 	return names, rest
 }
+
+// mayNameKey reports whether the key of a stage without aggregates can have a member of a name.
+func mayNameKey(name string) bool { return !isBound(name) && name != plan.RowMember }
 
 func (s *source) addKey(names []sql.Name, key []sql.Expr) error {
 	var members []member

@@ -1,6 +1,8 @@
 package evaluator
 
 import (
+	"errors"
+
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/decode"
@@ -24,7 +26,7 @@ func NewFilter(in *plan.Input, source crdt.Source) (*Filter, error) {
 	return f, f.k.openDecoder(source, input.DeclaredLayout(in))
 }
 
-// Pass returns the input's fields of a record, or nil if where rejects it. An error says why the record is invalid. The row is valid
+// Pass returns the input's fields of a record, or nil if it has no row or where rejects it. An error says why the record is invalid. The row is valid
 // until the next call, and as long as the record is.
 func (f *Filter) Pass(r *log.Record) (*decode.Row, error) {
 	f.k.lists, f.l.States = f.k.lists[:0], nil
@@ -36,6 +38,9 @@ func (f *Filter) Pass(r *log.Record) (*decode.Row, error) {
 		err = view.ErrOversized
 	default:
 		err = f.k.decoder.Decode(r.Value, f.k.row)
+	}
+	if errors.Is(err, view.ErrNoRow) {
+		return nil, nil
 	}
 	if err != nil {
 		return nil, err

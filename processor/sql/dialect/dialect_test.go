@@ -100,7 +100,9 @@ func run(t *testing.T, dir string, f *sqljob.File, j *plan.Plan) (printed []stri
 		var members map[string]json.RawMessage
 		err := json.Unmarshal(rows.NewJSON(j.Last()).AppendRow(nil, row, false), &members)
 		err = cmp.Or(err, json.Unmarshal(members["key"], &members))
-		values := lists.Map(f.Columns, func(c sqljob.Column) string { return c.Name + "=" + string(members[c.Member]) })
+		values := lists.Map(f.Columns, func(c sqljob.Column) string {
+			return c.Name + "=" + string(members[j.Outward.Written.MemberOf(c.Member)])
+		})
 		printed = append(printed, "("+noise.Replace(strings.Join(values, " "))+")")
 		return err
 	}); err != nil {

@@ -50,7 +50,7 @@ func (r *result) appendTo(t icebergTable, o *options) []sql.Option {
 	o.refuseEffective(ofIceberg)
 	refuseBytes(o.table.Columns, "Iceberg")
 	refuseSelectedBytes(at, r.columns, "Iceberg")
-	o.set("files.target", strict.JobName(strings.ToLower(t.catalog)))
+	o.set("files.target", strict.Dashed(strings.ToLower(t.catalog)))
 	o.set("files.path", t.database+"/"+t.name)
 	o.set("files.form", "append")
 	native := o.finish(anyOption)

@@ -29,7 +29,7 @@ func (o *options) mysql() {
 	server, target := url.Text, "mysql"
 	if found := mysqlAddress.FindStringSubmatch(url.Text); found != nil {
 		server = strings.TrimSuffix(strings.ToLower(found[1]), ":3306") + "/" + found[2]
-		target = strict.JobName(strings.ToLower(found[2]))
+		target = strict.Dashed(strings.ToLower(found[2]))
 	}
 	o.setFrom("mysql.target", text(url, target))
 	o.note(url, "replaced: the database's address and login by the target %q of the nodes' files. Its sessions have the time zone %s",

@@ -154,7 +154,7 @@ func (j *nativeJob) Read(f *sql.From) *rewrite.Input {
 	name := f.Name.Text
 	switch view := j.views[name]; {
 	case f.Schema.Text != "":
-		refuse(f.Schema, "the source's name alone", "sources have no schemas")
+		refuse(f.Schema, "the name alone, or the schema public", "schema %q does not exist", f.Schema.Text)
 	case j.inputs[name] != nil:
 	case j.sources[name] != nil:
 		j.inputs[name] = nativeSource(j.sources[name])

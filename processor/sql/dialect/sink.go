@@ -185,7 +185,7 @@ func (o *options) postgres(connector *sql.Literal, columns []*rewrite.Column) {
 			database = text(url, found[1])
 		}
 	}
-	target := strict.JobName(strings.ToLower(cmp.Or(database.Text, "postgres")))
+	target := strict.Dashed(strings.ToLower(cmp.Or(database.Text, "postgres")))
 	o.setFrom("postgres.target", text(database, target))
 	o.note(database, "replaced: the database's address and login by the target %q of the nodes' files", strict.Shorten(target))
 

@@ -57,7 +57,6 @@ var Functions = func() map[string]Function {
 		"quote_ident":     pure(takes(text), text, func(args []crdt.Value) crdt.Value { return crdt.Text(quote(args[0].Text())) }),
 		"quote_literal":   pure(takes(text), text, func(args []crdt.Value) crdt.Value { return crdt.Text(literal(args[0])) }),
 		"parse_ident":     pure(takes(text), array, func(args []crdt.Value) crdt.Value { return texts(namesIn(args[0].Text())...) }),
-		"int8and":         pure(takes(integer, integer), integer, func(args []crdt.Value) crdt.Value { return crdt.Int(args[0].Int() & args[1].Int()) }),
 		"array_lower":     pure(takes(array, integer), integer, func(args []crdt.Value) crdt.Value { return arrayEnd(args, 1) }),
 		"array_upper":     pure(takes(array, integer), integer, func(args []crdt.Value) crdt.Value { return arrayEnd(args, math.MaxInt) }),
 		"current_schemas": pure(takes(boolean), array, currentSchemas),

@@ -9,7 +9,6 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/pgcatalog"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/processor/times"
 )
 
 // call translates the functions that only reads have. It reports whether c is one.
@@ -26,8 +25,6 @@ func (s scope) call(c *sql.Call) (x scalar.Expr, ok bool, err error) {
 		x, err = s.sets.add(c)
 	case c.Name == "current_setting" && !slices.ContainsFunc(c.Args, func(e sql.Expr) bool { return has(e, isComputed) }):
 		x, err = s.setting(c)
-	case c.Name == "to_char" && len(c.Args) == 2:
-		return s.toChar(c)
 	case s.wholeRow(c) != nil:
 		x, err = s.rowInJSON(c, s.wholeRow(c))
 	case c.Name == "set_config":
@@ -113,16 +110,14 @@ func (p *planner) setConfig(_ *pgcatalog.Catalog, args []crdt.Value) (crdt.Value
 	return crdt.Text(value), err
 }
 
-// cast translates the casts to arrays and intervals, and those to and from the types of the catalog. It reports whether e is one.
+// cast translates the casts of parameters and constants to arrays, and those to and from the types of the catalog. It reports whether e is one.
 func (s scope) cast(e *sql.Cast) (x scalar.Expr, ok bool, err error) {
 	to, ofCatalog := pgcatalog.CastTarget(e.To.Name)
 	switch {
 	case e.Try:
 		return x, false, nil
-	case e.To.Name == "array" && e.To.Parts[0].Type.Parts == nil:
+	case e.To.Name == "array" && e.To.Parts[0].Type.Parts == nil && (isUntyped(e.X) || isOfCatalog(e.To.Parts[0].Type)):
 		x, err = s.castArray(e)
-	case e.To.Name == "interval" && !isUntyped(e.X):
-		x, err = s.interval(e.X)
 	case ofCatalog:
 		x, err = s.reference(e.X, to)
 	case s.isReference(e.X) && slices.Contains([]string{"text", "name", "varchar", "character varying"}, e.To.Name):
@@ -133,22 +128,9 @@ func (s scope) cast(e *sql.Cast) (x scalar.Expr, ok bool, err error) {
 	return x, true, err
 }
 
-// interval casts a text that is computed, as in (n || ' days')::interval.
-func (s scope) interval(e sql.Expr) (scalar.Expr, error) {
-	t, err := s.typed(e, textType, "what is cast to interval")
-	if err != nil {
-		return scalar.Expr{}, err
-	}
-	if t.Type.IsInterval() {
-		return t.Expr, nil
-	}
-	return s.callOf(e, "interval", pgcatalog.Function{Gives: sqltype.Of(sqltype.Interval), Call: func(_ *pgcatalog.Catalog, args []crdt.Value) (crdt.Value, error) {
-		read, ok := sql.AsInterval(&sql.Literal{Kind: sql.String, Text: args[0].Text()})
-		if !ok || read.Months != 0 {
-			return crdt.Null(), sql.Errorf(e, sql.WrongValue, "one without months, such as '3 days'", "%s is no interval", show(args[0]))
-		}
-		return crdt.Text(times.IntervalText(1000 * read.Millis)), nil
-	}}, t), nil
+func isOfCatalog(t sql.Type) bool {
+	_, ok := pgcatalog.CastTarget(t.Name)
+	return ok
 }
 
 // isReference reports whether an expression is a number of the catalog that is shown as a name.

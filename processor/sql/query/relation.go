@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -110,12 +111,15 @@ func (p *planner) findAny(written sql.Name) (Relation, error) {
 	if err != nil {
 		return Relation{}, err
 	}
-	r, ok := lists.Find(all, func(r Relation) bool { return r.Name == name })
+	r, ok := lists.Find(all, func(r Relation) bool { return r.Name == name || r.View == name })
 	if !ok {
 		r, ok = lists.Find(all, func(r Relation) bool { return undashed(r.Name) == name })
 	}
+	if !ok { // a job of an earlier release does not say what its view is called
+		r, ok = lists.Find(all, func(r Relation) bool { return r.FromSQL && r.View == "" && r.Name == strict.JobName(name) })
+	}
 	if !ok {
-		names := lists.Map(all, func(r Relation) string { return undashed(r.Name) })
+		names := lists.Map(all, Relation.written)
 		return r, sql.Errorf(written, sql.UnknownTable, "the name of a job or table", "relation %q does not exist%s", strict.Shorten(name), strict.DidYouMean(name, names))
 	}
 	return r, nil
@@ -125,13 +129,16 @@ func (p *planner) findAny(written sql.Name) (Relation, error) {
 func candidates(ctx context.Context, source Source, name string) ([]Relation, error) {
 	if finder, ok := source.(Finder); ok && !strings.HasSuffix(name, "_table") { // that may be a table with a job's name
 		dashed := strings.ReplaceAll(name, "_", "-")
-		some, err := finder.Find(ctx, dashed)
-		if err != nil || slices.ContainsFunc(some, func(r Relation) bool { return r.Name == dashed }) || pgcatalog.Find("", name) != nil {
+		some, err := finder.Find(ctx, strict.JobName(name))
+		if err != nil || slices.ContainsFunc(some, func(r Relation) bool { return r.Name == dashed || r.View == name }) || pgcatalog.Find("", name) != nil {
 			return some, err
 		}
 	}
 	return source.Relations(ctx)
 }
+
+// written returns the name that SQL knows the relation by.
+func (r Relation) written() string { return cmp.Or(r.View, undashed(r.Name)) }
 
 func undashed(name string) string { return strings.ReplaceAll(name, "-", "_") }
 
@@ -215,9 +222,9 @@ func (p *planner) listRelations() (listed []pgcatalog.Relation, _ error) {
 		}
 		entry := pgcatalog.Relation{Name: r.Name, Table: r.Table}
 		entry.Columns = lists.Map(listedOf(r.Columns, r.Own), func(i int) pgcatalog.Column { return pgcatalog.Column(r.Columns[i]) })
-		entry.Materialized = r.FromSQL && undashed(r.Name) == r.Name
+		entry.Materialized = r.FromSQL && r.written() == r.Name
 		listed = append(listed, entry)
-		if written := undashed(r.Name); r.FromSQL && !slices.ContainsFunc(all, func(other Relation) bool { return other.Name == written }) {
+		if written := r.written(); r.FromSQL && !slices.ContainsFunc(all, func(other Relation) bool { return other.Name == written }) {
 			listed = append(listed, pgcatalog.Relation{Name: written, ViewOf: r.Name, Materialized: true, Columns: entry.Columns})
 		}
 	}

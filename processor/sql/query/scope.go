@@ -133,11 +133,6 @@ func (s scope) answer(e sql.Expr, want sqltype.Type) (x scalar.Expr, ok bool, er
 		return s.cast(e)
 	case *sql.Call:
 		return s.call(e)
-	case *sql.Binary:
-		if e.Op != "&" {
-			return x, false, nil
-		}
-		return s.call(&sql.Call{Pos: e.Pos, Name: "int8and", Args: []sql.Expr{e.X, e.Y}})
 	case *sql.Param:
 		x, err = s.param(e, want)
 	case *sql.Column:

@@ -46,7 +46,8 @@ type Column struct {
 type Relation struct {
 	Name    string
 	Table   bool
-	FromSQL bool // it is a job whose author has written underscores for the dashes of Name
+	FromSQL bool   // it is a job whose author has written underscores for the dashes of Name
+	View    string // the name that its author has written, if that differs in more
 	Columns []Column
 	// Own has the positions of the columns that * and the catalog list, in that order, or is nil for all. Names find the others too.
 	Own []int

@@ -29,6 +29,9 @@ const (
 	firstKey
 )
 
+// lastColumns counts revision and complete.
+const lastColumns = 2
+
 // stateWithin bounds the wait for a state that the query can do without.
 const stateWithin = time.Second
 
@@ -58,7 +61,7 @@ func (s source) job(ctx context.Context, listed *watershedv1.Job) (query.Relatio
 		}
 	}
 	j.setColumns(listedTypes(listed))
-	r := query.Relation{Name: j.name, FromSQL: listed.GetFromSql(), Columns: j.columns, Own: j.own(), Edges: firstKey, Scan: j.scan, Part: j.part, Changes: j.changes()}
+	r := query.Relation{Name: j.name, FromSQL: listed.GetFromSql(), View: listed.GetViewName(), Columns: j.columns, Own: j.own(), Edges: firstKey, Scan: j.scan, Part: j.part, Changes: j.changes()}
 	if listed.GetRegional() != nil && s.locate != nil {
 		r.Scan, r.Part, r.Changes = j.scanLocated(s.locate), j.partLocated(s.locate), nil
 	}
@@ -72,8 +75,11 @@ func (j *job) setColumns(types map[string]sqltype.Type) {
 		columnsOf(j.listed.GetKey(), j.listed.GetKeyTypes(), true),
 		columnsOf(j.listed.GetValues(), j.listed.GetValueTypes(), false),
 		[]query.Column{{Name: "revision", Type: intType}, {Name: "complete", Type: boolType}})
-	for i, c := range j.columns[:firstKey] {
-		if slices.Contains(j.listed.GetValues(), c.Name) { // the value has the name
+	firstValue := firstKey + len(j.listed.GetKey())
+	for i, c := range j.columns {
+		isValue := i >= firstValue && i < len(j.columns)-lastColumns
+		isOfKey := i >= len(j.columns)-lastColumns && slices.Contains(j.listed.GetKey(), c.Name)
+		if !isValue && (isOfKey || slices.Contains(j.listed.GetValues(), c.Name)) { // the job's own column has the name
 			j.columns[i].Name = "row_" + c.Name
 		}
 	}

@@ -35,7 +35,7 @@ func (s Source) Relation(conn grpc.ClientConnInterface) query.Relation {
 	r := query.Relation{Name: s.Name, Table: true}
 	var places []int // of the source's columns among the job's
 	for i, member := range s.Members {
-		at := firstKey + slices.Index(slices.Concat(s.Listed.GetKey(), s.Listed.GetValues()), member)
+		at := slices.IndexFunc(j.columns[firstKey:len(j.columns)-lastColumns], func(c query.Column) bool { return c.Name == member }) + firstKey
 		if at < firstKey {
 			return query.Relation{Name: s.Name, NoRows: "a query can't read the column " + s.Columns[i] + " of " + s.Name + ": create a materialized view over it"}
 		}

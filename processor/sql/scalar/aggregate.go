@@ -59,9 +59,9 @@ var aggregates = map[string]signature{
 const (
 	nearQuantile = "quantile(x, 0.5), whose error is below 0.4%"
 	byFirst      = "max_by(x, by) or min_by(x, by): systems disagree on the order of its arguments"
-	inOneOrder   = "string_agg(s, ','), perhaps with an ORDER BY in one direction"
-	jsonList     = "jsonb_agg(x), perhaps with an ORDER BY in one direction"
-	jsonFields   = "jsonb_object_agg(name, x), perhaps with an ORDER BY in one direction"
+	inOneOrder   = "string_agg(s, ','), perhaps with an ORDER BY"
+	jsonList     = "jsonb_agg(x), perhaps with an ORDER BY"
+	jsonFields   = "jsonb_object_agg(name, x), perhaps with an ORDER BY"
 	ofAll        = "CASE count(x) WHEN 1 THEN 0 ELSE stddev(x) * stddev(x) * (count(x) - 1) / count(x) END"
 )
 

@@ -8,7 +8,7 @@ import (
 
 func TestEachSignatureIsDeclaredOnce(t *testing.T) {
 	tables := []map[string]function{
-		numberFunctions, spellingFunctions, calendarFunctions, composingFunctions, jsonFunctions, collectionFunctions, textFunctions, timeFunctions,
+		numberFunctions, spellingFunctions, bytesFunctions, calendarFunctions, composingFunctions, jsonFunctions, collectionFunctions, textFunctions, timeFunctions,
 	}
 	seen := map[string]bool{}
 	for _, s := range expr.SQLFunctions() {

@@ -18,10 +18,25 @@ var calendarFunctions = map[string]function{
 	"unix_timestamp":   {"unix_timestamp(s, 'yyyy-MM-dd', 'zone')", []Kind{Text, Text, Text}, 2, unixTimestamp},
 	"to_date":          {"to_date(s, 'YYYY-MM-DD')", []Kind{Text, Text}, 0, means("to_timestamp($1, $2)::date")},
 	"justify_hours":    {"justify_hours(interval)", nil, 0, justifyHours},
+	"read_timestamp":   {"read_timestamp(s) or read_timestamp(s, 'yyyy-MM-dd')", []Kind{Text, Text}, 1, readTimestamp},
+	"make_interval":    {"make_interval(days => n)", nil, 0, makeInterval},
 	"overlaps":         {"(a, b) OVERLAPS (c, d)", nil, 0, overlaps},
 	"last_day":         {"last_day(t)", []Kind{Timestamptz}, 0, means("(date_trunc('month', $1) + INTERVAL '1 month -1 day')::date")},
 	"make_date": {"make_date(year, month, day)", []Kind{Int, Int, Int}, 0,
 		means("to_date(repeat('0', 4 - length($1::text)) || $1 || '-' || $2 || '-' || $3, 'YYYY-FMMM-FMDD')")},
+	"make_time": {"make_time(hour, minute, seconds)", []Kind{Int, Int, Float}, 0,
+		means("(to_char($1, 'FM00') || ':' || to_char($2, 'FM00') || ':' || to_char($3, 'FM00.000000'))::time")},
+	"make_timestamp": {"make_timestamp(year, month, day, hour, minute, seconds)", []Kind{Int, Int, Int, Int, Int, Float}, 0,
+		means("make_date($1, $2, $3) + make_time($4, $5, $6)::interval")},
+	"make_timestamptz": {"make_timestamptz(year, month, day, hour, minute, seconds, 'zone')", []Kind{Int, Int, Int, Int, Int, Float, Text}, 1, makeInstant},
+}
+
+func makeInstant(t *translator, c *sql.Call, args []Expr) Expr {
+	const local = "make_timestamp($1, $2, $3, $4, $5, $6)"
+	if len(args) == 7 {
+		return t.formula(c, local+" AT TIME ZONE $7", args...)
+	}
+	return t.formula(c, local+"::timestamptz", args...)
 }
 
 // overlaps has PostgreSQL's rules: a period's ends may be in either order, and a null stands for its later end.
@@ -131,7 +146,15 @@ func unixTimestamp(t *translator, c *sql.Call, args []Expr) Expr {
 	return Call("div", integers, Pack(Call("scan_time", Type{Kind: Timestamptz}, t.lettered(c, args, true)...)), Whole(1000))
 }
 
+// readTimestamp gives an instant if its pattern has an offset.
 func readTimestamp(t *translator, c *sql.Call, args []Expr) Expr {
+	if pattern, _ := text(args[len(args)-1]); len(args) == 2 && expr.NamesOffset(pattern) {
+		return Call("read_instant", Type{Kind: Timestamptz, Micros: true}, t.lettered(c, args, true)...)
+	}
+	return readLocalTimestamp(t, c, args)
+}
+
+func readLocalTimestamp(t *translator, c *sql.Call, args []Expr) Expr {
 	if len(args) == 2 {
 		args = t.lettered(c, args, true)
 	}

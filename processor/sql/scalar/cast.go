@@ -189,6 +189,9 @@ func (t *translator) cast(e *sql.Cast) Expr {
 		if x.Type.Kind == sqltype.TimeOfDay {
 			return t.sinceMidnight(e, x)
 		}
+		if x.Type.Kind == Text {
+			return t.intervalOfText(e, x)
+		}
 		if !x.Type.IsInterval() && !x.Equal(Null) {
 			return t.fail(e, sql.Unsupported, "n * INTERVAL '1 second'", "a cast of %s to interval is not supported", x.Type)
 		}
@@ -275,6 +278,8 @@ func (t *translator) castTo(e *sql.Cast, to Type) Expr {
 		return x.As(to)
 	case to.Base() == Text && from != List:
 		return asText(x)
+	case to.Kind == Text && isFlatArray(x):
+		return t.arrayText(e, x)
 	case to.Kind == Bool && from == Int:
 		return Infix(x, "!=", Whole(0), to)
 	case to.Kind == Int && from == Bool:

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/aggregate"
-	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 )
@@ -26,7 +25,6 @@ func Composed(c *sql.Call) sql.Expr { return composed(c, listed) }
 func composed(c *sql.Call, list func(*sql.Call) sql.Expr) sql.Expr {
 	by, descending := ranks(c)
 	switch given := len(c.Args); {
-	case c.OrderBy != nil && by == nil:
 	case (c.Name == "first_value" || c.Name == "last_value") && given == 1 && by != nil:
 		if descending == (c.Name == "first_value") {
 			return compose(c, "max_by($1, $2)", c.Args[0], by)
@@ -66,20 +64,24 @@ func compose(c *sql.Call, text string, args ...sql.Expr) sql.Expr {
 	return e
 }
 
-// ranks returns a value that sorts as a call's ORDER BY does, and whether the greatest comes first. It is nil without an ORDER BY, and
-// for one in both directions.
+// ranks returns a value that sorts as a call's ORDER BY does, and whether the greatest comes first. It is nil without an ORDER BY.
 func ranks(c *sql.Call) (_ sql.Expr, descending bool) {
-	if c.OrderBy == nil || !lists.All(c.OrderBy, func(o sql.Order) bool { return o.Descending == c.OrderBy[0].Descending }) {
+	if c.OrderBy == nil {
 		return nil, false
 	}
+	descending = c.OrderBy[0].Descending
 	by := &sql.Call{Pos: c.Pos, Name: "row"}
 	for _, o := range c.OrderBy {
-		if o.NullsFirst == o.Descending { // in a row, null is the least value
+		if o.NullsFirst == descending { // in a row, null is the least value
 			by.Args = append(by.Args, sql.Fill(c, "$1 IS NULL", o.Expr))
 		}
-		by.Args = append(by.Args, sql.Fill(c, "sort_key($1)", o.Expr))
+		key := "sort_key($1)"
+		if o.Descending != descending {
+			key = "descending_key($1)"
+		}
+		by.Args = append(by.Args, sql.Fill(c, key, o.Expr))
 	}
-	return sql.Fill(c, NullsFirst+"($1)", by), c.OrderBy[0].Descending
+	return sql.Fill(c, NullsFirst+"($1)", by), descending
 }
 
 // listed returns the list of all that a call takes, in its order. Only collect leaves nulls out.
@@ -144,9 +146,10 @@ const NullsFirst = "nulls_first"
 
 // composingFunctions are those that only compositions need.
 var composingFunctions = map[string]function{
-	"sort_key": {"sort_key(x)", []Kind{Any}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr { return SortKey(x[0]) }},
-	NullsFirst: {NullsFirst + "(x)", []Kind{Any}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr { return withNullsFirst(Pack(x[0])) }},
-	"or_zero":  {"or_zero(x)", []Kind{Any}, 0, orZero},
+	"sort_key":       {"sort_key(x)", []Kind{Any}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr { return SortKey(x[0]) }},
+	"descending_key": {"descending_key(x)", []Kind{Any}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr { return Descending(SortKey(x[0])) }},
+	NullsFirst:       {NullsFirst + "(x)", []Kind{Any}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr { return withNullsFirst(Pack(x[0])) }},
+	"or_zero":        {"or_zero(x)", []Kind{Any}, 0, orZero},
 
 	listedValues: {listedValues, []Kind{List, List}, 1, valuesOfList},
 	ofMicros: {ofMicros, []Kind{Int}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr {
@@ -191,8 +194,6 @@ func arrayOfItems(list Type) Type {
 		element.Kind, element.Verbatim = item.Kind, item.Verbatim
 	}
 	array := sqltype.ArrayOf(element)
-	if !item.IsDate() { // a list has dates as times, and an array as their texts
-		array.Inner = list.Inner
-	}
+	array.Inner = list.Inner
 	return array
 }

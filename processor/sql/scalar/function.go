@@ -43,6 +43,11 @@ func means(text string) writer {
 
 // formula translates an expression of SQL whose parameters are translated already.
 func (t *translator) formula(at sql.Node, text string, args ...Expr) Expr {
+	return t.apart(sql.Fill(at, text), args...)
+}
+
+// apart translates a tree that has no columns, without asking the scope.
+func (t *translator) apart(tree sql.Expr, args ...Expr) Expr {
 	outer := t.scope
 	defer func() { t.scope = outer }()
 	t.scope = func(e sql.Expr, _ Type) (Expr, bool, error) {
@@ -51,7 +56,7 @@ func (t *translator) formula(at sql.Node, text string, args ...Expr) Expr {
 		}
 		return Expr{}, false, nil
 	}
-	return t.expr(sql.Fill(at, text), Type{})
+	return t.expr(tree, Type{})
 }
 
 // abbreviates writes a call of so many arguments as another expression, which gives them their types.
@@ -74,9 +79,13 @@ func init() {
 		"ifnull": {"ifnull(x, y)", nil, 0, abbreviates(2, "coalesce($1, $2)")},
 		"nvl":    {"nvl(x, y)", nil, 0, abbreviates(2, "coalesce($1, $2)")},
 		"mod":    {"mod(x, y)", nil, 0, mod},
+
+		"num_nulls":    {"num_nulls(x, y, ...)", nil, 0, counting("IS NULL")},
+		"num_nonnulls": {"num_nonnulls(x, y, ...)", nil, 0, counting("IS NOT NULL")},
 	}
 	maps.Copy(functions, numberFunctions)
 	maps.Copy(functions, spellingFunctions)
+	maps.Copy(functions, bytesFunctions)
 	maps.Copy(functions, calendarFunctions)
 	maps.Copy(functions, composingFunctions)
 	maps.Copy(functions, jsonFunctions)
@@ -127,6 +136,15 @@ func (t *translator) call(c *sql.Call) Expr {
 		return asNamed(c.Name, f.write(t, c, nil))
 	case f.takes == nil || given > len(f.takes) || given < len(f.takes)-f.optional:
 		return t.misuse(c)
+	}
+	if len(c.Args) == 1 && f.takes[0] == Text {
+		x := t.expr(c.Args[0], Type{Kind: Text})
+		if x.Type.Kind == sqltype.Bytes {
+			if result, ok := t.ofBytes(c, x); ok {
+				return result
+			}
+		}
+		return f.write(t, c, []Expr{t.require(c.Args[0], x, Text, "argument 1 of "+c.Name)})
 	}
 	args := make([]Expr, len(c.Args))
 	for i := range args {
@@ -194,6 +212,17 @@ func nullif(t *translator, c *sql.Call, _ []Expr) Expr {
 		return Choice(Call("same", boolean, keys...), Null, args[0], typ)
 	}
 	return Call("nullif", typ, convert(args[0], typ), args[1])
+}
+
+// counting writes a function that counts the arguments which pass a test.
+func counting(test string) writer {
+	return func(t *translator, c *sql.Call, _ []Expr) Expr {
+		sum := sql.Fill(c, "0")
+		for _, arg := range c.Args {
+			sum = sql.Fill(c, "$1 + ($2 "+test+")::int", sum, arg)
+		}
+		return t.expr(sum, Type{})
+	}
 }
 
 func row(t *translator, c *sql.Call, _ []Expr) Expr {

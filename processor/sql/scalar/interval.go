@@ -63,9 +63,13 @@ func justifyHours(t *translator, c *sql.Call, _ []Expr) Expr {
 
 func (t *translator) interval(e *sql.Interval) Expr {
 	if e.Months != 0 {
-		return t.fail(e, sql.Unsupported, "a time plus or minus it, or timestampadd(MONTH, n, t)", "an interval of months is no value of its own")
+		return t.refuseMonths(e)
 	}
 	return t.withDays(Whole(1000*e.Millis), Whole(e.Days))
+}
+
+func (t *translator) refuseMonths(at sql.Node) Expr {
+	return t.fail(at, sql.Unsupported, "a time plus or minus it, or timestampadd(MONTH, n, t)", "an interval of months is no value of its own")
 }
 
 // temporal translates arithmetic whose operands are times or intervals. It reports whether it knows the operator for these.

@@ -28,6 +28,7 @@ var jsonFunctions = map[string]function{
 	"json_path_exists":       {"jsonb_path_exists(s, '$.a[*]')", nil, 0, abbreviates(2, "cardinality(json_path_items($1, $2)) > 0")},
 	"json_set":               {"jsonb_set(s, '{a,b}', value)", nil, 0, jsonSet},
 	"row_to_json":            {"row_to_json(ROW(x, y))", []Kind{Any}, 0, toJSON},
+	"array_to_json":          {"array_to_json(array)", []Kind{List}, 0, toJSON},
 	"json_array":             {"json_array(x, y)", nil, 0, jsonArray},
 	"to_json":                {"to_json(x)", []Kind{Any}, 0, toJSON},
 	"is_json":                {"s IS JSON", []Kind{Text, Text}, 0, isJSON},

@@ -144,10 +144,14 @@ func (t *translator) castNested(e *sql.Cast) Expr {
 		return Call("list", to, x)
 	case holds(to, x.Type) && keepsTextuals(to, x.Type):
 		return x.As(to)
+	case to.Is(ArrayForm) && isFlatArray(x) && collected.Element().IsDate(): // an aggregate's list has dates as times, and an array as their texts
+		return t.castItems(e, x)
 	case x.Type.Is(ArrayForm) && x.Type.Inner != nil && holds(to, collected) && keepsTextuals(to, collected):
 		return x.As(to)
 	case to.Is(ArrayForm) && to.Element().Base() == Text && !to.Element().IsTextual() && isSplit(x):
 		return x.As(to)
+	case to.Is(ArrayForm) && to.Element().Kind != List && isFlatArray(x):
+		return t.castItems(e, x)
 	case to.Is(RowForm) && x.Type.Is(RowForm):
 		members := lists.Map(x.Type.Nested.Names, func(n sqltype.Name) sql.Expr { return sql.MemberOf(e.X, NameOf(n, e.Pos)) })
 		return Choice(IsNull(x), Null, t.construct(e, members, to), to)

@@ -74,10 +74,17 @@ func (t *translator) binary(e *sql.Binary) Expr {
 		return t.existence(e)
 	case "= ANY":
 		return t.equalsAny(e)
-	case "<<", "<<=", ">>", ">>=":
+	case "&", "|", "#":
+		return t.bitwise(e)
+	case "<<", ">>":
+		return t.shiftOrSubnet(*e)
+	case "<<=", ">>=":
 		return t.subnet(e)
 	case "AT TIME ZONE":
 		return t.atTimeZone(e.X, e.Y)
+	}
+	if x, ok := t.shiftByFields(e); ok {
+		return x
 	}
 	if x, ok := t.shift(e); ok {
 		return x
@@ -162,8 +169,11 @@ func (t *translator) concatenation(e *sql.Binary) Expr {
 	if t.reader != nil && x.root.form == textForm && y.root.form == textForm { // drivers put patterns together so
 		return Quoted(x.root.name + y.root.name)
 	}
-	if x.Type.Is(ArrayForm) && holds(x.Type, y.Type) { // here null is as an empty array
-		return Call("coalesce", x.Type, Call("chain", x.Type, x, y), x, y)
+	if joined, ok := t.joinedArrays(e, x, y); ok {
+		return joined
+	}
+	if joined, ok := t.joinedBytes(e, x, y); ok {
+		return joined
 	}
 	t.refuseBytes(e.X, x, "the left of ||")
 	t.refuseBytes(e.Y, y, "the right of ||")

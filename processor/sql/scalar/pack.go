@@ -90,6 +90,9 @@ func nested(row Expr, i, n int) Expr {
 	return item(row, Whole(int64(i%most)))
 }
 
+// Descending returns a value that sorts the other way round than a sort key of any type. Null stays null.
+func Descending(key Expr) Expr { return Call("descending", Type{Kind: Any}, key) }
+
 // Reversed returns a packed value that sorts the other way round, and whether its type has one.
 func Reversed(x Expr) (Expr, bool) {
 	if x.Type.Kind == Bool {

@@ -82,6 +82,42 @@ var intervals = []string{
 	"j * INTERVAL '1 day 13 hours'", "INTERVAL '3 days 23 hours' * e", "(t - w) / 4", "justify_hours(j * INTERVAL '2 days -13 hours')",
 }
 
+// inAllForms has expressions that are compared with each of their choices.
+var inAllForms = []string{
+	"{i|j} {&|#} {i|j|5}", "(~j) & 6", "i {<<|>>} {0|3|63}", "(j::int << {1|30})::bigint", "1 << 2 # j >> 1 & 7",
+	"encode(convert_to({s|repeat(s, 30)}, 'UTF8'), '{hex|base64|escape}')", `{s|'\x4A 6b'::text|'a\\b\303\251'::text|(u || '\9')}::bytea::text`,
+	"convert_from(decode({encode(s::bytea, 'base64')|'aG k='|'/w=='|'aGk'}, 'base64'), 'utf-8')", "decode({s|u}, '{hex|escape}')::text",
+	"{md5|length|octet_length|bit_length}(s::bytea)::text", "bit_length(s)::bigint", "encode({sha224|sha256|sha384|sha512}({s::bytea|'abc'}), 'hex')",
+	"to_char({j|i|d|e|-e|f|g|g - 1.25}, '{|FM}{999|0000|9,999.99|990D0|99.900|9G999G990.00|$99.9%|S999|999S|0.99MI|9999PR|\"n \"09}')",
+	"to_char({t - w|m - t|INTERVAL '25:03:04.5'}, '{HH24:MI:SS|DD \"days\" hh24}')", "to_char(m::time, 'HH12:MI AM')", "to_char(t, 'HH24OF')",
+	"to_timestamp('08/Jan/2027:13:17:10 {+0100|-0330}', 'DD/Mon/YYYY:HH24:MI:SS TZHTZM')",
+	"{t|m|k|t::date} {+|-} make_interval({months => j::int|1, 2, 3, 4|days => j::int, secs => f|hours := j::int, mins := 90})",
+	"{t|k} {+|-} (j || ' {days|months|hours}')::interval", "t + (d || ' hours')::interval", "t + ('1 day ' || abs(j) || ' min')::interval",
+	"extract({day|hour|epoch} FROM make_interval(weeks => 1, hours => 9 * j::int))::float8",
+	"make_timestamp{|tz}(2024, 2, 27 + j::int, 23, 5, 7.25)", "make_timestamptz(2026, 7, 1, j::int, 0, 0, 'Europe/Zurich')", "make_time(j::int, 5, 1.5)::text",
+	"date_trunc('milliseconds', {m|k})",
+	"ARRAY[{s, u|i, j|d, e|b, NULL|t, m|k|t::date|'null', 'a\"b\\c'}]::text", "array_to_string(ARRAY[{i, j|d, e|t, m|b, b|t::date}]::text[], ';', '-')",
+	"ARRAY[{j, 1|d, e|f, g|s, '3'}]::{bigint|numeric(14,1)}[]::text", "string_to_array('1,' || j, ',')::bigint[]::text", "ARRAY[t, m]::{date|timestamp}[]::text",
+	"(ARRAY[i] || j)::text", "(u || ARRAY[s])::text", "array_to_json(ARRAY[i, j])::jsonb",
+	"{num_nulls|num_nonnulls}(i, s, NULL)::bigint", "regexp_substr(s, '(a)b+')", "regexp_count(s, 'a')::bigint", "split_part(u, ',', j::int)",
+	"(p::jsonb){['a']|[0]|['bb'][1]}", "j {|NOT} BETWEEN SYMMETRIC 3 AND i", "s {ISNULL|NOTNULL}", "s {~~|!~~} 'a%'", `(s COLLATE "C") < u`,
+	"$$it's $1$$ || $a$ $$ $a$ || s", "double precision '1.5' * f", "jsonb '[1]' || p",
+	"i | j", "j | 1 << 4", `(s::bytea || '\x00' || u::bytea)::text`,
+}
+
+// expand returns an expression with each combination of its choices.
+func expand(form string) (all []string) {
+	at := hole.FindStringIndex(form)
+	if at == nil {
+		return []string{form}
+	}
+	choices := strings.ReplaceAll(form[at[0]+1:at[1]-1], " || ", " \x00 ")
+	for choice := range strings.SplitSeq(choices, "|") {
+		all = append(all, expand(form[:at[0]]+strings.ReplaceAll(choice, "\x00", "||")+form[at[1]:])...)
+	}
+	return all
+}
+
 // choices are forms of every type, for which * stands.
 var choices = []string{"CASE WHEN {B} THEN {*} WHEN {B} THEN {*} END", "CASE {I} WHEN 1 THEN {*} ELSE {*} END", "coalesce({*}, {*})", "nullif({*}, {*})", "{greatest|least}({*}, {*})"}
 
@@ -209,6 +245,9 @@ func TestExpressionsGiveWhatPostgreSQLGives(t *testing.T) {
 		for _, field := range []string{"day", "hour", "minute", "second"} {
 			g.all = append(g.all, sample{text: fmt.Sprintf("extract(%s FROM %s)::float8", field, interval)})
 		}
+	}
+	for _, form := range inAllForms {
+		g.all = append(g.all, lists.Map(expand(form), func(text string) sample { return sample{text: text} })...)
 	}
 	declared := lists.Map(columns[:len(values)], func(c column) string { return c.name + " " + c.declared })
 	server.Query(t, "CREATE TABLE r (id int, "+strings.Join(declared, ", ")+")")

@@ -239,7 +239,11 @@ func (t *translator) choice(e *sql.Case, want Type) Expr {
 
 // index translates x[n], which counts from 1.
 func (t *translator) index(e *sql.Index) Expr {
-	list := t.typed(e.X, List, "what is indexed")
+	list := t.expr(e.X, Type{Kind: List})
+	if list.Type.IsJSON() && !e.Dot {
+		return t.jsonOperator(&sql.Binary{Pos: e.Pos, Op: "->", X: translated{e.X.Place(), list}, Y: e.At})
+	}
+	list = t.require(e.X, list, List, "what is indexed")
 	if e.Dot || list.Type.Nested != nil {
 		return t.part(e, list)
 	}

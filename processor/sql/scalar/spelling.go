@@ -33,6 +33,7 @@ var spellingFunctions = map[string]function{
 
 	"similar_to_escape": {"s SIMILAR TO 'pattern'", []Kind{Text}, 0, similarPattern},
 	"octet_length":      {"octet_length(s)", []Kind{Text}, 0, means("length(to_hex($1)) / 2")},
+	"bit_length":        {"bit_length(s)", []Kind{Text}, 0, means("8 * octet_length($1)")},
 }
 
 // coded writes a call whose second argument names a code.

@@ -20,6 +20,8 @@ var textFunctions = map[string]function{
 	"substring":       {"substring(s FROM from FOR count) or substring(s FROM 'pattern')", nil, 0, substring},
 	"regexp_like":     {"regexp_like(s, 'pattern', 'i')", nil, 0, regexpLike},
 	"regexp_extract":  {"regexp_extract(s, 'pattern', group)", nil, 0, regexpExtract},
+	"regexp_substr":   {"regexp_substr(s, 'pattern')", nil, 0, abbreviates(2, "regexp_extract($1, $2, 0)")},
+	"regexp_count":    {"regexp_count(s, 'pattern')", nil, 0, abbreviates(2, "cardinality(regexp_groups($1, $2, 'g'))")},
 	"regexp_match":    {"regexp_match(s, 'pattern', 'i')", nil, 0, regexpMatch},
 	"regexp_groups":   {"regexp_matches(s, 'pattern', 'gi')", nil, 0, regexpGroups},
 	"regexp_replace":  {"regexp_replace(s, 'pattern', 'replacement', 'gi')", nil, 0, regexpReplace},
@@ -99,8 +101,10 @@ func startsWith(_ *translator, _ *sql.Call, args []Expr) Expr {
 
 func splitPart(t *translator, c *sql.Call, args []Expr) Expr {
 	switch n, ok := integer(args[2]); {
-	case !ok || n == 0:
-		return t.fail(c.Args[2], sql.Unsupported, "a constant from 1, or from -1 for the last part", "this part of split_part is not supported")
+	case !ok: // as in PostgreSQL, 0 is an error
+		args[2] = t.formula(c, "CASE WHEN $1 < 0 THEN $1 ELSE $1 - $1 / $1 END", args[2])
+	case n == 0:
+		return t.fail(c.Args[2], sql.Unsupported, "a number from 1, or from -1 for the last part", "this part of split_part is not supported")
 	case n > 0:
 		args[2] = fromZero(args[2])
 	}

@@ -2,9 +2,7 @@ package scalar
 
 import (
 	"cmp"
-	"encoding/hex"
 	"slices"
-	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sqltype"
@@ -23,22 +21,13 @@ var textuals = map[Kind]struct {
 	sqltype.UUID:      {"to_uuid", "a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11", expr.CanonicalUUID},
 	sqltype.TimeOfDay: {"time_of_day", "09:30:00", expr.CanonicalTimeOfDay},
 	sqltype.Inet:      {"to_inet", "192.168.0.0/16", expr.CanonicalInet},
-	sqltype.Bytes:     {"", `\x01ff`, canonicalBytes},
-}
-
-// canonicalBytes reads bytes in hexadecimal, or those of a text without escapes.
-func canonicalBytes(text string) (string, bool) {
-	if digits, ok := strings.CutPrefix(text, `\x`); ok {
-		_, err := hex.DecodeString(digits)
-		return strings.ToLower(text), err == nil
-	}
-	return `\x` + hex.EncodeToString([]byte(text)), !strings.Contains(text, `\`)
+	sqltype.Bytes:     {"to_bytes", `\x01ff`, expr.CanonicalBytes},
 }
 
 // refuseBytes fails where bytes would be taken for the text that spells them.
 func (t *translator) refuseBytes(at sql.Node, x Expr, what string) {
 	if x.Type.Kind == sqltype.Bytes {
-		t.fail(at, sql.WrongType, `a cast to text, which gives \x and two digits for each byte`, "%s must be text, not bytea", what)
+		t.fail(at, sql.WrongType, "convert_from(b, 'UTF8') or encode(b, 'hex')", "%s must be text, not bytea", what)
 	}
 }
 
@@ -89,8 +78,6 @@ func (t *translator) castTextual(e *sql.Cast, to Type) Expr {
 	switch from := x.Type; {
 	case x.Equal(Null), from.Kind == to.Kind:
 		return x.As(to)
-	case to.Kind == sqltype.Bytes:
-		return t.fail(e, sql.Unsupported, "a constant such as '\\x01ff', or a source's column of the type BYTEA", "a cast of %s to bytea is not supported", x.Type)
 	case from.IsTime() && to.Kind == sqltype.TimeOfDay:
 		return Call("format_time", to, t.reader.meet(x, localType), Quoted(expr.TimeOfDayLayout))
 	case from.Kind == Any, from.Kind == Unknown, from.Base() == Text && !from.IsTextual():

@@ -211,8 +211,12 @@ func dateTrunc(t *translator, c *sql.Call, _ []Expr) Expr {
 		return t.misuse(c)
 	}
 	unit := strings.TrimSuffix(strings.ToLower(t.constant(c.Args[0], "a unit")), "s")
+	if unit == "millisecond" {
+		x := t.dateAsInstant(t.argument(c, 1, Timestamptz))
+		return timestamp(ZonedAs(Type{Kind: Timestamptz}, x.Type), x)
+	}
 	if !slices.Contains(timeUnits, unit) {
-		return t.fail(c.Args[0], sql.Unsupported, strings.Join(timeUnits, ", "), "the unit '%s' is not supported", strict.Shorten(unit))
+		return t.fail(c.Args[0], sql.Unsupported, "millisecond, "+strings.Join(timeUnits, ", "), "the unit '%s' is not supported", strict.Shorten(unit))
 	}
 	x := t.dateAsInstant(t.argument(c, 1, Timestamptz))
 	if len(c.Args) == 3 {
@@ -231,16 +235,6 @@ func dateBin(t *translator, c *sql.Call, _ []Expr) Expr {
 	}
 	x, origin := t.argument(c, 1, Timestamptz), t.argument(c, 2, Timestamptz)
 	return Call("bin_time", ZonedAs(Type{Kind: Timestamptz, Micros: origin.Type.Micros}, x.Type), x, Whole(stride.Millis), origin)
-}
-
-func toChar(t *translator, c *sql.Call, _ []Expr) Expr {
-	if len(c.Args) != 2 {
-		return t.misuse(c)
-	}
-	if joined := InCalendarParts(c); joined != nil {
-		return t.expr(joined, Type{})
-	}
-	return Call("format_time", Type{Kind: Text}, t.argument(c, 0, Timestamptz), t.layout(c.Args[1], false))
 }
 
 func toTimestamp(t *translator, c *sql.Call, _ []Expr) Expr {
@@ -268,7 +262,7 @@ var layouts = [][2]string{
 	{"YYYY", "2006"}, {"YY", "06"}, {"MM", "01"}, {"DDD", "002"}, {"DD", "02"}, {"HH24", "15"}, {"HH12", "03"}, {"HH", "03"}, {"MI", "04"},
 	{"SS", "05"}, {".MS", ".000"}, {".FF3", ".000"}, {".US", ".000000"}, {"AM", "PM"}, {"PM", "PM"}, {"am", "pm"}, {"pm", "pm"},
 	{"FMMonth", "January"}, {"FMDay", "Monday"}, {"FMMM", "1"}, {"FMDD", "2"}, {"FMHH12", "3"}, {"Mon", "Jan"}, {"Dy", "Mon"},
-	{"TZH:TZM", "-07:00"}, {"TZH", "-07"}, {"OF", "-07"},
+	{"TZH:TZM", "-07:00"}, {"TZHTZM", "-0700"}, {"TZH", "-07"}, {"OF", "-07"},
 }
 
 // partNames says which part of a time each part of a layout sets when it is read.
@@ -298,7 +292,7 @@ func (t *translator) layout(e sql.Expr, reads bool) Expr {
 	for rest := pattern; rest != ""; {
 		part, size := cutPattern(rest)
 		if size == 0 || strings.HasPrefix(rest, "Month") || strings.HasPrefix(rest, "SSSS") {
-			return t.fail(e, sql.Unsupported, `YYYY, MM, DD, HH24, HH12, MI, SS, .MS, AM, Mon, FMMonth, Dy, FMDay, DDD, TZH:TZM, and "text"`,
+			return t.fail(e, sql.Unsupported, `YYYY, MM, DD, HH24, HH12, MI, SS, .MS, AM, Mon, FMMonth, Dy, FMDay, DDD, TZH:TZM, TZHTZM, and "text"`,
 				"the pattern at '%s' is not supported", strict.Shorten(rest))
 		}
 		if name := partNames[part]; name != "" && reads {

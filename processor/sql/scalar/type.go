@@ -1,6 +1,7 @@
 package scalar
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/watershed-db/watershed/internal/sqltype"
@@ -71,6 +72,19 @@ var kinds = map[string]Kind{
 	"timestamp_ltz": Timestamptz, "timestamp with local time zone": Timestamptz,
 }
 
+const someType = "BOOLEAN, INT, BIGINT, DOUBLE, DECIMAL(p,s), TEXT, VARCHAR, DATE or TIMESTAMP; TEXT for an enum, and its base type for a domain"
+
+// lackingTypes has what to declare for types of other systems.
+var lackingTypes = map[string]string{
+	"interval":            "TEXT, which can be cast to interval if it is like '90 minutes'; Debezium needs interval.handling.mode=string for it",
+	"money":               "DECIMAL(19,2)",
+	"enum":                "TEXT, which sorts by its letters",
+	"set":                 "TEXT",
+	"citext":              "TEXT, and lower() where it is compared",
+	"time with time zone": "TEXT",
+	"timetz":              "TEXT",
+}
+
 // TypeOf returns the type that a name stands for in a column's declaration.
 func TypeOf(t sql.Type) (Type, error) {
 	if t.Parts != nil {
@@ -83,7 +97,7 @@ func TypeOf(t sql.Type) (Type, error) {
 	case t.Name == "json", t.Name == "jsonb":
 		return jsonType, nil
 	case !ok:
-		return Type{}, sql.Errorf(t, sql.Unsupported, "BOOLEAN, INT, BIGINT, DOUBLE, DECIMAL(p,s), TEXT, VARCHAR, DATE or TIMESTAMP", "type %s is not supported", t.Name)
+		return Type{}, sql.Errorf(t, sql.Unsupported, cmp.Or(lackingTypes[t.Name], someType), "type %s is not supported", t.Name)
 	case kind != Decimal:
 		return Type{Kind: kind, Narrow: kind == Int && t.Name != "bigint" && t.Name != "int8"}, nil
 	case len(t.Args) == 0:

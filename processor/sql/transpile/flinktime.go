@@ -36,7 +36,7 @@ var flinkTimes = []rule{
 	{"to_timestamp_ltz", "text text text?", func(w *rewriting, c *sql.Call, args []Typed) Typed {
 		args = append(args, quoted(c, "UTC"))
 		args[2] = quoted(c, ZoneName(w.constant(args[2], "time zone")))
-		return w.firstInstant(fill(c, instantMillis, "read_timestamp($1, $2)::timestamp(3)", args...), args[2])
+		return w.firstInstant(fill(c, instantMillis, timeReader(args)+"($1, $2)::timestamp(3)", args...), args[2])
 	}},
 	{"to_date", "text", as(dateType, "read_date($1)")},
 	{"to_date", "text text", as(dateType, "to_timestamp(unix_timestamp($1, $2))::date")},
@@ -191,5 +191,15 @@ func toTimestamp(w *rewriting, c *sql.Call, args []Typed) Typed {
 		}
 		return x
 	}
-	return w.toTime(renamed(c, "read_timestamp", localType, args...), localMillis)
+	return w.toTime(renamed(c, timeReader(args), localType, args...), localMillis)
+}
+
+// timeReader returns the function that reads a time as Flink does, which ignores an offset in the text.
+func timeReader(args []Typed) string {
+	if len(args) > 1 {
+		if pattern, ok := args[1].Expr.(*sql.Literal); !ok || strings.ContainsAny(pattern.Text, "XZ") {
+			return "read_local_timestamp"
+		}
+	}
+	return "read_timestamp"
 }

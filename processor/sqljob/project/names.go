@@ -131,7 +131,7 @@ func (s *statement) resolve(named func(string) []*statement) {
 // load fetches the SQL of the job that has a view's name, unless the project defines that job itself.
 func (l *linker) load(view string) error {
 	name := strict.JobName(view)
-	if l.Deployed == nil || l.asked[name] || !strict.IsName(name) || slices.ContainsFunc(l.declared[view], (*statement).runs) {
+	if l.Deployed == nil || l.asked[name] || slices.ContainsFunc(l.declared[view], (*statement).runs) {
 		return nil
 	}
 	l.asked[name] = true

@@ -77,7 +77,7 @@ func Columns(stage *plan.Stage) *watershedv1.Columns {
 	key, values := stage.KeyColumns(), stage.ValueColumns()
 	return &watershedv1.Columns{
 		Key: lists.Map(key, name), KeyTypes: lists.Map(key, apivalue.TypeOf),
-		Values: lists.Map(values, name), ValueTypes: lists.Map(values, valueType),
+		Values: lists.Map(values, stage.NameOf), ValueTypes: lists.Map(values, valueType),
 		Global: stage.Window.Kind == keyspace.Global, Selected: Selects(stage),
 	}
 }

@@ -12,6 +12,7 @@ import (
 // ListTypes gives a listed job the types that its plan has. others are the generations that serve some of its windows. A type is left
 // out while one of them serves values under the column's name that need not be of it.
 func ListTypes(j *watershedv1.Job, p *plan.Plan, others []*plan.Plan) {
+	j.ViewName = p.Types.View
 	types := p.ColumnTypes()
 	j.Types = make(map[string]string, len(types))
 	for _, name := range lists.SortedKeys(types) {
@@ -31,7 +32,7 @@ func ListTypes(j *watershedv1.Job, p *plan.Plan, others []*plan.Plan) {
 
 // serves reports whether all values that a generation has under a name are of a type.
 func serves(p *plan.Plan, name string, t sqltype.Type) bool {
-	c, has := lists.Find(slices.Concat(p.Last().KeyColumns(), p.Last().ValueColumns()), func(c plan.RowColumn) bool { return c.Name == name })
+	c, has := lists.Find(slices.Concat(p.Last().ValueColumns(), p.Last().KeyColumns()), func(c plan.RowColumn) bool { return p.Last().NameOf(c) == name })
 	if !has || (t.Kind == sqltype.Timestamp && c.Type == plan.RowTime) {
 		return true
 	}

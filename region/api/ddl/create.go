@@ -123,9 +123,6 @@ func draftJob(c *project.Catalog, d *sql.Define, old *project.Object) (draft, er
 	if sink != nil && sink.Select == nil {
 		return draftSink(c, d, sink, old)
 	}
-	if !strict.IsName(job) {
-		return draft{}, sql.Errorf(name, sql.WrongValue, "lower-case letters, digits and _, at most 63", "a job can't be named %q", strict.Shorten(name.Text))
-	}
 	switch {
 	case old == nil:
 		return draftOf(c, job, d), nil

@@ -43,7 +43,7 @@ func (s *Sources) Relations(ctx context.Context) ([]query.Relation, error) {
 		return nil, err
 	}
 	for _, o := range c.Objects(sql.KindSource, sql.KindTable) {
-		if !slices.ContainsFunc(all, func(r query.Relation) bool { return r.Name == o.Name || undashed(r.Name) == o.Name }) {
+		if !slices.ContainsFunc(all, func(r query.Relation) bool { return r.Name == o.Name || r.View == o.Name || undashed(r.Name) == o.Name }) {
 			all = append(all, s.relationOf(ctx, c, o))
 		}
 	}

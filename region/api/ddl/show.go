@@ -83,7 +83,9 @@ func (s Session) definition(ctx context.Context, c *project.Catalog, show *sql.S
 		return o.SQL(), checkUnique(o, show.Name)
 	}
 	relations, err := remote.New(s.Conn).Relations(ctx)
-	r, ok := lists.Find(relations, func(r query.Relation) bool { return undashed(r.Name) == undashed(show.Name.Text) })
+	r, ok := lists.Find(relations, func(r query.Relation) bool {
+		return r.View == show.Name.Text || undashed(r.Name) == undashed(show.Name.Text)
+	})
 	switch {
 	case err != nil:
 		return "", err

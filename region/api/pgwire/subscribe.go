@@ -46,6 +46,10 @@ func (c *session) planSubscribe(session context.Context, s *sql.Subscribe, param
 	defer cancel(nil)
 	defer c.interruptible(cancel)()
 	sub, err := query.PrepareSubscription(ctx, c.source, s, params)
+	if read := c.unknownDeclarations(ctx, s.Select, err); read != nil {
+		last := read[len(read)-1]
+		err = errorf(sql.WrongObject, "a materialized view over it", "%s %q stores no rows, so it can't be subscribed to", last.Kind, last.Name)
+	}
 	if err != nil {
 		return nil, causeOf(ctx, err)
 	}

@@ -4,6 +4,7 @@ package javatime
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -48,6 +49,11 @@ func Compile(s string, reads bool) (p Pattern, err error) {
 		return nil, errors.New("a quote in the date and time pattern is never closed")
 	}
 	return p, nil
+}
+
+// HasOffset reports whether the pattern has an offset from UTC.
+func (p Pattern) HasOffset() bool {
+	return slices.ContainsFunc(p, func(f field) bool { return f.letter == 'X' || f.letter == 'Z' })
 }
 
 // layout returns the layout in package time of a field that is no number, and else "".

@@ -141,15 +141,26 @@ func readForm(form *regexp.Regexp, s string) (reading, bool) {
 // Parse reads a whole text as Java's DateTimeFormatter does, or else as JDBC writes times. It ignores an offset, and an hour of the clock
 // without AM or PM.
 func (p Pattern) Parse(s string) (time.Time, bool) {
+	t, _, ok := p.parse(s)
+	return t, ok
+}
+
+// Instant is Parse that applies the offset.
+func (p Pattern) Instant(s string) (time.Time, bool) {
+	t, offset, ok := p.parse(s)
+	return t.Add(-offset), ok
+}
+
+func (p Pattern) parse(s string) (local time.Time, offset time.Duration, ok bool) {
 	r, rest, ok := p.read(s, false)
 	if r.clockHour >= 0 && r.half >= 0 {
 		r.hour = r.clockHour%12 + r.half
 	}
 	if t, valid := r.checked(); ok && valid && rest == "" {
-		return t, true
+		return t, time.Duration(r.offset) * time.Second, true
 	}
 	r, ok = readForm(jdbcForm, s)
-	return r.carried(), ok && r.hasDate()
+	return r.carried(), 0, ok && r.hasDate()
 }
 
 // Scan reads the start of a text as Java's SimpleDateFormat does, which takes the 32nd of January for the 1st of February. Unless the text

@@ -73,7 +73,9 @@ func jsonPrinter(stage *plan.Stage, stdout io.Writer, f output.Format) (add func
 // flatPrinter prints rows as the records of a pipe, or with the columns that a view declares.
 func (r runResult) flatPrinter(stage *plan.Stage, stdout io.Writer, f output.Format) (add func(*rows.Row) error, end func() error) {
 	p := output.NewValues(stdout, f, lists.Map(r.flat, func(c sqljob.Column) string { return c.Name }))
-	members := lists.Map(r.flat, func(c sqljob.Column) encode.Member { return encode.MemberOf(stage, c.Member) })
+	members := lists.Map(r.flat, func(c sqljob.Column) encode.Member {
+		return encode.MemberOf(stage, stage.Plan.Outward.Written.MemberOf(c.Member))
+	})
 	values := make([]crdt.Value, len(members))
 	return func(row *rows.Row) error {
 		for i, member := range members {

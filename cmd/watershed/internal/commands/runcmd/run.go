@@ -300,6 +300,9 @@ func (o *runOptions) setJob(cfg *bounded.Config, file *sqljob.File) (flat []sqlj
 		return nil, err
 	}
 	flat = file.Columns
+	if flat == nil && cfg.Job.Outward.Written != nil { // only flat rows can have these names
+		flat = lists.Map(cfg.Job.OwnColumns(), func(name string) sqljob.Column { return sqljob.Column{Name: name, Member: name} })
+	}
 	if !cfg.Job.Needs().Shards {
 		cfg.Job = cfg.Job.OverFiles()
 		if cfg.Job == nil {
