@@ -14,6 +14,9 @@ import (
 // MaxResults bounds the results of a file: its materialized views, and its sinks with queries. Each is a job or pipe of its own.
 const MaxResults = 100
 
+// MaxDepth bounds the views and subqueries that a job reads within each other.
+const MaxDepth = maxViews
+
 // resultsOf returns the names of the jobs and pipes in a text. Pipes come first: a job that does not know of the pipe before it would
 // take its topic for idle. An error is an *sql.Error.
 func resultsOf(statements []sql.Statement, parts sourcemap.Parts) ([]string, error) {

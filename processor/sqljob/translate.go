@@ -44,8 +44,8 @@ type script struct {
 	appendsOnce []*sql.CreateSink // the sinks that reject corrections, once they are written
 	formless    []*sql.CreateSink // those that leave their form to its default
 
-	listsColumns bool // see ColumnsOf
-	columns      []sql.ColumnDef
+	listsColumns bool // see OutlineOf
+	outline      *Outline
 
 	declared   *sql.CreateView // the view before chooseKey
 	derivesKey bool            // see deriveKey

@@ -39,6 +39,8 @@ type Unit struct {
 	Member bool // it is applied together with the other members
 
 	schemas map[string]*file // by the names that its sources have for schema files: where those sources are declared
+	of      *file            // nil unless it is made of one file in Watershed's SQL, and of what that needs
+	refusal strict.ErrorList // nil, or why it is not worth a translation; it then lacks what it needs
 }
 
 // Link returns the project's units. A file that needs no other is its own, unchanged. Mistakes are a strict.ErrorList; any other error
@@ -100,14 +102,15 @@ func (p Project) Open(translate func(Unit) ([]*sqljob.File, error)) (all []Opene
 		return nil, err
 	}
 	var members []*sqljob.File
-	for _, u := range units {
-		files, err := translate(u)
-		if mistakes, ok := errors.AsType[strict.ErrorList](err); ok {
+	results, err := translateAll(units, translate)
+	if err != nil {
+		return nil, err
+	}
+	for i, u := range units {
+		if mistakes := results[i].mistakes; mistakes != nil {
 			all = append(all, Opened{&sqljob.File{Name: u.Name}, mistakes})
-		} else if err != nil {
-			return nil, err
 		}
-		for _, f := range files {
+		for _, f := range results[i].files {
 			if u.Member {
 				f.Several, f.InProject = true, true
 				members = append(members, f)
@@ -124,6 +127,52 @@ func (p Project) Open(translate func(Unit) ([]*sqljob.File, error)) (all []Opene
 		all = append(all, Opened{File: f})
 	}
 	return all, nil
+}
+
+// translation is what has become of a unit. A unit that reads a refused view has neither files nor mistakes.
+type translation struct {
+	files    []*sqljob.File
+	mistakes strict.ErrorList
+	failed   bool
+}
+
+// translateAll translates each unit after those whose views it reads. It skips the readers of a refused one, which would only repeat
+// its mistakes, or add others that follow from them.
+func translateAll(units []Unit, translate func(Unit) ([]*sqljob.File, error)) ([]translation, error) {
+	byFile, numbers := map[*file]int{}, make([]int, len(units))
+	for i, u := range units {
+		byFile[u.of], numbers[i] = i, i
+	}
+	below := func(i int) (others []int) {
+		if units[i].of == nil {
+			return nil
+		}
+		for _, f := range units[i].of.jobsBelow() {
+			if other, ok := byFile[f]; ok {
+				others = append(others, other)
+			}
+		}
+		return others
+	}
+	results := make([]translation, len(units))
+	for _, i := range inOrder(numbers, below) {
+		u, r := units[i], &results[i]
+		switch {
+		case slices.ContainsFunc(below(i), func(other int) bool { return results[other].failed }):
+			r.failed = true
+		case u.refusal != nil:
+			r.mistakes, r.failed = u.refusal, true
+		default:
+			var err error
+			r.files, err = translate(u)
+			if mistakes, ok := errors.AsType[strict.ErrorList](err); ok {
+				r.mistakes, r.failed = u.ownMistakes(mistakes), true
+			} else if err != nil {
+				return nil, err
+			}
+		}
+	}
+	return results, nil
 }
 
 // Jobs is Open for a caller that stops at any mistake.

@@ -3,7 +3,6 @@ package project
 import (
 	"context"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
@@ -25,8 +24,8 @@ func (u Unit) Supply(ctx context.Context, names []string) (Unit, error) {
 		}
 		f = parse(File{u.Name, []byte(t.String())}, false)
 	}
-	sources, err := f.sourcesFor(ctx, names)
-	if err != nil || len(sources) == 0 {
+	standIns, err := f.standInsFor(ctx, names)
+	if err != nil || len(standIns) == 0 {
 		return u, err
 	}
 	// With a heading, the views that only a supplied one has read may stay.
@@ -38,9 +37,9 @@ func (u Unit) Supply(ctx context.Context, names []string) (Unit, error) {
 		written := string(f.text[s.from:s.to])
 		lines := strings.Repeat("\n", strings.Count(written, "\n"))
 		switch {
-		case sources[s.name.Text] != nil && s.view() != nil:
-			b.WriteString(strings.ReplaceAll(sql.Format(sources[s.name.Text]), "\n", " ") + ";" + lines)
-		case s.kind == sink && sources[s.Statement.(*sql.CreateSink).From.Text] != nil:
+		case standIns[s.name.Text] != "" && s.view() != nil:
+			b.WriteString(standIns[s.name.Text] + lines)
+		case s.kind == sink && standIns[s.Statement.(*sql.CreateSink).From.Text] != "":
 			b.WriteString(lines)
 		default:
 			b.WriteString(written)
@@ -60,36 +59,19 @@ func (s *statement) view() *sql.CreateView {
 	return v
 }
 
-// sourcesFor returns a source for each view that has one of some names, by the view's name.
-func (f *file) sourcesFor(ctx context.Context, names []string) (map[string]*sql.CreateSource, error) {
-	sources := map[string]*sql.CreateSource{}
+// standInsFor returns the statements that take the place of each view with one of some names, by the view's name.
+func (f *file) standInsFor(ctx context.Context, names []string) (map[string]string, error) {
+	standIns := map[string]string{}
 	for _, s := range f.statements {
 		topic, supplied := lists.Find(names, func(name string) bool { return strict.JobName(name) == strict.JobName(s.name.Text) })
 		if !supplied || s.view() == nil {
 			continue
 		}
-		columns, err := sqljob.ColumnsOf(ctx, f.Name, string(f.text), s.view())
+		outline, err := sqljob.OutlineOf(ctx, f.Name, string(f.text), s.view())
 		if err != nil {
 			return nil, err
 		}
-		option := func(name, value string) sql.Option {
-			return sql.Option{Path: []string{name}, Value: &sql.Literal{Kind: sql.String, Text: value}}
-		}
-		sources[s.name.Text] = &sql.CreateSource{
-			Name: s.name, Columns: columns, Watermark: f.watermarkAmong(columns), Options: []sql.Option{option("topic", topic), option("format", "json")},
-		}
+		standIns[s.name.Text] = standIn{outline, s.name, topic, f}.statements()
 	}
-	return sources, nil
-}
-
-// watermarkAmong returns a watermark for the column by which the file cuts windows, or nil.
-func (f *file) watermarkAmong(columns []sql.ColumnDef) *sql.Watermark {
-	for _, s := range f.statements {
-		for _, from := range sql.UsesOf(s.Statement).Relations {
-			if from.Window != nil && slices.ContainsFunc(columns, func(c sql.ColumnDef) bool { return c.Name.Text == from.Window.Time.Text }) {
-				return &sql.Watermark{Column: from.Window.Time, As: &sql.Column{Path: []sql.Name{from.Window.Time}}}
-			}
-		}
-	}
-	return nil
+	return standIns, nil
 }

@@ -15,8 +15,11 @@ import (
 // units returns those of a project without conflicts.
 func (l *linker) units() (units []Unit, _ error) {
 	var mistakes strict.ErrorList
+	tooDeep := l.tooDeep()
 	for _, f := range l.files {
-		switch {
+		switch mistake, refused := tooDeep[f]; {
+		case refused:
+			units = append(units, Unit{File: f.File, Member: true, of: f, refusal: strict.ErrorList{mistake}})
 		case !sqljob.IsSQL(f.Name):
 			units = append(units, f.alone())
 		case f.script:
@@ -68,7 +71,9 @@ func (l *linker) unitOf(f *file) (_ Unit, mistakes strict.ErrorList) {
 	for _, s := range sinks {
 		w.borrow(s)
 	}
-	return w.unit(), mistakes
+	u := w.unit()
+	u.of = f
+	return u, mistakes
 }
 
 // joinScripts returns all SQL as one script, with each file after those that it uses. Settings hold for the rest of a script, so its
