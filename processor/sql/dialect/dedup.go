@@ -63,7 +63,8 @@ func (r *result) keepEventTime(v *sql.CreateView) {
 }
 
 // followStateTTL lets a key pass a deduplication again once Flink would have forgotten it. A ttl takes old events out of all that a
-// job computes, so it can stand for Flink's only where nothing else has state, and no sink would see a row expire.
+// job computes, so it can stand for Flink's only where nothing else has state, and no sink would see a row expire. Before windows, and
+// for files, which can't take an expired key again, the deduplication gets a TTL of its own.
 func (r *result) followStateTTL() {
 	ttl := r.setting(stateTTL)
 	if len(r.binder.Numberings) == 0 || millisOf(ttl) == 0 || hasOption(r.ownOf(r.of), "ttl") {
@@ -72,14 +73,28 @@ func (r *result) followStateTTL() {
 	keyed := r.of.table != nil && r.of.table.Key != nil
 	appends := !keyed && (!r.hasSink() || r.sinkOptions(r.of).connector().Text != "jdbc")
 	readsTable := slices.ContainsFunc(r.sources, func(s *source) bool { return s.changes != "" })
-	line := r.binder.Numberings[0].Call.Line
+	n, single := r.binder.Numberings[0], len(r.binder.Numberings) == 1 && !readsTable
+	line := n.Call.Line
+	onlyDeduplicates := single && !r.stateful && !r.groups && appends
+	precedesWindows := single && n.KeepsFirst && !isArrival(n.By) && r.keepsTime && r.onWatermark && len(r.sources) == 1
 	switch {
-	case !r.stateful && !r.groups && len(r.binder.Numberings) == 1 && !readsTable && appends:
-		r.expires = ttl
+	case precedesWindows, onlyDeduplicates && r.writesIceberg():
+		r.expires, r.expiresBy = ttl, "deduplication.ttl"
+	case onlyDeduplicates:
+		r.expires, r.expiresBy = ttl, "ttl"
 	default: // Flink's TTL is only a minimum
 		r.note(ttl, "replaced: %s for the ROW_NUMBER in line %d by keeping its keys forever, so none passes again, and the state of %s is unbounded. "+
 			"For one row of each key and day, add the day to PARTITION BY", stateTTL, line, r.name.Text)
 	}
+}
+
+func (r *result) writesIceberg() bool {
+	if !r.hasSink() || r.of.table == nil {
+		return false
+	}
+	options := r.sinkOptions(r.of)
+	_, ok := options.icebergTable(options.connector().Text)
+	return ok
 }
 
 // minTTL is the shortest ttl of a job, in milliseconds.
@@ -91,8 +106,9 @@ func (r *result) setStateTTL(v *sql.CreateView) {
 		r.offerStateTTL(v)
 		return
 	}
-	v.Options = override(v.Options, option(r.expires, "ttl", strict.FormatDuration(max(millisOf(r.expires), minTTL))))
-	r.note(r.expires, "replaced: %s in %s by a ttl. A key passes again once it has had no record for that long, by the times of the records", stateTTL, r.name.Text)
+	v.Options = override(v.Options, option(r.expires, r.expiresBy, strict.FormatDuration(max(millisOf(r.expires), minTTL))))
+	r.note(r.expires, "replaced: %s in %s by a %s. A key passes again once it has had no record for that long, by the times of the records",
+		stateTTL, r.name.Text, r.expiresBy)
 }
 
 // offerStateTTL leaves it to the planner whether joins expire. A hint may give a side a longer TTL, so with one they don't.

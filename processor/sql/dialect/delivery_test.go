@@ -246,6 +246,24 @@ func TestFlinkBeginsAtItsGroupsOffsetsByDefault(t *testing.T) {
 	}
 }
 
+func TestAStateTTLBeforeWindowsOrFilesIsThatOfTheDeduplication(t *testing.T) {
+	view, _ := countsOf(firstBy("ts"))
+	for _, script := range []string{
+		view + intoTopic + strings.Replace(byMinute, "orders", "r", 1),
+		`CREATE CATALOG lake WITH ('type' = 'iceberg');
+		CREATE TABLE lake.db.firsts (id BIGINT);
+		INSERT INTO lake.db.firsts SELECT id FROM (SELECT *, ROW_NUMBER() OVER (PARTITION BY id ORDER BY seen) AS place FROM orders) WHERE place = 1;`,
+	} {
+		files, jobs, err := open(preludes["flink"] + setTTL + script)
+		if err != nil {
+			t.Fatalf("%s: %v", script, err)
+		}
+		if p := jobs[0]; p.First().Over() == nil || p.Expires() || p.Retention == plan.Forever || !strings.Contains(fmt.Sprint(files[0].Warnings), "by a deduplication.ttl") {
+			t.Errorf("%s gives %q and\n%s", script, files[0].Warnings, files[0].Translation())
+		}
+	}
+}
+
 func TestAStateTTLThatNoJobCanHaveKeepsTheKeysAndWarns(t *testing.T) {
 	view, _ := countsOf(firstBy("seen"))
 	for _, script := range []string{

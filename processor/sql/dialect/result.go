@@ -28,8 +28,9 @@ type result struct {
 	keepsTime   bool // it goes by a time whose rows have passed a ranking or a window function
 
 	firing
-	binder  *rewrite.Binder
-	expires *sql.Literal // Flink's state TTL, if the job's ttl stands for it
+	binder    *rewrite.Binder
+	expires   *sql.Literal // Flink's state TTL, if an option of the job stands for it
+	expiresBy string       // that option
 
 	inputs  map[*object]*rewrite.Input
 	order   []input   // each after those that it reads
