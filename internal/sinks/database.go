@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/zone"
 )
 
@@ -26,7 +27,7 @@ func (f *Flat) parseDatabaseFields(m map[string]Field) {
 	const expected = "columns of texts, between commas"
 	names, _ := field.Text(expected)
 	for name := range strings.SplitSeq(names, ",") {
-		isNamed := func(c FlatColumn) bool { return c.Name == strings.TrimSpace(name) && c.Type == "text" }
+		isNamed := func(c FlatColumn) bool { return c.Name == strings.TrimSpace(name) && c.Kind == sqltype.Text }
 		if !slices.ContainsFunc(f.Columns, isNamed) {
 			field.Fail(expected, "%s has %q", field.Path(), field.Shorten(name))
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/schema"
+	"github.com/watershed-db/watershed/internal/sqltype"
 )
 
 // Encoding says how the keys or the values of a flat topic differ from the default of their format.
@@ -171,12 +172,14 @@ func AvroColumns(columns []FlatColumn, record *schema.Type) (fitted []FlatColumn
 
 var (
 	// avroKinds has the kinds that a type of column can be written as.
-	avroKinds = map[string][]schema.Kind{
-		"boolean": {schema.Bool}, "int": {schema.Int, schema.Long}, "bigint": {schema.Long}, "float": {schema.Float}, "double": {schema.Double},
-		"decimal": {schema.Bytes}, "text": {schema.String, schema.Enum}, "date": {schema.Int}, "timestamp": {schema.Long}, "timestamptz": {schema.Long},
-		"bytes": {schema.Bytes}, "array": {schema.Array}, "map": {schema.Map}, "row": {schema.Record},
+	avroKinds = map[sqltype.Kind][]schema.Kind{
+		sqltype.Bool: {schema.Bool}, sqltype.Int: {schema.Long}, sqltype.Float: {schema.Double}, sqltype.Decimal: {schema.Bytes},
+		sqltype.Text: {schema.String, schema.Enum}, sqltype.Bytes: {schema.Bytes},
+		sqltype.Date: {schema.Int}, sqltype.Timestamp: {schema.Long}, sqltype.Timestamptz: {schema.Long},
 	}
-	avroPlaces = map[schema.Logical]int{schema.TimestampMillis: 3, schema.LocalMillis: 3, schema.TimestampMicros: 6, schema.LocalMicros: 6}
+	narrowAvroKinds = map[sqltype.Kind][]schema.Kind{sqltype.Int: {schema.Int, schema.Long}, sqltype.Float: {schema.Float}}
+	avroForms       = map[sqltype.Form]schema.Kind{sqltype.ArrayForm: schema.Array, sqltype.MapForm: schema.Map, sqltype.RowForm: schema.Record}
+	avroPlaces      = map[schema.Logical]int{schema.TimestampMillis: 3, schema.LocalMillis: 3, schema.TimestampMicros: 6, schema.LocalMicros: 6}
 )
 
 // fitAvro changes the column so that it is written as a type, and reports whether it can be.
@@ -189,29 +192,40 @@ func (c *FlatColumn) fitAvro(t *schema.Type) bool {
 		}
 		t = t.Branches[1-c.NullBranch]
 	}
-	if !slices.Contains(avroKinds[c.Type], t.Kind) {
+	kinds := avroKinds
+	switch {
+	case c.Kind == sqltype.List:
+		return t.Kind == avroForms[c.Form] && c.fitAvroParts(t)
+	case c.Narrow:
+		kinds = narrowAvroKinds
+	}
+	if !slices.Contains(kinds[c.Kind], t.Kind) {
 		return false
 	}
-	switch c.Type {
-	case "text":
+	switch c.Kind {
+	case sqltype.Text:
 		c.Symbols = t.Symbols
 		return t.Kind == schema.String || len(t.Symbols) > 0
-	case "decimal":
+	case sqltype.Decimal:
 		return t.Logical == schema.Decimal && t.Scale == c.Places && t.Precision >= c.Digits
-	case "date":
+	case sqltype.Date:
 		return t.Logical == schema.Date
-	case "timestamp", "timestamptz":
+	case sqltype.Timestamp, sqltype.Timestamptz:
 		needed := min(c.Places, 6)
 		c.Places = avroPlaces[t.Logical]
 		return c.Places > 0 && c.Places >= needed
-	case "array", "map":
-		c.Parts = slices.Clone(c.Parts)
-		return len(c.Parts) == 1 && c.Parts[0].fitAvro(t.Items)
-	case "row":
-		order := namesOf(c.Parts) // the members of a nested row go by position
-		parts, err := AvroColumns(c.Parts, t)
-		c.Parts = parts
-		return err == nil && slices.Equal(namesOf(parts), order)
 	}
 	return true
+}
+
+// fitAvroParts is fitAvro for the parts of a nested column.
+func (c *FlatColumn) fitAvroParts(t *schema.Type) bool {
+	if c.Form != sqltype.RowForm {
+		c.Parts = slices.Clone(c.Parts)
+		return len(c.Parts) == 1 && c.Parts[0].fitAvro(t.Items)
+	}
+	order := namesOf(c.Parts) // the members of a nested row go by position
+	parts, err := AvroColumns(c.Parts, t)
+	c.Parts = parts
+	return err == nil && slices.Equal(namesOf(parts), order)
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/watershed-db/watershed/internal/sqltype"
 )
 
 // FilesKind is the name of the kind of a FilesSink.
@@ -160,7 +162,7 @@ const maxParquetDigits = 38
 
 // checkParquet checks the type of a column, or of a part of it.
 func checkParquet(at Field, column string, c FlatColumn) {
-	if c.Type == "any" || (c.Type == "decimal" && c.Digits == 0) {
+	if c.Kind == sqltype.Any || (c.Kind == sqltype.Decimal && c.Digits == 0) {
 		at.Fail("a declared one, such as bigint or decimal(12,2), or a decimal with fixed places, such as round(avg(n), 2)", "Parquet needs to know the type of the column %q", column)
 	}
 	if c.Digits > maxParquetDigits {

@@ -65,10 +65,12 @@ func (f *Flat) hasEncoding() bool {
 // FlatColumn is a column of flat rows, or a part of a nested one.
 type FlatColumn struct {
 	Name    string
-	From    string // the member of the job's rows
-	Type    string // a key of flatTypes
-	Digits  int    // of a decimal; 0 if they are not fixed
-	Places  int    // of a decimal or a timestamp
+	From    string       // the member of the job's rows
+	Kind    sqltype.Kind // one of those in flatTypes. Bytes are in the job's rows as PostgreSQL prints them: \x01ff
+	Narrow  bool         `json:",omitzero"` // an Int or a Float of 32 bits
+	Form    sqltype.Form `json:",omitzero"` // of a List
+	Digits  int          // of a decimal; 0 if they are not fixed
+	Places  int          // of a decimal or a timestamp
 	NotNull bool
 	Parts   []FlatColumn // the members of a row, or the one type of an array's items or a map's values
 	// NullBranch is the place of null in a union of Avro: 0 or 1.
@@ -84,15 +86,46 @@ type FlatColumn struct {
 // HasJSON reports whether the column, or a part of it, is a document.
 func (c FlatColumn) HasJSON() bool { return c.JSON || slices.ContainsFunc(c.Parts, FlatColumn.HasJSON) }
 
-// flatTypes has the types of flat columns, each with the Column.Types that it takes beside any.
-var flatTypes = map[string]string{
-	"boolean": "bool", "int": "int number", "bigint": "int number", "float": anyNumber, "double": anyNumber, "decimal": anyNumber, "text": "text time",
-	"date": "time text", "timestamp": "time text", "timestamptz": "time text", "array": "list", "map": "list", "row": "list",
-	"bytes": "text", // in the job's rows as PostgreSQL prints them: \x01ff
-	"any":   anyNumber + " bool text time list",
+// flatTypes has the types of flat columns by their names in a job file.
+var flatTypes = map[string]FlatColumn{
+	"boolean": {Kind: sqltype.Bool}, "int": {Kind: sqltype.Int, Narrow: true}, "bigint": {Kind: sqltype.Int},
+	"float": {Kind: sqltype.Float, Narrow: true}, "double": {Kind: sqltype.Float}, "decimal": {Kind: sqltype.Decimal},
+	"text": {Kind: sqltype.Text}, "bytes": {Kind: sqltype.Bytes}, "any": {Kind: sqltype.Any},
+	"date": {Kind: sqltype.Date}, "timestamp": {Kind: sqltype.Timestamp}, "timestamptz": {Kind: sqltype.Timestamptz},
+	"array": {Kind: sqltype.List, Form: sqltype.ArrayForm}, "map": {Kind: sqltype.List, Form: sqltype.MapForm}, "row": {Kind: sqltype.List, Form: sqltype.RowForm},
 }
 
-const anyNumber = "int float number decimal"
+// TypeName returns the name of the column's type in a job file, without its parameters.
+func (c FlatColumn) TypeName() string {
+	for name, named := range flatTypes {
+		if named.Kind == c.Kind && named.Narrow == c.Narrow && named.Form == c.Form {
+			return name
+		}
+	}
+	return ""
+}
+
+// IsTimestamp reports whether the column is a timestamp, with or without a zone.
+func (c FlatColumn) IsTimestamp() bool {
+	return c.Kind == sqltype.Timestamp || c.Kind == sqltype.Timestamptz
+}
+
+// takes reports whether the column may be from a member.
+func (c FlatColumn) takes(member Column) bool {
+	switch kind := c.Kind; {
+	case kind == sqltype.Any, member.Type == "any":
+		return true
+	case kind == sqltype.Bool:
+		return member.Type == "bool"
+	case kind == sqltype.Int:
+		return member.Type == "int" || member.Type == "number"
+	case kind.IsNumber():
+		return slices.Contains([]string{"int", "float", "number", "decimal"}, member.Type)
+	case kind == sqltype.List:
+		return member.Type == "list"
+	}
+	return member.Type == "text" || (member.Type == "time" && c.Kind != sqltype.Bytes)
+}
 
 // Bounds of a declaration.
 const (
@@ -102,7 +135,7 @@ const (
 
 // String returns the column's type for messages.
 func (c FlatColumn) String() string {
-	text := c.Type
+	text := c.TypeName()
 	if c.JSON {
 		text = "json"
 	}
@@ -202,15 +235,17 @@ func flatMembers(j *Job) []Column {
 
 // Flat returns the column that a member has without a declaration.
 func (c Column) Flat() FlatColumn {
-	types := map[string]string{"bool": "boolean", "int": "bigint", "float": "double", "text": "text", "decimal": "decimal", "time": "timestamptz"}
-	flat := FlatColumn{Name: c.Name, From: c.Name, Type: cmp.Or(types[c.Type], "any")}
+	kinds := map[string]sqltype.Kind{
+		"bool": sqltype.Bool, "int": sqltype.Int, "float": sqltype.Float, "text": sqltype.Text, "decimal": sqltype.Decimal, "time": sqltype.Timestamptz,
+	}
+	flat := FlatColumn{Name: c.Name, From: c.Name, Kind: cmp.Or(kinds[c.Type], sqltype.Any)}
 	switch {
-	case c.Type == "decimal":
+	case flat.Kind == sqltype.Decimal:
 		flat.Digits = max(38, c.Scale)
 		flat.Places = c.Scale
 	case flat.IsBound():
 		flat.Places = 3
-	case c.Type == "time":
+	case flat.IsTimestamp():
 		flat.Places = 6
 	}
 	return flat
@@ -223,11 +258,11 @@ func parseFlatColumn(f Field, members []Column, written Written) FlatColumn {
 	switch {
 	case !ok:
 		f.Fail("one of "+strings.Join(lists.Map(members, func(m Column) string { return m.Name }), ", "), "the job's rows have no %q", f.Shorten(c.From))
-	case c.Type == "":
+	case c.Kind == sqltype.Unknown:
 		c = member.Flat()
 		c.Name = f.Name()
-	case member.Type != "any" && !slices.Contains(strings.Fields(flatTypes[c.Type]), member.Type):
-		f.Fail(member.Flat().Type, "the column %q is %s, and the job gives it values of the type %s", c.Name, c.Type, member.Type)
+	case !c.takes(member):
+		f.Fail(member.Flat().TypeName(), "the column %q is %s, and the job gives it values of the type %s", c.Name, c.TypeName(), member.Type)
 	}
 	return c
 }
@@ -237,9 +272,9 @@ func DocumentsIn(member string, t sqltype.Type) FlatColumn {
 	c := FlatColumn{From: member, JSON: t.IsJSON()}
 	switch {
 	case t.Is(sqltype.RowForm):
-		c.Type, c.Parts = "row", lists.Map(t.Nested.Parts, func(part sqltype.Type) FlatColumn { return DocumentsIn("", part) })
+		c.Kind, c.Form, c.Parts = sqltype.List, sqltype.RowForm, lists.Map(t.Nested.Parts, func(part sqltype.Type) FlatColumn { return DocumentsIn("", part) })
 	case t.Is(sqltype.ArrayForm), t.Is(sqltype.MapForm):
-		c.Type, c.Parts = string(t.Nested.Form), []FlatColumn{DocumentsIn("", t.Nested.Parts[len(t.Nested.Parts)-1])}
+		c.Kind, c.Form, c.Parts = sqltype.List, t.Nested.Form, []FlatColumn{DocumentsIn("", t.Nested.Parts[len(t.Nested.Parts)-1])}
 	}
 	return c
 }
@@ -257,17 +292,17 @@ func parseFlatPart(f Field, depth int) FlatColumn {
 		if m["type"].Given() {
 			c.parseType(m["type"])
 		} else if depth > 0 {
-			c.Type = "any"
+			c.Kind = sqltype.Any
 		}
 		switch of := m["of"]; {
 		case !of.Given() || depth == maxFlatDepth:
-		case c.Type == "row":
+		case c.Form == sqltype.RowForm:
 			c.Parts = lists.Map(of.Members("a mapping such as {x: int}"), func(f Field) FlatColumn { return parseFlatPart(f, depth+1) })
 		default:
 			c.Parts = []FlatColumn{parseFlatPart(of, depth+1)}
 		}
 	}
-	if nested := flatTypes[c.Type] == "list"; nested != (len(c.Parts) > 0) {
+	if nested := c.Kind == sqltype.List; nested != (len(c.Parts) > 0) {
 		f.Fail("{type: array, of: int}, {type: map, of: int} or {type: row, of: {x: int}}, at most 16 deep", "%s has a type and an of that don't go together", f.Path())
 	}
 	return c
@@ -280,7 +315,7 @@ func (c *FlatColumn) parseType(f Field) {
 	text, ok := f.Text(expected)
 	if ok && !c.setType(flatType.FindStringSubmatch(text)) {
 		f.Fail(expected, "%s is %q", f.Path(), f.Shorten(text))
-		c.Type = ""
+		c.Kind, c.Narrow, c.Form = sqltype.Unknown, false, ""
 	}
 }
 
@@ -289,20 +324,23 @@ func (c *FlatColumn) setType(match []string) bool {
 	if match == nil {
 		return false
 	}
-	c.Type = match[1]
+	name := match[1]
+	if name == "json" {
+		name, c.JSON = "text", true
+	}
+	named, known := flatTypes[name]
+	c.Kind, c.Narrow, c.Form = named.Kind, named.Narrow, named.Form
 	c.NotNull = match[4] != ""
-	switch c.Type {
-	case "json":
-		c.Type, c.JSON = "text", true
-	case "decimal":
+	switch c.Kind {
+	case sqltype.Decimal:
 		c.Digits, _ = strconv.Atoi(match[2]) // 0 if it is left out
 		c.Places, _ = strconv.Atoi(match[3])
 		return c.Places <= c.Digits && c.Digits <= maxFlatDigits
-	case "timestamp", "timestamptz":
+	case sqltype.Timestamp, sqltype.Timestamptz:
 		c.Places, _ = strconv.Atoi(cmp.Or(match[2], "6"))
 		return match[3] == "" && c.Places <= 9
 	}
-	return match[2] == "" && flatTypes[c.Type] != ""
+	return match[2] == "" && known
 }
 
 func (f *Flat) parseKey(key Field) {
@@ -323,7 +361,7 @@ func (f *Flat) parseTimestamp(field Field) {
 		return
 	}
 	name, isText := field.Text(expected)
-	if c, _ := lists.Find(f.Columns, func(c FlatColumn) bool { return c.Name == name }); strings.HasPrefix(c.Type, "timestamp") {
+	if c, _ := lists.Find(f.Columns, func(c FlatColumn) bool { return c.Name == name }); c.IsTimestamp() {
 		f.Timestamp = &c
 	} else if isText {
 		field.Fail(expected, "%s is %q", field.Path(), field.Shorten(name))
@@ -393,17 +431,14 @@ func (f *Flat) asWritten(columns []FlatColumn) (plain []FlatColumn) {
 	for _, c := range columns {
 		c.Parts = f.asWritten(c.Parts)
 		c.JSON, c.Base64 = false, false
-		isTimestamp := strings.HasPrefix(c.Type, "timestamp")
 		switch {
-		case f.KeyFormat == "avro" && isTimestamp:
+		case f.KeyFormat == "avro" && c.IsTimestamp():
 			c.Places = min(max(c.Places, 3), 4) // milliseconds, or else microseconds
 		case f.KeyFormat == "avro", f.KeyFormat == "raw":
-		case isTimestamp:
+		case c.IsTimestamp():
 			c.Places = 0
-		case c.Type == "int":
-			c.Type = "bigint"
-		case c.Type == "float":
-			c.Type = "double"
+		case c.Narrow:
+			c.Narrow = false
 		case c.Digits > 0:
 			c.Digits = maxFlatDigits
 		}

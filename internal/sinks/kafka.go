@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/recordformat"
+	"github.com/watershed-db/watershed/internal/sqltype"
 )
 
 // KafkaKind is the Kind of a KafkaSink, and the name of the outlet that all of them share.
@@ -144,9 +145,9 @@ func (s KafkaSink) parseEncoding(m map[string]Field, j *Job) {
 	case f.Columns == nil || f.KeyFormat == "json" || f.KeyFormat == "avro":
 	case len(f.Key) != 1:
 		m["key_format"].Fail("a key of one column", "a key of %d columns can't be %s", len(f.Key), f.KeyFormat)
-	case f.KeyFormat == "raw" && !slices.Contains([]string{"text", "int", "bigint"}, f.Key[0].Type):
-		m["key_format"].Fail("text, int or bigint", "a raw key can't be %s", f.Key[0].Type)
-	case f.Key[0].Type == "any":
+	case f.KeyFormat == "raw" && f.Key[0].Kind != sqltype.Text && f.Key[0].Kind != sqltype.Int:
+		m["key_format"].Fail("text, int or bigint", "a raw key can't be %s", f.Key[0].TypeName())
+	case f.Key[0].Kind == sqltype.Any:
 		m["key_format"].Fail("its type among the sink's columns", `as a text, the key %s could not tell 7 from "7"`, f.Key[0].Name)
 	}
 	if s.HasSchema() {
@@ -187,7 +188,7 @@ func checkAvro(at Field, columns []FlatColumn) {
 		at.Fail("names that differ in their letters or digits", "%q and %q are both %s in a schema", earlier, name, SchemaName(name))
 	}
 	for _, c := range columns {
-		if c.Type == "any" || (c.Type == "decimal" && c.Digits == 0) {
+		if c.Kind == sqltype.Any || (c.Kind == sqltype.Decimal && c.Digits == 0) {
 			at.Fail("a declared one, such as bigint or decimal(12,2), or a decimal with fixed places, such as round(avg(n), 2)", "Avro needs to know the type of the column %q", c.Name)
 		}
 		checkAvro(at, c.Parts)

@@ -68,7 +68,7 @@ type Spec struct {
 	// Alters, if set, hears from a Trier of each column that would not store the job's values as they are.
 	Alters func(warning string)
 	// Documents are the members of rows that hold JSON although the sink does not say so. Only their From, JSON and Parts count,
-	// and the Type text of one that may also hold other texts.
+	// and the Kind Text of one that may also hold other texts.
 	Documents []sinks.FlatColumn
 	// Stuck tells a Trier that rows wait for the sink. It then needs a response from the target, even if that takes a request which
 	// the target's owner can see.

@@ -16,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/special"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/times"
@@ -165,32 +166,32 @@ const (
 func inType(c *sinks.FlatColumn, v crdt.Value) (_ crdt.Value, ok bool) {
 	kind := v.Kind()
 	number := kind == crdt.KindInt || kind == crdt.KindFloat || kind == crdt.KindDecimal || kind == crdt.KindBig
-	switch c.Type {
-	case "boolean":
+	switch c.Kind {
+	case sqltype.Bool:
 		return v, kind == crdt.KindBool
-	case "int", "bigint":
+	case sqltype.Int:
 		v = v.Canonical()
-		return v, v.Kind() == crdt.KindInt && (c.Type == "bigint" || v.Int() == int64(int32(v.Int())))
-	case "float", "double":
+		return v, v.Kind() == crdt.KindInt && (!c.Narrow || v.Int() == int64(int32(v.Int())))
+	case sqltype.Float:
 		if f, ok := special.Number(v.Text()); ok {
 			return crdt.Float(f), true
 		}
 		return v, number
-	case "decimal":
+	case sqltype.Decimal:
 		if c.Digits == 0 || !number {
 			return v, number
 		}
 		return withPlaces(v, c.Places)
-	case "text":
+	case sqltype.Text:
 		return v, kind == crdt.KindText || kind == crdt.KindRaw
-	case "bytes":
+	case sqltype.Bytes:
 		b, ok := BytesOf(v.Text())
 		return crdt.Text(b), ok
-	case "date", "timestamp", "timestamptz":
-		n, ok := sinceEpoch(v.Text(), c.Type == "date")
+	case sqltype.Date, sqltype.Timestamp, sqltype.Timestamptz:
+		n, ok := sinceEpoch(v.Text(), c.Kind == sqltype.Date)
 		return crdt.Int(n), ok && kind == crdt.KindText
-	case "array", "map", "row":
-		return v, kind == crdt.KindList && v.IsObject() == (c.Type != "array")
+	case sqltype.List:
+		return v, kind == crdt.KindList && v.IsObject() == (c.Form != sqltype.ArrayForm)
 	}
 	return v, true
 }
@@ -258,7 +259,7 @@ type part struct {
 
 // partsOf returns those of a nested value. A row's go by position, as in SQL, and it has none if their number is wrong.
 func partsOf(c *sinks.FlatColumn, v crdt.Value) (parts []part, ok bool) {
-	if c.Type == "array" {
+	if c.Form == sqltype.ArrayForm {
 		for item := range v.Items() {
 			parts = append(parts, part{"", &c.Parts[0], item})
 		}
@@ -267,7 +268,7 @@ func partsOf(c *sinks.FlatColumn, v crdt.Value) (parts []part, ok bool) {
 	for name, member := range v.Members() {
 		parts = append(parts, part{name, &c.Parts[0], member})
 	}
-	if c.Type == "map" {
+	if c.Form == sqltype.MapForm {
 		return parts, true
 	}
 	if len(parts) != len(c.Parts) {

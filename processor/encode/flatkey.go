@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/special"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/times"
 )
 
@@ -102,13 +103,13 @@ func keyValue(c *sinks.FlatColumn, field any) (crdt.Value, bool) {
 		places, _ := x.FloatPrec()
 		return crdt.ParseDecimal(x.FloatString(places))
 	case json.Number:
-		if c.Type == "float" || c.Type == "double" {
+		if c.Kind == sqltype.Float {
 			n, err := x.Float64()
 			return crdt.Float(n), err == nil
 		}
 		return crdt.ParseDecimal(string(x))
 	case string:
-		if c.Type == "decimal" {
+		if c.Kind == sqltype.Decimal {
 			return crdt.ParseDecimal(x)
 		}
 		return crdt.Text(x), true
@@ -131,7 +132,7 @@ func specialKey(c *sinks.FlatColumn, field any) (text string, ok bool) {
 	case string:
 		t, ok = special.ParseTime(x)
 	case time.Time:
-		if c.Type == "date" {
+		if c.Kind == sqltype.Date {
 			t, ok = special.TimeOf(x.Unix()/int64(special.Day/time.Second), special.Day)
 		} else {
 			t, ok = special.TimeOf(x.UnixMicro(), time.Microsecond)
@@ -148,7 +149,7 @@ func keyTime(c *sinks.FlatColumn, field any) (time.Time, bool) {
 	case time.Time:
 		return x, true
 	case json.Number:
-		if c.Type == "date" {
+		if c.Kind == sqltype.Date {
 			day, err := strconv.ParseInt(string(x), 10, 24)
 			return time.UnixMicro((day - epochDay) * dayMicros), err == nil
 		}
@@ -166,7 +167,7 @@ func keyTime(c *sinks.FlatColumn, field any) (time.Time, bool) {
 
 func keyArray(c *sinks.FlatColumn, items []any) (crdt.Value, bool) {
 	values := make([]crdt.Value, len(items))
-	ok := c.Type == "array"
+	ok := c.Form == sqltype.ArrayForm
 	for i := 0; i < len(items) && ok; i++ {
 		values[i], ok = keyValue(&c.Parts[0], items[i])
 	}
@@ -174,7 +175,7 @@ func keyArray(c *sinks.FlatColumn, items []any) (crdt.Value, bool) {
 }
 
 func keyObject(c *sinks.FlatColumn, fields map[string]any) (crdt.Value, bool) {
-	if c.Type == "row" {
+	if c.Form == sqltype.RowForm {
 		key, ok := keyOf(c.Parts, fields)
 		var members []crdt.Value
 		for _, part := range c.Parts {
@@ -183,7 +184,7 @@ func keyObject(c *sinks.FlatColumn, fields map[string]any) (crdt.Value, bool) {
 		return crdt.ObjectOf(members...), ok
 	}
 	entries := map[string]crdt.Value{}
-	ok := c.Type == "map"
+	ok := c.Form == sqltype.MapForm
 	for name, field := range fields {
 		if ok {
 			entries[name], ok = keyValue(&c.Parts[0], field)

@@ -6,6 +6,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 )
@@ -45,10 +46,10 @@ func (s *Shredder) Shred(row *rows.Row, take func(Leaf) bool) error {
 }
 
 // MapKey is the type of a map's keys.
-var MapKey = sinks.FlatColumn{Type: "text", NotNull: true}
+var MapKey = sinks.FlatColumn{Kind: sqltype.Text, NotNull: true}
 
 func leavesOf(c *sinks.FlatColumn) (n int) {
-	if c.Parts == nil || c.Type == "map" {
+	if c.Parts == nil || c.Form == sqltype.MapForm {
 		n = 1
 	}
 	for i := range c.Parts {
@@ -72,7 +73,7 @@ func (take shredding) value(c *sinks.FlatColumn, v crdt.Value, at Levels, depth 
 		return ok && take(Leaf{at, c, v})
 	}
 	parts, ok := partsOf(c, v)
-	if c.Type != "row" {
+	if c.Form != sqltype.RowForm {
 		return take.repeated(c, parts, at, depth+1)
 	}
 	for _, member := range parts {
@@ -91,7 +92,7 @@ func (take shredding) repeated(c *sinks.FlatColumn, parts []part, at Levels, dep
 	ok := true
 	for _, p := range parts {
 		item := at
-		if c.Type == "map" {
+		if c.Form == sqltype.MapForm {
 			ok = ok && take(Leaf{at, &MapKey, crdt.Text(p.name)})
 			item.Index++
 		}

@@ -216,7 +216,7 @@ func formOf(s sinks.Sink) string {
 	if flat == nil {
 		return sinks.RowsForm
 	}
-	describe := func(c sinks.FlatColumn) string { return c.Name + ":" + c.Type }
+	describe := func(c sinks.FlatColumn) string { return c.Name + ":" + c.TypeName() }
 	return fmt.Sprintf("key %s, columns %s %s", lists.Map(flat.Key, describe), lists.Map(flat.Columns, describe),
 		flags{"upsert": flat.Upsert, "rejects corrections": flat.RejectsCorrections, "inherits keys": flat.InheritsKeys(), "documents": flat.Documents})
 }

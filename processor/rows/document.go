@@ -3,6 +3,7 @@ package rows
 import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/internal/sqltype"
 )
 
 // AppendAsDocument appends a value as JSON, in which the texts that its column knows as documents have no quotes.
@@ -10,10 +11,10 @@ func AppendAsDocument(b []byte, c *sinks.FlatColumn, v crdt.Value) []byte {
 	if c.JSON && v.Kind() == crdt.KindText {
 		return append(b, v.Text()...)
 	}
-	if c.Parts == nil || v.Kind() != crdt.KindList || v.IsObject() == (c.Type == "array") || !c.HasJSON() {
+	if c.Parts == nil || v.Kind() != crdt.KindList || v.IsObject() == (c.Form == sqltype.ArrayForm) || !c.HasJSON() {
 		return v.AppendJSON(b)
 	}
-	if c.Type == "array" {
+	if c.Form == sqltype.ArrayForm {
 		b = append(b, '[')
 		for item := range v.Items() {
 			b = append(AppendAsDocument(b, &c.Parts[0], item), ',')

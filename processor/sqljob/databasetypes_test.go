@@ -12,6 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -105,7 +106,7 @@ func TestAScriptTellsItsDatabaseOfZoneBytesAndDocuments(t *testing.T) {
 		CREATE TABLE seen (id INT, seen TIMESTAMP(3), digest BYTES, doc STRING, PRIMARY KEY (id) NOT ENFORCED)
 			WITH ('connector' = 'jdbc', 'url' = 'jdbc:postgresql://db/shop?stringtype=unspecified', 'table-name' = 'seen');
 		INSERT INTO seen SELECT id, TO_TIMESTAMP_LTZ(ms, 3), hash, JSON_OBJECT('id' VALUE id) FROM s;`)
-	if flat := sinks.TraitsOf(j.Emit.Sinks[0]).Flat; flat.Zone != "Asia/Shanghai" || flat.Columns[1].Type != "timestamp" || !flat.Columns[2].Base64 {
+	if flat := sinks.TraitsOf(j.Emit.Sinks[0]).Flat; flat.Zone != "Asia/Shanghai" || flat.Columns[1].Kind != sqltype.Timestamp || !flat.Columns[2].Base64 {
 		t.Errorf("the sink is %+v", flat)
 	}
 	p, _ := f.Plan()

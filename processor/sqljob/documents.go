@@ -28,7 +28,7 @@ func Documents(ctx context.Context, running *plan.Plan) (members []sinks.FlatCol
 	for _, c := range columns {
 		member := sinks.DocumentsIn(c.Name, types[running.Last().NameOf(c)])
 		if isScript && c.Type == plan.RowText && !member.JSON {
-			member.Type, member.JSON = "text", true
+			member.Kind, member.JSON = sqltype.Text, true
 		}
 		if member.HasJSON() {
 			members = append(members, member)

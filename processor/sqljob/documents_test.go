@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/internal/sqltype"
 )
 
 const (
@@ -19,7 +20,7 @@ func TestADatabaseIsToldWhichColumnsAreDocuments(t *testing.T) {
 	for _, kind := range []string{"postgres", "mysql"} {
 		_, j := mustParse(t, "x.sql", profiles+strings.ReplaceAll("CREATE SINK FROM v WITH (?.target = 'db', ?.table = 'v', ?.form = 'upsert')", "?", kind))
 		c := sinks.TraitsOf(j.Emit.Sinks[0]).Flat.Columns
-		if c[0].JSON || !c[1].JSON || c[1].Type != "text" || !c[2].Parts[0].JSON || c[3].JSON || !c[4].JSON {
+		if c[0].JSON || !c[1].JSON || c[1].Kind != sqltype.Text || !c[2].Parts[0].JSON || c[3].JSON || !c[4].JSON {
 			t.Errorf("%s gets the columns %+v", kind, c)
 		}
 	}

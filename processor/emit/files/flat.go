@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/special"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
 	"github.com/watershed-db/watershed/processor/encode"
@@ -102,21 +103,22 @@ func flatValue(leaf encode.Leaf) (_ parquet.Value, fits bool) {
 	if c == nil {
 		return parquet.NullValue(), true
 	}
-	switch c.Type {
-	case "boolean":
+	switch c.Kind {
+	case sqltype.Bool:
 		return parquet.BooleanValue(v.Bool()), true
-	case "int", "date":
-		return parquet.Int32Value(int32(v.Int())), true
-	case "bigint", "timestamp", "timestamptz":
+	case sqltype.Int, sqltype.Date, sqltype.Timestamp, sqltype.Timestamptz:
+		if c.Narrow || c.Kind == sqltype.Date {
+			return parquet.Int32Value(int32(v.Int())), true
+		}
 		return parquet.Int64Value(v.Int()), true
-	case "float":
-		near := float32(v.NearestFloat())
-		return parquet.FloatValue(near), mayRound(v, float64(near))
-	case "double":
+	case sqltype.Float:
+		if near := float32(v.NearestFloat()); c.Narrow {
+			return parquet.FloatValue(near), mayRound(v, float64(near))
+		}
 		return parquet.DoubleValue(v.NearestFloat()), mayRound(v, v.NearestFloat())
-	case "bytes":
+	case sqltype.Bytes:
 		return parquet.ByteArrayValue([]byte(v.Text())), true
-	case "decimal":
+	case sqltype.Decimal:
 		units := appendUnits(nil, v)[decimalBytes-bytesFor(c.Digits):]
 		return parquet.FixedLenByteArrayValue(units), v.BigUnits().CmpAbs(powersOfTen[c.Digits]) < 0
 	}
@@ -147,12 +149,12 @@ func flatGroup(columns []sinks.FlatColumn) parquet.Node {
 }
 
 func flatNode(c sinks.FlatColumn) (node parquet.Node) {
-	switch c.Type {
-	case "row":
+	switch c.Form {
+	case sqltype.RowForm:
 		node = flatGroup(c.Parts)
-	case "array":
+	case sqltype.ArrayForm:
 		node = parquet.List(flatNode(c.Parts[0]))
-	case "map":
+	case sqltype.MapForm:
 		node = parquet.Map(flatNode(encode.MapKey), flatNode(c.Parts[0]))
 	default:
 		node = parquet.Encoded(flatLeaf(c), &parquet.Plain)
@@ -164,24 +166,26 @@ func flatNode(c sinks.FlatColumn) (node parquet.Node) {
 }
 
 func flatLeaf(c sinks.FlatColumn) parquet.Node {
-	switch c.Type {
-	case "boolean":
+	switch c.Kind {
+	case sqltype.Bool:
 		return parquet.Leaf(parquet.BooleanType)
-	case "int":
-		return parquet.Int(32)
-	case "bigint":
+	case sqltype.Int:
+		if c.Narrow {
+			return parquet.Int(32)
+		}
 		return parquet.Int(64)
-	case "timestamp", "timestamptz":
-		return parquet.TimestampAdjusted(parquet.Microsecond, c.Type == "timestamptz")
-	case "date":
+	case sqltype.Timestamp, sqltype.Timestamptz:
+		return parquet.TimestampAdjusted(parquet.Microsecond, c.Kind == sqltype.Timestamptz)
+	case sqltype.Date:
 		return parquet.Date()
-	case "float":
-		return parquet.Leaf(parquet.FloatType)
-	case "double":
+	case sqltype.Float:
+		if c.Narrow {
+			return parquet.Leaf(parquet.FloatType)
+		}
 		return parquet.Leaf(parquet.DoubleType)
-	case "bytes":
+	case sqltype.Bytes:
 		return parquet.Leaf(parquet.ByteArrayType)
-	case "decimal":
+	case sqltype.Decimal:
 		return parquet.Decimal(c.Places, c.Digits, parquet.FixedLenByteArrayType(bytesFor(c.Digits)))
 	}
 	return parquet.String()
@@ -194,5 +198,5 @@ func flatType(c sinks.FlatColumn) string {
 		return c.String()
 	}
 	parts := lists.Map(c.Parts, func(part sinks.FlatColumn) string { return part.Name + " " + flatType(part) })
-	return c.Type + "(" + strings.Join(parts, ", ") + ")"
+	return c.TypeName() + "(" + strings.Join(parts, ", ") + ")"
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/emit/internal/rounding"
 )
 
@@ -15,7 +16,7 @@ func (t *table) warnOfColumns(s *schema) {
 		f, found := s.field(c.declared.Name)
 		switch {
 		case found:
-		case c.declared.Type == "decimal" && (c.declared.Digits == 0 || c.declared.Places > decimalPlaces):
+		case c.declared.Kind == sqltype.Decimal && (c.declared.Digits == 0 || c.declared.Places > decimalPlaces):
 			f = field{dataType: "decimal", fullType: strings.ToLower(fixedType(c.declared)), scale: decimalPlaces}
 		case t.typeFor(c, s) == "JSON" && !s.mariaDB: // which keeps a text
 			f = field{dataType: "json", fullType: "json"}
@@ -31,7 +32,7 @@ func (t *table) warnOfSpecials(s *schema) {
 	narrow := lists.Filter(t.columns, func(c *column) bool {
 		f, found := s.field(c.declared.Name)
 		typed := !found || (f.family() != texts && f.family() != documents)
-		return typed && slices.Contains(copied, c.declared.From) && slices.Contains([]string{"float", "double", "date", "timestamp", "timestamptz"}, c.declared.Type)
+		return typed && slices.Contains(copied, c.declared.From) && (c.declared.Kind == sqltype.Float || c.declared.Kind.Base() == sqltype.Timestamptz)
 	})
 	if len(narrow) > 0 && t.spec.Alters != nil {
 		t.spec.Alters(fmt.Sprintf("table %s can't hold NaN, infinity, or years outside 1 to 9999 in %s: if the source has such values, as only PostgreSQL can, "+

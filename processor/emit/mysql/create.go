@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/internal/sqltype"
 )
 
 // prepare creates the tables and columns that are missing. DDL commits implicitly, so it comes before any transaction, and each step may
@@ -87,15 +88,15 @@ func (t *table) typeFor(c *column, s *schema) string {
 	switch fixed := fixedType(c.declared); {
 	case fixed != "":
 		return fixed
-	case !c.inKey && c.declared.Type == "bytes":
+	case !c.inKey && c.declared.Kind == sqltype.Bytes:
 		return "LONGBLOB"
-	case !c.inKey && c.declared.Type == "text":
+	case !c.inKey && c.declared.Kind == sqltype.Text:
 		return "LONGTEXT CHARACTER SET utf8mb4"
 	case !c.inKey:
 		return "JSON"
 	}
 	texts := lists.Count(t.key, func(c *column) bool { return fixedType(c.declared) == "" })
-	if c.declared.Type == "bytes" {
+	if c.declared.Kind == sqltype.Bytes {
 		return fmt.Sprintf("VARBINARY(%d)", (indexBytes-fixedBytes*len(t.key))/texts)
 	}
 	collation := "utf8mb4_0900_bin"
@@ -107,14 +108,14 @@ func (t *table) typeFor(c *column, s *schema) string {
 
 // fixedType returns the type for values of a fixed size, or "".
 func fixedType(d sinks.FlatColumn) string {
-	switch d.Type {
-	case "boolean", "int", "bigint", "date":
-		return strings.ToUpper(d.Type)
-	case "float", "double":
+	switch d.Kind {
+	case sqltype.Bool, sqltype.Int, sqltype.Date:
+		return strings.ToUpper(d.TypeName())
+	case sqltype.Float:
 		return "DOUBLE"
-	case "timestamp", "timestamptz":
+	case sqltype.Timestamp, sqltype.Timestamptz:
 		return fmt.Sprintf("DATETIME(%d)", min(d.Places, timePlaces))
-	case "decimal":
+	case sqltype.Decimal:
 		if d.Digits == 0 {
 			d.Digits, d.Places = decimalDigits, decimalPlaces
 		}

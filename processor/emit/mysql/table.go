@@ -9,6 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
 	"github.com/watershed-db/watershed/processor/encode"
@@ -48,8 +49,8 @@ func newTable(spec emit.Spec, database string) *table {
 	members := slices.Concat(spec.Stage.KeyColumns(), spec.Stage.ValueColumns())
 	for _, d := range slices.Concat(flat.Key, lists.Filter(flat.Columns, func(d sinks.FlatColumn) bool { return !flat.InKey(d) })) {
 		member, _ := lists.Find(members, func(m plan.RowColumn) bool { return m.Name == d.From })
-		if d.Type == "any" && member.Type == plan.RowNumber {
-			d.Type = "decimal"
+		if d.Kind == sqltype.Any && member.Type == plan.RowNumber {
+			d.Kind = sqltype.Decimal
 		}
 		c := &column{declared: d, member: encode.MemberOf(spec.Stage, d.From), inKey: flat.InKey(d)}
 		c.zone = stored.ZoneOf(flat)

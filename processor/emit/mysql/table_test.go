@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	server "github.com/watershed-db/watershed/jepsen/mysql"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
@@ -91,8 +92,8 @@ func roundedLikeInserts(d *database) {
 
 func keysOfBytes(d *database) {
 	spec := d.global(counts)
-	spec.Sinks[0].(sinks.MySQLSink).Flat.Key[0].Type = "bytes"
-	spec.Sinks[0].(sinks.MySQLSink).Flat.Columns[0].Type = "bytes"
+	spec.Sinks[0].(sinks.MySQLSink).Flat.Key[0].Kind = sqltype.Bytes
+	spec.Sinks[0].(sinks.MySQLSink).Flat.Columns[0].Kind = sqltype.Bytes
 	rows := []rows.Row{count(`\xff`, 1), count(`\xfe`, 2), count(`\xff00`, 3)}
 	d.must(d.send(spec, rows...))
 	d.compare(spec, emittest.Verdicts{Equal: 3}, rows...)

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/encode"
 	"github.com/watershed-db/watershed/processor/expr"
 )
@@ -82,7 +83,7 @@ func (c *column) members(text string) (string, bool) {
 func (c *column) bytes(text string) (string, bool) {
 	ok := true
 	switch {
-	case c.declared.Type == "bytes":
+	case c.declared.Kind == sqltype.Bytes:
 		text, ok = encode.BytesOf(text)
 	case c.declared.Base64:
 		b, err := base64.StdEncoding.DecodeString(text)

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
 )
 
@@ -20,7 +21,7 @@ func (c *column) instant(text string) (string, bool) {
 			continue
 		}
 		given = given.UTC()
-		if c.dataType == "timestamp" && c.declared.Type == "timestamp" {
+		if c.dataType == "timestamp" && c.declared.Kind == sqltype.Timestamp {
 			given = stored.InstantOf(given, cmp.Or(c.zone, time.UTC))
 		}
 		fraction := time.Duration(given.Nanosecond())

@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/fence"
 )
@@ -99,12 +100,12 @@ func (o *Opener) Fit(ctx context.Context, spec emit.Spec) error {
 // outgrows reports whether a changed job gives a column values of which it would reject most.
 func (c *column) outgrows(was sinks.FlatColumn) bool {
 	switch now := c.declared; {
-	case was.Type == "any", !c.isNumber() && c.family() != instants:
+	case was.Kind == sqltype.Any, !c.isNumber() && c.family() != instants:
 		return false
 	case isUntyped(now):
 		return !isUntyped(was)
-	case now.Type == "float", now.Type == "double":
-		return now.Type != was.Type && c.scale == 0
+	case now.Kind == sqltype.Float:
+		return now.TypeName() != was.TypeName() && c.scale == 0
 	default:
 		return now.Places > was.Places && c.family() != floats && now.Places > c.scale
 	}

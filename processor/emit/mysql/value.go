@@ -11,6 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/emit/internal/rounding"
 	"github.com/watershed-db/watershed/processor/rows"
 )
@@ -69,7 +70,7 @@ func (f *field) isNumber() bool {
 }
 
 // isUntyped reports whether a column's values may spell anything.
-func isUntyped(d sinks.FlatColumn) bool { return d.Type == "text" || d.Type == "any" }
+func isUntyped(d sinks.FlatColumn) bool { return d.Kind == sqltype.Text || d.Kind == sqltype.Any }
 
 // fits reports whether the column's type is one for the job's values. A key must also be found again by its text.
 func (c *column) fits() bool {
@@ -77,14 +78,14 @@ func (c *column) fits() bool {
 	switch family := c.family(); {
 	case family == unsupported, c.inKey && (approximate || repertoires[c.charset] == nil):
 		return false
-	case c.declared.Type == "bytes":
+	case c.declared.Kind == sqltype.Bytes:
 		return family == binaries || family == texts
 	case family == texts, family == binaries, family == documents, isUntyped(c.declared):
 		return true
 	case c.isNumber():
-		return slices.Contains([]string{"boolean", "int", "bigint", "float", "double", "decimal"}, c.declared.Type)
+		return c.declared.Kind == sqltype.Bool || c.declared.Kind.IsNumber()
 	}
-	return c.family() == instants && slices.Contains([]string{"date", "timestamp", "timestamptz"}, c.declared.Type)
+	return c.family() == instants && c.declared.Kind.Base() == sqltype.Timestamptz
 }
 
 // convert returns the cell of a value, or why the column can't hold it.
@@ -127,9 +128,9 @@ func (c *column) spell(v crdt.Value) string {
 			return "1"
 		}
 		return "0"
-	case kind != crdt.KindText && kind != crdt.KindRaw, isJSON && c.declared.Type != "text":
+	case kind != crdt.KindText && kind != crdt.KindRaw, isJSON && c.declared.Kind != sqltype.Text:
 		return string(rows.AppendAsDocument(nil, &c.declared, v))
-	case c.declared.Type == "date":
+	case c.declared.Kind == sqltype.Date:
 		return strings.TrimSuffix(v.Text(), "T00:00:00.000Z")
 	}
 	return v.Text()

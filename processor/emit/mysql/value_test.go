@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
 )
 
@@ -45,7 +46,7 @@ func FuzzACellIsOneConstant(f *testing.F) {
 	constant := regexp.MustCompile(`^(-?[\d.]+(e[-+]\d+)?|'[^'\\]*'|(_utf8mb4 )?X'[0-9a-f]*')$`)
 	f.Fuzz(func(t *testing.T, text string) {
 		for dataType, scale := range map[string]int{"int": 0, "decimal": 2, "double": -1, "varchar": -1, "json": -1, "datetime": 3, "time": 0, "blob": -1, "uuid": -1, "inet6": -1, "year": -1} {
-			c := column{field: field{dataType: dataType, precision: 9, scale: scale, length: 99, octets: 99}, declared: sinks.FlatColumn{Type: "text"}}
+			c := column{field: field{dataType: dataType, precision: 9, scale: scale, length: 99, octets: 99}, declared: sinks.FlatColumn{Kind: sqltype.Text}}
 			if v, err := c.convert(crdt.Text(text)); err == nil && !constant.MatchString(c.constant(v)) {
 				t.Errorf("%q in %s is %s", text, dataType, c.constant(v))
 			}
@@ -55,7 +56,7 @@ func FuzzACellIsOneConstant(f *testing.F) {
 
 func TestALocalTimeIsInTheSinksZoneOnlyForATimestamp(t *testing.T) {
 	for dataType, want := range map[string]string{"timestamp": "2026-06-25 09:15:00", "datetime": "2026-06-25 17:15:00"} {
-		c := column{field: field{dataType: dataType}, declared: sinks.FlatColumn{Type: "timestamp"}, zone: time.FixedZone("", 8*3600)}
+		c := column{field: field{dataType: dataType}, declared: sinks.FlatColumn{Kind: sqltype.Timestamp}, zone: time.FixedZone("", 8*3600)}
 		if got, err := c.convert(crdt.Text("2026-06-25T17:15:00.000Z")); got.String != want {
 			t.Errorf("a %s gets %q, %v", dataType, got.String, err)
 		}

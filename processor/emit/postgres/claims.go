@@ -16,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
@@ -72,7 +73,7 @@ func newClaims(t *table) *claims {
 // ambiguous reports whether another value that the job can give may be equal to this one in a column.
 func (c column) ambiguous(v crdt.Value) bool {
 	switch {
-	case v.IsNull() || (c.Type == "jsonb" && !c.given.JSON), c.Type == "bytea" && c.given.Type == "bytes":
+	case v.IsNull() || (c.Type == "jsonb" && !c.given.JSON), c.Type == "bytea" && c.given.Kind == sqltype.Bytes:
 		return false
 	case c.Collate != "":
 		return true

@@ -9,6 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -30,18 +31,22 @@ func (t *table) flatten(f *sinks.Flat) {
 		case !ok:
 			own := strings.TrimSuffix(c.create, " NOT NULL")
 			c.storedType = storedType{Declared: own, Sized: own, Type: own}
-		case declared.Type == "decimal" && declared.Digits > 0:
+		case declared.Kind == sqltype.Decimal && declared.Digits > 0:
 			c.create = fmt.Sprintf("numeric(%d,%d)", declared.Digits, declared.Places)
-		case declared.Type == "date" && c.gives == plan.RowTime:
+		case declared.Kind == sqltype.Date && c.gives == plan.RowTime:
 			c.columnTypes = columnTypes{"date", append([]string{"date"}, c.takes...)}
+		case declared.Kind == sqltype.Int && declared.Narrow:
+			c.create = "integer"
 		default:
-			c.create = cmp.Or(flatTypes[declared.Type], c.create)
+			c.create = cmp.Or(flatTypes[declared.Kind], c.create)
 		}
 	}
 }
 
-var flatTypes = map[string]string{"boolean": "boolean", "int": "integer", "bigint": "bigint", "float": "double precision", "double": "double precision",
-	"decimal": "numeric", "text": "text", "bytes": "bytea", "timestamp": "timestamp", "timestamptz": "timestamptz"}
+var flatTypes = map[sqltype.Kind]string{
+	sqltype.Bool: "boolean", sqltype.Int: "bigint", sqltype.Float: "double precision", sqltype.Decimal: "numeric",
+	sqltype.Text: "text", sqltype.Bytes: "bytea", sqltype.Timestamp: "timestamp", sqltype.Timestamptz: "timestamptz",
+}
 
 // versions returns the quoted name of the table that has the ranks of rows.
 func (t *table) versions() string {

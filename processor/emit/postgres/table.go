@@ -11,6 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -110,7 +111,7 @@ func (c column) via() string {
 	return ""
 }
 
-func (c column) isValue() bool { return c.given.Type != "" && !c.unique }
+func (c column) isValue() bool { return c.given.Kind != sqltype.Unknown && !c.unique }
 
 // isRoundedTo reports whether a column outside the key may have a type that keeps only whole numbers, or only days.
 func (c column) isRoundedTo(typ string) bool {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	server "github.com/watershed-db/watershed/jepsen/postgres"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
@@ -141,7 +142,7 @@ func quotedJSON(d *database) {
 	d.want("SELECT n ->> 'city' FROM out", "Rome")
 	emittest.Compare(d.T, d.opener(), spec, emittest.Verdicts{Equal: 1}, row)
 
-	spec.Documents[0].Type = "text" // of a script
+	spec.Documents[0].Kind = sqltype.Text // of a script
 	d.must(d.send(spec, row, emittest.Typed(0, 1, crdt.Text("b"), crdt.Text("plain words"))))
 	d.want("SELECT jsonb_typeof(n) FROM out ORDER BY k", "object\nstring")
 }

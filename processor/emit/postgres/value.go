@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/special"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -33,7 +34,7 @@ func givenBy(spec emit.Spec, member plan.RowColumn) sinks.FlatColumn {
 
 // mayBeText reports whether a member holds JSON only where a script's engine would have the server parse its texts.
 func mayBeText(spec emit.Spec, member plan.RowColumn) bool {
-	return slices.ContainsFunc(spec.Documents, func(d sinks.FlatColumn) bool { return d.From == member.Name && d.Type == "text" })
+	return slices.ContainsFunc(spec.Documents, func(d sinks.FlatColumn) bool { return d.From == member.Name && d.Kind == sqltype.Text })
 }
 
 // declare adds what a flat table's sink says of a column.
@@ -45,9 +46,9 @@ func (c *column) declare(declared sinks.FlatColumn, f *sinks.Flat) {
 		c.given = declared
 	}
 	switch {
-	case declared.Type == "bytes":
+	case declared.Kind == sqltype.Bytes:
 		c.takes = slices.Concat([]string{"bytea"}, texts)
-	case declared.Type != "timestamp" || f.Zone == "":
+	case declared.Kind != sqltype.Timestamp || f.Zone == "":
 	case c.unique: // two local times may be one instant, and windows are read back by their bounds
 		c.takes = slices.Concat(timeShape.takes[1:], texts)
 	default:
@@ -117,7 +118,7 @@ var inArray = strings.NewReplacer(`"`, `\"`, `\`, `\\`)
 // appendArray appends a list as the literal of an array. Lists within it are further dimensions, unless its items are JSON.
 func (c *column) appendArray(b []byte, of *sinks.FlatColumn, list crdt.Value) []byte {
 	items := column{storedType: storedType{Type: strings.TrimSuffix(c.Type, "[]"), Sized: c.Sized}}
-	if of.Type == "array" {
+	if of.Form == sqltype.ArrayForm {
 		items.given = of.Parts[0]
 	}
 	b = append(b, '{')

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/emit"
 )
 
@@ -38,25 +38,25 @@ const doubleDigits = 15
 // rounds reports whether some values of a job's column have digits that the capacity lacks. A text may spell any.
 func (c Capacity) rounds(given sinks.FlatColumn) bool {
 	if c == Doubles {
-		return given.JSON || (given.Type == "decimal" && Float64.rounds(given)) || slices.ContainsFunc(given.Parts, c.rounds)
+		return given.JSON || (given.Kind == sqltype.Decimal && Float64.rounds(given)) || slices.ContainsFunc(given.Parts, c.rounds)
 	}
-	if given.Type == "array" {
+	if given.Form == sqltype.ArrayForm {
 		return c.rounds(given.Parts[0])
 	}
 	places := math.MaxInt
 	switch {
-	case given.Type == "boolean":
+	case given.Kind == sqltype.Bool:
 		return false
-	case given.Type == "date":
+	case given.Kind == sqltype.Date:
 		places = Days.places
-	case given.Type == "int", given.Type == "bigint", given.Digits > 0, strings.HasPrefix(given.Type, "timestamp"):
+	case given.Kind == sqltype.Int, given.Digits > 0, given.IsTimestamp():
 		places = given.Places
 	}
 	switch c.kind {
 	case "float":
-		return given.Type != "float"
+		return given.Kind != sqltype.Float || !given.Narrow
 	case "double":
-		return !slices.Contains([]string{"int", "float", "double"}, given.Type) && (given.Digits == 0 || given.Digits > doubleDigits)
+		return given.Kind != sqltype.Float && !given.Narrow && (given.Digits == 0 || given.Digits > doubleDigits)
 	case "decimal":
 		return places > c.places
 	case "time":
@@ -69,7 +69,7 @@ func (c Capacity) rounds(given sinks.FlatColumn) bool {
 func (c Capacity) Warn(spec emit.Spec, column string, given sinks.FlatColumn, inKey bool) {
 	switch {
 	case spec.Alters == nil:
-	case c == Bytes && given.Type == "text" && !given.Base64:
+	case c == Bytes && given.Kind == sqltype.Text && !given.Base64:
 		spec.Alters(fmt.Sprintf("the column %s gets the letters of a text: if that is base64, as Debezium writes bytes, declare the source's column as BYTEA", column))
 	case inKey || !c.rounds(given):
 	case c == Doubles:
