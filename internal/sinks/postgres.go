@@ -30,6 +30,8 @@ type PostgresSink struct {
 	Append   bool  // each version is a row; else the table has the current rows
 	Flat     *Flat `json:",omitempty"` // nil, unless the file names a form
 	Shared   bool  `json:",omitempty"` // other jobs may write the same keys
+	// ParsesTexts says that a column of json or jsonb gets a text which is valid JSON as that, and not as a string.
+	ParsesTexts bool `json:",omitempty"`
 
 	// These say how the table is looked up. They are no part of the Target, so a job that gains them can keep its table.
 	SearchPath string `json:",omitempty"` // schemas between commas, in place of the connection's
@@ -126,7 +128,7 @@ var secretName = sync.OnceValue(func() *regexp.Regexp { // every start would tak
 })
 
 func parsePostgres(f Field, j *Job) described {
-	m := f.Fields(append([]string{"target", "dsn", "table", "mode", "form", "columns", "key", "search_path", "fold_case", "shared"}, databaseFields...)...)
+	m := f.Fields(append([]string{"target", "dsn", "table", "mode", "form", "columns", "key", "search_path", "fold_case", "shared", "parse_texts"}, databaseFields...)...)
 	var s PostgresSink
 	ok := false
 	switch dsn := m["dsn"]; {
@@ -164,6 +166,7 @@ func parsePostgres(f Field, j *Job) described {
 		s.Schema = parts[0]
 	}
 	s.FoldCase, s.Shared = m["fold_case"].Flag(), m["shared"].Flag()
+	s.ParsesTexts = m["parse_texts"].Flag()
 	s.parseSearchPath(m["search_path"])
 	s.checkNames(f, flatColumns(f, j))
 	if !ok || !given {

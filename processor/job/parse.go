@@ -45,6 +45,9 @@ func parse(filename string, src []byte, t terms, f form) (*draft, error) {
 				migrate.Script(root, p.sourceMap.Dialect, p.sourceMap.SQL)
 			}
 		}
+		if p.sourceMap != nil {
+			migrate.ParseTexts(root, p.sourceMap)
+		}
 		p.checkEdition(root)
 		f.read(p, root)
 	}

@@ -85,8 +85,9 @@ var namesEngine = regexp.MustCompile(`(?im)^\x{feff}?[ \t]*-- watershed dialect:
 // Script is the part of Job that needs the SQL which the file was translated from, and the note that says as which engine's script that
 // was read. A script's job with a sink and no retention exists for that sink, and would fill the disks if it kept all rows.
 func Script(root *yaml.Node, note, sql string) {
-	isScript := note != "" || namesEngine.MatchString(sql)
-	if isScript && valueOf(valueOf(root, "emit"), "sinks") != nil && valueOf(root, "ttl") == nil {
+	if isScript(note, sql) && valueOf(valueOf(root, "emit"), "sinks") != nil && valueOf(root, "ttl") == nil {
 		writeOut(root, "retention", "delivery")
 	}
 }
+
+func isScript(note, sql string) bool { return note != "" || namesEngine.MatchString(sql) }

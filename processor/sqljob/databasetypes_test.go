@@ -1,9 +1,11 @@
 package sqljob
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -93,7 +95,7 @@ func TestARunningJobsDocumentsAreKnownFromItsSQL(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := lists.Map(Documents(t.Context(), p), func(c sinks.FlatColumn) string { return c.From })
+		got := lists.Map(Documents(t.Context(), p, false), func(c sinks.FlatColumn) string { return c.From })
 		if slices.Sort(got); !slices.Equal(got, want) {
 			t.Errorf("version %s has the documents %q", v, got)
 		}
@@ -109,8 +111,18 @@ func TestAScriptTellsItsDatabaseOfZoneBytesAndDocuments(t *testing.T) {
 	if flat := sinks.TraitsOf(j.Emit.Sinks[0]).Flat; flat.Zone != "Asia/Shanghai" || flat.Columns[1].Kind != sqltype.Timestamp || !flat.Columns[2].Base64 {
 		t.Errorf("the sink is %+v", flat)
 	}
-	p, _ := f.Plan()
-	if got := Documents(t.Context(), p); !slices.ContainsFunc(got, func(c sinks.FlatColumn) bool { return c.From == "doc" }) {
-		t.Errorf("the documents are %+v", got)
+	earlier := sourcemap.Of(f.Text).Attach(regexp.MustCompile(`(?m)^ *parse_texts: true\n`).ReplaceAll(withoutTypes(f.Translation()), nil), job.MaxFileBytes)
+	if bytes.Contains(earlier, []byte("parse_texts")) {
+		t.Fatalf("the option is still in\n%s", earlier)
+	}
+	for _, file := range [][]byte{f.Translation(), earlier} {
+		p, err := job.LoadJob("x.yaml", file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := Documents(t.Context(), p, p.Emit.Sinks[0].(sinks.PostgresSink).ParsesTexts)
+		if !slices.ContainsFunc(got, func(c sinks.FlatColumn) bool { return c.From == "doc" }) {
+			t.Errorf("the documents are %+v in\n%s", got, file)
+		}
 	}
 }

@@ -8,14 +8,13 @@ import (
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
-	"github.com/watershed-db/watershed/processor/sql/dialect"
 )
 
 // Documents returns the members of a running job's rows that hold JSON. Keys that a job has begun to write as texts are left out,
 // since a table would then have each row under two.
 //
-// All texts of a script may, since its engine has the database parse them.
-func Documents(ctx context.Context, running *plan.Plan) (members []sinks.FlatColumn) {
+// With texts, all texts may be JSON; see sinks.PostgresSink.ParsesTexts.
+func Documents(ctx context.Context, running *plan.Plan, texts bool) (members []sinks.FlatColumn) {
 	source := sourcemap.Of(running.File)
 	types, columns := running.Types.Rows, running.Last().ValueColumns()
 	if !running.Types.Partial || source.HasDocumentsInKeys() {
@@ -24,10 +23,9 @@ func Documents(ctx context.Context, running *plan.Plan) (members []sinks.FlatCol
 	if running.Types.Partial {
 		types = retyped(ctx, running, source)
 	}
-	isScript := dialect.IsScript(source.Text())
 	for _, c := range columns {
 		member := sinks.DocumentsIn(c.Name, types[running.Last().NameOf(c)])
-		if isScript && c.Type == plan.RowText && !member.JSON {
+		if texts && c.Type == plan.RowText && !member.JSON {
 			member.Kind, member.JSON = sqltype.Text, true
 		}
 		if member.HasJSON() {

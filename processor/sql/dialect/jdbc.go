@@ -27,6 +27,9 @@ func (o *options) setTable(table, address *sql.Literal, database string) {
 	if folds && !o.has(ownPrefix+"postgres.table") {
 		o.native = append(o.native, ownOption(table, "postgres.fold_case", "true"))
 	}
+	if !o.has(ownPrefix + "postgres.parse_texts") { // both engines have the server parse them
+		o.native = append(o.native, ownOption(table, "postgres.parse_texts", "true"))
+	}
 	path := []string{"public"}
 	if address != nil {
 		path = searchPathOf(address, database)

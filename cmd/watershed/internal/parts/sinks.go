@@ -56,8 +56,8 @@ func (o openers) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 
 // withDocuments tells the driver of PostgreSQL which texts are JSON. That of MySQL has the server parse any text.
 func withDocuments(ctx context.Context, spec emit.Spec) emit.Spec {
-	if _, ok := spec.Sinks[0].(sinks.PostgresSink); ok {
-		spec.Documents = sqljob.Documents(context.WithoutCancel(ctx), spec.Stage.Plan) // half an answer would change rows
+	if sink, ok := spec.Sinks[0].(sinks.PostgresSink); ok {
+		spec.Documents = sqljob.Documents(context.WithoutCancel(ctx), spec.Stage.Plan, sink.ParsesTexts) // half an answer would change rows
 	}
 	return spec
 }
