@@ -59,13 +59,15 @@ func (s *script) setViewOption(root *stage, o sql.Option) error {
 	if own := s.stagesFor(o, nil); own != nil {
 		return setInStages(own, o)
 	}
-	path := strings.Join(o.Path, ".")
+	path, owner := strings.Join(o.Path, "."), s.views.owners[root]
 	takers := lists.Filter(s.below, func(v *sql.CreateView) bool { return s.stagesFor(o, v) != nil })
 	switch {
 	case slices.ContainsFunc(takers, func(v *sql.CreateView) bool { return textAt(v.Options, path) == o.Value.Text }):
 		return nil
 	case takers != nil:
 		return errChangesRows(o, s.view, path, takers[0])
+	case path == "window.every" && owner != nil && s.endsWithFrames(owner) && optionAt(owner.Options, path) == nil: // no record would be late
+		return errChangesRows(o, s.view, path, owner)
 	case o.Path[0] == "window" && path != "window.zone" && root.node.part("window") == nil && root.windows == nil:
 		root.node.add(globalWindow(o))
 	}

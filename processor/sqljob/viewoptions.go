@@ -273,10 +273,18 @@ func (s *script) hasWindows(v *sql.CreateView) bool {
 	return slices.ContainsFunc(s.stagesKeptBy(v), (*stage).hasWindows)
 }
 
-// latenessOf returns the allowed_lateness of a view's own job, which reads some events, or "" if no record may be late.
+// endsWithFrames reports whether the last state of a view is that of OVER with bounded frames.
+func (s *script) endsWithFrames(v *sql.CreateView) bool {
+	kept := s.stagesKeptBy(v)
+	return kept != nil && kept[len(kept)-1].over != nil && kept[len(kept)-1].over.forgets() && !kept[len(kept)-1].forgetsKeys()
+}
+
+// latenessOf returns the allowed_lateness of a view's own job, which reads some events, or "" if that has none.
 func (s *script) latenessOf(v *sql.CreateView, read []events) string {
 	kept := cmp.Or(optionAt(v.Options, "retention"), optionAt(v.Options, "ttl"))
 	switch ttl := recordsTTL(v.Options); {
+	case optionAt(v.Options, "window.every") != nil && s.endsWithFrames(v): // that makes its window global
+		return neverLate
 	case optionAt(v.Options, "allowed_lateness") != nil:
 		return textAt(v.Options, "allowed_lateness")
 	case ttl > 0 && !s.hasWindows(v):

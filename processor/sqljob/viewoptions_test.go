@@ -99,6 +99,7 @@ const (
 	daysOfE    = "SELECT window_start, count(*) AS x FROM TUMBLE(e, ts, INTERVAL '1' DAY) GROUP BY window_start"
 	sessionsOf = "SELECT k, count(*) AS x FROM SESSION(e, ts, INTERVAL '30' MINUTE) GROUP BY window_start, k"
 	firstsOfE  = "SELECT k, n AS x, ts FROM e QUALIFY ROW_NUMBER() OVER (PARTITION BY k ORDER BY ts) = 1"
+	framesOfE  = "SELECT count(*) OVER (PARTITION BY k ORDER BY ts RANGE INTERVAL '1' HOUR PRECEDING) AS x FROM e"
 	pairsOfE   = "SELECT e.n * 100 + f.n AS x, e.ts FROM e JOIN f ON e.k = f.k AND f.ts BETWEEN e.ts AND e.ts + INTERVAL '1' MINUTE"
 )
 
@@ -117,6 +118,8 @@ func TestAViewHasTheSameRowsForEveryReader(t *testing.T) {
 		{"allowed_lateness = '2h'", hoursOfE, "1 1 1 1 2 3", "allowed_lateness = '2d'"},
 		{"allowed_lateness = '2d'", hoursOfE, "1 1 1 1 2 4", "allowed_lateness = '1s'"},
 		{"", pairsOfE, "101 1010 202 303 404 505 606 808", "allowed_lateness = '2d'"},
+		{"", framesOfE, "1 1 1 1 1 1 2 2", "allowed_lateness = '2d'"},
+		{"window.every = '1s'", framesOfE, "1 1 1 1 1 1 2 2 3 4", ""},
 		{"window.zone = 'Europe/Zurich'", daysOfE, "1 2 2 4", ""},
 		{"window.offset = '10h'", daysOfE, "1 2 2 3", ""},
 		{"window.inclusive = true", sessionsOf, "1 1 1 1 2 2", ""},
@@ -203,6 +206,7 @@ func TestAReaderThatWouldGetOtherRowsIsRefusedWithTheCause(t *testing.T) {
 		{"consistent = false", countOfE, "start = '2026-01-01T00:00:00Z'", "SELECT x FROM v", "start of r would change the rows of v"},
 		{"consistent = false", daysOfE, "window.zone = 'Asia/Tokyo'", "SELECT x FROM v", "window.zone of r would change the rows of v"},
 		{"consistent = false", daysOfE, "window.offset = '1h'", "SELECT x FROM v", "window.offset of r would change the rows of v"},
+		{"consistent = false", framesOfE, "window.every = '1s'", "SELECT x FROM v", "window.every of r would change the rows of v"},
 		{"consistent = false", firstsOfE, "deduplication.ttl = '1h'", "SELECT x FROM v", "no deduplication of its own"},
 		{"consistent = false", "SELECT e.n AS x FROM e JOIN f USING (k)", "join.ttl = '1h'", "SELECT x FROM v", "join.ttl is not supported with"},
 		{"start = 'latest'", countOfE, "parallelism = 1", "SELECT x FROM v", "it reads v, which has start = 'latest'"},
