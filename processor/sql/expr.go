@@ -198,7 +198,7 @@ func (p *parser) between(at Pos, x Expr, size int) Expr {
 }
 
 // joining has the operators that bind like ||.
-var joining = strings.Fields("|| ~ ~* !~ !~* -> ->> #> #>> @> <@ && ? ?| ?& << <<= >>=")
+var joining = strings.Fields("|| ^@ ~ ~* !~ !~* -> ->> #> #>> @> <@ && ? ?| ?& << <<= >>=")
 
 // bitwise has more of those, which scripts lack.
 var bitwise = strings.Fields("& | #")

@@ -25,7 +25,7 @@ const (
 var chained = map[string]int{
 	"OR": bindsOr, "AND": bindsAnd, "||": bindsJoined, "->": bindsJoined, "->>": bindsJoined, "~": bindsJoined, "~*": bindsJoined,
 	"@>": bindsJoined, "<@": bindsJoined, "&&": bindsJoined, "?": bindsJoined, "?|": bindsJoined, "?&": bindsJoined,
-	"&": bindsJoined, "|": bindsJoined, "#": bindsJoined, "<<": bindsJoined, "<<=": bindsJoined, ">>=": bindsJoined,
+	"&": bindsJoined, "|": bindsJoined, "#": bindsJoined, "^@": bindsJoined, "<<": bindsJoined, "<<=": bindsJoined, ">>=": bindsJoined,
 	"+": bindsSum, "-": bindsSum, "*": bindsProduct, "/": bindsProduct, "%": bindsProduct,
 }
 

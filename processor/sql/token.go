@@ -43,7 +43,7 @@ func (t token) String() string {
 }
 
 // symbols has the longer of two signs with one beginning first.
-var symbols = strings.Fields("!~~* !~~ ~~* ~~ !~* ->> #>> #> @> <@ ?| ?& <<= >>= << :: <= >= <> != == => -> || && !~ ~* ( ) [ ] , ; . + - * / % ^ = < > ~ ? { } : & | # !")
+var symbols = strings.Fields("!~~* !~~ ~~* ~~ !~* ->> #>> #> @> <@ ^@ ?| ?& <<= >>= << :: <= >= <> != == => -> || && !~ ~* ( ) [ ] , ; . + - * / % ^ = < > ~ ? { } : & | # !")
 
 // scanner cuts a text into tokens.
 type scanner struct {

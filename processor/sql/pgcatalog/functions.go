@@ -55,10 +55,7 @@ var Functions = func() map[string]Function {
 		"job_definition":  {Takes: takes(text), Gives: text, Call: jobDefinition},
 		"format":          {Takes: slices.Repeat(takes(text), 1+maxFormatted), Optional: maxFormatted, Nulls: true, Prints: true, Gives: text, Call: format},
 		"quote_ident":     pure(takes(text), text, func(args []crdt.Value) crdt.Value { return crdt.Text(quote(args[0].Text())) }),
-		"quote_literal":   pure(takes(text), text, func(args []crdt.Value) crdt.Value { return crdt.Text(literal(args[0])) }),
 		"parse_ident":     pure(takes(text), array, func(args []crdt.Value) crdt.Value { return texts(namesIn(args[0].Text())...) }),
-		"array_lower":     pure(takes(array, integer), integer, func(args []crdt.Value) crdt.Value { return arrayEnd(args, 1) }),
-		"array_upper":     pure(takes(array, integer), integer, func(args []crdt.Value) crdt.Value { return arrayEnd(args, math.MaxInt) }),
 		"current_schemas": pure(takes(boolean), array, currentSchemas),
 		"pg_size_pretty":  pure(takes(sqltype.Type{Kind: sqltype.Float}), text, prettySize),
 
@@ -136,18 +133,6 @@ func currentSchemas(args []crdt.Value) crdt.Value {
 		return texts(system, Public)
 	}
 	return texts(Public)
-}
-
-// arrayEnd returns the length of an array, up to most. It is null for an empty one, and for another dimension than the first.
-func arrayEnd(args []crdt.Value, most int) crdt.Value {
-	n := 0
-	for range args[0].Items() {
-		n++
-	}
-	if n == 0 || args[1].Int() != 1 {
-		return crdt.Null()
-	}
-	return number(min(n, most))
 }
 
 func prettySize(args []crdt.Value) crdt.Value {

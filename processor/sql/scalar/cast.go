@@ -206,7 +206,7 @@ func (t *translator) cast(e *sql.Cast) Expr {
 		return Null
 	}
 	if to.IsTime() && len(e.To.Args) > 0 && e.To.Args[0] < 3 {
-		return t.fail(e.To, sql.Unsupported, "date_trunc('second', t), or the type without a precision", "a cast to a time of less than three places is not supported")
+		return t.roundedTime(*e)
 	}
 	if namesLocalTime(e.To) {
 		to.Kind = sqltype.Timestamp
@@ -221,6 +221,16 @@ func (t *translator) cast(e *sql.Cast) Expr {
 		return Call("left", to, x, Whole(int64(e.To.Args[0])))
 	}
 	return x
+}
+
+// roundedTime casts to a time of less than three places. As in PostgreSQL, halves round away from the year 2000.
+func (t *translator) roundedTime(e sql.Cast) Expr {
+	const year2000 = 946684800e6
+	unit := Whole([]int64{1e6, 1e5, 1e4}[e.To.Args[0]])
+	e.To.Args = nil
+	x := t.cast(&e)
+	micros := t.formula(&e, "$3 + ($1 - $3 + CASE WHEN $1 < $3 THEN -$2 ELSE $2 END / 2) / $2 * $2", ticks(x, x.Type.Widened()), unit, Whole(year2000))
+	return timestamp(Type{Kind: x.Type.Kind}, micros, Quoted("us"))
 }
 
 // IsPadded reports whether a type is CHAR, in which spaces at the end mean nothing.

@@ -24,6 +24,7 @@ var collectionFunctions = map[string]function{
 	"map":            {"MAP[key, value, ...]", nil, 0, mapOf},
 	"array_length":   {"array_length(array)", []Kind{List, Int}, 1, arrayLength},
 	"array_upper":    {"array_upper(array, 1)", []Kind{List, Int}, 0, arrayLength},
+	"array_lower":    {"array_lower(array, 1)", nil, 0, abbreviates(2, "CASE WHEN array_upper($1, $2) > 0 THEN 1 END")},
 	"subarray":       {"array[from:to]", []Kind{List, Int, Int}, 0, subarray},
 	"array_contains": {"array_contains(array, x)", []Kind{List, Any}, 0, arraySearch},
 	"array_cat":      {"array_cat(array, array)", nil, 0, arrayCat},

@@ -83,6 +83,9 @@ func init() {
 		"num_nulls":    {"num_nulls(x, y, ...)", nil, 0, counting("IS NULL")},
 		"num_nonnulls": {"num_nonnulls(x, y, ...)", nil, 0, counting("IS NOT NULL")},
 	}
+	for _, name := range []string{"text", "bool", "int2", "int4", "int8", "float4", "float8"} {
+		functions[name] = function{name + "(x)", nil, 0, abbreviates(1, "$1::"+name)}
+	}
 	maps.Copy(functions, numberFunctions)
 	maps.Copy(functions, spellingFunctions)
 	maps.Copy(functions, bytesFunctions)
@@ -112,8 +115,10 @@ var lacking = map[string]string{
 	"any": onlyEquality, "all": onlyEquality,
 	"random":         "a function of the record: results depend on the log alone",
 	"regexp_matches": "regexp_match(s, 'pattern')", "jsonb_path_query": "jsonb_path_query_array(s, 'path')",
-	"age":     "a - b; or extract(year FROM age(a, b)), or month",
-	"dateadd": "timestampadd(DAY, 1, t)", "datediff": "timestampdiff(DAY, earlier, later)",
+	"age":       "a - b; or extract(year FROM age(a, b)), or month",
+	"to_number": "a cast, such as replace(s, ',', '')::numeric", "hashtext": "md5(s)",
+	"gen_random_uuid": "md5(id::text)::uuid: results depend on the log alone",
+	"dateadd":         "timestampadd(DAY, 1, t)", "datediff": "timestampdiff(DAY, earlier, later)",
 	"time_bucket": "date_bin(INTERVAL '5' MINUTE, t, '2000-01-03')",
 }
 

@@ -90,7 +90,8 @@ func (t *translator) ofFields(at sql.Node, f intervalFields) Expr {
 	if micros.IsZero() {
 		micros = Whole(0)
 	}
-	return t.withDays(Infix(Infix(days, "*", Whole(microsPerDay), integers), "+", micros, integers), days)
+	total := Infix(Infix(days, "*", Whole(microsPerDay), integers), "+", micros, integers)
+	return t.withDays(total, Choice(IsNull(micros), Null, days, integers))
 }
 
 func makeInterval(t *translator, c *sql.Call, _ []Expr) Expr {

@@ -58,6 +58,9 @@ func (t *translator) binary(e *sql.Binary) Expr {
 	case "LIKE":
 		x, y := both(Text)
 		return Call("like", boolean, x, y)
+	case "^@":
+		x, y := both(Text)
+		return Infix(x, "startsWith", y, boolean)
 	case "ILIKE":
 		x, y := both(Text)
 		return Call("like", boolean, Call("lower", x.Type, x), Call("lower", y.Type, y))

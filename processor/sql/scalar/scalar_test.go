@@ -146,11 +146,8 @@ func TestARowIsNotComparedAsOneValue(t *testing.T) {
 	expectRefused(t, "(t, i) = ('2026-01-01', 1)", "(i, j) <> (1, 2)", "(i, s) NOT IN ((1, 'a'), (2, 'b'))", "(i, j) IS NOT NULL", "(i, j) IS DISTINCT FROM ($1, $2)")
 }
 
-func TestACastThatWouldRoundATimeIsRefused(t *testing.T) {
-	expectRefused(t, "t::timestamp(0)", "CAST(s AS TIMESTAMP(2) WITH TIME ZONE)")
-	if _, err := translate("s::timestamp(3)"); err != nil {
-		t.Error(err)
-	}
+func TestACastThatWouldRoundATimeOfDayIsRefused(t *testing.T) {
+	expectRefused(t, "t::time(0)", "CAST(s AS TIME(2))")
 }
 
 func TestAConstantBesideALocalTimeIsLocal(t *testing.T) {

@@ -14,6 +14,8 @@ import (
 var textFunctions = map[string]function{
 	"concat_ws":       {"concat_ws(separator, x, y, ...)", nil, 0, concatWith},
 	"format":          {"format('%s of %s', x, y)", nil, 0, format},
+	"quote_literal":   {"quote_literal(x)", nil, 0, abbreviates(1, quotedLiteral)},
+	"quote_nullable":  {"quote_nullable(x)", nil, 0, abbreviates(1, "coalesce(quote_literal($1), 'NULL')")},
 	"starts_with":     {"starts_with(s, prefix)", []Kind{Text, Text}, 0, startsWith},
 	"split_part":      {"split_part(s, separator, n)", []Kind{Text, Text, Int}, 0, splitPart},
 	"string_to_array": {"string_to_array(s, separator)", []Kind{Text, Text}, 0, as("split", List)},
@@ -27,6 +29,8 @@ var textFunctions = map[string]function{
 	"regexp_replace":  {"regexp_replace(s, 'pattern', 'replacement', 'gi')", nil, 0, regexpReplace},
 }
 
+const quotedLiteral = `CASE WHEN strpos($1::text, '\') > 0 THEN 'E''' ELSE '''' END || replace(replace($1::text, '''', ''''''), '\', '\\') || ''''`
+
 // trimming writes a function that takes only spaces off by default, where a job file's takes all white space.
 func trimming(name string) writer {
 	return func(_ *translator, _ *sql.Call, args []Expr) Expr {
@@ -38,7 +42,7 @@ func concat(t *translator, c *sql.Call, _ []Expr) Expr {
 	return Call("concat", Type{Kind: Text}, t.printed(c.Args)...)
 }
 
-// format takes a constant pattern with %s and %%.
+// format takes a constant pattern with %s, %L and %%.
 func format(t *translator, c *sql.Call, _ []Expr) Expr {
 	pattern, values := t.constant(c.Args[0], "a pattern"), c.Args[1:]
 	var parts []sql.Expr
@@ -52,10 +56,12 @@ func format(t *translator, c *sql.Call, _ []Expr) Expr {
 		case !found:
 			return concatenated(t.printed(parts))
 		case strings.HasPrefix(rest, "%"):
-		case !strings.HasPrefix(rest, "s"):
-			return t.fail(c.Args[0], sql.Unsupported, "%s or %%; round and lpad format numbers", "this format specifier is not supported")
+		case !strings.HasPrefix(rest, "s") && !strings.HasPrefix(rest, "L"):
+			return t.fail(c.Args[0], sql.Unsupported, "%s, %L or %%; round and lpad format numbers", "this format specifier is not supported")
 		case len(values) == 0:
 			return t.fail(c, sql.WrongValue, "a value for each %s", "too few arguments for format()")
+		case strings.HasPrefix(rest, "L"):
+			parts, values = append(parts, sql.Fill(c, "quote_nullable(CASE WHEN $1 IS NOT NULL THEN concat($1) END)", values[0])), values[1:]
 		default:
 			parts, values = append(parts, values[0]), values[1:]
 		}
@@ -84,6 +90,8 @@ func (t *translator) printed(list []sql.Expr) []Expr {
 		switch args[i] = t.expr(arg, Type{Kind: Text}); args[i].Type.Base() {
 		case Timestamptz:
 			args[i] = asText(t.reader.printed(args[i]))
+		case Text:
+			args[i] = printedJSON(args[i])
 		case Bool: // t or f
 			args[i] = Call("left", Type{Kind: Text}, asText(args[i]), Whole(1))
 		}
