@@ -87,9 +87,9 @@ func (p *parser) quantified(op token, x Expr) Expr {
 	if op.is("<") || op.is("<=") || op.is(">") || op.is(">=") {
 		return &Quantified{Pos: op.Pos, Op: op.text, All: t.is("all"), X: x, Of: &Subquery{Pos: t.Pos, Array: true, Query: p.subquery()}}
 	}
-	negated := t.is("all") && (op.is("<>") || op.is("!="))
-	if !negated && (t.is("all") || !op.is("=")) {
-		refuse(t, op.text+" "+strings.ToUpper(t.text), "EXISTS, or a comparison with (SELECT max(x) FROM ...)")
+	negated := !op.is("=")
+	if t.is("all") != negated { // x <> ANY (q) is NOT x = ALL (q)
+		return notIf(negated, &Quantified{Pos: op.Pos, Op: "=", All: true, X: x, Of: &Subquery{Pos: t.Pos, Array: true, Query: p.subquery()}})
 	}
 	return notIf(negated, &Subquery{Pos: op.Pos, In: x, Query: p.subquery()})
 }

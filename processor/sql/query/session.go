@@ -37,7 +37,8 @@ func (c *cutter) sessions(around *sql.Select) (_ func(request) error, err error)
 		keys = lists.Filter(lists.Map(around.GroupBy, func(e sql.Expr) sql.Expr { return c.itemOr(e, around.Items) }), isOfRow)
 	}
 	s := &sessionizer{cutter: c}
-	if s.keys, err = c.rows().sortedBy(keys); err != nil {
+	s.keys, err = c.rows().sortedBy(keys)
+	if err != nil {
 		return nil, err
 	}
 	s.where, err = each(lists.Filter(sql.Conjuncts(around.Where), isOfRow), func(e sql.Expr) (*condition, error) { return c.conjunct(e, "WHERE") })

@@ -58,7 +58,8 @@ func windowOf(call *sql.Window) (w keyspace.Window, _ error) {
 		w.Every = lengths[0]
 	}
 	if len(lengths) > form.lengths {
-		if w.Offset = lengths[form.lengths]; w.Offset < 0 {
+		w.Offset = lengths[form.lengths]
+		if w.Offset < 0 {
 			w.Offset += w.Period()
 		}
 	}
@@ -108,7 +109,8 @@ func (l *level) windowed(f *sql.From) (*table, error) {
 		return nil, err
 	}
 	c.input, c.visible = n.table, n.names
-	if c.time, err = c.rows().result(sql.Reference(f.Window.Time)); err != nil {
+	c.time, err = c.rows().result(sql.Reference(f.Window.Time))
+	if err != nil {
 		return nil, err
 	}
 	if !c.time.Type.IsTime() {

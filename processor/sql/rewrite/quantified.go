@@ -16,7 +16,10 @@ func (sc *Scope) quantified(e *sql.Quantified) transpile.Typed {
 	if (e.Op[0] == '>') == e.All {
 		extreme = "max($1)"
 	}
-	compared := &sql.Binary{Pos: e.Pos, Op: e.Op, X: e.X, Y: aggregateOf(rows, extreme)}
+	var compared sql.Expr = &sql.Binary{Pos: e.Pos, Op: e.Op, X: e.X, Y: aggregateOf(rows, extreme)}
+	if e.Op == "=" { // it is = ALL, since = ANY is IN
+		compared = sql.Fill(e, "$1 = $2 AND $1 = $3", e.X, aggregateOf(rows, "min($1)"), aggregateOf(rows, "max($1)"))
+	}
 	hasValue := aggregateOf(rows, "coalesce(bool_or($1 IS NOT NULL), false)")
 	hasNull := aggregateOf(rows, "coalesce(bool_or($1 IS NULL), false)")
 	if e.All {

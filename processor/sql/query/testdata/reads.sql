@@ -127,3 +127,13 @@ SELECT m[2] FROM regexp_matches('a1 b2', '([a-z])([0-9])', 'g') m
 SELECT * FROM unnest(ARRAY[1, 2, 3], ARRAY['a']) WITH ORDINALITY AS u (n, s, place)
 SELECT count(*), (SELECT max(e::int) FROM jsonb_array_elements_text(jsonb_build_array("shopId", 2)) e) FROM plans GROUP BY "shopId" ORDER BY 1, 2
 /* wrong */ SELECT * FROM jsonb_to_record('{}')
+
+-- DISTINCT and LIMIT after clauses that a view rewrites
+SELECT DISTINCT ON (country) total FROM sales ORDER BY country, window_start DESC, total LIMIT 3 OFFSET 1
+SELECT DISTINCT ON (1) country, * FROM plans ORDER BY 1 DESC, "shopId", total, share, window_start, complete LIMIT 2
+SELECT DISTINCT count(*) > 12 FROM sales GROUP BY ROLLUP (country) ORDER BY 1
+SELECT DISTINCT ON (complete) complete, country FROM sales GROUP BY CUBE (complete, country) ORDER BY complete, count(*) DESC, country
+SELECT country FROM sales GROUP BY ROLLUP (country) ORDER BY sum(total) DESC, country DESC LIMIT 3
+SELECT sum(DISTINCT "shopId") FROM sales GROUP BY window_start ORDER BY count(*), max(window_start) LIMIT 2
+SELECT DISTINCT max(total), s.complete FROM sales s GROUP BY country, complete ORDER BY max(total) DESC, complete LIMIT 4
+SELECT country, total = ALL (SELECT total FROM refunds r WHERE r.country = p.country), total <> ANY (SELECT total FROM refunds WHERE total > 1) FROM plans p ORDER BY 1, 2, 3
