@@ -44,7 +44,7 @@ steps:
       processor/sql/transpile, processor/sql/query, processor/sql/scalar, processor/sqljob, region/api/pgwire, jepsen/cases]
     paths: [processor/expr, processor/plan, processor/decode]
   - name: compose
-    seconds: 400
+    seconds: 320
     packages: [jepsen/compose]
     paths: [processor/sql, processor/sqljob, processor/job, processor/plan, processor/rows, processor/bounded, region/api/ddl, docs/reference/sql-limits.md]
   - name: commands

@@ -2,12 +2,15 @@ package compose
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"os"
+	"runtime/debug"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -16,7 +19,10 @@ import (
 	"github.com/watershed-db/watershed/processor/sql/query"
 )
 
-var every = flag.Int("every", 0, "run only one in so many of the combinations of several operators")
+var (
+	every = flag.Int("every", 0, "run only one in so many of the combinations of several operators")
+	only  = flag.String("way", "", "run only the ways whose names contain this, such as 'as a view in UTC'")
+)
 
 // sampled is the default of -every without WATERSHED_LONG.
 const sampled = 100
@@ -30,7 +36,7 @@ type result struct {
 
 type column struct {
 	name string
-	oid  uint32 // of its type; 0 if that is not known
+	oid  uint32 // of its type
 }
 
 // line returns a row as a text that is the same for equal values.
@@ -43,10 +49,10 @@ func line(row []crdt.Value) string {
 	}), " ")
 }
 
-// differs returns how a result differs from PostgreSQL's, or "".
-func (r result) differs(want result) string {
-	if !slices.EqualFunc(r.columns, want.columns, func(a, b column) bool { return a.name == b.name && cmp.Or(a.oid, b.oid) == b.oid }) {
-		return fmt.Sprintf("the columns and their types' oids are %v, want %v", r.columns, want.columns)
+// compare returns how a result differs from PostgreSQL's, or nil.
+func (r result) compare(want result) error {
+	if !slices.Equal(r.columns, want.columns) {
+		return fmt.Errorf("the columns and their types' oids are %v, want %v", r.columns, want.columns)
 	}
 	surplus := map[string]int{}
 	for _, row := range r.rows {
@@ -62,13 +68,13 @@ func (r result) differs(want result) string {
 		}
 	}
 	if lines == nil {
-		return ""
+		return nil
 	}
 	lines = lines[:min(len(lines), 6)]
 	if r.notes != nil {
 		lines = append(lines, r.notes.Error())
 	}
-	return fmt.Sprintf("%d rows, want %d, such as\n%s", len(r.rows), len(want.rows), strings.Join(lines, "\n"))
+	return fmt.Errorf("%d rows, want %d, such as\n%s", len(r.rows), len(want.rows), strings.Join(lines, "\n"))
 }
 
 func TestOperatorsCompose(t *testing.T) {
@@ -76,8 +82,11 @@ func TestOperatorsCompose(t *testing.T) {
 	if *every == 0 && os.Getenv(long.Env) == "1" {
 		step = 1
 	}
-	postgres, rejected := startOracle(t), readLimits(t)
-	r := &runner{topics: writeTopics(t), deployment: startDeployment(t), firstViews: map[string][]byte{}}
+	defer debug.SetGCPercent(debug.SetGCPercent(400)) // translations make much garbage, and the heap is small
+	postgres, rejected, topics := startOracle(t), readLimits(t), writeTopics(t)
+	runners := lists.Map(zones, func(zone string) *runner {
+		return &runner{zone: zone, topics: topics, deployment: startDeployment(t), firstViews: map[string][]byte{}}
+	})
 	all := combinations()
 	ran, empty := 0, 0
 	for _, c := range all {
@@ -86,42 +95,65 @@ func TestOperatorsCompose(t *testing.T) {
 		}
 		t.Run(c.String(), func(t *testing.T) {
 			ran++
-			r.results = map[string]result{}
-			for _, zone := range zones {
-				want := postgres.result(t, c, zone)
+			outcomes := make([][]outcome, len(runners))
+			var wg sync.WaitGroup
+			defer wg.Wait()
+			for i, r := range runners {
+				want := postgres.result(t, c, r.zone)
 				if len(want.rows) == 0 {
 					empty++
 				}
-				if !t.Failed() { // one zone's differences are enough
-					r.check(t, c, zone, want, rejected)
-				}
+				wg.Go(func() { outcomes[i] = r.tryAll(t.Context(), c, want) })
 			}
+			wg.Wait()
+			report(t, c, slices.Concat(outcomes...), rejected)
 		})
 	}
-	rejected.report(t, ran == len(all))
+	rejected.report(t, ran == len(all) && *only == "")
 	if ran >= sampled && empty > ran*len(zones)/10 {
 		t.Errorf("%d results of %d combinations are empty, and so show little", empty, ran)
 	}
 }
 
-// check runs a combination in each way.
-func (r *runner) check(t *testing.T, c combination, zone string, want result, rejected *rejections) {
-	failed := map[string][]string{} // the ways, by what is wrong
+// outcome is what has come of one way in one zone.
+type outcome struct {
+	way
+	zone string
+	err  error // a rejection, a failure, or how the result differs
+}
+
+func (o outcome) String() string { return o.name + " in " + o.zone }
+
+// tryAll runs a combination in each way.
+func (r *runner) tryAll(ctx context.Context, c combination, want result) (outcomes []outcome) {
+	r.results = map[string]result{}
 	for _, w := range ways {
-		if len(c) < w.depth || (zone != "UTC" && w.limits != "Queries") {
+		o := outcome{way: w, zone: r.zone}
+		if len(c) < w.depth || !strings.Contains(o.String(), *only) {
 			continue
 		}
-		got, err := w.run(r, t.Context(), c, zone)
-		if _, ok := errors.AsType[rejection](err); ok {
-			rejected.add(w, c, err)
-		} else if err != nil {
-			failed[err.Error()] = append(failed[err.Error()], w.name)
-		} else if diff := got.differs(want); diff != "" {
-			failed[diff] = append(failed[diff], w.name)
+		got, err := w.run(r, ctx, c)
+		if err == nil {
+			err = got.compare(want)
+		}
+		o.err = err
+		outcomes = append(outcomes, o)
+	}
+	return outcomes
+}
+
+// report fails once for each thing that is wrong with a combination, and notes its rejections.
+func report(t *testing.T, c combination, outcomes []outcome, rejected *rejections) {
+	failed := map[string][]string{}
+	for _, o := range outcomes {
+		if _, ok := errors.AsType[rejection](o.err); ok {
+			rejected.add(o.way, c, o.err)
+		} else if o.err != nil {
+			failed[o.err.Error()] = append(failed[o.err.Error()], o.String())
 		}
 	}
 	for _, wrong := range lists.SortedKeys(failed) {
-		t.Errorf("in %s, %s: %s", zone, strings.Join(failed[wrong], ", "), wrong)
+		t.Errorf("%s: %s", strings.Join(failed[wrong], ", "), wrong)
 	}
 	if len(failed) > 0 {
 		t.Log(c.text(0, len(c), "events"))

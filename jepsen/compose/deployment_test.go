@@ -43,7 +43,8 @@ func startDeployment(t *testing.T) *deployment {
 	watershedv1.RegisterJobServiceServer(server, jobService{deployment: d})
 	go func() { _ = server.Serve(listener) }() // it ends with Stop
 	t.Cleanup(server.Stop)
-	if d.client, err = client.New([]string{listener.Addr().String()}); err != nil {
+	d.client, err = client.New([]string{listener.Addr().String()})
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { d.client.Close() })
@@ -59,7 +60,7 @@ func (d *deployment) run(ctx context.Context, text, zone string) error {
 	if err != nil {
 		return err
 	}
-	session := ddl.Session{API: ddl.API{Client: d.client}, Notice: func(string) {}, Warn: func(string) {}}
+	session := ddl.Session{API: ddl.API{Client: d.client}, Zone: zone, Notice: func(string) {}, Warn: func(string) {}}
 	for _, s := range statements {
 		if err := session.Run(ctx, s); err != nil {
 			return err

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -58,10 +59,13 @@ func readLimits(t *testing.T) *rejections {
 	return r
 }
 
+// inOtherView matches the place of a mistake that is not in the client's own statement.
+var inOtherView = regexp.MustCompile(`^job \w+:\d+:\d+: `)
+
 // textOf returns what an error says, without its place and its advice.
 func textOf(err error) string {
 	if e, ok := errors.AsType[*sql.Error](err); ok {
-		return e.What
+		return inOtherView.ReplaceAllString(e.What, "")
 	}
 	if mistakes, ok := errors.AsType[strict.ErrorList](err); ok {
 		return mistakes[0].What
@@ -133,10 +137,10 @@ var examples = map[string][]string{
 }
 
 func TestEachLimitOnThePageHasAnExample(t *testing.T) {
-	page, r := readLimits(t), &runner{topics: writeTopics(t), results: map[string]result{}}
+	page, r := readLimits(t), &runner{zone: "UTC", topics: writeTopics(t), results: map[string]result{}}
 	for _, w := range ways[:2] {
 		for _, text := range examples[w.limits] {
-			if _, err := w.run(r, t.Context(), combination{{sql: text}}, "UTC"); err == nil || !page.meet(w, err) {
+			if _, err := w.run(r, t.Context(), combination{{sql: text}}); err == nil || !page.meet(w, err) {
 				t.Errorf("%s %s gives an error that %s lacks, or none: %v", text, w.name, limitsPage, err)
 			}
 		}

@@ -79,6 +79,9 @@ var operators = [][]operator{{
 	{name: "dense_rank", sql: `SELECT id, k, v, ts FROM (SELECT *, dense_rank() OVER (PARTITION BY k ORDER BY v) AS place FROM {in} i) r WHERE place <= 2`},
 	{name: "qualify", sql: `SELECT id, k, v, ts FROM {in} i QUALIFY rank() OVER (PARTITION BY k ORDER BY v) <= 3`,
 		postgres: `SELECT id, k, v, ts FROM (SELECT *, rank() OVER (PARTITION BY k ORDER BY v) AS place FROM {in} i) r WHERE place <= 3`},
+	{name: "qualify_limit", sql: `SELECT DISTINCT * FROM {in} i QUALIFY rank() OVER (PARTITION BY k ORDER BY v) <= 4 ORDER BY v, id, ts, k LIMIT 10`,
+		postgres: `SELECT DISTINCT id, k, v, ts FROM (SELECT *, rank() OVER (PARTITION BY k ORDER BY v) AS place FROM {in} i) r
+			WHERE place <= 4 ORDER BY v, id, ts, k LIMIT 10`},
 	{name: "limit", sql: `SELECT id, k, v, ts FROM {in} i ORDER BY v, id, ts, k LIMIT 12`},
 }, {
 	{name: "running_sum", sql: `SELECT id, k, (sum(v) OVER (PARTITION BY k ORDER BY ts))::bigint AS v, ts FROM {in} i`},

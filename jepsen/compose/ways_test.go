@@ -30,7 +30,7 @@ type way struct {
 	depth int
 	// limits is the heading under which the page of limits lists its rejections.
 	limits string
-	run    func(*runner, context.Context, combination, string) (result, error)
+	run    func(*runner, context.Context, combination) (result, error)
 }
 
 var ways = []way{
@@ -45,13 +45,14 @@ type rejection struct{ error }
 
 func (r rejection) Unwrap() error { return r.error }
 
-// runner runs combinations over the test's records.
+// runner runs combinations over the test's records, in one time zone.
 type runner struct {
+	zone       string
 	topics     string // a directory with their files
 	deployment *deployment
 	// results has those of the job files of one combination. Most ways give the same file.
 	results map[string]result
-	// firstViews has the files of views that read no other, by zone and statement. Many combinations begin with each.
+	// firstViews has the files of views that read no other, by their statements. Many combinations begin with each.
 	firstViews map[string][]byte
 }
 
@@ -83,27 +84,28 @@ func (relations) FindFunction(_ context.Context, name string) (*sql.CreateFuncti
 
 var sources = relations{clicks(), events(), users()}
 
-func (*runner) asQuery(ctx context.Context, c combination, zoneName string) (r result, _ error) {
+func (r *runner) asQuery(ctx context.Context, c combination) (out result, _ error) {
 	statements, err := sql.Parse(c.text(0, len(c), "events"))
 	if err != nil {
-		return r, rejection{err}
+		return out, rejection{err}
 	}
 	q, err := query.Prepare(ctx, sources, statements[0].(*sql.Select), nil)
 	if err != nil {
-		return r, rejection{err}
+		return out, rejection{err}
 	}
-	r.columns = lists.Map(q.Columns, func(c query.Column) column { return column{c.Name, pgcatalog.TypeOf(c.Type).OID} })
+	out.columns = lists.Map(q.Columns, func(c query.Column) column { return column{c.Name, pgcatalog.TypeOf(c.Type).OID} })
 	session := query.Session{Now: nowAsTime()}
-	if session.Zone, err = zone.Load(zoneName); err != nil {
-		return r, err
+	session.Zone, err = zone.Load(r.zone)
+	if err != nil {
+		return out, err
 	}
 	for row, err := range q.Rows(ctx, session, nil) {
 		if err != nil {
-			return r, err
+			return out, err
 		}
-		r.rows = append(r.rows, line(row))
+		out.rows = append(out.rows, line(row))
 	}
-	return r, nil
+	return out, nil
 }
 
 func nowAsTime() time.Time {
@@ -115,17 +117,25 @@ func view(name, query string) string {
 	return "CREATE MATERIALIZED VIEW " + name + " AS " + query + ";\n"
 }
 
-func (r *runner) asView(ctx context.Context, c combination, zone string) (result, error) {
-	return r.ofFile(ctx, view("result", c.text(0, len(c), "events")), zone)
+// viewInZone is view for a file, which has no session and so names the time zone.
+func (r *runner) viewInZone(name, query string) string {
+	if r.zone != "UTC" {
+		name += " WITH (time_zone = '" + r.zone + "')"
+	}
+	return view(name, query)
 }
 
-func (r *runner) asTwoViews(ctx context.Context, c combination, zone string) (result, error) {
+func (r *runner) asView(ctx context.Context, c combination) (result, error) {
+	return r.ofFile(ctx, r.viewInZone("result", c.text(0, len(c), "events")))
+}
+
+func (r *runner) asTwoViews(ctx context.Context, c combination) (result, error) {
 	cut := 1 + c.hash()%(len(c)-1)
-	return r.ofFile(ctx, view("lower", c.text(0, cut, "events"))+view("result", c.text(cut, len(c), "lower")), zone)
+	return r.ofFile(ctx, r.viewInZone("lower", c.text(0, cut, "events"))+r.viewInZone("result", c.text(cut, len(c), "lower")))
 }
 
 // ofFile returns the rows of the view named result.
-func (r *runner) ofFile(ctx context.Context, views, zone string) (result, error) {
+func (r *runner) ofFile(ctx context.Context, views string) (result, error) {
 	files, err := sqljob.OpenAll("views.sql", []byte(declarations+views), nil)
 	if err != nil {
 		return result{}, rejection{err}
@@ -138,7 +148,7 @@ func (r *runner) ofFile(ctx context.Context, views, zone string) (result, error)
 }
 
 // byStatements creates a materialized view for each operator, as a client of the SQL port does.
-func (r *runner) byStatements(ctx context.Context, c combination, zone string) (result, error) {
+func (r *runner) byStatements(ctx context.Context, c combination) (result, error) {
 	r.deployment.dropJobs()
 	in := "events"
 	for i := range c {
@@ -147,12 +157,12 @@ func (r *runner) byStatements(ctx context.Context, c combination, zone string) (
 			name = "result"
 		}
 		statement := view(name, c.text(i, i+1, in))
-		if file := r.firstViews[zone+statement]; file != nil {
+		if file := r.firstViews[statement]; file != nil {
 			r.deployment.put(name, file)
-		} else if err := r.deployment.run(ctx, statement, zone); err != nil {
+		} else if err := r.deployment.run(ctx, statement, r.zone); err != nil {
 			return result{}, rejection{err}
 		} else if i == 0 {
-			r.firstViews[zone+statement] = r.deployment.file(name)
+			r.firstViews[statement] = r.deployment.file(name)
 		}
 		in = name
 	}
@@ -207,7 +217,7 @@ func (r *runner) compute(ctx context.Context, p *plan.Plan) (out result, _ error
 			return out, fmt.Errorf("the view's column %s is none of %v", name, members)
 		}
 		places = append(places, slices.Index(members, name))
-		out.columns = append(out.columns, column{name: name})
+		out.columns = append(out.columns, column{name, pgcatalog.TypeOf(p.ColumnTypes()[name]).OID})
 	}
 	err = run.Rows(func(row *rows.Row) error {
 		values := slices.Concat(row.KeyValues, row.Values)
