@@ -66,7 +66,7 @@ steps:
   - name: parity
     seconds: 50
     packages: [jepsen/internal/parity]
-    paths: [jepsen/internal/scenario, processor/sql/dialect, processor/sql/rewrite, processor/sqljob, processor/plan, processor/rows, region/flow/emission, region/flow/feeding,
+    paths: [jepsen/internal/scenario, processor/sql/dialect, processor/sql/rewrite, processor/sql/bind, processor/sql/logical, processor/sqljob, processor/plan, processor/rows, region/flow/emission, region/flow/feeding,
       region/shard/outbox]
   - name: edits
     seconds: 300

@@ -38,6 +38,18 @@ func Filter[E any](list []E, match func(E) bool) (out []E) {
 	return out
 }
 
+// Partition returns the elements that don't match, and those that do.
+func Partition[E any](list []E, match func(E) bool) (rest, matching []E) {
+	for _, e := range list {
+		if match(e) {
+			matching = append(matching, e)
+		} else {
+			rest = append(rest, e)
+		}
+	}
+	return rest, matching
+}
+
 // Find returns the first element that matches, or the zero value and false.
 func Find[E any](list []E, match func(E) bool) (found E, ok bool) {
 	if i := slices.IndexFunc(list, match); i >= 0 {

@@ -271,7 +271,7 @@ var may = map[string][]string{
 	"cmd/watershed/internal/consume":  {"crdt", "processor/output", "internal/schema", "log", "processor/schemaregistry", "processor/decode"},
 	"cmd/watershed/internal/draft":    {"crdt", "internal/strict", "processor/times", "log", "processor/decode", "processor/job", "processor/sql", "processor/money"},
 	"cmd/watershed/internal/rowdiff":  {"processor/output", "crdt", "processor/apivalue", "keyspace", "processor/job", "proto", "proto/client"},
-	"processor/sqljob":                {"internal/sinks", "crdt", "processor/sql/rewrite", "processor/sql/dialect", "processor/sql/transpile", "internal/recordformat", "internal/zone", "processor/sourcemap", "processor/sql", "processor/sql/scalar", "internal/strict", "processor/job", "processor/plan"},
+	"processor/sqljob":                {"internal/sinks", "crdt", "processor/sql/rewrite", "processor/sql/bind", "processor/sql/logical", "processor/sql/dialect", "processor/sql/transpile", "internal/recordformat", "internal/zone", "processor/sourcemap", "processor/sql", "processor/sql/scalar", "internal/strict", "processor/job", "processor/plan"},
 	"processor/sqljob/project":        {"processor/sql/rewrite", "internal/strict", "processor/sourcemap", "processor/sql", "processor/sql/dialect", "processor/sql/scalar", "processor/sqljob"},
 	"processor/sql/dialect":           {"processor/sql/rewrite", "internal/sinks", "internal/recordformat", "internal/strict", "internal/zone", "processor/sql", "processor/sql/transpile", "processor/sql/scalar"},
 	"cmd/watershed/internal/sqlshell": {"crdt", "processor/sql", "processor/sql/query", "internal/strict", "processor/output"},
@@ -324,6 +324,8 @@ var may = map[string][]string{
 	"processor/rows/internal/rowstest": {"processor/rows", "processor/rows/join", "processor/rows/over", "processor/record", "processor/plan", "crdt"},
 
 	"processor/sql/rewrite":   {"processor/job", "processor/sql", "processor/sql/transpile", "processor/sql/scalar", "internal/strict"},
+	"processor/sql/bind":      {"processor/job", "processor/plan", "processor/sql", "processor/sql/logical", "processor/sql/rewrite", "processor/sql/scalar", "internal/strict"},
+	"processor/sql/logical":   {"processor/sql", "processor/sql/scalar", "internal/strict"},
 	"processor/sql/transpile": {"processor/sql", "internal/strict"},
 
 	"processor/sourcemap": {"internal/strict"},
@@ -514,7 +516,7 @@ func allows(entry, room string) bool {
 }
 
 func TestNoPackageHasABannedImport(t *testing.T) {
-	pure := []string{"region/shard/cut", "processor/guarantee", "region/api/summary", "region/api/history", "processor/times", "region/wan/digest", "internal/sinks", "processor/sql/scalar", "processor/sql/rewrite", "crdt", "crdt/table", "internal/mutant", "processor/job", "processor/sqljob", "processor/decimal", "processor/expr", "processor/plan", "processor/record", "processor/rows", "processor/rows/join", "processor/rows/over", "processor/frame", "processor/pairing", "processor/decode", "region/raft/placement", "region/shard", "region/shard/tables", "region/shard/outbox", "region/shard/ownedlog",
+	pure := []string{"region/shard/cut", "processor/guarantee", "region/api/summary", "region/api/history", "processor/times", "region/wan/digest", "internal/sinks", "processor/sql/scalar", "processor/sql/rewrite", "processor/sql/bind", "processor/sql/logical", "crdt", "crdt/table", "internal/mutant", "processor/job", "processor/sqljob", "processor/decimal", "processor/expr", "processor/plan", "processor/record", "processor/rows", "processor/rows/join", "processor/rows/over", "processor/frame", "processor/pairing", "processor/decode", "region/raft/placement", "region/shard", "region/shard/tables", "region/shard/outbox", "region/shard/ownedlog",
 		"failover/election", "failover/ownedtable", "cmd/watershed/internal/draft"}
 	for _, s := range sources(t) {
 		for _, path := range s.imports() {
@@ -546,7 +548,7 @@ func TestOnlyWiringAndToolsImportKafka(t *testing.T) {
 }
 
 func TestPurePackagesReadNoClock(t *testing.T) {
-	pure := []string{"processor/guarantee", "region/api/demand", "region/api/summary", "region/api/history", "region/jobs/switching", "processor/times", "internal/sinks", "processor/sql/scalar", "processor/sql/rewrite", "crdt", "crdt/table", "processor",
+	pure := []string{"processor/guarantee", "region/api/demand", "region/api/summary", "region/api/history", "region/jobs/switching", "processor/times", "internal/sinks", "processor/sql/scalar", "processor/sql/rewrite", "processor/sql/bind", "processor/sql/logical", "crdt", "crdt/table", "processor",
 		"processor/migrate", "processor/migrate/retired", "processor/outcome", "processor/money", "processor/input", "processor/internal/column", "processor/internal/view", "processor/internal/evaluator", "processor/internal/fieldstats", "processor/batch", "processor/operator", "processor/batcher", "processor/relay",
 		"processor/job", "processor/sqljob", "processor/decimal", "processor/expr", "processor/plan", "processor/record", "processor/rows", "processor/rows/join", "processor/rows/over", "processor/frame", "processor/pairing", "processor/decode", "region/shard/tables", "region/shard/outbox", "region/shard/ownedlog", "failover/election", "failover/ownedtable", "cmd/watershed/internal/draft"}
 	for _, s := range sources(t) {

@@ -15,9 +15,6 @@ type Over struct {
 	Frame       *Frame // nil without
 	IgnoreNulls bool   // these words stand before OVER
 
-	// Within is 0, or how many milliseconds back ROW_NUMBER() counts rows. It has no syntax: the planner sets it.
-	Within int64
-
 	Base Name // the window that it names; Text is "" without
 }
 

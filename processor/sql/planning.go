@@ -3,6 +3,9 @@ package sql
 import (
 	"cmp"
 	"slices"
+	"strconv"
+
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 // This file has what the planners of jobs and of reads both ask of a tree.
@@ -69,3 +72,71 @@ func HasPart(whole Expr, matches func(Expr) bool) (found bool) {
 func (s *Select) SelectsOver() bool {
 	return slices.ContainsFunc(s.Items, func(item Item) bool { return HasPart(item.Expr, HasOver) })
 }
+
+// WholeNumber returns the value of an integer of 32 bits that is written out.
+func WholeNumber(e Expr) (int64, bool) {
+	l, ok := e.(*Literal)
+	if !ok || l.Kind != Number {
+		return 0, false
+	}
+	n, err := strconv.ParseInt(l.Text, 10, 32)
+	return n, err == nil
+}
+
+// Conjunction joins conditions by AND. It returns nil for none.
+func Conjunction(list []Expr) (all Expr) {
+	for _, e := range list {
+		all = And(all, e)
+	}
+	return all
+}
+
+// Equality returns the operands of x = y.
+func Equality(e Expr) (x, y Expr, ok bool) {
+	if b, ok := e.(*Binary); ok && b.Op == "=" {
+		return b.X, b.Y, true
+	}
+	return nil, nil, false
+}
+
+// FirstPart returns the first part of an expression that matches, or nil.
+func FirstPart(e Expr, matches func(Expr) bool) (found Expr) {
+	Walk(e, func(part Expr) bool {
+		if found == nil && matches(part) {
+			found = part
+		}
+		return found == nil
+	})
+	return found
+}
+
+// IndexOf returns the position of the first expression in a list that is Equal to e, or -1.
+func IndexOf(list []Expr, e Expr) int {
+	return slices.IndexFunc(list, func(other Expr) bool { return Equal(other, e) })
+}
+
+// Expressions returns those of some items.
+func Expressions(items []Item) []Expr {
+	return lists.Map(items, func(item Item) Expr { return item.Expr })
+}
+
+// CallAt returns a call at the place of a node.
+func CallAt(at Node, name string, args ...Expr) *Call {
+	return &Call{Pos: at.Place(), Name: name, Args: args}
+}
+
+// Infix returns x op y, at the place of x.
+func Infix(x Expr, op string, y Expr) Expr { return &Binary{Pos: x.Place(), Op: op, X: x, Y: y} }
+
+// IsNotNull returns e IS NOT NULL.
+func IsNotNull(e Expr) Expr {
+	return &Unary{Pos: e.Place(), Op: "NOT", X: &Unary{Pos: e.Place(), Op: "IS NULL", X: e}}
+}
+
+// Whole returns an integer at the place of a node.
+func Whole(at Node, n int64) Expr {
+	return &Literal{Pos: at.Place(), Kind: Number, Text: strconv.FormatInt(n, 10)}
+}
+
+// True returns that constant at the place of a node.
+func True(at Node) Expr { return &Literal{Pos: at.Place(), Kind: Bool, Text: "true"} }

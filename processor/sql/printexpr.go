@@ -91,6 +91,8 @@ func (p printer) primary(e Expr) string {
 		return spellInterval(e)
 	case *Column:
 		return strings.Join(lists.Map(e.Path, spell), ".")
+	case *Ref:
+		return fmt.Sprint(e.To)
 	case *Star:
 		return when(e.Of.Text != "", spell(e.Of)+".") + "*"
 	case *Param:
@@ -165,3 +167,6 @@ func (p printer) bound(b Bound) string {
 	}
 	return when(b.Distance == nil, "UNBOUNDED") + p.operand(b.Distance, bindsJoined) + when(b.Side < 0, " PRECEDING") + when(b.Side > 0, " FOLLOWING")
 }
+
+// FormatExpr returns an expression as text. A Ref is printed as what it points to.
+func FormatExpr(e Expr) string { return printer{}.expr(e) }

@@ -1,11 +1,11 @@
 package sqljob
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/logical"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -48,21 +48,18 @@ func (s *stage) extent(known map[*stage]extent) extent {
 	return known[s]
 }
 
-// keyOfKeyless returns the conditions that give a key to a join in which an earlier try has found none, or nil. loose says that the
-// join may also run without one.
-func (p *planner) keyOfKeyless(j *sql.Join, sides [2]*operand, open []*conditions) (on sql.Expr, loose bool, err error) {
-	if sql.HasPart(j.On, isNearestOf) { // each bucket would have a nearest row
-		return nil, true, nil
-	}
-	if !p.choices.keyless[j.Pos] {
-		return nil, false, nil
-	}
-	all := []*conditions{newConditions(j.On, slices.Concat(sides[0].names, sides[1].names))}
-	if j.Type == "inner" {
-		all = append(all, open...)
-	}
-	if alternatives := alternativesOf(all, sides[0], sides[1]); alternatives != nil {
-		on, err = p.keyOfAlternatives(j, sides, alternatives)
+// lacksKey reports whether a join would have all its rows on one shard, although both sides may have many.
+func lacksKey(n *logical.Join, m logical.Matching, sides [2]*operand) bool {
+	a, b := sides[0].rows, sides[1].rows
+	sharesWindows := m.Window != nil && (a.in.before != nil || b.in.before != nil)
+	return m.Equalities == nil && n.LookedUp() < 0 && !a.isSingle() && !b.isSingle() && !sharesWindows
+}
+
+// keyOfKeyless returns the conditions that give a key to such a join, or nil. loose says that the join may also run without one.
+func keyOfKeyless(j *logical.Join, sides [2]*operand) (on sql.Expr, loose bool, err error) {
+	conditions := sql.Conjuncts(j.On)
+	if alternatives := alternativesOf(conditions, sides); alternatives != nil {
+		on, err = keyOfAlternatives(j, sides, alternatives)
 		return on, true, err
 	}
 	known := map[*stage]extent{}
@@ -71,51 +68,37 @@ func (p *planner) keyOfKeyless(j *sql.Join, sides [2]*operand, open []*condition
 		return nil, false, nil
 	}
 	small := 1
-	if preserves(j, 1) || (!preserves(j, 0) && extents[0] < extents[1]) {
+	if j.Keeps(1) || (!j.Keeps(0) && extents[0] < extents[1]) {
 		small = 0
 	}
-	hasKey := j.Using != nil || equalities(all, sides[0], sides[1]) != nil // the joins of one rewrite share their position
-	if hasKey || preserves(j, small) || extents[small] == ofEvents || sides[small].rows.windows != nil {
+	// Each copy of a row that the join keeps by itself would give a row.
+	if equalities(conditions, sides) != nil || j.Keeps(small) || extents[small] == ofEvents || sides[small].rows.windows != nil {
 		return nil, true, nil
 	}
-	on, err = p.broadcast(j, sides[small], sides[1-small], all)
+	on, err = broadcast(j, sides[small], sides[1-small], conditions)
 	return on, true, err
-}
-
-// preserves reports whether a join gives a row of one side by itself. Each copy of that row would then give one.
-func preserves(j *sql.Join, side int) bool {
-	return sql.MayLack(j.Type, 1-side) || (side == 0 && (j.Type == "semi" || j.Type == "anti"))
 }
 
 // broadcast copies the small side into all buckets, and returns the equality of both sides' buckets. It returns nil if nothing tells the
 // rows of the large side apart.
-func (p *planner) broadcast(j *sql.Join, small, large *operand, all []*conditions) (sql.Expr, error) {
+func broadcast(j sql.Node, small, large *operand, conditions []sql.Expr) (sql.Expr, error) {
 	by, err := large.rows.identity(j)
 	if by == nil && err == nil {
-		by, err = p.comparedColumns(large, all)
+		by = large.comparedColumns(conditions)
 	}
 	if by == nil || err != nil {
 		return nil, err
 	}
 	numbers := make([]sql.Expr, buckets)
 	for i := range numbers {
-		numbers[i] = number(j, int64(i))
+		numbers[i] = sql.Whole(j, int64(i))
 	}
-	each, err := p.explodeOperand(small, callAt(j, scalar.Elements, callAt(j, "array", numbers...)))
+	each, err := small.explode(sql.CallAt(j, scalar.Elements, sql.CallAt(j, "array", numbers...)))
 	if err != nil {
 		return nil, err
 	}
-	if copied := small.rows.in.before; copied != nil {
-		copied.broadcasts = true
-	}
-	one := callAt(j, "hash_bucket", callAt(j, "row", by...), number(j, buckets))
-	return infix(large.addHidden(j, "bucket", one), "=", small.addHidden(j, "copy", each)), nil
-}
-
-// isBroadcastTotal reports whether the side has one row, in a copy for each bucket.
-func (s *side) isBroadcastTotal() bool {
-	copied := s.in.before
-	return copied != nil && copied.broadcasts && copied.isSingle()
+	one := sql.CallAt(j, "hash_bucket", sql.CallAt(j, "row", by...), sql.Whole(j, buckets))
+	return sql.Infix(large.addHidden(j, one), "=", small.addHidden(j, each)), nil
 }
 
 // identity returns columns that differ between most of the rows that the stage reads, and that no update changes, or nil. A row that
@@ -135,30 +118,20 @@ func (s *stage) identity(at sql.Node) (by []sql.Expr, _ error) {
 		columns = lists.Filter(s.in.columns, func(c *column) bool { return s.in.isEventTime(c.at(at)) })
 	}
 	for _, c := range columns {
-		by = append(by, callAt(at, scalar.NullsFirst, c.at(at)))
+		by = append(by, sql.CallAt(at, scalar.NullsFirst, c.at(at)))
 	}
 	return by, nil
 }
 
-// comparedColumns returns the first column of an operand that each of a join's conditions names, as far as a key can have it.
-func (p *planner) comparedColumns(o *operand, all []*conditions) (by []sql.Expr, _ error) {
+// comparedColumns returns the first column of the operand that each of a join's conditions names, as far as a key can have it.
+func (o *operand) comparedColumns(conditions []sql.Expr) (by []sql.Expr) {
 	const most = 4
-	b := &binder{planner: p, names: o.names}
 	isOwn := func(e sql.Expr) bool { return columnOf(e) != nil && !columnOf(e).given && !isWindow(e) }
-	for _, c := range all {
-		for _, e := range c.list {
-			name := first(e, func(e sql.Expr) bool { return c.having[e] != nil && c.within(e, o) })
-			if own := first(b.record(name), isOwn); own != nil && indexOf(by, own) < 0 && len(by) < most {
-				by = append(by, own)
-			}
+	for _, e := range conditions {
+		named := sql.FirstPart(e, func(e sql.Expr) bool { return logical.IsColumn(e) && o.owns(e) })
+		if own := sql.FirstPart(o.expr(named), isOwn); own != nil && sql.IndexOf(by, own) < 0 && len(by) < most {
+			by = append(by, own)
 		}
 	}
-	return by, b.err
-}
-
-// addHidden gives the operand a column that no query can name, and returns its name for the conditions of a join.
-func (o *operand) addHidden(j *sql.Join, what string, e sql.Expr) sql.Expr {
-	name := sql.Name{Pos: j.Pos, Text: fmt.Sprintf("%s %d at %d:%d", what, len(o.names), j.Line, j.Column)}
-	o.names = append(slices.Clip(o.names), &relation{unnamed: true, items: []sql.Item{{Expr: e, As: name}}})
-	return &sql.Column{Pos: j.Pos, Path: []sql.Name{name}}
+	return by
 }

@@ -5,25 +5,13 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/rewrite"
+	"github.com/watershed-db/watershed/processor/sql/logical"
 )
 
 // This file brings conditions with now() into the one form whose cost does not depend on the rows that stay: a value of the row, compared
 // with a bound that moves.
 
 const clockExample = "a comparison of a row's value with an expression of now(), such as ts > now() - INTERVAL '1' HOUR"
-
-// clockValues has the functions that give the current time, each as an expression of that.
-var clockValues = map[string]string{
-	"now": "$1", "current_timestamp": "$1", "current_date": "CAST($1 AS DATE)", "localtimestamp": "CAST($1 AS TIMESTAMP(3))",
-}
-
-func isClock(e sql.Expr) bool {
-	c, ok := e.(*sql.Call)
-	return ok && clockValues[c.Name] != "" && len(c.Args) == 0 && c.Over == nil
-}
-
-func readsClock(e sql.Expr) bool { return first(e, isClock) != nil }
 
 // clockBound is the condition: value op bound, or unless.
 type clockBound struct {
@@ -41,7 +29,7 @@ var negations = map[string]string{"<": ">=", "<=": ">", ">": "<=", ">=": "<", "A
 
 // clockBounds splits a condition into bounds and the rest, which does not read the clock. It is true if all of those are.
 func clockBounds(e sql.Expr) (bounds []clockBound, rest sql.Expr, err error) {
-	if !readsClock(e) {
+	if !logical.ReadsClock(e) {
 		return nil, e, nil
 	}
 	b, ok := withoutNot(e).(*sql.Binary)
@@ -63,7 +51,7 @@ func clockBounds(e sql.Expr) (bounds []clockBound, rest sql.Expr, err error) {
 			return bounds, nil, nil
 		}
 	}
-	return nil, nil, misplacedClock(first(e, isClock))
+	return nil, nil, misplacedClock(sql.FirstPart(e, logical.IsClock))
 }
 
 func misplacedClock(call sql.Expr) error {
@@ -90,11 +78,11 @@ func withoutNot(e sql.Expr) sql.Expr {
 
 func clockBoundsOfOr(or *sql.Binary) ([]clockBound, sql.Expr, error) {
 	timed, other := or.X, or.Y
-	if !readsClock(timed) {
+	if !logical.ReadsClock(timed) {
 		timed, other = other, timed
 	}
-	if readsClock(other) {
-		return nil, nil, sql.Errorf(first(other, isClock), sql.Unsupported, "one comparison, as in greatest(a, b) > now(); or a UNION of two queries",
+	if logical.ReadsClock(other) {
+		return nil, nil, sql.Errorf(sql.FirstPart(other, logical.IsClock), sql.Unsupported, "one comparison, as in greatest(a, b) > now(); or a UNION of two queries",
 			"now() on both sides of OR is not supported")
 	}
 	bounds, rest, err := clockBounds(timed)
@@ -113,20 +101,20 @@ func clockBoundsOfOr(or *sql.Binary) ([]clockBound, sql.Expr, error) {
 // boundsOfComparison returns nil unless the comparison can have the clock on one side, and the row on the other.
 func boundsOfComparison(c *sql.Binary) []clockBound {
 	b := clockBound{value: c.X, op: c.Op, bound: c.Y}
-	if readsClock(b.value) {
+	if logical.ReadsClock(b.value) {
 		b = clockBound{value: c.Y, op: sql.Mirrored[c.Op], bound: c.X}
 	}
 	// An age, as in INTERVAL '1' HOUR > now() - ts. A month has no fixed length, so it can't change sides.
 	hasMonths := func(e sql.Expr) bool { i, ok := e.(*sql.Interval); return ok && i.Months != 0 }
-	if age, ok := b.bound.(*sql.Binary); ok && age.Op == "-" && first(age, isName) != nil && first(b.value, hasMonths) == nil {
-		if readsClock(age.X) {
+	if age, ok := b.bound.(*sql.Binary); ok && age.Op == "-" && sql.FirstPart(age, logical.IsColumn) != nil && sql.FirstPart(b.value, hasMonths) == nil {
+		if logical.ReadsClock(age.X) {
 			b = clockBound{value: age.Y, op: b.op, bound: sql.Fill(age, "$1 - $2", age.X, b.value)}
 		} else {
 			b = clockBound{value: age.X, op: sql.Mirrored[b.op], bound: sql.Fill(age, "$1 + $2", age.Y, b.value)}
 		}
 	}
 	switch {
-	case readsClock(b.value) || first(b.bound, isName) != nil:
+	case logical.ReadsClock(b.value) || sql.FirstPart(b.bound, logical.IsColumn) != nil:
 		return nil
 	case b.op == "=":
 		return []clockBound{{value: b.value, op: ">=", bound: b.bound}, {value: b.value, op: "<=", bound: b.bound}}
@@ -169,7 +157,7 @@ func trail(e sql.Expr) (ms int64, ok bool) {
 		switch {
 		case sql.IsCall(e, "current_date"):
 			return dayMillis, true
-		case isClock(e):
+		case logical.IsClock(e):
 			return 0, true
 		}
 		of, ms, ok = trailOfCall(e)
@@ -206,11 +194,11 @@ func longest(e sql.Expr) (ms int64, ok bool) {
 	times, unit := int64(1), e
 	if product, isProduct := e.(*sql.Binary); isProduct && product.Op == "*" {
 		unit = product.X
-		if times, ok = rewrite.WholeNumber(product.Y); !ok {
+		if times, ok = sql.WholeNumber(product.Y); !ok {
 			unit = product.Y
-			times, _ = rewrite.WholeNumber(product.X)
+			times, _ = sql.WholeNumber(product.X)
 		}
-	} else if days, isNumber := rewrite.WholeNumber(e); isNumber {
+	} else if days, isNumber := sql.WholeNumber(e); isNumber {
 		times, unit = days, &sql.Interval{Millis: dayMillis}
 	}
 	i, ok := unit.(*sql.Interval)

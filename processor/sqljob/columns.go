@@ -5,9 +5,11 @@ import (
 	"context"
 	"slices"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
+	"github.com/watershed-db/watershed/processor/sql/logical"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -26,75 +28,40 @@ func OutlineOf(ctx context.Context, name, text string, view *sql.CreateView) (*O
 		Materialized: true, Name: sql.Name{Text: "all_columns_of_a_view", Written: "all_columns_of_a_view"},
 		Select: &sql.Select{Items: []sql.Item{{Expr: &sql.Star{}}}, From: &sql.From{Name: view.Name}},
 	}
-	var refusal error
-	for _, chosen := range []timing{{keeps: true}, {keeps: true, sorts: true}, {}, {sorts: true}} { // any that a job may get
-		t, err := dialect.TranslateContext(ctx, text+"\n;"+sql.Format(reader))
-		if err != nil {
-			return nil, inFile(name, text, err)
-		}
-		s, err := scriptOf(ctx, t.Statements, strict.JobName(reader.Name.Text))
-		if err != nil {
-			return nil, inFile(name, text, err)
-		}
-		s.timing, s.listsColumns = chosen, true
-		if _, err = s.translate(); s.outline != nil { // the reader need not be a valid job
-			return s.outline, nil
-		}
-		refusal = cmp.Or(refusal, err)
+	t, err := dialect.TranslateContext(ctx, text+"\n;"+sql.Format(reader))
+	if err != nil {
+		return nil, inFile(name, text, err)
 	}
-	return nil, cmp.Or(ctx.Err(), inFile(name, text, refusal))
+	s, err := scriptOf(ctx, t.Statements, strict.JobName(reader.Name.Text))
+	if err == nil {
+		s.several = true // the reader need not be a valid job
+		err = s.bind()
+	}
+	if err != nil {
+		return nil, cmp.Or(ctx.Err(), inFile(name, text, err))
+	}
+	return outlineOf(s.bound.Root), nil
 }
 
-// listColumns notes the outline of the query's rows, if the script is to.
-func (s *script) listColumns(rows *stage) error {
-	if !s.listsColumns {
-		return nil
-	}
+func outlineOf(root logical.Node) *Outline {
+	rows, maker := logical.ChooseTiming(root, logical.KeepAlways).Of(root), logical.Maker(root)
+	_, ranks := maker.(*logical.TopN)
+	nameOf := func(c *logical.Column) sql.Name { return sql.Name{Text: c.Name.Text, Written: c.Name.Text} }
 	o := new(Outline)
-	key := rows.keyOfVersions()
-	for _, item := range rows.items {
-		t, err := rows.typeOfItem(item.Expr)
-		if err != nil {
-			return err
-		}
-		name := sql.Name{Text: item.As.Text, Written: item.As.Text}
-		o.Columns = append(o.Columns, sql.ColumnDef{Name: name, Type: scalar.Declaration(t)})
-		if i := indexOf(key, item.Expr); i >= 0 {
-			o.Key, key = append(o.Key, name), slices.Delete(key, i, i+1)
-		}
-		if o.Time.Text == "" && t.IsTime() && rows.isDatedBy(item.Expr) {
-			o.Time = name
+	for _, c := range root.Columns() {
+		o.Columns = append(o.Columns, sql.ColumnDef{Name: nameOf(c), Type: scalar.Declaration(c.Type)})
+		fact := rows.Fact(c.At(root))
+		datesVersions := (ranks || rows.Records != nil) && fact.Field != nil && fact.Field.Origin == fact.Field.Table.EventTime
+		if o.Time.Text == "" && (datesVersions || (fact.IsEventTime() && fact.Bound == "")) {
+			o.Time = nameOf(c)
 		}
 	}
-	if len(key) > 0 {
-		o.Key = nil
+	if len(rows.Keys) > 0 && (logical.IsGrouped(root) || rows.Records != nil) {
+		own := rows.Keys[len(rows.Keys)-1] // those before it are of the rows that were ranked
+		o.Key = lists.Map(lists.Filter(root.Columns(), func(c *logical.Column) bool { return slices.Contains(own, c) && rows.Fact(c.At(root)).Bound == "" }), nameOf)
 	}
-	if w := rows.windows; w != nil && w.call.Kind == "tumble" {
-		o.WindowSize = w.interval(0)
-	} else if w != nil && w.call.Kind == "hop" {
-		o.WindowSize = w.interval(1)
+	if w := rows.Window; w != nil && (w.Call.Kind == logical.Tumble || w.Call.Kind == logical.Hop) {
+		o.WindowSize = w.Size()
 	}
-	s.outline = o
-	return nil
-}
-
-// keyOfVersions returns the key by which a temporal join would look up the stage's rows, or nil.
-func (s *stage) keyOfVersions() (key []sql.Expr) {
-	if s.grouped {
-		return slices.Clone(s.groups)
-	}
-	if s.readsTopic() {
-		for _, c := range s.in.key {
-			key = append(key, c.at(s))
-		}
-	}
-	return key
-}
-
-// isDatedBy is goesBy that also knows from when the versions of a table or of a ranking hold.
-func (s *stage) isDatedBy(e sql.Expr) bool {
-	if c := columnOf(e); s.ranking.gives(c) && c.of != nil {
-		return s.in.isTime(c.of)
-	}
-	return s.goesBy(e) || (s.readsTopic() && s.in.isEventTime(e))
+	return o
 }

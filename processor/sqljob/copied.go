@@ -37,7 +37,7 @@ func (s *stage) markComputed(items []sql.Item) {
 		by = append(by, *e)
 	}
 	if s.over != nil || s.expire != nil || s.versions != nil {
-		by = append(by, expressions(items)...)
+		by = append(by, sql.Expressions(items)...)
 	}
 	for _, e := range append(by, s.eventTime) {
 		compute(e)

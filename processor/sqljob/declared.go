@@ -17,13 +17,12 @@ import (
 // declares reports whether a view has such a list. v may be nil.
 func declares(v *sql.CreateView) bool { return v != nil && (v.Columns != nil || v.Key != nil) }
 
-// declare returns the stage's rows as a view declares them. bounds is as for keepLast, or nil.
-func (s *stage) declare(v *sql.CreateView) (_ *stage, bounds []string, err error) {
+// declare returns the stage's rows as a view declares them. unique says that no two have the same primary key.
+// bounds is as for keepLast, or nil.
+func (s *stage) declare(v *sql.CreateView, unique bool) (_ *stage, bounds []string, err error) {
 	switch {
 	case !declares(v):
 		return s, nil, nil
-	case s.ranking.pending():
-		return nil, nil, s.ranking.unbounded()
 	case v.Columns != nil && len(v.Columns) != len(s.items):
 		return nil, nil, sql.Errorf(v.Name, sql.Syntax, "as many in both", "%s has %d columns, and its query %d", v.Name.Written, len(v.Columns), len(s.items))
 	}
@@ -39,7 +38,7 @@ func (s *stage) declare(v *sql.CreateView) (_ *stage, bounds []string, err error
 	if err != nil || key == nil || s.isKeyedBy(key) {
 		return s, nil, err
 	}
-	if set := optionAt(v.Options, uniqueKeyOption); set != nil && set.Text == "true" && !s.isUniqueBy(s.itemsAt(key), proof{totals: true}) {
+	if set := optionAt(v.Options, uniqueKeyOption); set != nil && set.Text == "true" && !unique {
 		return nil, nil, sql.Errorf(set, sql.Unsupported, "ON CONFLICT DO DEDUPLICATE (in a view, no "+uniqueKeyOption+"), which keeps the last one; or ROW_NUMBER() = 1 for each key",
 			"several rows may have one primary key, and keeping the first of them or failing is not supported")
 	}
@@ -114,20 +113,20 @@ func (s *stage) isKeyedBy(key []int) bool {
 	if s.windows != nil && (!apart || (s.windows.call.Kind == "session" && len(key)-len(rest) < 2)) {
 		return false
 	}
-	return len(rest) == len(s.groups) && lists.All(s.groups, func(e sql.Expr) bool { return indexOf(rest, e) >= 0 })
+	return len(rest) == len(s.groups) && lists.All(s.groups, func(e sql.Expr) bool { return sql.IndexOf(rest, e) >= 0 })
 }
 
 // isOwnBound reports whether an item is window_start or window_end of the stage's rows, under that name.
 func (s *stage) isOwnBound(item sql.Item) bool {
 	return isBound(item.As.Text) && s.windows.nameOf(item.Expr) == item.As.Text && (s.grouped || s.windows.call.Kind != "session") &&
-		!s.windows.inclusive
+		!s.windows.of.Inclusive
 }
 
 // keepLast returns the last row of each key, which is the items at some positions. So that key names a row, and a sink can retract by it.
 // If it tells windows apart, rows stay in theirs. bounds then has, for each item, the bound that it equals, or "".
 func (s *stage) keepLast(key []int, at sql.Node) (_ *stage, bounds []string, err error) {
 	if s.cuts() && !s.combines() {
-		return nil, nil, orAsColumns(sql.Errorf(at, sql.Unsupported, "GROUP BY the windows", "a primary key of records in windows is not supported"), s.windows)
+		return nil, nil, sql.Errorf(at, sql.Unsupported, "GROUP BY the windows", "a primary key of records in windows is not supported")
 	}
 	call := &sql.Call{Pos: at.Place(), Name: "row_number", Over: &sql.Over{Pos: at.Place()}}
 	r := &ranking{call: call, n: 1, place: newPlace(call), ofKey: true}
@@ -162,7 +161,7 @@ func (s *stage) keepLast(key []int, at sql.Node) (_ *stage, bounds []string, err
 
 // recency returns what is greatest in the last row of a key. It is nil where the engine's own order of rows tells that, or must stand for it.
 func (s *stage) recency(key []int, at sql.Node) []sql.Expr {
-	inKey := func(e sql.Expr) bool { return indexOf(s.itemsAt(key), e) >= 0 }
+	inKey := func(e sql.Expr) bool { return sql.IndexOf(s.itemsAt(key), e) >= 0 }
 	switch {
 	case s.readsTopic() && !s.in.table && s.in.time != recordTime && !s.in.sharesOffsets():
 		return s.in.position(at)
@@ -171,7 +170,7 @@ func (s *stage) recency(key []int, at sql.Node) []sql.Expr {
 		if s.dropsRepeats() { // only its first record changes such a row
 			changed = "min"
 		}
-		return lists.Map(s.in.position(at), func(e sql.Expr) sql.Expr { return callAt(at, changed, e) })
+		return lists.Map(s.in.position(at), func(e sql.Expr) sql.Expr { return sql.CallAt(at, changed, e) })
 	}
 	return nil
 }
@@ -242,7 +241,7 @@ func (s *stage) outputs(v *sql.CreateView, bounds []string, showsBounds bool, ru
 		}
 		member := freeName(plainName("the_"+name), taken)
 		// A PostgreSQL table has columns of its own beside the key's.
-		inTable := !showsBounds && name != "key" && job.IsRowMember(name) && (!s.grouped || indexOf(s.groups, item.Expr) >= 0)
+		inTable := !showsBounds && name != "key" && job.IsRowMember(name) && (!s.grouped || sql.IndexOf(s.groups, item.Expr) >= 0)
 		if (isBound(name) || (declares(v) && (inTable || keepsMember(running, name, member)))) && name != "" && !s.isOwnBound(item) {
 			o.Member = member
 			s.items[i].As.Text = o.Member
@@ -253,7 +252,7 @@ func (s *stage) outputs(v *sql.CreateView, bounds []string, showsBounds bool, ru
 		}
 		if bounds != nil && bounds[i] != "" {
 			o.Member = bounds[i]
-		} else if earlier := indexOf(expressions(s.items[:i]), item.Expr); earlier >= 0 && indexOf(s.groups, item.Expr) >= 0 { // only the first can be in the key
+		} else if earlier := sql.IndexOf(sql.Expressions(s.items[:i]), item.Expr); earlier >= 0 && sql.IndexOf(s.groups, item.Expr) >= 0 { // only the first can be in the key
 			o.Member = list[earlier].Member
 		}
 		o.typ, _ = s.typeOfItem(item.Expr) // a mistake is reported later

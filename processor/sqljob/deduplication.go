@@ -2,7 +2,6 @@ package sqljob
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -10,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
+	"github.com/watershed-db/watershed/processor/sql/logical"
 )
 
 // This file lets a keep-first deduplication forget its keys. A record is then a duplicate if its key has an earlier one within the TTL.
@@ -19,28 +19,20 @@ import (
 // deduplicationTTLOption is that TTL. Only SQL has this option.
 const deduplicationTTLOption = "deduplication.ttl"
 
-// errForgets ends a try that has planned such a deduplication as a ranking, which only the filter after it tells.
-var errForgets = errors.New("internal signal: the deduplication has a TTL, so the statement is planned again; no action is needed")
-
-// dropsLaterRows reports whether the stage keeps the row of each key that has the earliest event time.
-func (s *stage) dropsLaterRows() bool {
-	r := s.ranking
-	if r == nil || r.timing == nil || r.n != 1 || r.ties() || s.windows != nil || len(r.order) == 0 {
-		return false
+// recentFirst is topN for a deduplication with a TTL. It keeps the rows that are the first of their recent ones.
+func (p *planner) recentFirst(n *logical.TopN) (*operand, error) {
+	o, err := p.plan(n.Input)
+	if err != nil {
+		return nil, err
 	}
-	return !r.order[0].Descending && s.in.isTime(r.order[0].Expr)
-}
-
-// followDeduplicationTTL has a ranking that has just got its limit number only the recent rows, if it is a deduplication with a TTL.
-func (s *stage) followDeduplicationTTL() error {
-	if !s.dropsLaterRows() || s.ranking.ttl <= 0 {
-		return nil
+	recent := &logical.Function{Column: n.Rank, Frame: logical.Frame{From: -n.Within, Range: true}, Aggregate: sql.CallAt(n, "count"), Called: "row_number"}
+	numbered := &logical.Over{Pos: n.Over.Pos, Input: n.Input, Partition: n.Partition, Order: n.Order, Functions: []*logical.Function{recent}}
+	q := o.sequenceOf(numbered)
+	q.functions[0].endsAtRow = true
+	if o, err = o.slide(q, numbered); err != nil {
+		return nil, err
 	}
-	return avoidable{errForgets, func(*choices) bool {
-		numberAll(s.ranking.call)
-		s.ranking.call.Over.Within = s.ranking.ttl
-		return true
-	}}
+	return o, o.keep(sql.Infix(n.Rank.At(n), "=", sql.Whole(n, 1)))
 }
 
 // forgetsKeys reports whether the stage is a deduplication with a TTL.
@@ -48,26 +40,44 @@ func (s *stage) forgetsKeys() bool {
 	return s.over != nil && slices.ContainsFunc(s.over.functions, func(f *windowFunction) bool { return f.endsAtRow })
 }
 
-// takeTTLsForDeduplication reports whether some stages must be planned again, since a view's ttl can only mean its deduplication. Such
-// a view's rows have windows, or slices of time, which no ttl can expire. Their retention gets the same length.
-func (s *script) takeTTLsForDeduplication(stages []*stage) (again bool) {
-	s.stages = stages
-	global := globalStages(stages)
-	for _, owner := range append(slices.Clip(s.below), nil) {
-		v, own := cmp.Or(owner, s.view), s.stagesKeptBy(owner)
-		ttl := optionAt(v.Options, "ttl")
-		if ttl == nil || optionAt(v.Options, deduplicationTTLOption) != nil || !slices.ContainsFunc(own, (*stage).dropsLaterRows) || global[own[len(own)-1]] {
+// chooseDeduplications gives each deduplication the TTL of its view, and reports whether any has one.
+func (s *script) chooseDeduplications() (found bool) {
+	nodes := logical.Nodes(s.bound.Root)
+	if !s.anyViewHas("ttl") && !s.anyViewHas(deduplicationTTLOption) {
+		return false
+	}
+	withTime := logical.ChooseTiming(s.bound.Root, logical.KeepAlways)
+	for _, n := range nodes {
+		first, ok := n.(*logical.TopN)
+		if !ok || !withTime.DropsLaterRows(first) {
 			continue
 		}
-		v.Options = withOption(withOption(v.Options, ttl, "ttl", nil), ttl, deduplicationTTLOption, ttl)
-		v.Options = withDefault(v.Options, ttl, "retention", strict.FormatDuration(max(millisOf(ttl), millisOf(optionAt(v.Options, "allowed_lateness")))))
-		if owner == nil {
-			s.ttlNotes = append(s.ttlNotes, dialect.Note{Pos: ttl.Pos, Text: fmt.Sprintf("replaced: the ttl of %s by %s and retention = '%s', since its rows "+
-				"go by event time. A key passes again once it has had no record for the TTL", s.result, deduplicationTTLOption, textAt(v.Options, "retention"))})
-		}
-		again = true
+		s.takeTTLForDeduplication(first.Owner, nodes)
+		first.Within = max(0, millisOf(optionAt(cmp.Or(first.Owner, s.view).Options, deduplicationTTLOption)))
+		found = found || first.Within > 0
 	}
-	return again
+	return found
+}
+
+// takeTTLForDeduplication follows a view's ttl that can only mean its deduplication. Such a view's rows have windows, or slices of time,
+// which no ttl can expire. Their retention gets the same length. owner is nil for the result.
+func (s *script) takeTTLForDeduplication(owner *sql.CreateView, nodes []logical.Node) {
+	v, rows := cmp.Or(owner, s.view), s.bound.Root
+	for _, n := range nodes {
+		if read, ok := n.(*logical.View); ok && owner != nil && read.Declaration == owner {
+			rows = read
+		}
+	}
+	ttl := optionAt(v.Options, "ttl")
+	if ttl == nil || optionAt(v.Options, deduplicationTTLOption) != nil || s.derived.Of(rows).Global || (owner == nil && s.keepsLastRows()) {
+		return
+	}
+	v.Options = withOption(withOption(v.Options, ttl, "ttl", nil), ttl, deduplicationTTLOption, ttl)
+	v.Options = withDefault(v.Options, ttl, "retention", strict.FormatDuration(max(millisOf(ttl), millisOf(optionAt(v.Options, "allowed_lateness")))))
+	if owner == nil {
+		s.ttlNotes = append(s.ttlNotes, dialect.Note{Pos: ttl.Pos, Text: fmt.Sprintf("replaced: the ttl of %s by %s and retention = '%s', since its rows "+
+			"go by event time. A key passes again once it has had no record for the TTL", s.result, deduplicationTTLOption, textAt(v.Options, "retention"))})
+	}
 }
 
 // checkDeduplicationTTL fails if the result has the option, and nothing follows it.

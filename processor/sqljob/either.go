@@ -1,12 +1,12 @@
 package sqljob
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/logical"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -20,28 +20,38 @@ type alternative struct {
 }
 
 // alternativesOf returns those of the first condition that has an equality in each, or nil.
-func alternativesOf(all []*conditions, left, right *operand) []alternative {
-	whole := &operand{names: slices.Concat(left.names, right.names)}
-	for _, c := range all {
-		for _, e := range c.list {
-			var found []alternative
-			for _, one := range disjuncts(e) {
-				if pairs := equalities([]*conditions{{list: sql.Conjuncts(one), having: c.having}}, left, right); pairs != nil {
-					found = append(found, alternative{one, pairs[0]})
-				}
+func alternativesOf(conditions []sql.Expr, sides [2]*operand) []alternative {
+	for _, e := range conditions {
+		var found []alternative
+		for _, one := range disjuncts(e) {
+			if pairs := equalities(sql.Conjuncts(one), sides); pairs != nil {
+				found = append(found, alternative{one, pairs[0]})
 			}
-			if len(found) == len(disjuncts(e)) && c.within(e, whole) {
-				return found
-			}
+		}
+		if len(found) == len(disjuncts(e)) {
+			return found
 		}
 	}
 	return nil
 }
 
+// equalities returns the operands of the equalities between two sides, in the order of those.
+func equalities(conditions []sql.Expr, sides [2]*operand) (pairs [][2]sql.Expr) {
+	for _, e := range conditions {
+		switch x, y, ok := sql.Equality(e); {
+		case ok && sides[0].owns(x) && sides[1].owns(y):
+			pairs = append(pairs, [2]sql.Expr{x, y})
+		case ok && sides[0].owns(y) && sides[1].owns(x):
+			pairs = append(pairs, [2]sql.Expr{y, x})
+		}
+	}
+	return pairs
+}
+
 // disjuncts returns the conditions that OR or IN joins.
 func disjuncts(e sql.Expr) []sql.Expr {
 	if in, ok := e.(*sql.In); ok {
-		return lists.Map(in.List, func(item sql.Expr) sql.Expr { return infix(in.X, "=", item) })
+		return lists.Map(in.List, func(item sql.Expr) sql.Expr { return sql.Infix(in.X, "=", item) })
 	}
 	if or, ok := e.(*sql.Binary); ok && or.Op == "OR" {
 		return append(disjuncts(or.X), disjuncts(or.Y)...)
@@ -51,21 +61,21 @@ func disjuncts(e sql.Expr) []sql.Expr {
 
 // keyOfAlternatives repeats the rows of each side whose operands differ, and returns the conditions that give the join a key. It returns
 // nil where a side can't be repeated, since the join keeps its rows that have no partner.
-func (p *planner) keyOfAlternatives(j *sql.Join, sides [2]*operand, all []alternative) (on sql.Expr, _ error) {
+func keyOfAlternatives(j *logical.Join, sides [2]*operand, all []alternative) (on sql.Expr, _ error) {
 	var differs [2]bool
-	for i, o := range sides {
+	for i := range sides {
 		differs[i] = !lists.All(all, func(a alternative) bool { return sql.Equal(a.pair[i], all[0].pair[i]) })
-		if differs[i] && (preserves(j, i) || o.from.AsOf != nil) {
+		if differs[i] && j.Keeps(i) {
 			return nil, nil
 		}
 	}
-	if !p.giveOneType(sides, all) {
+	if !giveOneType(sides, all) {
 		return nil, nil
 	}
 	firstTrue := &sql.Case{Pos: j.Pos}
 	for n, a := range all {
 		firstTrue.When = append(firstTrue.When, a.condition)
-		firstTrue.Then = append(firstTrue.Then, number(j, int64(n)))
+		firstTrue.Then = append(firstTrue.Then, sql.Whole(j, int64(n)))
 	}
 	key := all[0].pair
 	var wanted sql.Expr = firstTrue
@@ -73,29 +83,28 @@ func (p *planner) keyOfAlternatives(j *sql.Join, sides [2]*operand, all []altern
 		if !differs[i] {
 			continue
 		}
-		element, err := p.explodeOperand(o, callAt(j, scalar.Elements, callAt(j, "array", firstTrue.Then...)))
+		element, err := o.explode(sql.CallAt(j, scalar.Elements, sql.CallAt(j, "array", firstTrue.Then...)))
 		if err != nil {
 			return nil, err
 		}
-		which := o.addHidden(j, fmt.Sprint("alternative of side ", i), element)
+		which := o.addHidden(j, element)
 		key[i] = &sql.Case{
 			Pos:  j.Pos,
-			When: lists.Map(firstTrue.Then, func(n sql.Expr) sql.Expr { return infix(which, "=", n) }),
+			When: lists.Map(firstTrue.Then, func(n sql.Expr) sql.Expr { return sql.Infix(which, "=", n) }),
 			Then: lists.Map(all, func(a alternative) sql.Expr { return a.pair[i] }),
 		}
-		on = sql.And(on, infix(which, "=", wanted))
+		on = sql.And(on, sql.Infix(which, "=", wanted))
 		wanted = which
 	}
-	return sql.And(infix(key[0], "=", key[1]), on), nil
+	return sql.And(sql.Infix(key[0], "=", key[1]), on), nil
 }
 
 // giveOneType casts the operands of all alternatives to texts if some are integers and others texts. It reports whether they have one type.
-func (p *planner) giveOneType(sides [2]*operand, all []alternative) bool {
+func giveOneType(sides [2]*operand, all []alternative) bool {
 	var types []sqltype.Type
 	for _, a := range all {
 		for i, o := range sides {
-			b := &binder{planner: p, names: o.names}
-			t, _ := o.rows.typeOf(b.record(a.pair[i])) // the join reports a mistake
+			t, _ := o.rows.typeOf(o.expr(a.pair[i])) // the join reports a mistake
 			types = append(types, sqltype.Type{Kind: t.Base(), Scale: t.Scale})
 		}
 	}

@@ -1,7 +1,6 @@
 package sqljob
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -9,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -49,17 +49,16 @@ func (s *source) watermark(w *sql.Watermark) error {
 	case c.field == "":
 		s.computedTime = c
 	}
-	s.time, s.clock.parts[0] = cmp.Or(c.field, "the computed "+c.name), text(w.Column, "field", c.field)
+	s.time, s.clock.parts[0] = c.origin(), text(w.Column, "field", c.field)
 	e := w.As
 	if minus, ok := e.(*sql.Binary); ok && minus.Op == "-" {
-		behind, err := lengthOf(minus.Y)
-		if err != nil {
+		if err := bind.CheckLength(minus.Y); err != nil {
 			return err
 		}
 		if set := s.node.part("out_of_orderness"); set != nil {
 			return sql.Errorf(set.nameAt, sql.WrongValue, "one setting", "out_of_orderness is set already, by the WATERMARK")
 		}
-		s.node.add(text(minus.Y, "out_of_orderness", behind))
+		s.node.add(text(minus.Y, "out_of_orderness", formatLength(minus.Y.(*sql.Interval))))
 		e = minus.X
 	} else if s.time == recordTime && s.node.part("out_of_orderness") == nil { // the job file would not show that a watermark is declared
 		s.node.add(text(w.Column, "out_of_orderness", "0s"))
@@ -86,8 +85,8 @@ func (s *source) requireEventTime(e sql.Expr, name sql.Name) error {
 	case s.before != nil:
 		return notTheTime(name)
 	case s.time == recordTime:
-		return s.orTimedBy(sql.Errorf(name, sql.WrongValue, strings.ReplaceAll(sourcemap.WatermarkExample, "ts", name.Written)+" among the source's columns",
-			"%s is not the event time, since the source has no WATERMARK for it", name.Written), e)
+		return sql.Errorf(name, sql.WrongValue, strings.ReplaceAll(sourcemap.WatermarkExample, "ts", name.Written)+" among the source's columns",
+			"%s is not the event time, since the source has no WATERMARK for it", name.Written)
 	}
-	return s.orTimedBy(sql.Errorf(name, sql.WrongValue, s.time+", which has the WATERMARK", "%s is not the event time", name.Written), e)
+	return sql.Errorf(name, sql.WrongValue, s.time+", which has the WATERMARK", "%s is not the event time", name.Written)
 }

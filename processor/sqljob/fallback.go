@@ -12,12 +12,18 @@ import (
 
 const boundState = "To bound it, give the view a ttl; to accept it, retention = 'forever'"
 
+// unbounded has such choices, beside those that the logical plan shows.
+type unbounded struct {
+	comparisons   []sql.Pos // with the clock, which are values of single events
+	unwatermarked *sql.Name // a time that a source goes by, and has no watermark for; or nil
+}
+
 // fallbackNotes returns those warnings. A script's retention is that of its engine, and does not show that its author accepts them.
 func (s *script) fallbackNotes(isScript bool) (notes []dialect.Note) {
 	note := func(at sql.Node, format string, args ...any) {
 		notes = append(notes, dialect.Note{Pos: at.Place(), Text: "replaced: " + fmt.Sprintf(format, args...)})
 	}
-	for at := range s.choices.notIn {
+	for _, at := range s.bound.NullTests {
 		note(at, rewrite.NotInNote)
 	}
 	if s.view == nil || s.anyViewHas("ttl") || boundedByClock(s.stages) {
@@ -31,15 +37,15 @@ func (s *script) fallbackNotes(isScript bool) (notes []dialect.Note) {
 	if isScript {
 		advice = "To bound it, SET 'watershed.ttl' = '7d'"
 	}
-	for call := range s.choices.asColumns {
+	for call := range s.derived.AsColumns {
 		note(call, "these windows by columns of a global window, so the state of %s is unbounded. Windows close only if they go by a WATERMARK, "+
 			"and the query groups or joins by window_start or window_end itself. %s", s.result, advice)
 	}
-	for at := range s.choices.ofEvents {
+	for _, at := range s.unbounded.comparisons {
 		note(at, "this comparison by a join with the clock, so the state of %s is unbounded. A lower bound such as ts > now() - INTERVAL '1' DAY "+
 			"in WHERE deletes older events. %s", s.result, advice)
 	}
-	if name := s.choices.unwatermarked; name != nil && (retention == nil || retention.Text == "forever") {
+	if name := s.unbounded.unwatermarked; name != nil && (retention == nil || retention.Text == "forever") {
 		note(name, "the missing WATERMARK for %s by waiting for ever, so the state of %s is unbounded. %s", name.Written, s.result, advice)
 	}
 	for _, own := range s.stages {
@@ -91,5 +97,5 @@ func (s *stage) missesInterval() bool {
 
 // timeOf returns the first column of times in an expression, or nil.
 func timeOf(e sql.Expr) *column {
-	return columnOf(first(e, func(e sql.Expr) bool { return columnOf(e) != nil && columnOf(e).Type.IsTime() }))
+	return columnOf(sql.FirstPart(e, func(e sql.Expr) bool { return columnOf(e) != nil && columnOf(e).Type.IsTime() }))
 }

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"golang.org/x/text/encoding/unicode"
@@ -46,7 +47,8 @@ type File struct {
 	keyJobs []sinkKey
 	report  []dialect.Note // of the whole text, and of its own plan
 
-	unfuse func() (*File, *script, error) // translates it without fuseDistinct; nil if that has done nothing
+	logicalPlan func() string
+	unfuse      func() (*File, *script, error) // translates it without fuseDistinct; nil if that has done nothing
 }
 
 // IsSQL reports whether a file's name says that it holds SQL.
@@ -138,26 +140,16 @@ func mergedReport(text string, files []*File) []string {
 }
 
 // openWithDefaults is open with one choice of defaults. It also returns the script, if the text has been read.
+//
+// Sorting a join's sides takes further stages, and fusing gives a join other sources. An optimization must not reject a query, nor change
+// its error. So a job that is rejected with them is translated once more without.
 func (r result) openWithDefaults() (*File, *script, error) {
-	f, s, err := r.openEitherTiming(timing{})
-	if err != nil && s != nil && s.timing.hasOver { // it may be accepted if its window functions sort their rows
-		return r.openEitherTiming(timing{sorts: true})
-	}
-	return f, s, err
-}
-
-// openEitherTiming is openSorted that lets rows keep their event time if the job needs that.
-func (r result) openEitherTiming(chosen timing) (*File, *script, error) {
-	f, s, err := r.openSorted(chosen)
-	if s == nil || !s.mayGainByEventTime() || (err == nil && isValid(f)) {
+	f, s, err := r.translate()
+	if s == nil || (!s.sorting.used && s.fused == nil) || (err == nil && isValid(f)) {
 		return f, s, err
 	}
-	chosen.keeps = true
-	timed, ofTimed, errOfTimed := r.openSorted(chosen)
-	if err == nil && (errOfTimed != nil || !isValid(timed)) {
-		return f, s, nil
-	}
-	return timed, ofTimed, errOfTimed
+	r.sorting.never, r.unfused = true, true
+	return r.translate()
 }
 
 // isValid reports whether a new job can have a file.
@@ -166,23 +158,33 @@ func isValid(f *File) bool {
 	return err == nil && p.Review.Unfit == nil
 }
 
-// openTimed is openWithDefaults with one choice of timing.
-func (r result) openTimed(chosen timing) (_ *File, s *script, _ error) {
-	var t *dialect.Translation
-	s, root, err := r.translate(func() (s *script, err error) {
-		if t, err = dialect.TranslateContext(r.ctx, r.text); err != nil {
-			return nil, err
-		}
-		if s, err = scriptOf(r.ctx, t.Statements, r.name); err != nil {
-			return nil, err
-		}
-		s.imported = imported{parts: sourcemap.PartsOf(r.text), running: r.runningPlan}
-		s.several = s.several || s.imported.parts != nil
-		s.timing, s.unfused = chosen, r.unfused
-		s.sorting, s.running = r.sorting, r.running
-		s.setDefaults(r.defaults, r.stored)
-		return s, t.CheckNames(r.ctx, s.job())
-	})
+// read returns the script of the result, and the translation of the text that it is part of.
+func (r result) read() (*script, *dialect.Translation, error) {
+	t, err := dialect.TranslateContext(r.ctx, r.text)
+	if err != nil {
+		return nil, nil, err
+	}
+	s, err := scriptOf(r.ctx, t.Statements, r.name)
+	if err != nil {
+		return nil, nil, err
+	}
+	s.imported = imported{parts: sourcemap.PartsOf(r.text), running: r.runningPlan}
+	s.several = s.several || s.imported.parts != nil
+	s.unfused, s.sorting, s.running = r.unfused, r.sorting, r.running
+	s.setDefaults(r.defaults, r.stored)
+	if r.key != nil {
+		s.becomeKeyJob(r.key)
+	}
+	return s, t, nil
+}
+
+// translate returns the file of the result, and its script if the text has been read.
+func (r result) translate() (*File, *script, error) {
+	s, t, err := r.read()
+	if err != nil {
+		return nil, nil, inFile(r.file, r.text, err)
+	}
+	root, err := s.translate()
 	if err != nil {
 		return nil, s, inFile(r.file, r.text, err)
 	}
@@ -196,15 +198,13 @@ func (r result) openTimed(chosen timing) (_ *File, s *script, _ error) {
 		f.report = append(f.report, s.stateTTLNote())
 	}
 	f.Reads = s.reads
+	f.logicalPlan = func() string { return s.derived.Explain(s.bound.Root) }
 	f.Several = s.several || s.keyJobs != nil || r.key != nil
 	f.Text = source.Attach(job.Bundle(text, r.beside), job.MaxFileBytes)
 	if s.fused != nil {
-		plain, timed := r, chosen
+		plain := r
 		plain.unfused = true
-		f.unfuse = func() (*File, *script, error) { return plain.openTimed(timed) }
-		if _, invalid := f.Plan(); invalid != nil { // an optimization must not reject a query, nor change its error
-			return f.unfuse()
-		}
+		f.unfuse = plain.translate
 	}
 	if declares(s.view) {
 		f.Columns = lists.Map(s.outputs, func(o output) Column { return o.Column })
@@ -215,10 +215,6 @@ func (r result) openTimed(chosen timing) (_ *File, s *script, _ error) {
 	p, invalid := f.Plan()
 	if invalid != nil { // whoever reads the file reports that
 		return f, s, nil
-	}
-	if s.needsEachVersion(p) {
-		chosen.updating = true
-		return r.openTimed(chosen)
 	}
 	if err := s.checkFinal(p); err != nil {
 		return nil, s, inFile(r.file, r.text, err)
@@ -290,6 +286,24 @@ func (f *File) Label() string {
 
 // Translation returns the file as people read it: without its source map.
 func (f *File) Translation() []byte { return sourcemap.Strip(f.Text) }
+
+// LogicalPlan returns the logical plan of a job or pipe in SQL, as lines of comment that may follow its Translation. It is nil for
+// other files.
+func (f *File) LogicalPlan() (lines []string) {
+	if f.logicalPlan == nil {
+		return nil
+	}
+	printable := func(r rune) rune { // a constant may have what YAML takes for the end of a line
+		if !strconv.IsPrint(r) {
+			return ' '
+		}
+		return r
+	}
+	for line := range strings.SplitSeq("\nLogical plan:\n"+strings.TrimSuffix(f.logicalPlan(), "\n"), "\n") {
+		lines = append(lines, strings.TrimSpace("# "+strings.Map(printable, line)))
+	}
+	return lines
+}
 
 // Plan returns what the job or pipe means.
 func (f *File) Plan() (*plan.Plan, error) { return job.LoadEither(f.Name, f.Text) }

@@ -7,6 +7,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/logical"
 )
 
 // This file follows EMIT ON WINDOW CLOSE, and the options by which a sink asks for final rows only. The job's plan.Properties tell
@@ -17,7 +18,7 @@ const autoCorrections = "auto"
 
 func (s *script) rejectsCorrections(c *sql.CreateSink) bool {
 	option := c.Option("corrections").Text
-	return appendsFiles(c) || option == "reject" || (option == autoCorrections && !s.timing.updating)
+	return appendsFiles(c) || option == "reject" || (option == autoCorrections && !s.updating)
 }
 
 func appendsFiles(c *sql.CreateSink) bool {
@@ -35,11 +36,14 @@ func (s *script) settleCorrections(fields *node, c *sql.CreateSink) {
 	}
 }
 
-// needsEachVersion reports whether the job's rows are updating, and all sinks that were taken to reject corrections leave that open.
-// Windows that never close are not meant to be updating.
-func (s *script) needsEachVersion(p *plan.Plan) bool {
+// chooseVersions reports whether the view's rows are updating, and all sinks that would reject corrections leave that open. They then get
+// each version. Windows that never close are not meant to be updating.
+func (s *script) chooseVersions() bool {
+	once := lists.Filter(s.sinks, s.rejectsCorrections)
 	isAuto := func(c *sql.CreateSink) bool { return c.Option("corrections").Text == autoCorrections }
-	return s.appendsOnce != nil && p.Last().Updating && !s.emitsOnClose() && s.unclosedWindows() == nil && lists.All(s.appendsOnce, isAuto)
+	unclosed := len(s.derived.AsColumns) > 0 && slices.ContainsFunc(logical.Nodes(s.bound.Root), s.derived.NeverCloses)
+	s.updating = once != nil && lists.All(once, isAuto) && (s.rows().Updating || s.keepsLastRows()) && !s.emitsOnClose() && !unclosed
+	return s.updating
 }
 
 // unclosedWindows returns the first call whose windows no watermark closes, or nil.
@@ -47,7 +51,13 @@ func (s *script) unclosedWindows() *sql.Window {
 	if !slices.ContainsFunc(s.stages, (*stage).neverCloses) {
 		return nil
 	}
-	return s.choices.firstAsColumns()
+	var first *sql.Window
+	for w := range s.derived.AsColumns {
+		if first == nil || w.Character < first.Character {
+			first = w.Call
+		}
+	}
+	return first
 }
 
 func (s *script) emitsOnClose() bool { return s.view.OnClose != (sql.Pos{}) }
@@ -61,7 +71,7 @@ func (s *script) wantsFinalRows() bool {
 
 // showsAppendOnly reports whether stages whose rows never change shall have the aggregates by which the plan knows that.
 func (s *script) showsAppendOnly() bool {
-	return s.wantsFinalRows() || s.timing.keeps || s.hasForm("append")
+	return s.wantsFinalRows() || s.derived.KeepsEventTime || s.hasForm("append")
 }
 
 // sendOnClose gives the sinks of a view with EMIT ON WINDOW CLOSE the options that it stands for.
@@ -126,21 +136,11 @@ func passesOpenRows(p *plan.Plan) bool {
 	})
 }
 
-// firstAsColumns returns the first call in the text whose windows are columns, or nil.
-func (c *choices) firstAsColumns() (first *sql.Window) {
-	for call := range c.asColumns {
-		if first == nil || call.Character < first.Character {
-			first = call
-		}
-	}
-	return first
-}
-
 // firstOfKey returns an aggregate by which the plan knows that the rows of a DISTINCT never change. Their values don't depend on
 // which record is the first, so the records of a source with a watermark need not wait for that.
 func (s *stage) firstOfKey() *sql.Call {
 	if s.in.before == nil && s.in.time != recordTime {
-		return callAt(s, "min_by", number(s, 1), s.in.find(sql.Name{Written: "$offset"}).at(s))
+		return sql.CallAt(s, "min_by", sql.Whole(s, 1), s.in.find(sql.Name{Written: "$offset"}).at(s))
 	}
-	return callAt(s, "first", number(s, 1))
+	return sql.CallAt(s, "first", sql.Whole(s, 1))
 }

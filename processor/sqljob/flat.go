@@ -49,7 +49,7 @@ func (s *script) shape(last *stage) (*stage, error) {
 // dropsRepeats reports whether the stage keeps one of each key's records for all time. As the last stage it would send its row again
 // with each repeat. A stage after it gets only changes.
 func (s *stage) dropsRepeats() bool {
-	return s.grouped && s.windows == nil && lists.All(s.items, func(item sql.Item) bool { return first(item.Expr, scalar.Aggregates) == nil })
+	return s.grouped && s.windows == nil && lists.All(s.items, func(item sql.Item) bool { return sql.FirstPart(item.Expr, scalar.Aggregates) == nil })
 }
 
 // flatten adds the view's columns and key to the fields of a sink, if that is flat.

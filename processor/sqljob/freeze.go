@@ -16,12 +16,10 @@ import (
 // storedTTLs is how many times join.ttl a record is stored: to find partners, for those that come late, and for the frozen rows.
 const storedTTLs = 3
 
-// beginsFreezing reports whether some stages must be planned again, since they keep the last row of each key for all time.
-func (s *script) beginsFreezing(stages []*stage) bool {
+// needsFreezing reports whether the view has join.ttl, and keeps the last row of each key for all time.
+func (s *script) needsFreezing() bool {
 	ttl, _ := joinTTLOf(s.view.Options)
-	last := stages[len(stages)-1]
-	s.choices.freezes = ttl > 0 && last.ranking != nil && last.ranking.ofKey && last.windows == nil
-	return s.choices.freezes
+	return ttl > 0 && s.keepsLastRows()
 }
 
 // withinTTL returns the condition that the records of a pair are near enough, or nil if a side has no time. A file may lack timestamps.
@@ -30,7 +28,7 @@ func (j *join) withinTTL() sql.Expr {
 	if a == nil || b == nil {
 		return nil
 	}
-	return sql.Fill(j, "coalesce(abs(unix_millis($1) - unix_millis($2)) <= $3, true)", a, b, number(j, j.ttl))
+	return sql.Fill(j, "coalesce(abs(unix_millis($1) - unix_millis($2)) <= $3, true)", a, b, sql.Whole(j, j.ttl))
 }
 
 // firstTime returns the time by which the first record in each of the source's rows expires, or nil.
@@ -53,7 +51,7 @@ func (s *source) firstTime(at sql.Node) sql.Expr {
 
 // mayChange reports whether an expression over the source's rows has a column that a left join fills in later.
 func (s *source) mayChange(e sql.Expr) bool {
-	return s.before != nil && s.before.join != nil && first(e, func(e sql.Expr) bool {
+	return s.before != nil && s.before.join != nil && sql.FirstPart(e, func(e sql.Expr) bool {
 		c := columnOf(e)
 		if c == nil || c.source != nil || (c.fork != nil && c.fork != s) {
 			return false
@@ -68,6 +66,9 @@ func (s *script) checkFreezing(set *sql.Literal) error {
 	last := s.stages[len(s.stages)-1]
 	if optionAt(s.view.Options, "retention") != nil {
 		return sql.Errorf(set, sql.WrongValue, "only one of them", "a view with a primary key has both retention and %s", joinTTLOption)
+	}
+	if last.ranking == nil {
+		return cannotFreeze(last)
 	}
 	if last.in.before == nil {
 		return noRegularJoin(set)
@@ -115,11 +116,11 @@ func (j *join) readsOneSide(e sql.Expr) bool {
 	})
 	rest := sql.Rewrite(ofSides, func(e sql.Expr) sql.Expr {
 		if j.isSharedKey(e) {
-			return truthAt(e)
+			return sql.True(e)
 		}
 		return nil
 	})
-	return first(rest, func(e sql.Expr) bool { return columnOf(e) != nil }) != nil
+	return sql.FirstPart(rest, func(e sql.Expr) bool { return columnOf(e) != nil }) != nil
 }
 
 // isSharedKey reports whether an expression takes a column of the join's key from whichever side a row has.
@@ -128,7 +129,7 @@ func (j *join) isSharedKey(e sql.Expr) bool {
 	if !ok || call.Name != "coalesce" || len(call.Args) != 2 {
 		return false
 	}
-	has := func(s *side, i int) bool { return indexOf(call.Args, s.orNull(s.key[i], call.Pos, false)) >= 0 }
+	has := func(s *side, i int) bool { return sql.IndexOf(call.Args, s.orNull(s.key[i], call.Pos, false)) >= 0 }
 	for i := range j.sides[0].key {
 		if has(j.sides[0], i) && has(j.sides[1], i) {
 			return true

@@ -7,16 +7,10 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sqltype"
-	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/logical"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
-
-// function is a CREATE FUNCTION.
-type function struct {
-	*sql.CreateFunction
-	open bool // its body is being bound
-}
 
 // processed is the one call of a processor's function that a source can have.
 type processed struct {
@@ -24,105 +18,49 @@ type processed struct {
 	gives []sql.Item
 }
 
-func (p *planner) defineFunction(f *sql.CreateFunction) error {
-	name := f.Name.Text
-	if p.functions[name] != nil || scalar.IsAggregate(&sql.Call{Name: name, Declared: true}) {
-		return sql.Errorf(f.Name, sql.WrongValue, "another name", "function %q already exists", name)
-	}
-	for _, o := range f.Options {
-		if path := strings.Join(o.Path, "."); path != "version" && (path != "gives" || f.Table != nil) {
-			return sql.Errorf(o, sql.WrongValue, "version; or gives, for the name of a single result", "a function has no option %s", strict.Shorten(path))
-		}
-	}
-	p.functions[name] = &function{CreateFunction: f}
-	return nil
-}
-
-// ownCall binds a call of a declared function.
-func (b *binder) ownCall(f *function, call *sql.Call) sql.Expr {
-	if f.Call != nil && f.Table == nil {
-		return b.processorCall(f, call)
-	}
-	bound := b.arguments(f, call)
-	switch {
-	case b.err != nil:
-	case f.Table != nil:
-		b.err = sql.Errorf(call, sql.Unsupported, "it after FROM: LATERAL TABLE("+call.Name+"(...))", "%s returns a table", call.Name)
-	case f.open:
-		b.err = sql.Errorf(call, sql.Unsupported, "", "%s calls itself", call.Name)
-	default:
-		parameters := new(relation)
-		for i, def := range f.Takes {
-			parameters.items = append(parameters.items, sql.Item{Expr: bound.Args[i], As: def.Name})
-		}
-		inner := &binder{planner: b.planner, names: namespace{parameters}}
-		f.open = true
-		body := inner.record(sql.CopyInZone(f.Body, call.Zone))
-		f.open = false
-		b.err = inner.err
-		return &sql.Cast{Pos: call.Pos, X: body, To: f.Returns}
-	}
-	return call
-}
-
-// processorCall binds a call where the relation that it names was read. Its result follows the rows from there, as a column does.
-func (b *binder) processorCall(f *function, call *sql.Call) sql.Expr {
-	var named namespace
-	sql.Walk(call, func(e sql.Expr) bool {
-		named = append(named, b.names.having(e)...)
-		return true
-	})
-	if named = slices.Compact(named); len(named) != 1 {
-		b.arguments(f, call) // it reports an unknown name
-		b.err = cmp.Or(b.err, notOfRecords(call))
+// processorCall makes a call the function of the source whose columns it takes. Its result follows the rows from there, as a column does.
+func (o *operand) processorCall(call *sql.Call) sql.Expr {
+	named := slices.Compact(lists.Map(logical.ColumnsIn(call), o.relationOf))
+	if len(named) != 1 {
+		o.lost = cmp.Or(o.lost, notOfRecords(call))
 		return call
 	}
-	asRead := *named[0]
-	asRead.path = nil
-	inner := &binder{planner: b.planner, names: namespace{&asRead}}
-	bound := inner.arguments(f, call)
-	var gives []sql.Item
-	b.err = inner.err
-	if b.err == nil {
-		gives, b.err = f.process(bound)
-	}
-	if b.err != nil {
+	asRead := &operand{planner: o.planner, relations: []*relation{{values: named[0].values}}}
+	gives, err := asRead.process(o.functions[call.Name], call)
+	o.lost = cmp.Or(o.lost, err)
+	if o.lost != nil {
 		return call
 	}
-	return named[0].mention(gives[0], call.Pos).Expr
+	return named[0].follow(gives[0].Expr, call.Pos, false)
 }
 
-// arguments returns a call whose arguments are bound, and have the types of the parameters.
-func (b *binder) arguments(f *function, call *sql.Call) *sql.Call {
-	if len(call.Args) != len(f.Takes) || call.Distinct || call.Filter != nil || call.OrderBy != nil || call.Over != nil {
-		names := lists.Map(f.Takes, func(def sql.ColumnDef) string { return def.Name.Written })
-		b.err = sql.Errorf(call, sql.UnknownFunction, call.Name+"("+strings.Join(names, ", ")+")", "function %s does not exist for these arguments", call.Name)
-		return call
+// process has the operand's source call a function, and returns the columns that this gives.
+func (o *operand) process(f *sql.CreateFunction, call *sql.Call) ([]sql.Item, error) {
+	bound := *call
+	bound.Args = o.exprs(call.Args)
+	if o.lost != nil {
+		return nil, o.lost
 	}
-	bound := &sql.Call{Pos: call.Pos, Name: call.Name, Declared: true}
-	for i, arg := range call.Args {
-		bound.Args = append(bound.Args, &sql.Cast{Pos: arg.Place(), X: b.bind(arg), To: f.Takes[i].Type})
-	}
-	return bound
+	return function{f}.process(&bound)
 }
 
-// tableFunction joins the rows that a function returns to the operand's, and returns their columns.
-func (p *planner) tableFunction(o *operand, from *sql.From) ([]sql.Item, error) {
-	f := p.functions[from.Call.Name]
-	switch {
-	case f == nil || f.Table == nil:
-		return nil, sql.Errorf(from.Call, sql.UnknownFunction, "UNNEST, or a CREATE FUNCTION with RETURNS TABLE", "table function %q does not exist", strict.Shorten(from.Call.Name))
-	case from.Ordinality:
-		return nil, sql.Errorf(from.Call, sql.Unsupported, "a number among its columns", "WITH ORDINALITY of a function is not supported")
-	case !o.rows.readsTopic() || o.rows.in.sharesOffsets():
-		return nil, notOfRecords(from.Call)
+// function is that of a processor.
+type function struct{ *sql.CreateFunction }
+
+// tableFunction returns the rows that a function gives for each record.
+func (p *planner) tableFunction(n *logical.TableFunction) (*operand, error) {
+	o, err := p.plan(n.Input)
+	if err != nil {
+		return nil, err
 	}
-	b := &binder{planner: p, names: o.names}
-	bound := b.arguments(f, from.Call)
-	if b.err != nil {
-		return nil, b.err
+	if !o.rows.readsTopic() || o.rows.in.sharesOffsets() {
+		return nil, notOfRecords(n.Call)
 	}
-	return f.process(bound)
+	gives, err := o.process(n.Function, n.Call)
+	if err == nil {
+		o.add(n.Gives, sql.Expressions(gives))
+	}
+	return o, err
 }
 
 func notOfRecords(call *sql.Call) error {
@@ -131,13 +69,13 @@ func notOfRecords(call *sql.Call) error {
 }
 
 // process makes a bound call the function of the source whose columns it takes, and returns the columns that it gives.
-func (f *function) process(call *sql.Call) ([]sql.Item, error) {
-	s := cmp.Or(columnOf(first(call, func(e sql.Expr) bool { return columnOf(e) != nil })), new(column)).source
+func (f function) process(call *sql.Call) ([]sql.Item, error) {
+	s := cmp.Or(columnOf(sql.FirstPart(call, func(e sql.Expr) bool { return columnOf(e) != nil })), new(column)).source
 	foreign := func(e sql.Expr) bool { return scalar.Aggregates(e) || (columnOf(e) != nil && columnOf(e).source != s) }
 	switch {
 	case s != nil && s.processed != nil && sql.Equal(s.processed.call, call):
 		return s.processed.gives, nil
-	case s == nil || s.table || s.sharesOffsets() || first(call, foreign) != nil:
+	case s == nil || s.table || s.sharesOffsets() || sql.FirstPart(call, foreign) != nil:
 		return nil, notOfRecords(call)
 	}
 	takes, with := mapping(f, "takes"), mapping(call, "with")
@@ -167,7 +105,7 @@ func (f *function) process(call *sql.Call) ([]sql.Item, error) {
 }
 
 // results returns the fields that the function gives. A single one has the name of the processor's function, unless an option names it.
-func (f *function) results() []sql.ColumnDef {
+func (f function) results() []sql.ColumnDef {
 	if f.Table != nil {
 		return f.Table
 	}
@@ -200,9 +138,9 @@ func (s *source) given(def sql.ColumnDef, gives *node) (*column, error) {
 
 // afterFunction takes from the stage's condition what needs its source's function, and returns that.
 func (s *stage) afterFunction() sql.Expr {
-	before, after := take(sql.Conjuncts(s.where), func(e sql.Expr) bool { return s.in.needsFunction(e) != nil })
+	before, after := lists.Partition(sql.Conjuncts(s.where), func(e sql.Expr) bool { return s.in.needsFunction(e) != nil })
 	if after != nil {
-		s.where = allOf(before)
+		s.where = sql.Conjunction(before)
 	}
-	return allOf(after)
+	return sql.Conjunction(after)
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/sql"
 )
 
 // A window join of two stages that only drop duplicates would store each row twice, and shuffle it in between. With `distinct` the join
@@ -79,7 +80,7 @@ func (s *stage) onlyDropsDuplicates() bool {
 // readsOnlyGroups reports whether the side takes all rows of its stage, and only what those are grouped by.
 func (s *side) readsOnlyGroups() bool {
 	return s.where == nil && lists.All(s.in.copies, func(c *column) bool {
-		return !c.used || (c.original().of != nil && indexOf(s.in.before.groups, c.original().of) >= 0)
+		return !c.used || (c.original().of != nil && sql.IndexOf(s.in.before.groups, c.original().of) >= 0)
 	})
 }
 

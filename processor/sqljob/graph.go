@@ -68,10 +68,7 @@ func (s *stage) cuts() bool { return s.windows != nil && s.windows.node != nil }
 
 // reader returns a stage with the same rows that only reads one source.
 func (s *stage) reader() (*stage, error) {
-	switch {
-	case s.ranking.pending():
-		return nil, s.ranking.unbounded()
-	case s.combines():
+	if s.combines() {
 		return s.close()
 	}
 	return s, nil
@@ -129,7 +126,7 @@ func (s *source) timeIn(e sql.Expr) (ms int64, ok bool) {
 	}
 	c = c.original()
 	if c.windows != nil {
-		return c.windows.afterTime(c.name)
+		return c.windows.of.AfterTime(c.name)
 	}
 	return 0, c.of != nil && s.before.goesBy(c.of)
 }
@@ -148,7 +145,7 @@ func (s *stage) goesBy(e sql.Expr) bool {
 	case s.grouped || s.windows != nil || s.sortsRows():
 		return false
 	case s.over != nil && !s.over.forgets():
-		return s.in.isTime(e) && s.over.timing.keepsTime()
+		return s.in.isTime(e) && s.over.keepsTime
 	case s.join != nil:
 		return s.requirePairTime(e, sql.Name{}) == nil
 	case s.union != nil:
@@ -163,43 +160,4 @@ func (s *stage) isSingle() bool {
 		return s.windows == nil && len(s.groups) == 0 && !s.ranking.explodes()
 	}
 	return !s.combines() && s.in.before != nil && !s.in.before.exploded && s.in.before.isSingle()
-}
-
-// hasValue is neverNull that also knows primary keys and IS NOT NULL. neverNull can't learn them, since translations depend on it.
-func (s *stage) hasValue(e sql.Expr) bool { return s.provesValue(e, map[*column]bool{}) }
-
-// provesValue follows each column into the stage before it only once, since coalesce(a, a) in each stage would double the work.
-// The first proof ends the search, so a column that was tried has none.
-func (s *stage) provesValue(e sql.Expr, tried map[*column]bool) bool {
-	c := columnOf(e)
-	if l, ok := e.(*sql.Literal); ok {
-		return l.Kind != sql.Null
-	}
-	proves := func(e sql.Expr) bool { return s.provesValue(e, tried) }
-	if call, ok := e.(*sql.Call); ok && call.Name == "coalesce" && slices.ContainsFunc(call.Args, proves) {
-		return true
-	}
-	switch {
-	case s.neverNull(e) || indexOf(sql.Conjuncts(sql.And(s.where, s.having)), isNotNull(e)) >= 0:
-		return true
-	case s.join != nil:
-		i := s.join.sideOf(e)
-		return i >= 0 && !s.join.lacks(e) && s.join.sides[i].provesValue(e, tried)
-	case c == nil:
-		return false
-	case s.ranking.gives(c):
-		return proves(c.of)
-	case s.in.before != nil:
-		if c = c.original(); c.of == nil || tried[c] {
-			return false
-		}
-		proven := s.in.before.provesValue(c.of, tried)
-		tried[c] = true
-		return proven
-	}
-	return slices.Contains(s.in.key, c)
-}
-
-func isNotNull(e sql.Expr) sql.Expr {
-	return &sql.Unary{Pos: e.Place(), Op: "NOT", X: &sql.Unary{Pos: e.Place(), Op: "IS NULL", X: e}}
 }

@@ -3,7 +3,6 @@ package sqljob
 import (
 	"slices"
 
-	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
@@ -20,15 +19,15 @@ type imported struct {
 }
 
 // keepStage returns the rows of a view, after a stage that stores what the view's own job does, if it needs one.
-func (im *imported) keepStage(d *definition, s *stage) (*stage, error) {
+func (im *imported) keepStage(v *sql.CreateView, s *stage) (*stage, error) {
 	computes := func(item sql.Item) bool { return columnOf(item.Expr) == nil && !isConstant(item.Expr) }
-	if d.job == nil || !im.parts.ImportsAJob(d.name.Line) || !s.readsTopic() || !s.in.table || s.windows != nil || s.ranking.pending() ||
-		!slices.ContainsFunc(s.items, computes) || !lists.All(s.items, func(item sql.Item) bool { return first(item.Expr, sql.HasOver) == nil }) {
+	if !im.parts.ImportsAJob(v.Name.Line) || !s.readsTopic() || !s.in.table || s.windows != nil ||
+		!slices.ContainsFunc(s.items, computes) {
 		return s, nil
 	}
-	if im.running != nil && !slices.ContainsFunc(im.running.Stages, func(old *plan.Stage) bool { return old.Name == plainName(d.name.Text) }) {
+	if im.running != nil && !slices.ContainsFunc(im.running.Stages, func(old *plan.Stage) bool { return old.Name == plainName(v.Name.Text) }) {
 		return s, nil
 	}
-	s.name, s.storesItems = d.name.Text, true
+	s.name, s.storesItems = v.Name.Text, true
 	return s.close()
 }

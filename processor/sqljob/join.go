@@ -8,10 +8,9 @@ import (
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/logical"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
-
-const lookupExample = "FROM orders o JOIN rates FOR SYSTEM_TIME AS OF o.ts AS r ON o.currency = r.currency"
 
 // join is the two sources of a stage. settle sorts its conditions.
 type join struct {
@@ -53,60 +52,71 @@ func (s *side) input() *stage { return cmp.Or(s.next, s.stage) }
 // has reports whether a column is the side's.
 func (s *side) has(c *column) bool { return c != nil && cmp.Or(c.source, c.fork) == s.in }
 
-// join returns the join of two operands. open has the conditions that are tested on its rows next.
-func (p *planner) join(written *sql.Join, left, right *operand, open []*conditions) (*operand, error) {
-	if err := cmp.Or(p.advance(left, (*stage).reader), p.advance(right, (*stage).reader)); err != nil {
+// join returns the rows of a join.
+func (p *planner) join(n *logical.Join) (_ *operand, err error) {
+	var sides [2]*operand
+	for i, side := range n.Sides {
+		plan := p.plan
+		if n.AsOf[i] != nil {
+			plan = p.lookedUp
+		}
+		if sides[i], err = plan(side); err != nil {
+			return nil, err
+		}
+	}
+	if err := cmp.Or(sides[0].advance((*stage).reader), sides[1].advance((*stage).reader)); err != nil {
 		return nil, err
 	}
-	operands := [2]*operand{left, right}
-	keyed, loose, err := p.keyOfKeyless(written, operands, open)
+	m := p.Matching(n)
+	w, err := windowsOf(n, m, sides[0].rows, sides[1].rows)
 	if err != nil {
 		return nil, err
 	}
-	w, err := windowsOf(written, left, right, open)
-	if err != nil {
-		return nil, err
+	var key sql.Expr
+	loose := n.SeeksNearest() // it gets no buckets, since each would have a nearest row
+	if !loose && lacksKey(n, m, sides) {
+		if key, loose, err = keyOfKeyless(n, sides); err != nil {
+			return nil, err
+		}
 	}
-	j := &join{Pos: written.Pos, typ: written.Type, loose: loose, ttl: p.joinTTL, freezes: p.choices.freezes, sorting: p.sorting}
+	return p.joinOperands(&join{Pos: n.Pos, typ: n.Type, on: sql.And(key, n.On), loose: loose}, sides, n.AsOf, w)
+}
+
+// joinOperands completes a join of two readers, whose rows are in the windows w. Its conditions and asOf are still over their columns.
+func (p *planner) joinOperands(j *join, operands [2]*operand, asOf [2]sql.Expr, w *windowing) (_ *operand, err error) {
+	j.ttl, _ = joinTTLOf(p.options) // the view's own job reports a mistake
+	j.freezes, j.sorting = p.freezes, p.sorting
 	for i, o := range operands {
 		j.sides[i], err = j.newSide(o, w)
 		if err != nil {
 			return nil, err
 		}
 	}
-	b := &binder{planner: p, names: slices.Concat(left.names, right.names)}
-	j.on = b.record(sql.And(keyed, written.On))
-	for _, side := range j.sides {
-		side.asOf = b.record(side.asOf)
+	both := &operand{planner: p, relations: slices.Concat(operands[0].relations, operands[1].relations), rows: &stage{Pos: j.Pos, join: j, windows: w}}
+	j.on = both.expr(j.on)
+	for i, side := range j.sides {
+		side.asOf = both.expr(asOf[i])
 		if side.versions != nil {
 			j.on = sql.And(j.on, side.versions.shown)
 		}
 	}
-	pairs, err := pairsOf(written.Using, operands)
-	if err = cmp.Or(b.err, err); err != nil {
-		return nil, err
-	}
 	for i, o := range operands {
-		if sql.MayLack(j.typ, i) {
-			o.names.pass(j.sides[i].orNull)
-			for _, r := range o.names {
-				r.mayLack = true
-			}
+		lacks := sql.MayLack(j.typ, i)
+		if lacks {
+			o.pass(j.sides[i].orNull)
+		}
+		for _, r := range o.relations {
+			r.joined, r.mayLack = true, r.mayLack || lacks
 		}
 	}
-	for _, r := range b.names {
-		r.joined = true
-		r.merged = append(r.merged, lists.Map(written.Using, func(n sql.Name) string { return n.Text })...)
-	}
-	if pairs != nil {
-		b.names = slices.Insert(b.names, 0, j.using(written.Using, pairs))
-	}
-	if j.typ == "right" {
-		j.typ = "left"
+	if j.typ == logical.Right {
+		j.typ = logical.Left
 		j.swap()
 	}
-	s := &stage{Pos: j.Pos, join: j, windows: w}
-	return &operand{from: &sql.From{Name: sql.Name{Pos: j.Pos}}, names: b.names, rows: s}, j.checkLookup()
+	if p.lost != nil {
+		return nil, p.lost
+	}
+	return both, j.checkLookup()
 }
 
 // newSide makes an operand a side of the join, whose rows are in the windows w.
@@ -116,14 +126,14 @@ func (j *join) newSide(o *operand, w *windowing) (_ *side, err error) {
 		taken = []string{j.sides[0].as}
 	}
 	s := o.rows
-	side := &side{stage: s, as: freeName(plainName(cmp.Or(o.from.As.Text, o.from.Name.Text, s.kind())), taken), asOf: o.from.AsOf}
+	side := &side{stage: s, as: freeName(plainName(cmp.Or(o.alias, s.kind())), taken)}
 	move := func(e sql.Expr) sql.Expr { return s.windows.as(w, e) }
 	if s.readsTopic() {
 		side.inPair, err = newSource(s.in.create, false, side.as)
 	} else {
 		side.stage, move = s.fork(w)
 	}
-	o.names.move(move)
+	o.move(move)
 	return side, err
 }
 
@@ -136,7 +146,7 @@ func (s *side) orNull(e sql.Expr, at sql.Pos, asValue bool) sql.Expr {
 		computed = c.original() == before.ranking.place
 	}
 	if computed || (asValue && isWindow(e)) {
-		return &sql.Case{Pos: at, When: []sql.Expr{isNotNull(s.in.always().at(at))}, Then: []sql.Expr{e}}
+		return &sql.Case{Pos: at, When: []sql.Expr{sql.IsNotNull(s.in.always().at(at))}, Then: []sql.Expr{e}}
 	}
 	return e
 }
@@ -144,7 +154,7 @@ func (s *side) orNull(e sql.Expr, at sql.Pos, asValue bool) sql.Expr {
 // always returns a column that has a value in each record.
 func (s *source) always() *column {
 	if before := s.before; before != nil {
-		c, _ := before.newColumn(&before.next.in.columns, truthAt(before), "present") // a constant has its type, and the job's parser counts columns
+		c, _ := before.newColumn(&before.next.in.columns, sql.True(before), "present") // a constant has its type, and the job's parser counts columns
 		return s.copyOf(c, before)
 	}
 	if s.table || s.time == recordTime || s.computedTime != nil { // a file has no timestamps, and a table's row may lack its time
@@ -159,84 +169,28 @@ func (j *join) swap() {
 }
 
 // windowsOf returns the windows that the rows of a join are in, or nil: the bounds of a side's windows are then values like others.
-func windowsOf(j *sql.Join, left, right *operand, open []*conditions) (*windowing, error) {
-	a, b := left.rows.windows, right.rows.windows
-	if sql.HasPart(j.On, isNearestOf) && !left.rows.cuts() {
+// Windows that a side cuts and the join can't take have become columns, unless their bounds can't be computed.
+func windowsOf(n *logical.Join, m logical.Matching, left, right *stage) (*windowing, error) {
+	a, b := left.windows, right.windows
+	switch {
+	case !left.cuts() && !right.cuts() && m.Window == nil:
 		return nil, nil
+	case !left.cuts() && !right.cuts():
+		return newWindowing(m.Window), nil
+	case n.SeeksNearest() && !left.cuts():
+		return nil, nil
+	case n.SeeksNearest():
+		return nil, sql.Errorf(a.call, sql.Unsupported, "the join in a view, and windows of that view", "the nearest row for records in windows is not supported")
+	case a == nil || b == nil:
+		return nil, sql.Errorf(cmp.Or(a, b).call, sql.Unsupported, "the same TUMBLE on both sides; or the join in a view, and windows of that view",
+			"only one side of the join has windows")
+	case a.call.Kind != logical.Tumble || !a.same(b):
+		return nil, sql.Errorf(b.call, sql.Unsupported, "TUMBLE with the same intervals on both sides; or BETWEEN, to bound the time between two records",
+			"a join of these windows is not supported")
+	case left.cuts():
+		return a, nil
 	}
-	if sql.HasPart(j.On, isNearestOf) {
-		return nil, orAsColumns(sql.Errorf(a.call, sql.Unsupported, "the join in a view, and windows of that view", "the nearest row for records in windows is not supported"), a)
-	}
-	if left.rows.cuts() || right.rows.cuts() {
-		switch {
-		case a == nil || b == nil:
-			return nil, orAsColumns(sql.Errorf(cmp.Or(a, b).call, sql.Unsupported, "the same TUMBLE on both sides; or the join in a view, and windows of that view",
-				"only one side of the join has windows"), a, b)
-		case a.call.Kind != "tumble" || !a.same(b):
-			return nil, orAsColumns(sql.Errorf(b.call, sql.Unsupported, "TUMBLE with the same intervals on both sides; or BETWEEN, to bound the time between two records",
-				"a join of these windows is not supported"), a, b)
-		case left.rows.cuts():
-			return a, nil
-		}
-		return b, nil
-	}
-	w := cmp.Or(a, b)
-	lookup := left.from.AsOf != nil || right.from.AsOf != nil
-	if (lookup && w != nil && w.call.Kind != "session") || (a.same(b) && equatesWindows(j, left, right, open)) {
-		kept := newWindowing(w.call, w.typ)
-		kept.moves = w.moves
-		return kept, nil
-	}
-	return nil, nil
-}
-
-// equatesWindows reports whether a join's conditions let only rows of one window meet.
-func equatesWindows(j *sql.Join, left, right *operand, open []*conditions) bool {
-	all := []*conditions{newConditions(j.On, slices.Concat(left.names, right.names))}
-	if j.Type == "inner" {
-		all = append(all, open...)
-	}
-	pairs, _ := pairsOf(j.Using, [2]*operand{left, right}) // the join reports an unknown name
-	for _, names := range equalities(all, left, right) {
-		pairs = append(pairs, [2]sql.Expr{left.names.value(names[0]), right.names.value(names[1])})
-	}
-	return slices.ContainsFunc(pairs, func(pair [2]sql.Expr) bool {
-		_, apart := left.rows.windows.apart(pair[:1])
-		return apart && left.rows.windows.nameOf(pair[0]) == right.rows.windows.nameOf(pair[1])
-	})
-}
-
-// pairsOf returns the columns of both sides for each name of USING.
-func pairsOf(using []sql.Name, sides [2]*operand) (pairs [][2]sql.Expr, _ error) {
-	for _, name := range using {
-		var pair [2]sql.Expr
-		for i, side := range sides {
-			item, err := side.names.find(&sql.Column{Pos: name.Pos, Path: []sql.Name{name}})
-			if err != nil {
-				return nil, err
-			}
-			pair[i] = item.Expr
-		}
-		pairs = append(pairs, pair)
-	}
-	return pairs, nil
-}
-
-// using adds the equalities of USING, and returns the columns that stand for both sides.
-func (j *join) using(names []sql.Name, pairs [][2]sql.Expr) *relation {
-	shared := new(relation)
-	for n, pair := range pairs {
-		at := names[n].Pos
-		j.on = sql.And(j.on, &sql.Binary{Pos: at, Op: "=", X: pair[0], Y: pair[1]})
-		e := pair[0]
-		if j.typ == "right" {
-			e = pair[1]
-		} else if j.typ == "full" && !sql.Equal(pair[0], pair[1]) {
-			e = &sql.Call{Pos: at, Name: "coalesce", Args: []sql.Expr{j.sides[0].orNull(pair[0], at, false), j.sides[1].orNull(pair[1], at, false)}}
-		}
-		shared.items = append(shared.items, sql.Item{Expr: e, As: names[n]})
-	}
-	return shared
+	return b, nil
 }
 
 // checkLookup checks FOR SYSTEM_TIME, and makes its table the second side.
@@ -270,7 +224,7 @@ func (j *join) checkLookup() error {
 // sideOf returns the side whose columns alone an expression has, or -1.
 func (j *join) sideOf(e sql.Expr) int {
 	return slices.IndexFunc(j.sides[:], func(s *side) bool {
-		return !isConstant(e) && first(e, func(e sql.Expr) bool { return columnOf(e) != nil && !s.has(columnOf(e)) }) == nil
+		return !isConstant(e) && sql.FirstPart(e, func(e sql.Expr) bool { return columnOf(e) != nil && !s.has(columnOf(e)) }) == nil
 	})
 }
 

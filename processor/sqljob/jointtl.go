@@ -73,7 +73,7 @@ func (s *script) followJoinTTL() error {
 		return err
 	}
 	set := optionAt(s.view.Options, joinTTLOption)
-	if s.choices.freezes {
+	if s.freezes {
 		return s.freeze(set, ttl)
 	}
 	if err := s.checkJoinTTL(set); err != nil || slices.ContainsFunc(s.stages, (*stage).hasWindows) { // windows decide both
@@ -148,7 +148,7 @@ func (s *script) mayTakeStateTTL() bool {
 // suitsStateTTL reports whether the ttl changes only which records match. Other interval joins than inner ones would hold rows back until it has
 // passed, and windows and intervals have their own rules for late records.
 func (s *script) suitsStateTTL() bool {
-	return s.choices.freezes || lists.All(s.stages, func(s *stage) bool {
+	return s.freezes || lists.All(s.stages, func(s *stage) bool {
 		return !s.hasWindows() && s.over == nil && (s.join == nil || s.join.lookup || (s.join.expires && s.join.typ == "inner"))
 	})
 }

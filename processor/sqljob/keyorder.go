@@ -71,7 +71,7 @@ func appendsToTopic(c *sql.CreateSink) bool { return isTopic(c) && c.Option("for
 
 // orderRows finds the order that the view's topics need. It returns the last stage, or one after it if duplicates must meet first.
 func (s *script) orderRows(last *stage) (*stage, error) {
-	if !slices.ContainsFunc(s.sinks, appendsToTopic) || last.ranking.pending() {
+	if !slices.ContainsFunc(s.sinks, appendsToTopic) {
 		return last, nil
 	}
 	if last.join != nil && last.join.lookup {
@@ -107,7 +107,7 @@ func (s *script) neededOrder(last *stage) (o keyOrder) {
 		}
 	}
 	key, keyed := maker.ownKey()
-	made := lists.Map(expressions(last.items), last.asMade)
+	made := lists.Map(sql.Expressions(last.items), last.asMade)
 	if o.sink != nil {
 		known := lists.Map(o.columns, func(i int) sql.Expr { return made[i] })
 		o.crosses = !keyed || !lists.All(key, func(e sql.Expr) bool { return maker.hasMember(known, e) })
@@ -149,7 +149,7 @@ func (s *stage) isFixed(whole sql.Expr, known map[*column]bool) bool {
 	sql.Walk(whole, func(e sql.Expr) bool {
 		c := columnOf(e)
 		switch {
-		case indexOf(s.groups, e) >= 0:
+		case sql.IndexOf(s.groups, e) >= 0:
 			return false
 		case c != nil:
 			if _, ok := known[c]; !ok {
@@ -174,7 +174,7 @@ func (s *stage) hasFixed(c *column, known map[*column]bool) bool {
 	case s.join != nil:
 		i := s.join.sideOf(c.at(s))
 		if s.join.lookup && i == 1 {
-			return s.join.typ == "inner" && indexOf(s.join.sides[1].key, c.at(s)) >= 0
+			return s.join.typ == "inner" && sql.IndexOf(s.join.sides[1].key, c.at(s)) >= 0
 		}
 		return i >= 0 && s.join.sides[i].hasFixed(c, known)
 	case s.union != nil:
@@ -249,7 +249,7 @@ func (s *stage) ownKey() (key []sql.Expr, ok bool) {
 func (s *stage) hasMember(known []sql.Expr, member sql.Expr) bool {
 	known = lists.Filter(known, func(e sql.Expr) bool { return e != nil })
 	if s.join != nil {
-		i := indexOf(s.join.sides[0].key, member)
+		i := sql.IndexOf(s.join.sides[0].key, member)
 		return slices.ContainsFunc(known, func(e sql.Expr) bool { return sql.Equal(e, member) || s.join.isKey(i, e) })
 	}
 	return determines(known, member)

@@ -4,14 +4,12 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-
-	"github.com/watershed-db/watershed/processor/sql/dialect"
 )
 
 // firstRow makes a query one that is rewritten.
 const firstRow = " QUALIFY row_number() OVER (ORDER BY 1 + 1) = 1"
 
-func TestWrongNamesAreRejectedBeforeAJobIsPlanned(t *testing.T) {
+func TestWrongNamesAreRejected(t *testing.T) {
 	for query, want := range map[string]string{
 		"SELECT kk FROM a":                                             `column "kk" does not exist (did you mean "k"?)`,
 		"SELECT a.k.z FROM a":                                          `column "k.z" does not exist`,
@@ -32,20 +30,14 @@ func TestWrongNamesAreRejectedBeforeAJobIsPlanned(t *testing.T) {
 		"SELECT k, count(*) FROM a GROUP BY ROLLUP (k) ORDER BY y":     `column "y" does not exist`,
 		"SELECT sum(DISTINCT x) FROM a GROUP BY k ORDER BY y":          `column "y" does not exist`,
 	} {
-		script, err := dialect.Translate(fileOf(query))
-		if err == nil {
-			err = script.CheckNames(t.Context(), script.Statements[len(script.Statements)-1])
-		}
-		if err == nil || !strings.Contains(err.Error(), want) {
+		if _, _, err := parse("x.sql", fileOf(query)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s gives %v, want %s", query, err, want)
-		} else if _, _, ofJob := parse("x.sql", fileOf(query)); ofJob == nil || !strings.HasSuffix(ofJob.Error(), err.Error()) {
-			t.Errorf("%s gives %v, but its job %v", query, err, ofJob)
 		}
 	}
 }
 
 // Running jobs may have each of these.
-func TestNamesThatOnlyThePlannerResolvesAreAccepted(t *testing.T) {
+func TestNamesThatDependOnTypesOrWindowsAreAccepted(t *testing.T) {
 	const spelled = `CREATE SOURCE s (userId INT, y INT METADATA FROM 'field.z', at TIMESTAMP METADATA FROM 'timestamp', items ARRAY<ROW<n INT>>)
 		WITH (format = 'json'); CREATE MATERIALIZED VIEW v AS `
 	hourly := func(of string) string {

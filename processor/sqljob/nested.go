@@ -115,27 +115,6 @@ func (s *source) derive(key string, c *column) *column {
 	return c
 }
 
-// membersOf returns a member of each item that is a row and has it.
-func membersOf(rows []sql.Item, name sql.Name) (members []sql.Item) {
-	for _, row := range rows {
-		if c := columnOf(row.Expr).member(name.Written); c != nil {
-			members = append(members, sql.Item{Expr: c.at(name), As: name})
-		} else if t, _ := (&stage{}).typeOf(row.Expr); t.Member(name.Written) >= 0 {
-			members = append(members, sql.Item{Expr: sql.MemberOf(row.Expr, name), As: name})
-		}
-	}
-	return members
-}
-
-// member binds (row).name.
-func (b *binder) member(e *sql.Index) sql.Expr {
-	row := b.bind(e.X)
-	if c := columnOf(row).member(e.At.(*sql.Literal).Text); c != nil {
-		return c.at(e)
-	}
-	return &sql.Index{Pos: e.Pos, X: row, At: e.At, Dot: true}
-}
-
 // orNull returns the expression that converts a field, which gives null where it fails if the source says so. An event time must be right.
 func (s *source) orNull(def sql.ColumnDef, x scalar.Expr) scalar.Expr {
 	if n := s.node.part("mistyped"); n == nil || n.value != string(plan.ConvertOrNull) || def.Name.Text == s.watermarked {

@@ -1,218 +1,92 @@
 package sqljob
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/logical"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
-// operand is one relation after FROM, or a join of several.
+// operand is the rows of a node: the open stage that gives them, and what stands for the node's columns in that.
 type operand struct {
-	from  *sql.From
-	names namespace
-	parts []*operand // of a join that is still to be made
-	rows  *stage     // nil until then
+	*planner
+	rows      *stage
+	relations []*relation
+	alias     string // what a join calls the rows, or "" for the kind of their stage
 }
 
-// conditions are those of one WHERE or ON that no stage tests yet, as they are written.
-type conditions struct {
-	list   []sql.Expr
-	having map[sql.Expr]namespace // for each of their names, the relations that have it
+// relation has the columns that one node has added.
+type relation struct {
+	values  map[*logical.Column]sql.Expr // over the stage that was open then
+	joined  bool                         // it is a side of a join, or part of one
+	mayLack bool                         // an outer join has made rows without it
+	// path has what has happened to its rows since. A column follows it only when it is read, so joins hand on no others.
+	path []passage
 }
 
-func newConditions(clause sql.Expr, names namespace) *conditions {
-	c := &conditions{list: sql.Conjuncts(clause), having: map[sql.Expr]namespace{}}
-	sql.Walk(clause, func(e sql.Expr) bool {
-		if isName(e) {
-			c.having[e] = names.having(e)
-		}
-		return true
-	})
-	return c
+// passage takes an expression through a stage or into a join. A window's bound is the row's window, unless it is asked for as a value.
+type passage func(e sql.Expr, at sql.Pos, asValue bool) sql.Expr
+
+// operandOf returns the rows of a stage whose items stand for some columns.
+func (p *planner) operandOf(s *stage, columns []*logical.Column) *operand {
+	o := &operand{planner: p, rows: s}
+	o.add(columns, sql.Expressions(s.items))
+	return o
 }
 
-// gather plans the relations after FROM, and leaves their joins open. Relations with commas between them are parts of one operand.
-// where is the condition of the query, if that may be tested of these rows.
-func (p *planner) gather(f *sql.From, where sql.Expr, sees []*definition) (*operand, error) {
-	if f.Join == nil {
-		s, r, err := p.from(f, sees)
-		return &operand{from: f, names: namespace{r}, rows: s}, err
+// add says which expressions of the open stage some columns are.
+func (o *operand) add(columns []*logical.Column, values []sql.Expr) {
+	r := &relation{values: map[*logical.Column]sql.Expr{}}
+	for i, c := range columns {
+		r.values[c] = values[i]
 	}
-	if err := p.countJoin(f.Join); err != nil {
-		return nil, err
-	}
-	if f.Join.Right.Lateral {
-		return p.lateral(f.Join, where, sees)
-	}
-	o := &operand{from: f}
-	for i, side := range []*sql.From{f.Join.Left, f.Join.Right} {
-		early := where
-		if sql.MayLack(f.Join.Type, i) {
-			early = nil
-		}
-		part, err := p.gather(side, early, sees)
-		if err != nil {
-			return nil, err
-		}
-		o.names = append(o.names, part.names...)
-		if isProduct(f) && isProduct(side) {
-			o.parts = append(o.parts, part.parts...)
-		} else {
-			o.parts = append(o.parts, part)
-		}
-	}
-	o.names.preferAliases()
-	return o, nil
+	o.relations = append(slices.Clip(o.relations), r)
 }
 
-// countJoin takes a join from what a file may have, before any work is done for it.
-func (p *planner) countJoin(at sql.Node) error {
-	p.joins++
-	if p.joins > plan.MaxStages+1 {
-		return tooManyStages(at)
-	}
-	return nil
+// addHidden gives the operand a column that the logical plan lacks, for the conditions of a join.
+func (o *operand) addHidden(at sql.Node, value sql.Expr) sql.Expr {
+	c := new(logical.Column)
+	o.add([]*logical.Column{c}, []sql.Expr{value})
+	return c.At(at)
 }
 
-func isProduct(f *sql.From) bool {
-	return f.Join != nil && f.Join.On == nil && f.Join.Using == nil && !f.Join.Right.Lateral
+// owns reports whether an expression names columns, and only the operand's.
+func (o *operand) owns(e sql.Expr) bool {
+	columns := logical.ColumnsIn(e)
+	return columns != nil && lists.All(columns, func(c *logical.Column) bool { return o.relationOf(c) != nil })
 }
 
-// conditionsOf returns the conditions of a clause. It reports an unknown name now, or that would show as a join without an equality.
-func (p *planner) conditionsOf(clause sql.Expr, names namespace) (*conditions, error) {
-	b := &binder{planner: p, names: names}
-	c := newConditions(clause, names)
-	if name := first(clause, func(e sql.Expr) bool { return isName(e) && c.having[e] == nil }); name != nil {
-		b.record(name)
-		return nil, b.err
-	}
-	return c, nil
+// relationOf returns the relation that has a column, or nil.
+func (o *operand) relationOf(c *logical.Column) *relation {
+	r, _ := lists.Find(o.relations, func(r *relation) bool { return r.values[c] != nil })
+	return r
 }
 
-// build makes the joins of an operand. It tests each of some conditions as soon as it has all relations that this names.
-func (p *planner) build(o *operand, open []*conditions) error {
-	if o.parts == nil {
-		timed := p.takeTimed(o, open...)
-		if o.rows.readsTopic() && timed == nil { // its join sorts them
-			return nil
-		}
-		return p.test(o, append(open, newConditions(timed, o.names)))
+// pass adds to the path of each relation.
+func (o *operand) pass(p passage) {
+	for _, r := range o.relations {
+		r.path = append(r.path, p)
 	}
-	j := o.from.Join
-	on, err := p.conditionsOf(j.On, o.names)
-	if err != nil {
-		return err
-	}
-	var timed sql.Expr // is tested after the join
-	if needsEventTime(o.from) {
-		if timed, err = p.timedAfter(o, on); err != nil {
-			return err
-		}
-		timed = sql.And(timed, p.takeTimed(o, open...))
-	}
-	for i, part := range o.parts {
-		var early []*conditions
-		if !sql.MayLack(j.Type, i) {
-			early = slices.Clone(open)
-		}
-		if !sql.MayLack(j.Type, 1-i) { // else its rows stay, whatever ON says
-			early = append(early, on)
-		}
-		if err := p.build(part, early); err != nil {
-			return err
-		}
-	}
-	ofPairs, err := p.timedAfter(o, on)
-	if err != nil {
-		return err
-	}
-	return p.joinParts(o, on, append(open, newConditions(sql.And(timed, ofPairs), o.names)))
 }
 
-// joinParts joins the parts of an operand in their order. A part waits until an equality ties it to those before.
-func (p *planner) joinParts(o *operand, on *conditions, open []*conditions) (err error) {
-	joined := o.parts[0]
-	rest := slices.Clone(o.parts[1:])
-	for len(rest) > 0 {
-		i := max(0, slices.IndexFunc(rest, func(next *operand) bool { return equalities(open, joined, next) != nil }))
-		j := *o.from.Join
-		j.On = allOf(on.list)
-		if len(o.parts) > 2 {
-			j.Pos = rest[i].from.Name.Pos
-		}
-		if joined, err = p.join(&j, joined, rest[i], open); err != nil {
-			return err
-		}
-		if err := p.test(joined, open); err != nil {
-			return err
-		}
-		rest = slices.Delete(rest, i, i+1)
-	}
-	o.rows = joined.rows
-	o.names = joined.names
-	if isProduct(o.from) { // * has the order of the text
-		o.names = slices.Concat(lists.Map(o.parts, func(part *operand) namespace { return part.names })...)
-	}
-	return nil
+// move is pass for what treats all expressions alike.
+func (o *operand) move(rewrite func(sql.Expr) sql.Expr) {
+	o.pass(func(e sql.Expr, _ sql.Pos, _ bool) sql.Expr { return rewrite(e) })
 }
 
-// equalities returns the operands of the equalities between a and b, in this order.
-func equalities(open []*conditions, a, b *operand) (pairs [][2]sql.Expr) {
-	for _, c := range open {
-		of := func(e sql.Expr, o *operand) bool { return first(e, isName) != nil && c.within(e, o) }
-		for _, e := range c.list {
-			switch x, y, ok := equality(e); {
-			case readsClock(e):
-			case ok && of(x, a) && of(y, b):
-				pairs = append(pairs, [2]sql.Expr{x, y})
-			case ok && of(y, a) && of(x, b):
-				pairs = append(pairs, [2]sql.Expr{y, x})
-			}
-		}
-	}
-	return pairs
-}
-
-// within reports whether an operand has all relations that an expression may name.
-func (c *conditions) within(e sql.Expr, o *operand) bool {
-	lacks := func(r *relation) bool { return !slices.Contains(o.names, r) }
-	return first(e, func(e sql.Expr) bool { return slices.ContainsFunc(c.having[e], lacks) }) == nil
-}
-
-// test takes the conditions that an operand can test, and filters its rows by them.
-func (p *planner) test(o *operand, open []*conditions) error {
-	var where sql.Expr
-	for _, c := range open {
-		var own []sql.Expr
-		c.list, own = take(c.list, func(e sql.Expr) bool { return c.within(e, o) })
-		where = sql.And(where, allOf(own))
-	}
-	return p.filter(o, where)
-}
-
-// filter keeps the operand's rows for which a condition is true. That is as it is written, or nil.
-func (p *planner) filter(o *operand, where sql.Expr) error {
-	if readsClock(where) {
-		return p.filterByClock(o, where)
-	}
-	b := &binder{planner: p, names: o.names}
-	where = b.record(where)
-	if b.err != nil {
-		return b.err
-	}
-	return p.advance(o, func(s *stage) (*stage, error) { return s.filter(where) })
-}
-
-// advance takes the operand's rows a step further. Its names follow them through the stages that this closes.
-func (p *planner) advance(o *operand, step func(*stage) (*stage, error)) error {
+// advance takes the operand's rows a step further. Its columns follow them through the stages that this closes.
+func (o *operand) advance(step func(*stage) (*stage, error)) error {
 	last, err := step(o.rows)
 	for ; err == nil && o.rows != last; o.rows = o.rows.next {
 		closed := o.rows
-		o.names.move(func(e sql.Expr) sql.Expr {
-			if p.lost == nil {
-				e, p.lost = closed.handOn(e, "")
+		o.move(func(e sql.Expr) sql.Expr {
+			if o.lost == nil {
+				e, o.lost = closed.handOn(e, "")
 			}
 			return e
 		})
@@ -220,10 +94,96 @@ func (p *planner) advance(o *operand, step func(*stage) (*stage, error)) error {
 	return err
 }
 
-// allOf joins conditions by AND. It returns nil for none.
-func allOf(list []sql.Expr) (all sql.Expr) {
-	for _, e := range list {
-		all = sql.And(all, e)
+// follow takes one of the relation's values along its path. A bound that stays the row's window is only null where it is read as a value.
+func (r *relation) follow(value sql.Expr, at sql.Pos, asValue bool) sql.Expr {
+	along := func(asValue bool) sql.Expr {
+		placed := func(e sql.Expr) sql.Expr {
+			if c := columnOf(e); c != nil {
+				return c.at(at)
+			}
+			return e
+		}
+		e := value
+		for _, pass := range r.path {
+			e = pass(placed(e), at, asValue)
+		}
+		return placed(e)
 	}
-	return all
+	e := along(false)
+	if isWindow(value) && (asValue || !isWindow(e)) {
+		return along(true)
+	}
+	return e
+}
+
+// expr returns an expression of the logical plan, which may be nil, as one over the open stage. A mistake is kept in lost.
+func (o *operand) expr(whole sql.Expr) sql.Expr { return o.exprAs(whole, false) }
+
+// exprAs is expr. With asValue, an expression that consists of a window's bound is null where the row lacks its side of a join.
+func (o *operand) exprAs(whole sql.Expr, asValue bool) sql.Expr {
+	if o.lost != nil || whole == nil {
+		return whole
+	}
+	e := sql.Rewrite(whole, func(e sql.Expr) sql.Expr {
+		if r, value := o.valueOf(e); r != nil {
+			return r.follow(value, e.Place(), asValue || e != whole)
+		}
+		if call, ok := e.(*sql.Call); ok && o.functions[call.Name] != nil {
+			return o.processorCall(call)
+		}
+		return o.sharedBound(e)
+	})
+	o.lost = cmp.Or(o.lost, o.count(e))
+	if o.lost != nil || !sql.HasPart(e, scalar.Aggregates) {
+		return e
+	}
+	return sql.Rewrite(e, func(e sql.Expr) sql.Expr { return bind.FineAggregate(e, new(source).scope) })
+}
+
+func (o *operand) exprs(list []sql.Expr) []sql.Expr { return lists.Map(list, o.expr) }
+
+func (o *operand) order(list []sql.Order) []sql.Order {
+	return lists.Map(list, func(by sql.Order) sql.Order { by.Expr = o.expr(by.Expr); return by })
+}
+
+// valueOf returns the relation and the value of a column, or of a member of one. That of a topic's row is a field of its own, so it is
+// found before the row follows any path. The relation is nil for other expressions.
+func (o *operand) valueOf(e sql.Expr) (*relation, sql.Expr) {
+	if c := logical.ColumnOf(e); c != nil {
+		r := o.relationOf(c)
+		return r, r.values[c]
+	}
+	member, ok := e.(*sql.Index)
+	if !ok || !member.Dot {
+		return nil, nil
+	}
+	r, row := o.valueOf(member.X)
+	if r == nil {
+		return nil, nil
+	}
+	if c := columnOf(row).member(member.At.(*sql.Literal).Text); c != nil {
+		return r, c.at(e)
+	}
+	return r, &sql.Index{Pos: member.Pos, X: row, At: member.At, Dot: true}
+}
+
+// sharedBound returns the one bound that coalesce(a.window_start, b.window_start) is in a join, and nil for other expressions.
+func (o *operand) sharedBound(e sql.Expr) sql.Expr {
+	call, ok := e.(*sql.Call)
+	if !ok || call.Name != "coalesce" || len(call.Args) == 0 || !logical.IsColumn(call.Args[0]) {
+		return nil
+	}
+	first, value := o.valueOf(call.Args[0])
+	if !first.joined || !isWindow(value) {
+		return nil
+	}
+	// A row may lack all sides that the call names, unless it names each that has windows.
+	named := lists.Map(logical.ColumnsIn(call), o.relationOf)
+	isOther := func(r *relation) bool {
+		return r.joined && !slices.Contains(named, r) && slices.ContainsFunc(slices.Collect(maps.Values(r.values)), isWindow)
+	}
+	if bound := first.follow(value, call.Args[0].Place(), false); isWindow(bound) && (!first.mayLack || !slices.ContainsFunc(o.relations, isOther)) {
+		return bound
+	}
+	return nil
 }

@@ -1,12 +1,14 @@
 package sqljob
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/bind"
 )
 
 // listOptions are the fields that hold a list. Such an option is written once for each item.
@@ -154,4 +156,33 @@ func commaList(o sql.Option, name string) *node {
 // readsRows reports whether a source's envelope, which may be nil, is that of another job's rows.
 func readsRows(envelope *node) bool {
 	return envelope != nil && (envelope.value == "rows" || envelope.value == "regional-rows")
+}
+
+// withDefault returns options that have one of that name.
+func withDefault(options []sql.Option, at sql.Node, name, value string) []sql.Option {
+	if optionAt(options, name) != nil {
+		return options
+	}
+	return append(slices.Clip(options), sql.Option{Pos: at.Place(), Path: []string{name}, Value: &sql.Literal{Pos: at.Place(), Kind: sql.String, Text: value}})
+}
+
+// viewOptions returns the options of the view that go into the job file. Without a watermark a record counts while its rows are kept.
+func (s *script) viewOptions() []sql.Option {
+	options := lists.Filter(s.view.Options, func(o sql.Option) bool {
+		switch strings.Join(o.Path, ".") {
+		case joinTTLOption, stateTTLOption, sortedOption, batchOption, bind.InclusiveOption, eventTimeOption, deduplicationTTLOption, TimeZoneOption:
+			return false
+		case uniqueKeyOption:
+			return s.view.Key == nil || o.Value.Kind != sql.Bool // the job's parser rejects those
+		}
+		return true
+	})
+	if s.unbounded.unwatermarked == nil {
+		return options
+	}
+	if optionAt(options, "ttl") == nil {
+		options = withDefault(options, s.view, "retention", "forever")
+	}
+	kept := cmp.Or(optionAt(options, "retention"), optionAt(options, "ttl")).Text
+	return withDefault(options, s.view, "allowed_lateness", strings.Replace(kept, "forever", neverLate, 1))
 }

@@ -10,85 +10,6 @@ import (
 
 // This file keeps rows in the order of their events where the engine's own order, by millisecond and offset, is not enough.
 
-// refineEventTimes declares as TIMESTAMP(6) each event time without a precision whose microseconds may show in the rows. It reports
-// whether there was one: the stages must then be planned again. Other jobs don't pay for microseconds.
-func refineEventTimes(stages []*stage) (refined bool) {
-	ranks := slices.ContainsFunc(stages, func(s *stage) bool { return s.ranking != nil })
-	seen := map[*column]bool{}
-	var refine func(e sql.Expr) bool
-	refine = func(e sql.Expr) bool {
-		if isCoarse(e) {
-			return false
-		}
-		if c := columnOf(e); c != nil && !seen[c] {
-			seen[c] = true
-			sql.Walk(c.of, refine)
-			if c.source != nil && c.source.isEventTime(e) && !(ranks && c.source.sharesOffsets()) && c.source.refineEventTime() {
-				refined = true
-			}
-		}
-		return true
-	}
-	for _, s := range stages {
-		for _, e := range append([]sql.Expr{s.eventTime, s.having}, s.groups...) {
-			sql.Walk(e, refine)
-		}
-		if s.sortsRows() {
-			for _, e := range s.over.parts() {
-				sql.Walk(*e, refine)
-			}
-		} else if s.over != nil {
-			refine(s.over.order[0].Expr)
-		}
-		if s.ranking != nil {
-			for _, o := range s.ranking.order {
-				sql.Walk(o.Expr, refine)
-			}
-		}
-		for _, input := range s.inputs() {
-			sql.Walk(input.where, refine)
-		}
-		if s.join != nil {
-			sql.Walk(s.join.on, refine)
-		}
-	}
-	for _, item := range stages[len(stages)-1].items {
-		sql.Walk(item.Expr, refine)
-	}
-	return refined
-}
-
-// isCoarse reports whether an expression takes no notice of the microseconds of a column.
-func isCoarse(e sql.Expr) bool {
-	switch e := e.(type) {
-	case *sql.Unary:
-		return e.Op == "IS NULL" && columnOf(e.X) != nil && columnOf(e.X).source != nil
-	case *sql.Call:
-		plain := !slices.ContainsFunc(e.Args, func(arg sql.Expr) bool { return !isConstant(arg) && !wasEventTime(arg) })
-		return plain && slices.Contains([]string{"date", "date_bin", "date_trunc", "year", "month", "day", "hour", "minute", "second"}, e.Name)
-	}
-	return false
-}
-
-// unrefined returns the declaration of the event time, if it has no precision and may need six places. Else it returns nil.
-func (s *source) unrefined() *sql.ColumnDef {
-	for i, def := range s.create.Columns {
-		if def.Name.Text == s.watermarked && def.As == nil && def.Metadata == nil && len(def.Type.Args) == 0 && s.mayHaveMicros(def) && def.Name.Written != recordTime {
-			return &s.create.Columns[i]
-		}
-	}
-	return nil
-}
-
-// refineEventTime gives the declaration of the event time six places, if it is unrefined.
-func (s *source) refineEventTime() bool {
-	def := s.unrefined()
-	if def != nil {
-		def.Type.Args = []int{6}
-	}
-	return def != nil
-}
-
 // sharesOffsets reports whether a record can give several rows. Only the engine's first and last know their order.
 func (s *source) sharesOffsets() bool {
 	return s.node.part("explode") != nil || s.node.part("process") != nil
@@ -114,7 +35,7 @@ func (s *source) fineTime(at sql.Node) sql.Expr {
 		if s.watermarked == "" || s.sharesOffsets() {
 			return nil
 		}
-		if c := s.find(sql.Name{Text: s.watermarked, Written: s.time}); c.Type.Micros || s.unrefined() != nil {
+		if c := s.find(sql.Name{Text: s.watermarked, Written: s.time}); c.Type.Micros {
 			return c.at(at)
 		}
 		return nil
@@ -145,7 +66,7 @@ func (s *stage) fineTime(at sql.Node) sql.Expr {
 		}
 	case s.ranking != nil:
 		e := s.in.fineTime(at)
-		if e == nil || indexOf(s.groups, e) >= 0 {
+		if e == nil || sql.IndexOf(s.groups, e) >= 0 {
 			return e
 		}
 		if c, err := s.newColumn(&s.ranking.kept, e, stemOf(e)); err == nil {
@@ -184,7 +105,7 @@ func (s *stage) byMicros(call sql.Call) sql.Call {
 // one that gives each row the place of its first record.
 func (s *stage) filler() *sql.Call {
 	if len(s.groups) > 0 && s.inOrder {
-		return &sql.Call{Pos: s.Pos, Name: "first", Args: []sql.Expr{number(s, 1)}}
+		return &sql.Call{Pos: s.Pos, Name: "first", Args: []sql.Expr{sql.Whole(s, 1)}}
 	}
 	if s.showsAppendOnly && len(s.groups) > 0 && s.windows == nil {
 		return s.firstOfKey()

@@ -70,21 +70,20 @@ func TestWhatWouldHaveNoCertainRowsIsRejected(t *testing.T) {
 		CREATE TABLE t (id INT, part INT, n INT, PRIMARY KEY (id, part)) WITH (format = 'json', envelope = 'upsert');
 		CREATE MATERIALIZED VIEW v AS SELECT `
 	for query, want := range map[string]string{
-		"id, n, count(*) FROM t GROUP BY id":                                                         "must appear in the GROUP BY",
-		"t.n, s.k, count(*) FROM t JOIN s USING (id) GROUP BY t.id, t.part":                          `"k" must appear in the GROUP BY`,
-		"b.n, count(*) FROM t a JOIN t b ON a.n = b.id GROUP BY a.id, a.part":                        "must appear in the GROUP BY",
-		"unnest(ARRAY[id]) AS x, count(*) FROM s GROUP BY k":                                         "unnest beside aggregates",
-		"unnest(ARRAY[id]) AS x, unnest(ARRAY[ARRAY[k]]) AS y FROM s":                                "beside another unnest",
-		"to_jsonb(t) AS x FROM s LEFT JOIN t USING (id)":                                             "a whole row beside an outer join",
-		"ARRAY(SELECT n FROM t WHERE t.id = s.id) AS x FROM s":                                       "without an order",
-		"ARRAY(SELECT n FROM t WHERE t.id = s.id ORDER BY n LIMIT 2) AS x FROM s":                    "ARRAY of this subquery",
-		"m[1] AS x FROM s, regexp_matches(words, 'a*', 'g') m":                                       "a pattern that may be empty",
-		"x FROM s, jsonb_path_query(doc, '$.a ? (@ > 1)') x":                                         "is not supported",
-		"(SELECT count(*) FROM t u WHERE u.n > coalesce(t.n, 0)) AS x FROM s LEFT JOIN t USING (id)": "can't be tied",
-		"s.id FROM s JOIN t ON t.id = (SELECT max(id) FROM t) FULL JOIN s b ON b.k = s.k":            "a subquery in ON",
-		"s.id FROM s LEFT JOIN (t JOIN s b ON b.k = (SELECT max(id) FROM t)) ON b.id = s.id":         "a subquery in ON",
-		"id FROM s WHERE id > ALL (SELECT id, n FROM t)":                                             "too many columns",
-		"a.id FROM s a ASOF JOIN s b ON b.k <= a.k AND b.k > a.id":                                   "this condition of ASOF JOIN",
+		"id, n, count(*) FROM t GROUP BY id":                                                 "must appear in the GROUP BY",
+		"t.n, s.k, count(*) FROM t JOIN s USING (id) GROUP BY t.id, t.part":                  `"k" must appear in the GROUP BY`,
+		"b.n, count(*) FROM t a JOIN t b ON a.n = b.id GROUP BY a.id, a.part":                "must appear in the GROUP BY",
+		"unnest(ARRAY[id]) AS x, count(*) FROM s GROUP BY k":                                 "unnest beside aggregates",
+		"unnest(ARRAY[id]) AS x, unnest(ARRAY[ARRAY[k]]) AS y FROM s":                        "beside another unnest",
+		"to_jsonb(t) AS x FROM s LEFT JOIN t USING (id)":                                     "a whole row beside an outer join",
+		"ARRAY(SELECT n FROM t WHERE t.id = s.id) AS x FROM s":                               "without an order",
+		"ARRAY(SELECT n FROM t WHERE t.id = s.id ORDER BY n LIMIT 2) AS x FROM s":            "ARRAY of this subquery",
+		"m[1] AS x FROM s, regexp_matches(words, 'a*', 'g') m":                               "a pattern that may be empty",
+		"x FROM s, jsonb_path_query(doc, '$.a ? (@ > 1)') x":                                 "is not supported",
+		"s.id FROM s JOIN t ON t.id = (SELECT max(id) FROM t) FULL JOIN s b ON b.k = s.k":    "a subquery in ON",
+		"s.id FROM s LEFT JOIN (t JOIN s b ON b.k = (SELECT max(id) FROM t)) ON b.id = s.id": "a subquery in ON",
+		"id FROM s WHERE id > ALL (SELECT id, n FROM t)":                                     "too many columns",
+		"a.id FROM s a ASOF JOIN s b ON b.k <= a.k AND b.k > a.id":                           "this condition of ASOF JOIN",
 	} {
 		if _, err := (result{ctx: t.Context(), file: "x.sql", text: sources + query, name: "v"}).open(); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: %v", query, err)

@@ -2,13 +2,14 @@ package sqljob
 
 import (
 	"cmp"
-	"errors"
 	"slices"
+	"strconv"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sqltype"
-	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/logical"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -19,74 +20,65 @@ type sequence struct {
 	order     []sql.Order // the first is the event time, unless it is sorted
 	sorted    bool
 	functions []*windowFunction
-	timing    *timing
+	results   []sql.Item // one for each function of its node
+	keepsTime bool       // as in logical.Timing
 }
 
-// isRanking reports whether a call keeps the first rows of an order. One that numbers all rows has a frame.
-func isRanking(call *sql.Call) bool {
-	return call.Over != nil && call.Over.Frame == nil && sql.IsCall(call, "rank", "row_number")
+// windowFunction is a call with OVER, as an aggregate of a frame.
+type windowFunction struct {
+	logical.Frame
+	aggregate *sql.Call
+	keepsNull bool // as in logical.Function
+	endsAtRow bool // its frame lacks the later peers of its row
+	stem      string
+	result    *column
 }
 
-// isWindowFunction reports whether an expression is any other call with OVER.
-func isWindowFunction(e sql.Expr) bool { return sql.HasOver(e) && !isRanking(e.(*sql.Call)) }
-
-func hasWindowFunction(item sql.Item) bool { return first(item.Expr, isWindowFunction) != nil }
-
-const overInSubquery = "it with AS in the SELECT of a subquery, and its name here"
-
-// refuseOver refuses a call within an expression that lacks OVER, or can't have it.
-func refuseOver(call *sql.Call) error {
-	switch {
-	case call.Over != nil:
-		return sql.Errorf(call, sql.Unsupported, "one ranking, as an item of its own in a subquery's SELECT", "window function %s is not allowed here", call.Name)
-	case call.Name == "lag" || call.Name == "lead":
-		return sql.Errorf(call, sql.Syntax, "OVER (PARTITION BY k ORDER BY ts) after it", "window function %s requires an OVER clause", call.Name)
-	case scalar.Aggregates(call) && first(call, sql.HasOver) != nil:
-		return sql.Errorf(first(call, sql.HasOver), sql.WrongGrouping, overInSubquery, "aggregate function calls cannot contain window function calls")
+// over returns rows with the results of window functions. The items of its stage stand for the columns of the node's input.
+func (p *planner) over(n *logical.Over) (*operand, error) {
+	o, err := p.plan(n.Input)
+	if err != nil {
+		return nil, err
 	}
-	return nil
+	return o.slide(o.sequenceOf(n), n)
 }
 
-// numberAll makes a ranking give each row its place, in place of keeping the first ones.
-func numberAll(call *sql.Call) {
-	call.Over.Frame = &sql.Frame{Pos: call.Pos, From: sql.Bound{Side: -1}}
+// sequenceOf returns the sequence of a node that reads the operand's rows.
+func (o *operand) sequenceOf(n *logical.Over) *sequence {
+	q := &sequence{Pos: n.Pos, partition: o.exprs(n.Partition), order: o.order(n.Order), sorted: o.Sorts(n), keepsTime: o.KeepsEventTime}
+	for _, f := range n.Functions {
+		aggregate, stem := *f.Aggregate, plainName(f.Called)
+		aggregate.Args, aggregate.Filter, aggregate.OrderBy = o.exprs(aggregate.Args), o.expr(aggregate.Filter), o.order(aggregate.OrderBy)
+		same, ok := lists.Find(q.functions, func(other *windowFunction) bool {
+			return f.Frame == other.Frame && f.KeepsNull == other.keepsNull && sql.Equal(&aggregate, other.aggregate)
+		})
+		if !ok {
+			result := &column{name: stem, notNull: aggregate.Name == "count"}
+			same = &windowFunction{Frame: f.Frame, aggregate: &aggregate, keepsNull: f.KeepsNull, stem: stem, result: result}
+			q.functions = append(q.functions, same)
+		}
+		q.results = append(q.results, sql.Item{Expr: same.result.at(f.Aggregate), As: f.Name})
+	}
+	return q
 }
 
-// windowCall notes a call of a window function. It returns what stands for the call until its stage is made.
-func (b *binder) windowCall(call *sql.Call) sql.Expr {
-	if !b.inItems {
-		b.err = sql.Errorf(call, sql.WrongGrouping, overInSubquery, "window function %s is not allowed here", call.Name)
-		return call
+// slide gives the sequence of a node a stage, which reads the operand's rows.
+func (o *operand) slide(q *sequence, n *logical.Over) (*operand, error) {
+	s, err := o.rows.plainRows(q, q.parts())
+	if err == nil {
+		s, err = s.ordering(q)
 	}
-	b.inItems = false
-	defer func() { b.inItems = true }()
-	bound := *call
-	bound.Args = lists.Map(call.Args, b.bind)
-	bound.Filter = b.bind(call.Filter)
-	along := &sequence{Pos: call.Over.Pos, timing: b.timing, partition: lists.Map(call.Over.PartitionBy, b.bind), order: slices.Clone(call.Over.OrderBy)}
-	for i := range along.order {
-		along.order[i].Expr = b.bind(along.order[i].Expr)
+	if err = cmp.Or(o.lost, err); err != nil {
+		return nil, err
 	}
-	if b.err != nil {
-		return call
+	s.over = q
+	for _, f := range q.functions {
+		if _, err := f.translate(s, f.stem); err != nil {
+			return nil, err
+		}
 	}
-	if same, ok := lists.Find(b.sequences, along.equals); ok {
-		along = same
-	} else {
-		b.sequences = append(b.sequences, along)
-	}
-	e, err := along.add(&bound)
-	if len(b.sequences) > plan.MaxStages {
-		err = tooManyStages(call)
-	}
-	b.err = err
-	return cmp.Or[sql.Expr](e, call)
-}
-
-func (q *sequence) equals(other *sequence) bool {
-	return slices.EqualFunc(q.partition, other.partition, sql.Equal) && slices.EqualFunc(q.order, other.order, func(a, b sql.Order) bool {
-		return sql.Equal(a.Expr, b.Expr) && a.Descending == b.Descending && a.NullsFirst == b.NullsFirst
-	})
+	s.items = slices.Concat(s.items, q.results)
+	return o.operandOf(s, n.Columns()), nil
 }
 
 // parts returns the places of the sequence's expressions. q may be nil.
@@ -100,51 +92,16 @@ func (q *sequence) parts() []*sql.Expr {
 	}
 	for _, f := range q.functions {
 		parts = append(append(parts, &f.aggregate.Filter), pointers(f.aggregate.Args)...)
+		for i := range f.aggregate.OrderBy {
+			parts = append(parts, &f.aggregate.OrderBy[i].Expr)
+		}
 	}
 	return parts
 }
 
-func partsOf(sequences []*sequence) []*sql.Expr {
-	return slices.Concat(lists.Map(sequences, (*sequence).parts)...)
-}
-
 // forgets reports whether all frames reach back by a time. The rows are then in slices of time, and else global.
 func (q *sequence) forgets() bool {
-	return !q.sorted && lists.All(q.functions, func(f *windowFunction) bool { return f.byTime && !f.unbounded })
-}
-
-// slide returns the rows of the stage with the results of window functions, in a stage for each sequence. It rewrites more expressions
-// to be over those rows.
-func (s *stage) slide(sequences []*sequence, more []*sql.Expr) (_ *stage, err error) {
-	for i, q := range sequences {
-		later := append(partsOf(sequences[i:]), more...)
-		if s, err = s.plainRows(q, later); err != nil {
-			return nil, err
-		}
-		if s, err = s.ordering(q, later); err != nil {
-			return nil, err
-		}
-		s.over = q
-		for _, f := range q.functions {
-			if _, err := f.translate(s, f.stem); err != nil {
-				return nil, err
-			}
-		}
-		for i := range s.items {
-			s.items[i].Expr = sql.Rewrite(s.items[i].Expr, q.resultOf)
-		}
-	}
-	return s, nil
-}
-
-// resultOf returns the column of the function that an expression stands for, or nil.
-func (q *sequence) resultOf(e sql.Expr) sql.Expr {
-	for _, f := range q.functions {
-		if sql.HasOver(e) && e.(*sql.Call).Over == f.mark {
-			return f.result.at(e)
-		}
-	}
-	return nil
+	return !q.sorted && lists.All(q.functions, func(f *windowFunction) bool { return f.Range && !f.Unbounded })
 }
 
 // plainRows returns a stage that only reads the rows of s, and to which the bounds of their windows are values like others.
@@ -155,8 +112,8 @@ func (s *stage) plainRows(at sql.Node, more []*sql.Expr) (_ *stage, err error) {
 		}
 	}
 	if s.cuts() {
-		return nil, orAsColumns(sql.Errorf(at, sql.Unsupported, "GROUP BY the windows first; or PARTITION BY date_trunc('hour', ts), without a window after FROM",
-			"OVER of records that are in windows is not supported"), s.windows)
+		return nil, sql.Errorf(at, sql.Unsupported, "GROUP BY the windows first; or PARTITION BY date_trunc('hour', ts), without a window after FROM",
+			"OVER of records that are in windows is not supported")
 	}
 	if s.windows == nil {
 		return s, nil
@@ -175,7 +132,7 @@ func (s *stage) requireOrder(q *sequence) error {
 	if c := columnOf(by.Expr); c != nil {
 		name.Written = c.name
 	}
-	measures := slices.ContainsFunc(q.functions, (*windowFunction).measures)
+	measures := slices.ContainsFunc(q.functions, (*windowFunction).Measures)
 	switch {
 	case s.in.table:
 		return sql.Errorf(q, sql.Unsupported, "a source of its changes, without PRIMARY KEY; or GROUP BY, and a join", "OVER goes by event time, and a table's rows have none")
@@ -188,7 +145,7 @@ func (s *stage) requireOrder(q *sequence) error {
 	case s.in.risesWithTime(by.Expr, false):
 		return sql.Errorf(name, sql.Unsupported, "ORDER BY window_end", "RANGE can't go by %s, since days and months differ in length", name.Written)
 	}
-	return orAsWindows(notTheTime(name))
+	return notTheTime(name)
 }
 
 // risesWithTime reports whether an expression sorts the source's rows as their time does. With evenly it must keep their distances too.
@@ -271,10 +228,44 @@ func (s *stage) followsRows() bool {
 	return s.over != nil && !s.over.forgets()
 }
 
-// unlimited returns the call that an error blames for having no last place, if a window function may do without; or nil.
-func unlimited(err error) *sql.Call {
-	if e, ok := errors.AsType[noLastPlace](err); ok && (!e.of.ties() || (e.of.timing != nil && e.of.timing.sorts)) {
-		return e.of.call
+// translate returns the function as one of the values of a stage's `over`, and tells its column how to read that.
+func (f *windowFunction) translate(s *stage, name string) (*node, error) {
+	a, err := scalar.TranslateAggregate(f.aggregate, s.in.scope)
+	if err != nil {
+		return nil, err
 	}
-	return nil
+	f.result.Expr = scalar.Field(a.Type, name)
+	if f.keepsNull { // aggregates skip null, and a row is never null
+		a.Args[0] = scalar.Row(scalar.Pack(a.Args[0]))
+		f.result.Expr = scalar.Item(f.result.Expr, 0, 1, a.Type)
+	}
+	at := f.aggregate
+	if f.Rank != "" {
+		return formula(at, name, scalar.Call(f.Rank, a.Type)), nil
+	}
+	n := mapping(at, name, formula(at, "of", a.Call()))
+	if !a.Where.IsZero() {
+		n.add(formula(at.Filter, "where", a.Where))
+	}
+	member, from, to := "rows", strconv.FormatInt(f.From, 10), strconv.FormatInt(f.To, 10)
+	switch {
+	case f.Whole:
+		to = "unbounded"
+	case f.Range && s.sortsRows():
+		unit, err := s.rangeUnit(f)
+		if err != nil {
+			return nil, err
+		}
+		member, from, to = "range", strconv.FormatInt(f.From*unit, 10), strconv.FormatInt(f.To*unit, 10)
+	case f.Range:
+		member, from, to = "range", strict.FormatDuration(f.From), strict.FormatDuration(f.To)
+	}
+	if f.Unbounded {
+		from = "unbounded"
+	}
+	if f.endsAtRow {
+		to = "row"
+	}
+	n.add(list(at, member, bare(at, "", from), bare(at, "", to)))
+	return n, nil
 }

@@ -77,18 +77,19 @@ func (s *source) keepTimestampOrder(at sql.Node) {
 var eventTimeOptions = []string{"ttl", "start", "unique", "time.zone", "max_past", "out_of_orderness"}
 
 // dropUnusedWatermark takes the WATERMARK from the only source of a view whose primary key keeps the last record, if nothing goes by it.
-// The source then has processing time. It reports whether it has: the stages must then be planned again.
-func (s *script) dropUnusedWatermark(stages []*stage) bool {
-	first := stages[0]
-	keepsLast := first.ranking != nil && first.ranking.ofKey && first.windows == nil && first.in.create != nil
-	if len(stages) > 1 || !keepsLast || first.in.create.Watermark == nil {
+// The source then has processing time. It reports whether it has.
+func (s *script) dropUnusedWatermark() bool {
+	rows := s.rows()
+	ranksOnce := s.declared.Key == nil || sinkKey(s.view.Key).equal(s.declared.Key)
+	if rows.Records == nil || rows.Updating || rows.Window != nil || !s.keepsLastRows() || !ranksOnce || (s.hasForm("append") && !s.hasForm("upsert")) {
 		return false
 	}
-	options := slices.Concat(slices.Concat(s.optionsOfAll()...), first.in.create.Options)
+	source := rows.Records.Table.Declaration
+	options := slices.Concat(append(s.optionsOfAll(), source.Options)...)
 	unused := lists.All(eventTimeOptions, func(name string) bool { return optionAt(options, name) == nil })
-	if limit := optionAt(options, "max_future"); !unused || (limit != nil && limit.Text != "none") {
+	if limit := optionAt(options, "max_future"); source.Watermark == nil || !unused || (limit != nil && limit.Text != "none") {
 		return false
 	}
-	first.in.create.Watermark = nil
+	source.Watermark = nil
 	return true
 }

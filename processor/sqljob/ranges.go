@@ -71,9 +71,9 @@ func (s *stage) findMovingBound() {
 	}
 	j.within = s.rangeAmong(lists.Filter(after, j.sides[1].isNeededBy))
 	if j.within != nil {
-		rest, compared := take(after, j.within.has)
+		rest, compared := lists.Partition(after, j.within.has)
 		j.typ, j.filtered = "inner", true
-		j.on, s.where = sql.And(j.on, allOf(compared)), allOf(rest)
+		j.on, s.where = sql.And(j.on, sql.Conjunction(compared)), sql.Conjunction(rest)
 	}
 }
 
@@ -182,7 +182,7 @@ func tightest(all []comparison) []comparison {
 }
 
 // hasOneRowPerKey reports whether the side has at most one row for each key of its join, or only the copies of a total.
-func (s *side) hasOneRowPerKey() bool { return s.copiesTotal() || s.isUniqueBy(s.key, proof{}) }
+func (s *side) hasOneRowPerKey() bool { return s.copiesTotal() || s.isUniqueBy(s.key, 0) }
 
 // copiesTotal reports whether all of the side's rows come from one.
 func (s *side) copiesTotal() bool {
@@ -214,6 +214,6 @@ func (s *stage) addRange(to *node) (on sql.Expr, _ error) {
 		n.add(bare(n, "nearest", "true"))
 	}
 	tall(to).add(n)
-	rest, _ := take(sql.Conjuncts(j.on), r.has)
-	return allOf(rest), nil
+	rest, _ := lists.Partition(sql.Conjuncts(j.on), r.has)
+	return sql.Conjunction(rest), nil
 }

@@ -9,13 +9,14 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/bind"
 )
 
 // MaxResults bounds the results of a file: its materialized views, and its sinks with queries. Each is a job or pipe of its own.
 const MaxResults = 100
 
 // MaxDepth bounds the views and subqueries that a job reads within each other.
-const MaxDepth = maxViews
+const MaxDepth = bind.MaxDepth
 
 // resultsOf returns the names of the jobs and pipes in a text. Pipes come first: a job that does not know of the pipe before it would
 // take its topic for idle. An error is an *sql.Error.

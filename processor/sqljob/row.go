@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -53,7 +54,7 @@ func (s *stage) writeGroups(items []sql.Item) error {
 	var rest []sql.Item // they may use all keys and aggregates, wherever those stand
 	for _, item := range items {
 		var err error
-		switch i := indexOf(groups, item.Expr); {
+		switch i := sql.IndexOf(groups, item.Expr); {
 		case i >= 0 && isBound(item.As.Text): // only a value hides the row's own
 			groups = slices.Delete(groups, i, i+1)
 			rest = append(rest, item)
@@ -98,7 +99,7 @@ func (r *row) takeArrays(groups []sql.Expr) (rest []sql.Expr, _ error) {
 			continue
 		}
 		name := sql.Name{Pos: e.Place(), Text: r.freeName(stemOf(e))}
-		if err := addKeyMember(&r.keys, sql.Item{Expr: callAt(e, "to_json", e), As: name}, r.in.scope); err != nil {
+		if err := addKeyMember(&r.keys, sql.Item{Expr: sql.CallAt(e, "to_json", e), As: name}, r.in.scope); err != nil {
 			return nil, err
 		}
 		r.arrays, r.unselected = append(r.arrays, e), append(r.unselected, name.Text)
@@ -108,9 +109,6 @@ func (r *row) takeArrays(groups []sql.Expr) (rest []sql.Expr, _ error) {
 
 // addKeys adds the members of the key that no item names.
 func (r *row) addKeys(groups []sql.Expr) error {
-	if len(groups) > 0 && r.plain {
-		return sql.Errorf(groups[0], sql.WrongGrouping, "it among the items of the SELECT: it tells rows apart", "this is grouped by, and not selected")
-	}
 	for _, e := range groups {
 		name := sql.Name{Pos: e.Place(), Text: r.freeName(stemOf(e))}
 		if err := addKeyMember(&r.keys, sql.Item{Expr: e, As: name}, r.in.scope); err != nil {
@@ -197,14 +195,12 @@ func (r *row) scope(e sql.Expr, _ sqltype.Type) (scalar.Expr, bool, error) {
 	if c := columnOf(e); r.ranking.gives(c) || r.union.gives(c) {
 		return c.Expr, true, nil
 	}
-	if indexOf(r.arrays, e) >= 0 {
-		return r.scope(callAt(e, "any_value", e), sqltype.Type{})
+	if sql.IndexOf(r.arrays, e) >= 0 {
+		return r.scope(sql.CallAt(e, "any_value", e), sqltype.Type{})
 	}
 	is := func(m member) bool { return sql.Equal(m.of, e) }
 	members := r.keys
-	if alias, ok := e.(*sql.Column); ok {
-		members, is = slices.Concat(r.keys, r.aggregates, r.derived), func(m member) bool { return m.shown && len(alias.Path) == 1 && m.name == alias.Path[0].Text }
-	} else if scalar.Aggregates(e) {
+	if scalar.Aggregates(e) {
 		if x, ok, err := scalar.ExactMean(e.(*sql.Call), r.in.scope, r.scope); ok {
 			return x, true, err
 		}
@@ -224,11 +220,11 @@ func (r *row) scope(e sql.Expr, _ sqltype.Type) (scalar.Expr, bool, error) {
 		return x, true, nil
 	}
 	if bound := r.windows.nameOf(e); bound != "" {
-		return scalar.Expr{}, false, misplacedBound(e, bound)
+		return scalar.Expr{}, false, bind.MisplacedBound(e, bound)
 	}
 	_, isColumn, err := r.in.scope(e, sqltype.Type{})
 	if isColumn && r.ranking == nil && r.followsKey(r.groups, e) {
-		return r.scope(callAt(e, "any_value", e), sqltype.Type{})
+		return r.scope(sql.CallAt(e, "any_value", e), sqltype.Type{})
 	}
 	if isColumn {
 		name := columnOf(e).name

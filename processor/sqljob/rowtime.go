@@ -7,6 +7,7 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/logical"
 )
 
 // This file lets rows keep their event time through the global stages whose rows are append-only: keep-first deduplication, and OVER
@@ -18,46 +19,64 @@ import (
 // eventTimeOption asks for it, and for nothing else. Only SQL has this option.
 const eventTimeOption = "keep_event_time"
 
-// timing has the choice for one job.
-type timing struct {
-	keeps   bool // rows keep their event time
-	matters bool // a query has asked for a time that rows have only then
-	// updating says that an earlier try has found the rows to be so.
-	updating bool
-
-	sorts   bool // window functions may go by other orders than that of event time
-	hasOver bool // a query has one, or a ranking
-}
-
-// keepsTime reports whether rows keep their event time, and notes that this matters.
-func (t *timing) keepsTime() bool {
-	t.matters = true
-	return t.keeps
-}
-
-// asksForEventTime reports whether the view's rows shall keep their event time. With a ttl only the option itself says so, since a
-// job whose rows have windows can have no ttl.
-func (s *script) asksForEventTime() (bool, error) {
-	if set := optionAt(s.view.Options, eventTimeOption); set != nil {
-		if set.Kind != sql.Bool {
-			return false, sql.Errorf(set, sql.WrongValue, "true or false", "%s is %q", eventTimeOption, strict.Shorten(set.Text))
-		}
-		return set.Text == "true", nil
+func (s *script) checkEventTimeOption() error {
+	if set := optionAt(s.view.Options, eventTimeOption); set != nil && set.Kind != sql.Bool {
+		return sql.Errorf(set, sql.WrongValue, "true or false", "%s is %q", eventTimeOption, strict.Shorten(set.Text))
 	}
-	choosesEarly := slices.ContainsFunc(s.sinks, func(c *sql.CreateSink) bool { return c.Option("early").Text != "" })
-	return (choosesEarly || s.wantsFinalRows()) && !s.anyViewHas("ttl"), nil
+	return nil
 }
 
-// mayGainByEventTime reports whether a script that was refused may be accepted if its rows keep their event time.
-func (s *script) mayGainByEventTime() bool {
-	return s.timing.matters && !s.timing.keeps && optionAt(s.view.Options, eventTimeOption) == nil
+// chooseTiming chooses the timing of the plan. A sink without a form takes window_start and window_end only from windows that close, so
+// it may be a reason to keep the event time too.
+func (s *script) chooseTiming() {
+	root, keeping := s.bound.Root, s.keeping()
+	s.derived = logical.ChooseTiming(root, keeping)
+	selectsBound := slices.ContainsFunc(s.viewColumns(), func(c *logical.Column) bool { return isBound(c.Name.Text) })
+	if keeping != logical.KeepWhereNeeded || s.rows().Window != nil || !selectsBound || s.isShaped() || s.sinks == nil {
+		return
+	}
+	if timed := logical.ChooseTiming(root, logical.KeepAlways); timed.Of(root).Window != nil {
+		s.derived = timed
+	}
+}
+
+// keeping says whether the view's rows shall keep their event time. With a ttl only the option itself asks for that, since a job whose
+// rows have windows can have no ttl.
+func (s *script) keeping() logical.Keeping {
+	choosesEarly := slices.ContainsFunc(s.sinks, func(c *sql.CreateSink) bool { return c.Option("early").Text != "" })
+	switch set := s.viewOption(eventTimeOption); {
+	case set == "false":
+		return logical.KeepNever
+	case set == "true", (choosesEarly || s.wantsFinalRows()) && !s.anyViewHas("ttl"):
+		return logical.KeepAlways
+	}
+	return logical.KeepWhereNeeded
+}
+
+// retimeSources has each source declare the time that the plan's timing has chosen for it. A column then has no watermark; see viewOptions.
+func (s *script) retimeSources() {
+	s.retimed = map[*sql.CreateSource]bool{}
+	for _, n := range logical.Nodes(s.bound.Root) {
+		scan, ok := n.(*logical.Scan)
+		if !ok || s.derived.EventTimes[scan.Table].Field == nil || s.retimed[scan.Table.Declaration] {
+			continue
+		}
+		c, time := scan.Table.Declaration, s.derived.EventTimes[scan.Table]
+		s.retimed[c], c.Watermark = true, nil
+		if time.Origin != logical.LogTime {
+			name := sql.NameAt(time.For, time.Name)
+			c.Watermark = &sql.Watermark{Column: name, As: sql.Reference(name)}
+			c.Options = withDefault(withOption(c.Options, name, processingTime, nil), name, "max_future", "none")
+			s.unbounded.unwatermarked = &name
+		}
+	}
 }
 
 // keepsFirst reports whether the stage keeps the first row of each key for all time, by event time or by arrival.
 // plan.Properties finds the same in its aggregate.
 func (s *stage) keepsFirst() bool {
 	r := s.ranking
-	if r == nil || r.timing == nil || r.n != 1 || r.ties() || s.windows != nil || len(r.order) == 0 {
+	if r == nil || !r.written || r.n != 1 || r.ties() || s.windows != nil || len(r.order) == 0 {
 		return false
 	}
 	if slices.ContainsFunc(r.order, func(o sql.Order) bool { return o.Descending }) {
@@ -85,7 +104,7 @@ func (s *stage) ranksWithTime(e sql.Expr) bool {
 	if c := columnOf(e); s.ranking.gives(c) {
 		e = c.of
 	}
-	return s.keepsFirst() && s.in.isTime(e) && s.ranking.timing.keepsTime()
+	return s.keepsFirst() && s.in.isTime(e) && s.ranking.keepsTime
 }
 
 // readByEventTime has each stage that goes by time read the global stages before it by the event times of their rows.

@@ -1,7 +1,6 @@
 package sqljob
 
 import (
-	"math"
 	"slices"
 	"strings"
 
@@ -9,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/rewrite"
+	"github.com/watershed-db/watershed/processor/sql/logical"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -26,19 +25,19 @@ func (s *stage) settle() error {
 		on, after = append(on, after...), nil
 	}
 	on, later := j.takeNearest(on)
-	on, windowed := take(on, func(e sql.Expr) bool {
-		x, y, ok := equality(e)
+	on, windowed := lists.Partition(on, func(e sql.Expr) bool {
+		x, y, ok := sql.Equality(e)
 		return ok && s.windows.nameOf(x) != "" && sql.Equal(x, y)
 	})
 	if s.windows != nil && windowed == nil && !j.lookup {
-		return orAsColumns(sql.Errorf(j, sql.Unsupported, "a.window_start = b.window_start among its conditions", "a join across windows is not supported"), s.windows)
+		return sql.Errorf(j, sql.Unsupported, "a.window_start = b.window_start among its conditions", "a join across windows is not supported")
 	}
 	if j.typ == "inner" && j.fed() {
-		on, after = take(on, s.needsBounds)
+		on, after = lists.Partition(on, s.needsBounds)
 	}
 	if e, ok := lists.Find(on, s.needsBounds); ok {
-		return orAsColumns(sql.Errorf(e, sql.Unsupported, "a condition on the event time",
-			"a join can only ask that the bounds of its windows are equal"), s.windows)
+		return sql.Errorf(e, sql.Unsupported, "a condition on the event time",
+			"a join can only ask that the bounds of its windows are equal")
 	}
 	if s.windows == nil && !j.lookup && !j.needsNearest() && !j.sides[0].in.table && !j.sides[1].in.table {
 		on = j.takeInterval(on)
@@ -66,18 +65,6 @@ func (s *stage) settle() error {
 	return s.findRange()
 }
 
-// take returns the conditions that don't match, and those that do.
-func take(all []sql.Expr, matches func(sql.Expr) bool) (rest, taken []sql.Expr) {
-	for _, e := range all {
-		if matches(e) {
-			taken = append(taken, e)
-		} else {
-			rest = append(rest, e)
-		}
-	}
-	return rest, taken
-}
-
 // push makes a condition one of the source whose columns it has, and reports whether there is one that can test it.
 func (j *join) push(e sql.Expr) bool {
 	i := j.sideOf(e)
@@ -88,16 +75,9 @@ func (j *join) push(e sql.Expr) bool {
 	return true
 }
 
-func equality(e sql.Expr) (x, y sql.Expr, ok bool) {
-	if b, ok := e.(*sql.Binary); ok && b.Op == "=" {
-		return b.X, b.Y, true
-	}
-	return nil, nil, false
-}
-
 // pair returns the operands of an equality between the two sides, in their order.
 func (j *join) pair(e sql.Expr) (pair [2]sql.Expr, ok bool) {
-	x, y, ok := equality(e)
+	x, y, ok := sql.Equality(e)
 	if ok && j.sideOf(x) == 1 {
 		x, y = y, x
 	}
@@ -111,7 +91,7 @@ func (s *stage) findKey(on []sql.Expr) ([]sql.Expr, error) {
 	if j.lookup {
 		on = j.withConstantKeys(on)
 	}
-	rest, all := take(lists.Map(on, s.inOneType), func(e sql.Expr) bool { _, ok := j.pair(e); return ok })
+	rest, all := lists.Partition(lists.Map(on, s.inOneType), func(e sql.Expr) bool { _, ok := j.pair(e); return ok })
 	key := all
 	for i, side := range j.sides {
 		primary, lacking := j.primary(i, all)
@@ -130,9 +110,8 @@ func (s *stage) findKey(on []sql.Expr) ([]sql.Expr, error) {
 	}
 	rest = append(rest, lists.Filter(all, func(e sql.Expr) bool { return !slices.Contains(key, e) })...)
 	if key == nil && !j.loose && !j.sides[0].isSingle() && !j.sides[1].isSingle() && (s.windows == nil || !j.fed()) {
-		err := sql.Errorf(j, sql.Unsupported, "ON a.id = b.id, also beside other conditions; or a table or an aggregate as one side",
+		return nil, sql.Errorf(j, sql.Unsupported, "ON a.id = b.id, also beside other conditions; or a table or an aggregate as one side",
 			"a join without an equality between two streams of events is not supported")
-		return nil, orKeyless(err, j.Pos)
 	}
 	for _, e := range key {
 		pair, _ := j.pair(e)
@@ -161,7 +140,7 @@ func (j *join) withConstantKeys(on []sql.Expr) []sql.Expr {
 			continue
 		}
 		for i, e := range on {
-			x, y, ok := equality(e)
+			x, y, ok := sql.Equality(e)
 			if isKey(x) {
 				x, y = y, x
 			}
@@ -169,7 +148,7 @@ func (j *join) withConstantKeys(on []sql.Expr) []sql.Expr {
 				continue
 			}
 			if constant := j.sides[0].in.constant(x, y); constant != nil {
-				on[i] = infix(constant.at(e), "=", y)
+				on[i] = sql.Infix(constant.at(e), "=", y)
 				break
 			}
 		}
@@ -223,7 +202,7 @@ func (s *side) joinsByRowKey() bool {
 		c := columnOf(e)
 		return c != nil && c.field != "" && !strings.HasPrefix(c.field, "key.") && !isBound(c.field)
 	}
-	return s.in.key == nil && s.key != nil && first(allOf(s.key), isValue) == nil
+	return s.in.key == nil && s.key != nil && sql.FirstPart(sql.Conjunction(s.key), isValue) == nil
 }
 
 // inOneType returns an equality of numbers from the two sides with both in the type that they are compared in, and all else as it is.
@@ -251,7 +230,7 @@ func (s *stage) inOneType(e sql.Expr) sql.Expr {
 			pair[i] = &sql.Cast{Pos: pair[i].Place(), X: pair[i], To: to}
 		}
 	}
-	return infix(pair[0], "=", pair[1])
+	return sql.Infix(pair[0], "=", pair[1])
 }
 
 // checkKey checks that both sides have one type for a member of the key. Values of two types would be in different places.
@@ -272,85 +251,13 @@ func (s *stage) checkKey(at sql.Node, pair [2]sql.Expr) (err error) {
 
 // takeInterval returns the conditions besides those that bound the time between two records, if they bound it both ways. Else it returns all.
 func (j *join) takeInterval(on []sql.Expr) []sql.Expr {
-	low, high := int64(math.MinInt64), int64(math.MaxInt64)
-	rest, _ := take(on, func(e sql.Expr) bool {
-		op, ms, ok := j.timeBound(e)
-		if !ok {
-			return false
+	bounds, rest := logical.TakeInterval(on, func(e sql.Expr) (side int, ms int64, ok bool) {
+		if side = j.sideOf(e); side < 0 {
+			return 0, 0, false
 		}
-		// The interval goes by whole milliseconds. With finer times it takes all that may match, and the condition stays.
-		fine := first(e, hasMicros) != nil
-		var open int64
-		if (op == "<" || op == ">") && !fine {
-			open = 1
-		}
-		if op[0] != '<' {
-			low = max(low, ms+open)
-		}
-		if op[0] != '>' {
-			high = min(high, ms-open)
-		}
-		return !fine
-	})
-	if low == math.MinInt64 || high == math.MaxInt64 {
-		return on
-	}
-	j.interval, j.low, j.high = true, low, high
+		ms, ok = j.sides[side].in.timeIn(e)
+		return side, ms, ok
+	}, hasMicros)
+	j.interval, j.low, j.high = bounds.Bounded, bounds.Low, bounds.High
 	return rest
-}
-
-// timeBound reads a condition as: the second side's time minus the first's, an operator, and milliseconds.
-func (j *join) timeBound(e sql.Expr) (op string, ms int64, ok bool) {
-	c, ok := e.(*sql.Binary)
-	if !ok || sql.Mirrored[c.Op] == "" {
-		return "", 0, false
-	}
-	x, y := inSeconds(c.X, c.Y)
-	y, x = inSeconds(y, x)
-	var sum timeSum
-	if !sum.add(j, x, 1) || !sum.add(j, y, -1) {
-		return "", 0, false
-	}
-	if sum.times == [2]int64{1, -1} {
-		return sql.Mirrored[c.Op], sum.ms, true
-	}
-	return c.Op, -sum.ms, sum.times == [2]int64{-1, 1}
-}
-
-// inSeconds turns extract(epoch FROM d) and a number into d and an interval. It leaves other operands as they are.
-func inSeconds(x, y sql.Expr) (_, _ sql.Expr) {
-	seconds, ok := rewrite.WholeNumber(y)
-	if call, _ := x.(*sql.Call); ok && call != nil && call.Name == "extract" && len(call.Args) == 2 &&
-		sql.Equal(call.Args[0], &sql.Literal{Kind: sql.String, Text: "epoch"}) {
-		return call.Args[1], &sql.Interval{Millis: seconds * 1000}
-	}
-	return x, y
-}
-
-// timeSum is a sum of the two sides' event times, each so many times, and of milliseconds.
-type timeSum struct {
-	times [2]int64
-	ms    int64
-}
-
-// add adds an expression with a sign, and reports whether it is such a sum.
-func (t *timeSum) add(j *join, e sql.Expr, sign int64) bool {
-	signs := map[string]int64{"+": sign, "-": -sign}
-	switch e := e.(type) {
-	case *sql.Interval:
-		t.ms += sign * e.Millis
-		return e.Months == 0 && max(t.ms, -t.ms) < math.MaxInt64/4
-	case *sql.Unary:
-		return signs[e.Op] != 0 && t.add(j, e.X, signs[e.Op])
-	case *sql.Binary:
-		return signs[e.Op] != 0 && t.add(j, e.X, sign) && t.add(j, e.Y, signs[e.Op])
-	}
-	i := j.sideOf(e)
-	if i < 0 {
-		return false
-	}
-	ms, ok := j.sides[i].in.timeIn(e)
-	t.times[i] += sign
-	t.ms += sign * ms
-	return ok
 }

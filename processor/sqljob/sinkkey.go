@@ -15,7 +15,7 @@ import (
 // An upsert sink gets the last row of each of its keys, and all sinks and queries of a job have the same rows. So a sink whose key may
 // hide rows of its view is written by a key job, which computes the view again.
 
-// maxKeyJobs bounds the key jobs of one view. The view is planned once more for each.
+// maxKeyJobs bounds the key jobs of one view.
 const maxKeyJobs = 8
 
 // sinkKey has the columns of an upsert sink's key.
@@ -82,74 +82,68 @@ func (s *script) dropOptions(under string) {
 	s.view.Options = lists.Filter(s.view.Options, func(o sql.Option) bool { return o.Path[0] != under })
 }
 
-// chooseKey makes the key of the job's upserts that of its view. keyRows finds out whether the view's own job can have it.
-func (s *script) chooseKey() {
+// chooseKey makes the key of the job's upserts that of its view, and leaves to key jobs the sinks whose keys don't fit.
+func (s *script) chooseKey() error {
 	s.declared = new(*s.view)
 	if s.jobKey != nil {
 		s.view.Key = s.jobKey
+		return nil
 	}
-	for _, c := range s.sinks {
-		if s.view.Key == nil {
-			s.view.Key = s.upsertKey(c)
+	for {
+		s.view.Key = s.declared.Key
+		for _, c := range s.sinks {
+			if s.view.Key == nil {
+				s.view.Key = s.upsertKey(c)
+			}
 		}
+		misfit := s.misfit()
+		if misfit == nil {
+			break
+		}
+		if len(s.keyJobs) == maxKeyJobs {
+			return sql.Errorf(misfit[0], sql.TooComplex, "a second view", "the sinks of one view have more than %d keys of their own", maxKeyJobs)
+		}
+		s.view.Key = s.declared.Key
+		s.leaveToKeyJobs(append(s.keyJobs, misfit))
 	}
+	s.deriveKey()
+	return nil
 }
 
-// keyRows returns the rows as the view declares them, under the job's key. It sets misfit if a sink needs a key job. bounds is as for
-// keepLast, or nil.
+// misfit returns the first key of a sink that may hide rows of the view, or is not the view's in other words; or nil. An unknown column is
+// reported later.
+func (s *script) misfit() sinkKey {
+	key := sinkKey(s.view.Key)
+	own := s.keyColumns(key)
+	if own != nil && !key.equal(s.declared.Key) && !s.rows().IsUnique(own...) {
+		return key
+	}
+	for _, c := range s.sinks {
+		other := s.upsertKey(c)
+		if theirs := s.keyColumns(other); own != nil && theirs != nil && !other.equal(key) && !s.rows().AreOneKey(own, theirs) {
+			return other
+		}
+	}
+	return nil
+}
+
+// keyRows returns the rows as the view declares them, under the job's key. bounds is as for keepLast, or nil.
 func (s *script) keyRows(rows *stage) (_ *stage, bounds []string, err error) {
-	s.misfit = nil
-	rows, bounds, err = rows.declare(s.declared)
+	rows, bounds, err = rows.declare(s.declared, s.isUniqueBy(s.declared.Key))
 	if err != nil {
 		return nil, nil, err
 	}
-	s.deriveKey(rows)
-	key := sinkKey(s.view.Key)
-	if !key.equal(s.declared.Key) {
-		s.noteMisfit(rows, key, func(at []int) bool { return s.derivesKey || rows.isUniqueBy(rows.itemsAt(at), proof{}) })
-		if rows, bounds, err = rows.declare(&sql.CreateView{Key: key}); err != nil {
-			return nil, nil, err
-		}
+	if hasOwn := rows.grouped && !slices.ContainsFunc(rows.items, rows.needsReader); s.derivedKey != nil && !hasOwn { // else the job's parser finds it
+		s.view.Key = s.derivedKey
 	}
-	for _, c := range s.sinks {
-		if other := s.upsertKey(c); other != nil && !other.equal(key) {
-			s.noteMisfit(rows, other, rows.isKeyedBy)
-		}
+	if key := sinkKey(s.view.Key); !key.equal(s.declared.Key) {
+		return rows.declare(&sql.CreateView{Key: key}, true)
 	}
 	return rows, bounds, nil
 }
 
-// noteMisfit notes the first key whose positions among the items don't fit. An unknown column is reported later.
-func (s *script) noteMisfit(rows *stage, key sinkKey, fits func(positions []int) bool) {
-	if s.jobKey != nil || s.misfit != nil {
-		return
-	}
-	if at, err := rows.positions(key); err == nil && !fits(at) {
-		s.misfit = key
-	}
-}
-
-// translate returns the result's script and its job file. read returns a new script on each call, since planning changes it.
-func (r result) translate(read func() (*script, error)) (*script, *node, error) {
-	var misfits []sinkKey
-	for len(misfits) <= maxKeyJobs {
-		s, err := read()
-		if err != nil {
-			return nil, nil, err
-		}
-		if r.key != nil {
-			s.becomeKeyJob(r.key)
-		} else if misfits != nil {
-			s.leaveToKeyJobs(misfits)
-		}
-		root, err := s.translate()
-		if s.misfit == nil {
-			return s, root, err
-		}
-		misfits = append(misfits, s.misfit)
-	}
-	return nil, nil, sql.Errorf(misfits[maxKeyJobs][0], sql.TooComplex, "a second view", "the sinks of one view have more than %d keys of their own", maxKeyJobs)
-}
+// isUniqueBy reports whether no two rows of the query agree in some of the view's columns.
+func (s *script) isUniqueBy(key []sql.Name) bool { return s.rows().IsUnique(s.keyColumns(key)...) }
 
 // jobName returns the name of the result's job or pipe.
 func (r result) jobName() string {

@@ -71,13 +71,3 @@ func joinedInPlace(running *plan.Plan) (topics []string) {
 	}
 	return slices.DeleteFunc(topics, func(topic string) bool { return topic == "" || slices.Contains(sorted, topic) })
 }
-
-// openSorted is openTimed that does without sorting if that is rejected, as it may be for its further stages.
-func (r result) openSorted(chosen timing) (*File, *script, error) {
-	f, s, err := r.openTimed(chosen)
-	if s == nil || !s.sorting.used || (err == nil && isValid(f)) {
-		return f, s, err
-	}
-	r.sorting.never = true
-	return r.openTimed(chosen)
-}

@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -29,15 +30,13 @@ type stage struct {
 	counts sql.Expr
 
 	grouped bool
-	plain   bool       // as in binder
 	groups  []sql.Expr // besides the window
 	ranking *ranking   // nil without; it takes the place of aggregates
 	having  sql.Expr
 
-	items      []sql.Item // the columns of its rows, as the latest query names them
-	next       *stage     // nil until it is closed; other readers are forks of it
-	exploded   bool       // its readers get a row for each element of a list
-	broadcasts bool       // that list has the buckets of a join
+	items    []sql.Item // the columns of its rows, as the latest query names them
+	next     *stage     // nil until it is closed; other readers are forks of it
+	exploded bool       // its readers get a row for each element of a list
 	// inOrder says that a later stage goes by the order of events.
 	inOrder         bool
 	global          bool     // its file says so; see markGlobal
@@ -53,46 +52,11 @@ type stage struct {
 	types       map[string]sqltype.Type // the same: those of its results' types that are known
 }
 
-// filter returns the rows for which a condition is true. That may be nil.
-func (s *stage) filter(where sql.Expr) (_ *stage, err error) {
-	if s.ranking.pending() {
-		if where, err = s.ranking.limit(where); err != nil {
-			return nil, err
-		}
-		if err := s.followDeduplicationTTL(); err != nil {
-			return nil, err
-		}
-	}
-	if s.ranking.explodes() || (s.grouped && s.needsBounds(where)) || (s.over != nil && where != nil) {
-		if s, err = s.close(&where); err != nil {
-			return nil, err
-		}
-	}
-	if s.grouped {
-		s.having = sql.And(s.having, where)
-	} else {
-		s.where = sql.And(s.where, where)
-	}
-	if s.readsTopic() && !s.cuts() && s.in.needsFunction(where) != nil {
-		where = s.afterFunction()
-		if s, err = s.close(&where); err != nil {
-			return nil, err
-		}
-		s.where = where
-	}
-	return s, nil
-}
-
-// cutsSessions reports whether the stage's rows are still records, each in its session.
-func (s *stage) cutsSessions() bool {
-	return !s.grouped && s.windows != nil && s.windows.node != nil && s.windows.call.Kind == "session"
-}
-
 // needsBounds reports whether an expression has a bound of the stage's windows outside its aggregates and its key.
 func (s *stage) needsBounds(e sql.Expr) (needs bool) {
 	sql.Walk(e, func(e sql.Expr) bool {
 		needs = needs || s.windows.nameOf(e) != ""
-		return !needs && !(s.grouped && (scalar.Aggregates(e) || indexOf(s.groups, e) >= 0))
+		return !needs && !(s.grouped && (scalar.Aggregates(e) || sql.IndexOf(s.groups, e) >= 0))
 	})
 	return needs
 }
@@ -133,15 +97,15 @@ func (s *stage) handOn(whole sql.Expr, name string) (_ sql.Expr, err error) {
 			return s.next.windows.find(bound).at(e)
 		}
 		var computed bool
-		switch call, _ := e.(*sql.Call); {
-		case err != nil || isConstant(e) || call != nil && call.Over != nil:
+		switch {
+		case err != nil || isConstant(e):
 			return e
 		case s.storesItems:
 			computed = true
 		case s.ranking.explodes(): // the next stage reads what the ranking gives from its list
-			computed = indexOf(s.groups, e) >= 0
+			computed = sql.IndexOf(s.groups, e) >= 0
 		case s.grouped:
-			computed = !s.needsBounds(e) && first(e, sql.HasOver) == nil
+			computed = !s.needsBounds(e)
 		default:
 			computed = columnOf(e) != nil
 		}
@@ -167,7 +131,7 @@ func (s *stage) newColumn(to *[]*column, e sql.Expr, stem string) (*column, erro
 	name := freeName(stem, lists.Map(*to, func(c *column) string { return c.name }))
 	typ, err := s.typeOf(e)
 	c := &column{Expr: scalar.Field(typ, name), name: name, of: e, notNull: s.neverNull(e)}
-	if indexOf(s.groups, e) >= 0 {
+	if sql.IndexOf(s.groups, e) >= 0 {
 		c.Expr = scalar.OfKey(c.Expr)
 	}
 	if *to = append(*to, c); len(*to) > job.MaxFields {
@@ -177,28 +141,13 @@ func (s *stage) newColumn(to *[]*column, e sql.Expr, stem string) (*column, erro
 }
 
 func isConstant(e sql.Expr) bool {
-	return first(e, func(e sql.Expr) bool { return columnOf(e) != nil || scalar.Aggregates(e) }) == nil
+	return sql.FirstPart(e, func(e sql.Expr) bool { return columnOf(e) != nil || scalar.Aggregates(e) }) == nil
 }
 
 // typeOf returns the type of an expression of the stage.
 func (s *stage) typeOf(e sql.Expr) (sqltype.Type, error) {
-	x, err := scalar.Translate(e, sqltype.Type{}, s.typesIn(e))
+	x, err := scalar.Translate(e, sqltype.Type{}, bind.GroupScope(e, new(source).scope))
 	return x.Type, err
-}
-
-// typesIn returns a scope for one expression that has the right types, and adds nothing to the stage.
-func (s *stage) typesIn(whole sql.Expr) scalar.Scope {
-	record := new(source).scope
-	return func(e sql.Expr, want sqltype.Type) (scalar.Expr, bool, error) {
-		if !scalar.Aggregates(e) {
-			return record(e, want)
-		}
-		if x, ok, err := scalar.ExactMean(e.(*sql.Call), record, s.typesIn(nil)); ok && e != whole {
-			return x, true, err
-		}
-		a, err := scalar.TranslateAggregate(e.(*sql.Call), record)
-		return scalar.Field(a.Type, a.Name), true, err
-	}
 }
 
 // neverNull reports whether an expression of the stage is known to have a value in every row.
@@ -215,9 +164,6 @@ func (s *stage) neverNull(e sql.Expr) bool {
 
 // finish makes the stage the last one, and returns all stages, each with its node. They all get showsAppendOnly.
 func (s *stage) finish(showsAppendOnly bool) (stages []*stage, err error) {
-	if s.ranking.pending() {
-		return nil, s.ranking.unbounded()
-	}
 	if s.join != nil {
 		computes := func(item sql.Item) bool {
 			bound := s.windows.nameOf(item.Expr)
@@ -242,7 +188,7 @@ func (s *stage) finish(showsAppendOnly bool) (stages []*stage, err error) {
 	}
 	stages = s.appendTo(nil)
 	if len(stages) > plan.MaxStages+1 {
-		return nil, tooManyStages(stages[plan.MaxStages+1])
+		return nil, bind.TooManyStages(stages[plan.MaxStages+1])
 	}
 	for _, s := range slices.Backward(stages) {
 		if err := s.useOwn(); err != nil {

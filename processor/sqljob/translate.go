@@ -23,13 +23,12 @@ type script struct {
 	pipe      *sql.CreateSink
 	sinks     []*sql.CreateSink // of the view
 	outputs   []output          // once the view is planned, if it declares columns or has a flat sink
-	choices   *choices          // of its planners
-	timing    timing
-	sorting   sorting
-	imported  imported
-	stages    []*stage // once the view is planned
-	fused     []*stage // those of them that the file lacks; see fuseDistinct
-	unfused   bool     // as in result
+	choices
+	sorting  sorting
+	imported imported
+	stages   []*stage // once the view is planned
+	fused    []*stage // those of them that the file lacks; see fuseDistinct
+	unfused  bool     // as in result
 
 	below     []*sql.CreateView // the materialized views that it reads, also through others
 	views     viewScopes
@@ -44,22 +43,16 @@ type script struct {
 	appendsOnce []*sql.CreateSink // the sinks that reject corrections, once they are written
 	formless    []*sql.CreateSink // those that leave their form to its default
 
-	listsColumns bool // see OutlineOf
-	outline      *Outline
-
 	declared   *sql.CreateView // the view before chooseKey
-	derivesKey bool            // see deriveKey
+	derivedKey []sql.Name      // see deriveKey
 	jobKey     sinkKey         // nil unless the script is that of a key job
 	keyJobs    []sinkKey       // whose sinks the script lacks
-	misfit     sinkKey         // once the view is planned: one more that needs a key job, or nil
 }
 
 const viewExample = "CREATE MATERIALIZED VIEW name AS SELECT ..."
 
 // translate returns the file of the job or pipe. An error is an *sql.Error.
 func (s *script) translate() (*node, error) {
-	s.choices = &choices{asColumns: map[*sql.Window]bool{}, retimed: map[*sql.CreateSource]bool{}, keyless: map[sql.Pos]bool{},
-		notIn: map[sql.Pos]bool{}, ofEvents: map[sql.Pos]bool{}}
 	if s.pipe != nil {
 		return s.pipeFile()
 	}
@@ -110,20 +103,14 @@ func nameNode(n sql.Name) *node {
 
 func (s *script) jobFile() (*node, error) {
 	name := nameNode(s.view.Name)
-	asked, err := s.asksForEventTime()
-	if err != nil {
+	restoreDelivery := s.takeDelivery()
+	if err := s.bind(); err != nil {
 		return nil, err
 	}
-	s.timing.keeps = s.timing.keeps || asked
-	restoreDelivery := s.takeDelivery()
-	s.chooseKey()
-	stages, err := stagesOf(s, s.view.Select, false)
-	if err == nil && (s.takeTTLsForDeduplication(stages) || s.beginsFreezing(stages)) {
-		stages, err = stagesOf(s, s.view.Select, false)
+	if err := s.choose(); err != nil {
+		return nil, err
 	}
-	if err == nil && (s.dropUnusedWatermark(stages) || refineEventTimes(stages)) {
-		stages, err = stagesOf(s, s.view.Select, false)
-	}
+	stages, err := s.makeStages()
 	if err != nil {
 		return nil, err
 	}
@@ -167,7 +154,10 @@ func (s *script) jobFile() (*node, error) {
 
 func (s *script) pipeFile() (*node, error) {
 	name := nameNode(s.pipe.Name)
-	stages, err := stagesOf(s, s.pipe.Select, true)
+	if err := s.bind(); err != nil {
+		return nil, err
+	}
+	stages, err := s.makeStages()
 	if err != nil {
 		return nil, err
 	}

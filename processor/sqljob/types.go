@@ -59,14 +59,10 @@ func (s *script) writeReads(root *node) {
 	}
 }
 
-// knownTypes returns the types of some results. Only write can tell that of a name that is not bound yet.
+// knownTypes returns the types of some results. The bounds of the stage's own windows have none.
 func (s *stage) knownTypes(items []sql.Item) map[string]sqltype.Type {
-	unbound := func(e sql.Expr) bool {
-		_, ok := e.(*sql.Column)
-		return ok
-	}
 	types := map[string]sqltype.Type{}
-	for _, item := range lists.Filter(items, func(item sql.Item) bool { return first(item.Expr, unbound) == nil }) {
+	for _, item := range items {
 		if t, err := s.typeOf(item.Expr); err == nil {
 			types[item.As.Text] = t
 		}

@@ -6,8 +6,8 @@ import (
 	"strconv"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/logical"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -21,12 +21,9 @@ type union struct {
 	timed    map[*column]bool
 }
 
-// compound returns the rows of UNION, INTERSECT or EXCEPT.
-func (p *planner) compound(c *sql.Compound, sees []*definition) (*stage, error) {
-	if c.All && c.Op != "UNION" {
-		return nil, sql.Errorf(c, sql.Unsupported, c.Op+" without ALL; or count(*) on both sides, and a join of those", "%s ALL is not supported", c.Op)
-	}
-	branches, err := p.branches(c, sees)
+// union returns the rows of UNION, INTERSECT or EXCEPT.
+func (p *planner) union(c *logical.Union) (*operand, error) {
+	branches, err := p.branches(c)
 	if err != nil {
 		return nil, err
 	}
@@ -36,19 +33,19 @@ func (p *planner) compound(c *sql.Compound, sees []*definition) (*stage, error) 
 		s.windows = w.next()
 	}
 	for i, item := range branches[0].items {
-		column, err := s.unite(i)
+		column, err := s.unite(i, p.Of(c).Fact(c.Own[i].At(c)).NotNull)
 		if err != nil {
 			return nil, err
 		}
 		s.items = append(s.items, sql.Item{Expr: column.at(item.Expr), As: item.As})
 	}
 	if c.All {
-		return s, nil
+		return p.operandOf(s, c.Own), nil
 	}
 	for i := range branches {
 		count := &column{Expr: scalar.Field(bigint, "count"), name: "count"}
 		u.counts = append(u.counts, count)
-		test := &sql.Binary{Pos: c.Pos, Op: ">", X: count.at(c), Y: number(c, 0)}
+		test := &sql.Binary{Pos: c.Pos, Op: ">", X: count.at(c), Y: sql.Whole(c, 0)}
 		if c.Op == "EXCEPT" && i > 0 {
 			test.Op = "="
 		}
@@ -56,25 +53,13 @@ func (p *planner) compound(c *sql.Compound, sees []*definition) (*stage, error) 
 			s.having = sql.And(s.having, test)
 		}
 	}
-	return s, s.group(c, expressions(s.items))
+	return p.operandOf(s, c.Own), s.group(c, sql.Expressions(s.items))
 }
 
-// queriesOf returns the queries that one stage combines: a row of equal operators takes only one.
-func queriesOf(c *sql.Compound) []*sql.Select {
-	left := c.Left
-	if inner := left.Compound; inner != nil && inner.Op == c.Op && inner.All == c.All && left.With == nil && left.OrderBy == nil && !left.Limited() {
-		return append(queriesOf(inner), c.Right)
-	}
-	return []*sql.Select{left, c.Right}
-}
-
-// branches returns the readers of a compound's queries. Either all read events of topics, or all read stages.
-func (p *planner) branches(c *sql.Compound, sees []*definition) (branches []*stage, err error) {
-	for i, q := range queriesOf(c) {
-		if i == job.MaxSources {
-			return nil, sql.Errorf(q, sql.TooComplex, "", "%s of more than %d queries", c.Op, job.MaxSources)
-		}
-		b, err := p.nested(q, sees, nil)
+// branches returns the readers of a union's queries. Either all read events of topics, or all read stages.
+func (p *planner) branches(c *logical.Union) (branches []*stage, err error) {
+	for _, query := range c.Branches {
+		b, err := p.rowsOf(query)
 		if err == nil {
 			b, err = b.reader()
 		}
@@ -82,10 +67,8 @@ func (p *planner) branches(c *sql.Compound, sees []*definition) (branches []*sta
 		case err != nil:
 			return nil, err
 		case b.cuts():
-			return nil, orAsColumns(sql.Errorf(b.windows.call, sql.Unsupported, "GROUP BY here; or the "+c.Op+" in a view, and windows of that view",
-				"%s of records in windows is not supported", c.Op), b.windows)
-		case i > 0 && len(b.items) != len(branches[0].items):
-			return nil, sql.UnequalSides(q, c.Op, len(branches[0].items), len(b.items))
+			return nil, sql.Errorf(b.windows.call, sql.Unsupported, "GROUP BY here; or the "+c.Op+" in a view, and windows of that view",
+				"%s of records in windows is not supported", c.Op)
 		}
 		branches = append(branches, b)
 	}
@@ -97,7 +80,7 @@ func (p *planner) branches(c *sql.Compound, sees []*definition) (branches []*sta
 			continue
 		}
 		if !c.All && !b.in.table { // no record need be kept
-			if err := b.group(c, lists.Filter(expressions(b.items), func(e sql.Expr) bool { return !isConstant(e) })); err != nil {
+			if err := b.group(c, lists.Filter(sql.Expressions(b.items), func(e sql.Expr) bool { return !isConstant(e) })); err != nil {
 				return nil, err
 			}
 		}
@@ -110,7 +93,7 @@ func (p *planner) branches(c *sql.Compound, sees []*definition) (branches []*sta
 }
 
 // unite returns the column that stands for item i of each branch.
-func (s *stage) unite(i int) (*column, error) {
+func (s *stage) unite(i int, notNull bool) (*column, error) {
 	u := s.union
 	item := u.branches[0].items[i]
 	bound := s.windows.find(u.branches[0].windows.nameOf(item.Expr))
@@ -118,11 +101,10 @@ func (s *stage) unite(i int) (*column, error) {
 		return bound, nil
 	}
 	each := &sql.Call{Pos: item.Expr.Place()}
-	c := &column{name: cmp.Or(item.As.Text, stemOf(item.Expr)), of: each, notNull: true}
+	c := &column{name: cmp.Or(item.As.Text, stemOf(item.Expr)), of: each, notNull: notNull}
 	for _, b := range u.branches {
 		e := b.items[i].Expr
 		each.Args = append(each.Args, e)
-		c.notNull = c.notNull && b.hasValue(e)
 		c.given = c.given || b.in.needsFunction(e) != nil
 	}
 	u.columns = append(u.columns, c)
@@ -183,12 +165,4 @@ func (r *row) writeCounts() error {
 		b.in.node.add(mapping(r.stage, "aggregates", r.aggregates[i].node))
 		return b.in.addKey(names, key)
 	})
-}
-
-func expressions(items []sql.Item) []sql.Expr {
-	return lists.Map(items, func(item sql.Item) sql.Expr { return item.Expr })
-}
-
-func number(at sql.Node, n int64) sql.Expr {
-	return &sql.Literal{Pos: at.Place(), Kind: sql.Number, Text: strconv.FormatInt(n, 10)}
 }

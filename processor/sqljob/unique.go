@@ -10,18 +10,12 @@ import (
 // maxUniqueJoins bounds the joins within each other that isUniqueBy follows, since each asks its sides twice.
 const maxUniqueJoins = 6
 
-// proof says how far isUniqueBy has gone, and what it may use.
-type proof struct {
-	joins int // that it has followed
-	// totals says that a row meets one of the copies of a total, as of the clock. Released plans and key jobs depend on not knowing that.
-	totals bool
-}
-
 // isUniqueBy reports whether no two of the stage's rows can agree in some expressions. It is false where that is not known.
-func (s *stage) isUniqueBy(key []sql.Expr, by proof) bool {
+// joins counts those that it has followed.
+func (s *stage) isUniqueBy(key []sql.Expr, joins int) bool {
 	switch {
 	case s.grouped:
-		if s.ranking.explodes() && (s.ranking.ties() || indexOf(key, s.ranking.place.at(s)) < 0) {
+		if s.ranking.explodes() && (s.ranking.ties() || sql.IndexOf(key, s.ranking.place.at(s)) < 0) {
 			return false
 		}
 		_, apart := s.windows.apart(key)
@@ -29,10 +23,9 @@ func (s *stage) isUniqueBy(key []sql.Expr, by proof) bool {
 	case s.union != nil, s.cuts():
 		return false
 	case s.join != nil:
-		by.joins++
-		return by.joins <= maxUniqueJoins && s.hasUniquePairs(key, by)
+		return joins < maxUniqueJoins && s.hasUniquePairs(key, joins+1)
 	case s.in.before != nil:
-		return !s.in.before.exploded && s.in.before.isUniqueBy(s.handedFrom(key), by)
+		return !s.in.before.exploded && s.in.before.isUniqueBy(s.handedFrom(key), joins)
 	}
 	return s.hasTableKey(key)
 }
@@ -56,7 +49,7 @@ func (s *stage) followsKey(key []sql.Expr, column sql.Expr) bool {
 
 // hasTableKey reports whether the stage reads a table whose primary key is among some expressions.
 func (s *stage) hasTableKey(key []sql.Expr) bool {
-	inKey := func(c *column) bool { return indexOf(key, c.at(s)) >= 0 }
+	inKey := func(c *column) bool { return sql.IndexOf(key, c.at(s)) >= 0 }
 	return s.in.table && s.in.key != nil && !s.in.sharesOffsets() && lists.All(s.in.key, inKey)
 }
 
@@ -64,7 +57,7 @@ func (s *stage) hasTableKey(key []sql.Expr) bool {
 func determines(key []sql.Expr, whole sql.Expr) bool {
 	determined := true
 	sql.Walk(whole, func(e sql.Expr) bool {
-		if indexOf(key, e) >= 0 {
+		if sql.IndexOf(key, e) >= 0 {
 			return false
 		}
 		determined = determined && columnOf(e) == nil
@@ -90,7 +83,7 @@ func (s *stage) handedFrom(key []sql.Expr) (earlier []sql.Expr) {
 }
 
 // hasUniquePairs is isUniqueBy for a join: the key names one row of a side, and that row has at most one partner with this key.
-func (s *stage) hasUniquePairs(key []sql.Expr, by proof) bool {
+func (s *stage) hasUniquePairs(key []sql.Expr, joins int) bool {
 	j := s.join
 	conditions := j.on
 	if j.typ == "inner" {
@@ -108,8 +101,8 @@ func (s *stage) hasUniquePairs(key []sql.Expr, by proof) bool {
 	}
 	from := func(i int) bool {
 		other := j.sides[1-i]
-		hasOne := j.typ == "semi" || j.typ == "anti" || (by.totals && other.isBroadcastTotal())
-		return j.sides[i].isUniqueBy(own[i], by) && (hasOne || other.isUniqueBy(equated[1-i], by))
+		hasOne := j.typ == "semi" || j.typ == "anti"
+		return j.sides[i].isUniqueBy(own[i], joins) && (hasOne || other.isUniqueBy(equated[1-i], joins))
 	}
 	return j.typ != "full" && (from(0) || (j.typ == "inner" && !j.lookup && from(1)))
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/logical"
 )
 
 // This file lets FOR SYSTEM_TIME read a versioned view: one that keeps the last record of each key of a topic. A stage has no earlier
@@ -13,19 +14,24 @@ import (
 
 const versionedExample = "a table from a topic; or a view of one topic with ROW_NUMBER() OVER (PARTITION BY key ORDER BY ts DESC) = 1, where ts is the event time"
 
-// lookedUpView is view for one that FOR SYSTEM_TIME reads. It shares no stage with other readers of the view.
-func (p *planner) lookedUpView(d *definition, f *sql.From) (*stage, error) {
-	shared, once := p.shared, p.once
-	p.shared, p.once = map[*sql.Select]*stage{}, map[*sql.Select]bool{}
-	defer func() { p.shared, p.once = shared, once }()
-	s, err := p.view(d, f)
+// lookedUp returns the rows of a node that FOR SYSTEM_TIME reads. They share no stage with other readers of its views.
+func (p *planner) lookedUp(n logical.Node) (*operand, error) {
+	v, isView := n.(*logical.View)
+	if !isView {
+		return p.plan(n)
+	}
+	defer func(readers map[logical.Node]int, shared map[logical.Node]*stage) {
+		p.readers, p.shared = readers, shared
+	}(p.readers, p.shared)
+	p.readers, p.shared = p.Readers(n), map[logical.Node]*stage{}
+	s, err := p.rowsOfView(v)
+	if err == nil && s.envelopeOfVersions() != "" {
+		s, err = s.asTable(s.envelopeOfVersions())
+	}
 	if err != nil {
 		return nil, err
 	}
-	if envelope := s.envelopeOfVersions(); envelope != "" {
-		return s.asTable(envelope)
-	}
-	return s, nil
+	return p.readerOf(v, s)
 }
 
 // envelopeOfVersions returns the envelope of the table that has the stage's rows, or "" if there is none.
@@ -65,7 +71,7 @@ func (s *stage) asTable(envelope string) (*stage, error) {
 	ofRecord := func(e sql.Expr) sql.Expr {
 		switch c := columnOf(e); {
 		case c == r.place:
-			return number(e, 1)
+			return sql.Whole(e, 1)
 		case r.gives(c):
 			return c.of
 		}

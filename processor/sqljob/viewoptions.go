@@ -104,7 +104,7 @@ func millisOf(set *sql.Literal) int64 {
 
 // placeTTL gives the job the shortest ttl, and the other sources their own.
 func (s *script) placeTTL(all []events, options []sql.Option) ([]sql.Option, error) {
-	if s.choices.freezes { // its ttl only deletes what join.ttl has parted
+	if s.freezes { // its ttl only deletes what join.ttl has parted
 		if v, ok := lists.Find(s.below, func(v *sql.CreateView) bool { return optionAt(v.Options, "ttl") != nil }); ok {
 			return nil, sql.Errorf(s.view.Name, sql.WrongValue, "only one of them", "%s has %s, and %s", s.view.Name.Written, joinTTLOption, causeOf(v, "ttl"))
 		}
@@ -289,7 +289,7 @@ func (s *script) latenessOf(v *sql.CreateView, read []events) string {
 		return textAt(v.Options, "allowed_lateness")
 	case ttl > 0 && !s.hasWindows(v):
 		return strict.FormatDuration(min(ttl, cmp.Or(millisOf(kept), ttl)))
-	case slices.ContainsFunc(read, func(e events) bool { return s.choices.retimed[e.create] && e.time != recordTime }): // as in viewOptions
+	case slices.ContainsFunc(read, func(e events) bool { return s.retimed[e.create] && e.time != recordTime }): // as in viewOptions
 		if millisOf(kept) > 0 {
 			return kept.Text
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/internal/zone"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/bind"
 )
 
 // A job computes each materialized view that it reads again, and must get that view's own rows. So the planner goes through a view's query
@@ -20,40 +21,14 @@ const TimeZoneOption = "time_zone"
 
 // scopedOptions are those that change the stages or the sources of a view. A query that is read under two sets of them is planned twice.
 var scopedOptions = []string{
-	"ttl", "start", "allowed_lateness", "max_session", "window.zone", "window.offset", inclusiveOption, joinTTLOption, deduplicationTTLOption, TimeZoneOption,
+	"ttl", "start", "allowed_lateness", "max_session", "window.zone", "window.offset", bind.InclusiveOption, joinTTLOption, deduplicationTTLOption, TimeZoneOption,
 }
 
-// scope is the materialized view or the pipe whose query is being planned.
-type scope struct {
-	options []sql.Option
-	own     string // its scopedOptions
-	path    string // those of its readers too, where they differ
-}
-
-// within returns the scope of a view that is read in this one.
-func (s scope) within(options []sql.Option) scope {
-	values := lists.Map(scopedOptions, func(path string) string { return textAt(options, path) })
-	inner := scope{options: options, own: strings.Join(values, ","), path: s.path}
-	if inner.own != s.own {
-		inner.path += ";" + inner.own
-	}
-	return inner
-}
-
-// viewScopes follows the views of one job through its tries.
+// viewScopes has what the views of one job have made. In both maps, what has no entry is the result's own.
 type viewScopes struct {
-	zoned  bool // one of them has a time zone
-	copies map[scopedQuery]*sql.Select
-
-	// Each try sets the rest anew. In both maps, what has no entry is the result's own.
-	root, current scope
-	readers       map[*source]*sourceReaders // of topics
-	owners        map[any]*sql.CreateView    // of each *stage that keeps state, each *windowing, and each sessionInput
-}
-
-type scopedQuery struct {
-	query *sql.Select
-	path  string
+	zoned   bool                       // one of them has a time zone
+	readers map[*source]*sourceReaders // of topics
+	owners  map[any]*sql.CreateView    // of each *stage that keeps state, each *windowing, and each sessionInput
 }
 
 // sessionInput stands for the rows of a stage with sessions, as a later stage reads them.
@@ -66,51 +41,17 @@ type sourceReaders struct {
 	keeper *sql.CreateView
 }
 
-// beginTry enters the scope of the result, and returns its query.
-func (p *planner) beginTry(file *script, q *sql.Select) *sql.Select {
-	v := &file.views
-	if v.copies == nil {
-		v.copies = map[scopedQuery]*sql.Select{}
-	}
-	v.root = scope{}.within(sql.OptionsOf(file.job()))
+func (v *viewScopes) begin() {
 	v.readers, v.owners = map[*source]*sourceReaders{}, map[any]*sql.CreateView{}
-	p.views = v
-	p.enter(v.root)
-	return v.queryIn(v.root, q)
 }
 
-func (p *planner) enter(s scope) {
-	p.views.current, p.options = s, s.options
-	p.joinTTL, _ = joinTTLOf(s.options) // the view's own job reports a mistake
-}
-
-// inScope returns a view of the file as the present scope reads it, and any other definition as it is.
-func (p *planner) inScope(d *definition) *definition {
-	if !d.ofFile {
-		return d
+// zone is bind.Job.Zone.
+func (v *viewScopes) zone(options []sql.Option) string {
+	if !v.zoned {
+		return ""
 	}
-	own, in := *d, p.views.current
-	if d.job != nil {
-		in = in.within(d.job.Options)
-	}
-	own.query = p.views.queryIn(in, d.query)
-	return &own
-}
-
-// queryIn returns the tree that a scope has of a query. Planning marks trees, and finds shared stages by them.
-func (v *viewScopes) queryIn(s scope, q *sql.Select) *sql.Select {
-	if s.path == v.root.path && !v.zoned && optionAt(s.options, deduplicationTTLOption) == nil {
-		return q
-	}
-	key := scopedQuery{q, s.path}
-	if v.copies[key] == nil {
-		name := ""
-		if v.zoned {
-			name, _ = zoneOf(s.options) // inherit has checked it
-		}
-		v.copies[key] = sql.CopyInZone(q, name)
-	}
-	return v.copies[key]
+	name, _ := zoneOf(options) // inherit has checked it
+	return name
 }
 
 // zoneOf returns the time zone that some options name, as internal/zone spells it.
@@ -125,24 +66,6 @@ func zoneOf(options []sql.Option) (string, error) {
 			strict.Shorten(set.Text), strict.DidYouMean(set.Text, zone.Names()))
 	}
 	return name, nil
-}
-
-// rowsOfView plans the query of a view. That of a materialized one is planned in its own scope.
-func (p *planner) rowsOfView(d *definition) (*stage, error) {
-	if d.job == nil {
-		return p.nested(d.query, d.sees, nil)
-	}
-	outer := p.views.current
-	p.enter(outer.within(d.job.Options))
-	defer p.enter(outer)
-	s, err := p.nested(d.query, d.sees, nil)
-	if err == nil {
-		s, _, err = s.declare(d.job)
-	}
-	if err == nil {
-		p.views.claim(d.job, s)
-	}
-	return s, err
 }
 
 // keepsState reports whether the stage's rows depend on several records. UNION ALL only passes them on.

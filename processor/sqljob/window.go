@@ -1,40 +1,35 @@
 package sqljob
 
 import (
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/logical"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
-// windows has the field of the job file for each interval of a window's call. Only the offset may be left out.
-var windows = map[string]struct {
-	fields []string
-	usage  string
-}{
-	"tumble":   {[]string{"tumbling", "offset"}, "TUMBLE(source, time, size [, offset])"},
-	"hop":      {[]string{"every", "hopping", "offset"}, "HOP(source, time, slide, size [, offset])"},
-	"cumulate": {[]string{"every", "cumulative", "offset"}, "CUMULATE(source, time, step, size [, offset])"},
-	"session":  {[]string{"session"}, "SESSION(source, time, gap)"},
+// windowFields has the field of the job file for each interval of a window's call. Only the offset may be left out.
+var windowFields = map[string][]string{
+	logical.Tumble:   {"tumbling", "offset"},
+	logical.Hop:      {"every", "hopping", "offset"},
+	logical.Cumulate: {"every", "cumulative", "offset"},
+	logical.Session:  {"session"},
 }
 
-const windowStart, windowEnd, windowTime = "window_start", "window_end", "window_time"
+const windowStart, windowEnd, windowTime = logical.WindowStart, logical.WindowEnd, logical.WindowTime
 
-const (
-	day      = 24 * 3600 * 1000
-	zoneStep = 15 * 60 * 1000 // the offsets of zones are multiples of it
-)
+const day = logical.Day
 
 func isBound(name string) bool { return name == windowStart || name == windowEnd }
 
-// windowing is the windows that rows are in.
+// windowing is the windows that rows are in, as one stage sees them.
 type windowing struct {
+	of     *logical.Window
 	call   *sql.Window
 	typ    sqltype.Type // of the bounds
 	node   *node        // nil in the stages after the one that cuts them
@@ -43,18 +38,14 @@ type windowing struct {
 	partition []sql.Expr
 	// ofStarts has the windows whose window_start these go by, or is nil.
 	ofStarts *windowing
-
-	time      sql.Expr // of the rows that are cut, if the stage has it
-	moved     bool     // by the view's zone or offset
-	inclusive bool     // see inclusiveOption
-	moves     string   // those two options, if it is moved
+	time     sql.Expr // of the rows that are cut
 }
 
 // newWindowing returns the windows of a call. Their bounds have only a type, since no expression of their own stage can read them.
-func newWindowing(call *sql.Window, typ sqltype.Type) *windowing {
-	w := &windowing{call: call, typ: typ}
+func newWindowing(of *logical.Window) *windowing {
+	w := &windowing{of: of, call: of.Call, typ: of.Bounds[0].Type}
 	for _, name := range []string{windowStart, windowEnd, windowTime} {
-		w.bounds = append(w.bounds, &column{Expr: scalar.Expr{Type: typ}, name: name, notNull: true, windows: w})
+		w.bounds = append(w.bounds, &column{Expr: scalar.Expr{Type: w.typ}, name: name, notNull: true, windows: w})
 	}
 	return w
 }
@@ -64,10 +55,9 @@ func (w *windowing) next() *windowing {
 	if w == nil {
 		return nil
 	}
-	next := newWindowing(w.call, w.typ)
+	next := newWindowing(w.of)
 	end := scalar.Field(w.typ, windowEnd)
-	next.inclusive, next.moves = w.inclusive, w.moves
-	if w.inclusive {
+	if w.of.Inclusive {
 		end = scalar.Unpack(scalar.Infix(scalar.Pack(end), "-", scalar.Whole(1), bigint), w.typ)
 	}
 	next.find(windowStart).Expr = scalar.Field(w.typ, windowStart)
@@ -108,24 +98,7 @@ func (w *windowing) as(other *windowing, e sql.Expr) sql.Expr {
 
 // same reports whether both are windows, and the same ones whatever the records are.
 func (w *windowing) same(other *windowing) bool {
-	return w != nil && other != nil && w.call.Kind != "session" && w.call.Kind == other.call.Kind && w.moves == other.moves &&
-		slices.EqualFunc(w.call.Args, other.call.Args, sql.Equal)
-}
-
-// afterTime returns by how many milliseconds a bound follows window_time, and whether that is the same in all windows.
-func (w *windowing) afterTime(bound string) (ms int64, ok bool) {
-	switch {
-	case w.inclusive:
-		return 0, false
-	case bound == windowTime:
-		return 0, true
-	case bound == windowEnd:
-		return 1, true
-	case w.call.Kind != "tumble" && w.call.Kind != "hop":
-		return 0, false
-	}
-	size := w.call.Args[len(windows[w.call.Kind].fields)-2].(*sql.Interval).Millis
-	return 1 - size, size%day != 0 // local days differ in length
+	return w != nil && other != nil && w.of.Same(other.of)
 }
 
 // apart reports whether expressions tell the windows apart, and returns those that are no bounds. w may be nil.
@@ -142,23 +115,8 @@ func (w *windowing) ofDays() bool {
 	if w == nil || w.node == nil {
 		return false
 	}
-	size := slices.Index(windows[w.call.Kind].fields, "offset") - 1
+	size := slices.Index(windowFields[w.call.Kind], "offset") - 1
 	return size >= 0 && w.call.Args[size].(*sql.Interval).Millis%day == 0
-}
-
-// within reports whether each of the windows lies wholly in the outer ones that have its start.
-func (w *windowing) within(outer *windowing) bool {
-	if w.call.Kind != "tumble" || len(w.call.Args) > 1 {
-		return false
-	}
-	size := w.call.Args[0].(*sql.Interval)
-	return lists.All(outer.call.Args, func(e sql.Expr) bool {
-		i := e.(*sql.Interval)
-		if size.Months > 0 {
-			return i.Millis == 0 && i.Months%size.Months == 0
-		}
-		return size.Millis > 0 && i.Millis%size.Millis == 0 && (i.Months == 0 || day%size.Millis == 0)
-	})
 }
 
 // placeByStart has the stage go by its rows' window_start, if the view's options have moved its windows so that the inner ones may not lie
@@ -169,75 +127,51 @@ func (s *stage) placeByStart() {
 		return
 	}
 	inner := w.ofStarts.call.Args[0].(*sql.Interval).Millis
-	zoned := w.node.part("zone") != nil && inner%day != 0 && zoneStep%inner != 0 // windows of days have the zone too
-	shifted := w.node.part("offset") != nil && len(w.call.Args) < len(windows[w.call.Kind].fields)
+	zoned := w.node.part("zone") != nil && inner%day != 0 && bind.ZoneStep%inner != 0 // windows of days have the zone too
+	shifted := w.node.part("offset") != nil && len(w.call.Args) < len(windowFields[w.call.Kind])
 	if zoned || shifted {
 		s.in.node.add(text(w.call, "time", windowStart))
 	}
 }
 
-// cut puts the rows of a stage into the windows of a call. r names its columns.
-func (p *planner) cut(s *stage, r *relation, call *sql.Window) (*stage, error) {
-	time, err := namespace{r}.find(&sql.Column{Pos: call.Time.Pos, Path: []sql.Name{call.Time}})
+// window returns rows with the bounds of their windows. The node after it groups or joins them, unless the bounds are computed columns.
+func (p *planner) window(n *logical.Window) (*operand, error) {
+	o, err := p.plan(n.Input)
 	if err != nil {
 		return nil, err
 	}
-	w := newWindowing(call, p.typeOfBounds(s, time.Expr))
-	w.node, err = windowNode(call)
+	w := newWindowing(n)
+	cut := o.cut
+	if p.AsColumns[n] {
+		cut = o.windowsAsColumns
+	}
+	bounds, err := cut(w)
 	if err != nil {
 		return nil, err
 	}
-	if err := w.follow(p.options); err != nil {
-		return nil, err
-	}
-	if t, err := s.typeOfItem(time.Expr); err == nil && !t.IsTime() && t.Kind != sqltype.Any {
-		return nil, sql.Errorf(call.Time, sql.WrongType, "a TIMESTAMP, which a computed column can make of it", "time column %s must be timestamp, not %s", call.Time.Written, t)
-	}
-	if p.choices.asColumns[call] {
-		return p.windowsAsColumns(s, r, w, time.Expr)
-	}
-	if err := s.requireTime(time.Expr, call.Time, w); err != nil && w.computable() {
-		if a, ok := errors.AsType[avoidable](err); ok {
-			p.choices.untimed = append(p.choices.untimed, untimed{call, a.revise})
-		}
-		return nil, orAsColumns(err, w)
-	} else if err != nil {
-		return nil, err
-	}
-	if !s.combines() {
-		w.time = time.Expr
-	}
-	for _, name := range call.PartitionBy {
-		item, err := namespace{r}.find(&sql.Column{Pos: name.Pos, Path: []sql.Name{name}})
-		if err != nil {
-			return nil, err
-		}
-		w.partition = append(w.partition, item.Expr)
-	}
-	if call.Kind == "session" && !s.readsTopic() {
-		return nil, sql.Errorf(call, sql.Unsupported, "a second job that reads these rows", "sessions of aggregates, of a join or of a union are not supported")
-	}
-	if s, err = s.reader(); err != nil {
-		return nil, err
-	}
-	s.windows = w
-	s.items = lists.Filter(s.items, func(item sql.Item) bool {
-		return w.find(item.As.Text) == nil || item.As.Text == windowTime && r.source != nil
-	})
-	for _, c := range w.bounds[:2] {
-		s.items = append(s.items, sql.Item{Expr: c.at(call), As: sql.Name{Pos: call.Pos, Text: c.name}})
-	}
-	return s, nil
+	_, ofScan := n.Input.(*logical.Scan)
+	stays := func(item sql.Item) bool { return w.find(item.As.Text) == nil || (item.As.Text == windowTime && ofScan) }
+	o.rows.items = append(lists.Filter(o.rows.items, stays), bounds[:2]...)
+	o.add(n.Bounds, sql.Expressions(bounds))
+	return o, nil
 }
 
-// typeOfBounds returns the type of the bounds of windows that go by a time. Those of a view with a zone are instants, as that takes its
-// times to be.
-func (p *planner) typeOfBounds(s *stage, time sql.Expr) sqltype.Type {
-	t, err := s.typeOfItem(time)
-	if err != nil || optionAt(p.options, "window.zone") != nil {
-		return timestamp
+// cut has the operand's stage put its rows into windows, and returns their bounds.
+func (o *operand) cut(w *windowing) ([]sql.Item, error) {
+	if err := o.rows.requireTime(o.expr(w.of.Time), w.call.Time, w); err != nil {
+		return nil, err
 	}
-	return scalar.ZonedAs(timestamp, t)
+	if w.call.Kind == logical.Session && !o.rows.readsTopic() {
+		return nil, sql.Errorf(w.call, sql.Unsupported, "a second job that reads these rows", "sessions of aggregates, of a join or of a union are not supported")
+	}
+	if err := o.advance((*stage).reader); err != nil {
+		return nil, err
+	}
+	w.node, w.time, w.partition = windowNode(w.of), o.expr(w.of.Time), o.exprs(w.of.Partition)
+	o.rows.windows = w
+	return lists.Map(w.bounds, func(c *column) sql.Item {
+		return sql.Item{Expr: c.at(w.call), As: sql.Name{Pos: w.call.Pos, Text: c.name}}
+	}), nil
 }
 
 // requireTime checks that e is the time by which the rows of a stage fall into the windows w.
@@ -247,7 +181,7 @@ func (s *stage) requireTime(e sql.Expr, name sql.Name, w *windowing) error {
 	case own != nil && own.node != nil && !s.grouped && s.join == nil:
 		return sql.Errorf(w.call, sql.Unsupported, "GROUP BY the inner windows first", "windows of records that are in windows already are not supported")
 	case own != nil:
-		if bound := own.nameOf(e); (bound == windowTime && !own.inclusive) || (bound == windowStart && own.within(w)) {
+		if bound := own.nameOf(e); (bound == windowTime && !own.of.Inclusive) || (bound == windowStart && own.of.Within(w.of)) {
 			if bound == windowStart {
 				w.ofStarts = own
 			}
@@ -272,54 +206,28 @@ func notTheTime(name sql.Name) error {
 		"%s is not the time of these rows", name.Written)
 }
 
-func misplacedBound(at sql.Node, name string) error {
-	return sql.Errorf(at, sql.Unsupported, "it alone in SELECT and GROUP BY, with a window after FROM; a query of the rows can compute with it",
-		"%s can't be used here", name)
-}
-
 func globalWindow(at sql.Node) *node { return mapping(at, "window", bare(at, "global", "true")) }
 
-func windowNode(call *sql.Window) (*node, error) {
-	form := windows[call.Kind]
-	if n := len(call.Args); n > len(form.fields) || n < len(form.fields) && form.fields[n] != "offset" {
-		return nil, sql.Errorf(call, sql.Syntax, form.usage, "%s with %d arguments", strings.ToUpper(call.Kind), n+2)
-	}
-	if call.PartitionBy != nil && call.Kind != "session" {
-		return nil, sql.Errorf(call.PartitionBy[0], sql.Syntax, "GROUP BY alone", "only SESSION has PARTITION BY")
-	}
-	window := mapping(call, "window")
-	for i, arg := range call.Args {
-		length, err := lengthOf(arg)
-		if err != nil {
-			return nil, err
+func windowNode(w *logical.Window) *node {
+	window := mapping(w, "window")
+	for i, field := range windowFields[w.Call.Kind][:len(w.Call.Args)] {
+		length := *w.Interval(i)
+		if w.Inclusive { // the job's gap is a millisecond longer
+			length.Millis++
 		}
-		window.add(text(arg, form.fields[i], length))
-	}
-	if form.fields[0] == "every" {
-		step, size := call.Args[0].(*sql.Interval), call.Args[1].(*sql.Interval)
-		if step.Months > size.Months || step.Months == size.Months && step.Millis > size.Millis {
-			return nil, sql.Errorf(step, sql.WrongValue, form.usage, "the first interval is longer than the second")
-		}
+		window.add(text(length, field, formatLength(&length)))
 	}
 	window.order("*", "every", "offset")
-	return window, nil
+	return window
 }
 
-// lengthOf returns an interval as a job file has it.
-func lengthOf(e sql.Expr) (string, error) {
-	const century = 100 * 365 * day
-	i, ok := e.(*sql.Interval)
+// formatLength returns an interval that has passed bind.CheckLength as a job file has it.
+func formatLength(i *sql.Interval) string {
 	switch {
-	case !ok:
-		return "", sql.Errorf(e, sql.WrongType, "one such as INTERVAL '5' MINUTE", "the length of a window must be a constant interval")
-	case i.Months != 0 && i.Millis != 0:
-		return "", sql.Errorf(e, sql.WrongValue, "whole months, or no months", "the interval has both months and shorter units")
-	case max(i.Millis, -i.Millis) > century:
-		return "", sql.Errorf(e, sql.WrongValue, "at most a hundred years", "the interval is too long")
 	case i.Months == 0:
-		return strict.FormatDuration(i.Millis), nil
+		return strict.FormatDuration(i.Millis)
 	case i.Months%12 == 0:
-		return fmt.Sprintf("%dy", i.Months/12), nil
+		return fmt.Sprintf("%dy", i.Months/12)
 	}
-	return fmt.Sprintf("%dmo", i.Months), nil
+	return fmt.Sprintf("%dmo", i.Months)
 }

@@ -32,8 +32,8 @@ func (s *stage) write(items []sql.Item) (err error) {
 	}
 	switch own := s.cuts(); {
 	case own && !s.grouped && s.join == nil:
-		return orAsColumns(sql.Errorf(s.windows.call, sql.Unsupported, "GROUP BY window_start, window_end; or date_bin(INTERVAL '1' HOUR, ts, '2000-01-03') for a record's window",
-			"a window without aggregates, a ranking or a join is not supported"), s.windows)
+		return sql.Errorf(s.windows.call, sql.Unsupported, "GROUP BY window_start, window_end; or date_bin(INTERVAL '1' HOUR, ts, '2000-01-03') for a record's window",
+			"a window without aggregates, a ranking or a join is not supported")
 	case own:
 		s.node.add(s.windows.node)
 	case s.global:

@@ -130,8 +130,6 @@ type Translation struct {
 	Report     []Note // in the order of the script
 	// OnlyOrder says of a script that it needs Kafka's timestamps only for the order of arrival, which a file has without them.
 	OnlyOrder bool
-
-	native *nativeFile // nil for a script
 }
 
 // Note tells of a part of a script that was ignored or replaced. It never has the value of an option that was ignored.

@@ -2,7 +2,6 @@ package dialect
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 
@@ -27,8 +26,7 @@ type nativeFile struct {
 	copied    map[sql.Statement]bool       // the plain views that a job has taken into its WITH
 }
 
-// translateNative rewrites each job that has a form which the planner lacks. The other jobs stay as they are written, and are
-// bound by CheckNames.
+// translateNative rewrites each job that has a form which the planner lacks. The other jobs stay as they are written.
 func translateNative(ctx context.Context, text string, full rewrite.FullRanks) (*Translation, error) {
 	statements, err := sql.Parse(text)
 	if err != nil {
@@ -44,27 +42,7 @@ func translateNative(ctx context.Context, text string, full rewrite.FullRanks) (
 	if err := rewrite.Catch(ctx, func() { statements = f.rewrite(statements) }); err != nil {
 		return nil, err
 	}
-	return &Translation{Statements: statements, Report: InOrder(notes), native: f}, nil
-}
-
-// CheckNames binds a job or a pipe that the translation has left as it is written, and reports unknown and ambiguous names.
-// The caller names the job, so that a file of many jobs isn't bound again for each, and each job reports its own mistake.
-func (t *Translation) CheckNames(ctx context.Context, job sql.Statement) error {
-	if t.native == nil {
-		return nil
-	}
-	err := rewrite.Catch(ctx, func() {
-		switch job := job.(type) {
-		case *sql.CreateView:
-			t.native.rowsOf(job.Select, job.Columns == nil)
-		case *sql.CreateSink:
-			t.native.rowsOf(job.Select, true)
-		}
-	})
-	if e, ok := errors.AsType[*sql.Error](err); ok && e.Code == sql.TooComplex { // running jobs may be larger; the planner has its own limits
-		return nil
-	}
-	return err
+	return &Translation{Statements: statements, Report: InOrder(notes)}, nil
 }
 
 // newNativeFile leaves it to the planner to refuse a name that is declared twice.
@@ -128,7 +106,6 @@ func (f *nativeFile) rowsOf(q *sql.Select, needsNames bool) rewrite.Rows {
 		rows = j.binder.Query(q)
 		rewrite.RefuseUnlimited(rows.Columns...)
 		rows.With = j.with
-		f.bound[rows.Select] = rows // CheckNames is asked about that query
 	} else {
 		rows.Columns = j.binder.CheckNames(q)
 	}

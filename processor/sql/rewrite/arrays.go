@@ -60,7 +60,7 @@ func (sc *Scope) collect(e *sql.Subquery) transpile.Typed {
 	}
 	all := &sql.Call{Pos: e.Pos, Name: "array_agg", Args: []sql.Expr{item.Expr}}
 	for _, o := range q.OrderBy {
-		if n, _ := WholeNumber(o.Expr); n == 1 || sc.itemNamed(o.Expr, q.Items) != nil {
+		if n, _ := sql.WholeNumber(o.Expr); n == 1 || sc.itemNamed(o.Expr, q.Items) != nil {
 			o.Expr = item.Expr
 		}
 		all.OrderBy = append(all.OrderBy, o)

@@ -113,7 +113,7 @@ func (sc *Scope) limitDenseRanks(where sql.Expr) {
 			if needed == 0 {
 				RefuseUnlimited(c)
 			}
-			kept, _ := WholeNumber(c.lastPlace)
+			kept, _ := sql.WholeNumber(c.lastPlace)
 			c.lastPlace.Text = strconv.FormatInt(max(needed, kept), 10)
 		}
 	}

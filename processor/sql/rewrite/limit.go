@@ -1,10 +1,6 @@
 package rewrite
 
-import (
-	"strconv"
-
-	"github.com/watershed-db/watershed/processor/sql"
-)
+import "github.com/watershed-db/watershed/processor/sql"
 
 // Limit is a condition that keeps only the first places of a ranking: place = N, place < N or place <= N.
 type Limit struct {
@@ -21,10 +17,10 @@ func LimitOf(e sql.Expr) (_ Limit, ok bool) {
 		return Limit{}, false
 	}
 	l := Limit{Place: c.X, Op: c.Op}
-	l.N, ok = WholeNumber(c.Y)
+	l.N, ok = sql.WholeNumber(c.Y)
 	if !ok {
 		l = Limit{Place: c.Y, Op: sql.Mirrored[c.Op], Mirrored: true}
-		l.N, ok = WholeNumber(c.X)
+		l.N, ok = sql.WholeNumber(c.X)
 	}
 	return l, ok && (l.Op == "=" || l.Op == "<" || l.Op == "<=")
 }
@@ -35,14 +31,4 @@ func (l Limit) Last() int64 {
 		return l.N - 1
 	}
 	return l.N
-}
-
-// WholeNumber returns the value of an integer of 32 bits that is written out.
-func WholeNumber(e sql.Expr) (int64, bool) {
-	l, ok := e.(*sql.Literal)
-	if !ok || l.Kind != sql.Number {
-		return 0, false
-	}
-	n, err := strconv.ParseInt(l.Text, 10, 32)
-	return n, err == nil
 }

@@ -36,10 +36,10 @@ func (b *Binder) withSelectedKeys(q *sql.Select) *sql.Select {
 	resolved := *q
 	resolved.GroupBy = slices.Clone(q.GroupBy)
 	for i, key := range q.GroupBy {
-		if n, ok := WholeNumber(key); ok && n >= 1 && n <= int64(len(q.Items)) {
+		if n, ok := sql.WholeNumber(key); ok && n >= 1 && n <= int64(len(q.Items)) {
 			resolved.GroupBy[i] = q.Items[n-1].Expr
 		}
-		if _, isNumber := WholeNumber(resolved.GroupBy[i]); isNumber && resolved.GroupBy[i] != key {
+		if _, isNumber := sql.WholeNumber(resolved.GroupBy[i]); isNumber && resolved.GroupBy[i] != key {
 			refuse(key, "the constant only in SELECT", "a constant in grouping sets is not supported")
 		}
 	}

@@ -154,7 +154,7 @@ func (s Session) explain(ctx context.Context, c *project.Catalog, e *sql.Explain
 		if err != nil {
 			return nil, err
 		}
-		lines = append(lines, linesOf(p)...)
+		lines = slices.Concat(lines, linesOf(p), f.LogicalPlan())
 	}
 	return lines, nil
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -32,7 +33,7 @@ func NewSQL(version string) *cobra.Command {
 		Long: "Run SELECT statements over jobs and tables, and print their rows. Without an argument the command is a prompt, which\n" +
 			"keeps its history in ~/" + sqlshell.HistoryFile + ". If standard input is not a terminal, statements are read from there, up to\n" +
 			"the first that fails. \\dt lists jobs and tables, and \\d NAME shows the columns of one.\n\n" +
-			"With --explain, print the job file that a SQL job compiles to. That needs no deployment.",
+			"With --explain, print the job file that a SQL job compiles to, and its logical plan. That needs no deployment.",
 		Example: "  watershed sql \"SELECT country, sum(revenue) FROM revenue GROUP BY 1\" --endpoint 127.0.0.1:7401\n" +
 			"  watershed sql --endpoint 127.0.0.1:7401\n" +
 			"  watershed sql --explain revenue.sql",
@@ -74,7 +75,11 @@ func explainSQL(cmd *cobra.Command, name string, in jobfile.Flags) error {
 			return err
 		}
 		cli.Warn(cmd, f.Name, f.Warnings)
-		documents = append(documents, f.Translation())
+		document := slices.Clip(f.Translation())
+		for _, line := range f.LogicalPlan() {
+			document = append(document, line+"\n"...)
+		}
+		documents = append(documents, document)
 	}
 	_, err = cmd.OutOrStdout().Write(bytes.Join(documents, []byte("---\n")))
 	return err

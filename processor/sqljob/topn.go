@@ -3,13 +3,11 @@ package sqljob
 import (
 	"cmp"
 	"slices"
-	"strconv"
 
-	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/rewrite"
+	"github.com/watershed-db/watershed/processor/sql/logical"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -19,45 +17,40 @@ type ranking struct {
 	call      *sql.Call
 	partition []sql.Expr
 	order     []sql.Order // none keeps the last event
-	n         int         // the last place that is kept; 0 until the next query's WHERE has told it
+	n         int         // the last place that is kept
 	place     *column     // what the call gives
 	kept      []*column   // of each row
 	ofKey     bool        // it keeps the last row of a primary key, and no query has written it
-	ttl       int64       // in ms, if it is a deduplication; 0 without
 	where     scalar.Expr // its stage's counts, once it is written
-	timing    *timing     // nil unless a query has written its call
+	written   bool        // a query has written its call
+	keepsTime bool        // as in logical.Timing
 }
 
-// rankingOf returns the first item of a SELECT that is a ranking, or nil.
-func rankingOf(q *sql.Select) *sql.Call {
-	for _, item := range q.Items {
-		if call, ok := item.Expr.(*sql.Call); ok && isRanking(call) {
-			return call
+// topN returns the first rows of each partition. The items of its stage stand for the columns of the node's input.
+func (p *planner) topN(n *logical.TopN) (*operand, error) {
+	if n.Within > 0 {
+		return p.recentFirst(n)
+	}
+	o, err := p.plan(n.Input)
+	if err != nil {
+		return nil, err
+	}
+	call := &sql.Call{Pos: n.Pos, Name: "row_number", Over: cmp.Or(n.Over, &sql.Over{Pos: n.Pos})}
+	if n.Ties {
+		call.Name = "rank"
+	}
+	r := &ranking{call: call, partition: o.exprs(n.Partition), order: o.order(n.Order), n: n.N, place: newPlace(call), written: n.Over != nil, keepsTime: p.KeepsEventTime}
+	s, err := o.rows.rank(r)
+	if err != nil {
+		return nil, err
+	}
+	s.items = append(s.items, sql.Item{Expr: r.place.at(n), As: n.Rank.Name})
+	if !r.written && r.explodes() { // the stage of a written one gets the name of its view first
+		if s, err = s.close(); err != nil {
+			return nil, err
 		}
 	}
-	return nil
-}
-
-// over returns the ranking of a call, or nil if that is nil.
-func (b *binder) over(call *sql.Call) *ranking {
-	if call == nil {
-		return nil
-	}
-	b.timing.hasOver = true
-	switch usage := "OVER (PARTITION BY k ORDER BY x DESC) after ROW_NUMBER() or RANK()"; {
-	case call.Args != nil || call.Filter != nil || call.OrderBy != nil:
-		b.err = cmp.Or[error](b.err, sql.Errorf(call, sql.Syntax, usage, "a ranking takes no arguments"))
-	case call.Over.OrderBy == nil:
-		b.err = cmp.Or[error](b.err, sql.Errorf(call.Over, sql.Syntax, usage, "the ranking has no ORDER BY"))
-	}
-	r := &ranking{call: call, partition: lists.Map(call.Over.PartitionBy, b.bind), order: slices.Clone(call.Over.OrderBy)}
-	for i := range r.order {
-		r.order[i].Expr = b.bind(r.order[i].Expr)
-	}
-	r.place = newPlace(call)
-	r.timing = b.timing
-	r.ttl = millisOf(optionAt(b.options, deduplicationTTLOption))
-	return r
+	return p.operandOf(s, n.Columns()), nil
 }
 
 // newPlace returns the column of a ranking's call. It is 1 until the ranking knows of other places.
@@ -76,8 +69,6 @@ func (r *ranking) parts() []*sql.Expr {
 	}
 	return parts
 }
-
-func (r *ranking) pending() bool { return r != nil && r.n == 0 }
 
 func (r *ranking) ties() bool { return r.call.Name == "rank" }
 
@@ -110,9 +101,7 @@ func (s *stage) rank(r *ranking) (_ *stage, err error) {
 	for i, item := range s.items {
 		s.items[i].Expr = sql.Rewrite(item.Expr, func(e sql.Expr) sql.Expr {
 			switch {
-			case e == sql.Expr(r.call):
-				return r.place.at(e)
-			case err != nil || s.windows.nameOf(e) != "" || indexOf(s.groups, e) >= 0:
+			case err != nil || s.windows.nameOf(e) != "" || sql.IndexOf(s.groups, e) >= 0:
 				return e
 			case columnOf(e) == nil:
 				return nil
@@ -123,43 +112,6 @@ func (s *stage) rank(r *ranking) (_ *stage, err error) {
 		})
 	}
 	return s, err
-}
-
-// noLastPlace is the error of a ranking that no query limits.
-type noLastPlace struct {
-	error
-	of *ranking
-}
-
-func (e noLastPlace) Unwrap() error { return e.error }
-
-func (r *ranking) unbounded() error {
-	return noLastPlace{sql.Errorf(r.call, sql.Unsupported, "it AS place in a subquery, and WHERE place <= 10 in the query that reads it",
-		"a ranking of all rows is not supported"), r}
-}
-
-// limit finds in a condition how many places the ranking keeps. It returns what is left of the condition, or nil.
-func (r *ranking) limit(where sql.Expr) (rest sql.Expr, _ error) {
-	var bound sql.Expr
-	var last int64
-	for _, e := range sql.Conjuncts(where) {
-		l, ok := rewrite.LimitOf(e)
-		ok = ok && columnOf(l.Place) == r.place
-		if ok && (bound == nil || l.Last() < last) {
-			bound, last = e, l.Last()
-		}
-		if !ok || (l.Op == "=" && l.N > 1) {
-			rest = sql.And(rest, e)
-		}
-	}
-	switch {
-	case bound == nil:
-		return nil, r.unbounded()
-	case last < 1 || last > aggregate.MaxLength:
-		return nil, sql.Errorf(bound, sql.WrongValue, "1 to "+strconv.Itoa(aggregate.MaxLength), "the ranking keeps %d places", last)
-	}
-	r.n = int(last)
-	return rest, nil
 }
 
 // addTo adds the ranking's aggregate to its stage, and tells its columns where their values are.

@@ -1,0 +1,191 @@
+package bind
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/logical"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
+)
+
+// with returns the environment of a SELECT, after its WITH.
+func (b *binder) with(views []*sql.CreateView, env environment) environment {
+	for i, v := range views {
+		if i == MaxDepth {
+			fail(sql.Errorf(v, sql.TooComplex, "", "WITH has more than %d queries", MaxDepth))
+		}
+		if b.withs[v] == nil {
+			b.withs[v] = &Definition{Name: v.Name, query: v.Select, sees: env.sees}
+			b.Definitions = append(b.Definitions, b.withs[v])
+		}
+		env.sees = append([]*Definition{b.withs[v]}, env.sees...)
+	}
+	return env
+}
+
+// relation binds one relation after FROM.
+func (b *binder) relation(f *sql.From, env environment) *relation {
+	if f.Call != nil {
+		refuse(f.Name, "it after the relation whose column it takes: FROM orders, UNNEST(items)", "%s can't be the first after FROM", f.Call.Name)
+	}
+	check(b.ctx.Err())
+	b.reads++
+	if b.reads > maxReads {
+		fail(sql.Errorf(f.Name, sql.TooComplex, "", "sources and views are read more than %d times", maxReads))
+	}
+	r := &relation{from: f, names: lists.Filter([]string{f.Name.Text, f.As.Text}, func(name string) bool { return name != "" })}
+	if f.Query != nil {
+		b.view(r, &logical.View{Pos: f.Name.Pos, Name: f.Name, Alias: f.As.Text, Query: b.shared(f.Query, env, false)})
+	} else if d := env.definition(f); d.Source != nil {
+		d.Read = true
+		b.scan(r, d.Source)
+	} else {
+		d.Read = true
+		b.view(r, &logical.View{Pos: f.Name.Pos, Name: d.Name, Alias: f.As.Text, Query: b.defined(d, f), Declaration: d.Materialized})
+	}
+	if len(env.around) > 0 { // the name may be that of an outer relation
+		r.dropName()
+	}
+	if f.Window != nil {
+		b.window(r, f.Window)
+	}
+	r.rename(f.Columns)
+	return r
+}
+
+func (env environment) definition(f *sql.From) *Definition {
+	if f.Schema.Text != "" {
+		refuse(f.Schema, "the source's name alone", "sources have no schemas")
+	}
+	d, ok := lists.Find(env.sees, func(d *Definition) bool { return d.Name.Text == f.Name.Text })
+	if !ok {
+		fail(sql.Undeclared(f.Name, slices.Sorted(slices.Values(lists.Map(env.sees, func(d *Definition) string { return d.Name.Text })))))
+	}
+	return d
+}
+
+// scan makes a relation that of a source's records.
+func (b *binder) scan(r *relation, declared *sql.CreateSource) {
+	if b.sources[declared] == nil {
+		source, err := b.job.Source(declared)
+		check(err)
+		b.sources[declared] = source
+	}
+	source, at := b.sources[declared], r.from.Name.Pos
+	scan := &logical.Scan{Pos: at, Table: source.Table, Alias: cmp.Or(r.from.As.Text, r.from.Name.Text)}
+	read := func(f *logical.Field) *logical.Column {
+		own, ok := lists.Find(scan.Reads, func(own logical.Read) bool { return own.Field == f })
+		if !ok {
+			own = logical.Read{Column: b.newColumn(sql.Name{Pos: at, Text: f.Name}, f.Type), Field: f}
+			scan.Reads = append(scan.Reads, own)
+		}
+		return own.Column
+	}
+	r.node, r.items = scan, itemsOf(at, lists.Map(source.Fields, read))
+	r.unlisted = func(path []sql.Name) *logical.Column {
+		if f := source.Find(path); f != nil {
+			return read(f)
+		}
+		return nil
+	}
+}
+
+// boundQuery is a query under the options of some owners.
+type boundQuery struct {
+	query *sql.Select
+	path  string
+}
+
+// shared returns the plan of a query that may have several readers. ofFile says that it is that of a statement.
+func (b *binder) shared(q *sql.Select, env environment, ofFile bool) logical.Node {
+	key := boundQuery{q, b.owner.path}
+	if b.bound[key] == nil {
+		if ofFile {
+			q = b.inZone(q)
+		}
+		b.bound[key] = b.nested(q, env, nil)
+	}
+	return b.bound[key]
+}
+
+// defined returns the plan of a view, which is read at a place.
+func (b *binder) defined(d *Definition, at *sql.From) logical.Node {
+	if d.open {
+		refuse(at.Name, "views that each read a source or another view", "%s reads itself", d.Name.Written)
+	}
+	reader := b.owner
+	if d.Materialized != nil {
+		b.owner = b.enter(d.Materialized, d.Materialized.Options)
+	}
+	d.open = true
+	rows := b.shared(d.query, environment{sees: d.sees}, d.ofFile)
+	b.owner, d.open = reader, false
+	if d.Materialized != nil && d.Materialized.Columns == nil {
+		b.claimAll(rows)
+	}
+	return rows
+}
+
+// nested returns the plan of a query within another one. l is nil, unless the query may name the columns of that.
+func (b *binder) nested(q *sql.Select, env environment, l *link) logical.Node {
+	if b.depth == MaxDepth {
+		fail(sql.Errorf(q, sql.TooComplex, "", "more than %d queries within each other", MaxDepth))
+	}
+	b.depth++
+	defer func() { b.depth-- }()
+	return b.query(q, env, l)
+}
+
+// view gives a view its own columns, and makes a relation that of its rows.
+func (b *binder) view(r *relation, v *logical.View) {
+	for _, item := range b.copies(v, v.Query.Columns()) {
+		v.Own = append(v.Own, item.Column)
+	}
+	if d := v.Declaration; d != nil && d.Columns != nil {
+		declare(v.Own, d)
+	}
+	r.node, r.items = v, itemsOf(v, v.Own)
+	selected := selectedBy(v.Query)
+	for i, item := range selected { // a column that is selected twice is not ambiguous
+		same := func(other logical.Item) bool {
+			return other.Name.Text == item.Name.Text && sql.Equal(other.Expr, item.Expr)
+		}
+		if first := slices.IndexFunc(selected[:i], same); first >= 0 && item.Name.Text != "" && v.Declaration == nil {
+			r.items[i].Expr = r.items[first].Expr
+		}
+	}
+	r.unlisted = func(path []sql.Name) *logical.Column { return b.boundOf(v, sql.Dotted(path)) }
+}
+
+// selectedBy returns the items of a query's plan, or nil for a union.
+func selectedBy(n logical.Node) []logical.Item {
+	switch n := n.(type) {
+	case *logical.Project:
+		return n.Items
+	case *logical.Aggregate:
+		return n.Items
+	}
+	return nil
+}
+
+// declare gives columns the names and the types of a view's list.
+func declare(columns []*logical.Column, v *sql.CreateView) {
+	if len(v.Columns) != len(columns) {
+		fail(sql.Errorf(v.Name, sql.Syntax, "as many in both", "%s has %d columns, and its query %d", v.Name.Written, len(v.Columns), len(columns)))
+	}
+	for i, def := range v.Columns {
+		c := columns[i]
+		c.Name = def.Name
+		if def.Type.Name == "" {
+			continue
+		}
+		t, err := scalar.ColumnType(def.Type)
+		check(err)
+		if t.IsTime() && c.Type.IsTime() && t.IsDate() == c.Type.IsDate() { // its values stay
+			continue
+		}
+		c.Type, c.Constant = t, nil
+	}
+}

@@ -1,0 +1,198 @@
+package bind
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/logical"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
+)
+
+// query returns the plan of a query, which has a column for each of its items. l is as for nested, and the link's keys come last.
+func (b *binder) query(q *sql.Select, env environment, l *link) logical.Node {
+	env = b.with(q.With, env)
+	switch {
+	case q.OrderBy != nil || q.Limited():
+		return b.ordered(q, env, l)
+	case q.Compound != nil:
+		return b.compound(q.Compound, env)
+	}
+	return b.selection(q, env, l)
+}
+
+// selection returns the plan of one SELECT, up to its HAVING.
+func (b *binder) selection(q *sql.Select, env environment, l *link) logical.Node {
+	refuseClauses(q)
+	q = unnestAfterFrom(groupsFirst(q))
+	defer func(ofReader []*sql.Column) { b.sharedBounds = ofReader }(b.sharedBounds)
+	b.sharedBounds = nil
+
+	var o *operand
+	if l != nil && l.reaches(q.From) {
+		o, q = b.tiedFrom(q, env, l)
+	} else if o = b.gather(q.From, q.Where, env); l != nil {
+		seek := l.seekOf(q, o.names)
+		if over := l.overDomain(q, o.names, seek); over != nil {
+			return b.selection(over, env, l)
+		}
+		q = l.detach(q, o.names, seek)
+	}
+
+	direct, nested := lists.Partition(sql.Conjuncts(q.Where), func(e sql.Expr) bool { return sql.HasPart(e, isSubquery) })
+	where := q.Where
+	if nested != nil {
+		where = sql.Conjunction(direct)
+	}
+	o.where(where)
+	joined := o.node
+	o.query = &sql.Select{From: q.From, Where: sql.Conjunction(slices.DeleteFunc(direct, readsClock))}
+	for _, e := range nested {
+		o.whereSubqueries(e)
+	}
+	rows := o.selectFrom(o.withSubqueriesJoined(q))
+	if b.sharedBounds != nil && b.known.Of(joined).Window == nil {
+		fail(sql.Ambiguous(b.sharedBounds[0], sql.Dotted(b.sharedBounds[0].Path)))
+	}
+	return rows
+}
+
+func refuseClauses(q *sql.Select) {
+	switch {
+	case q.From == nil:
+		fail(sql.Errorf(q, sql.Syntax, "FROM and the name of a source", "a query without FROM is not supported in a job"))
+	case joinsGroups(q) && q.SelectsOver():
+		refuse(q, "the aggregates in a view, and OVER in a query of it", "OVER beside both aggregates and a subquery is not supported")
+	case q.Distinct && (groups(q) || q.SelectsOver()): // package rewrite has left it beside HAVING alone
+		refuse(q, "SELECT DISTINCT from a subquery that has them", "DISTINCT beside aggregates or OVER is not supported here")
+	}
+}
+
+// groups reports whether a SELECT has GROUP BY, HAVING or an aggregate.
+func groups(q *sql.Select) bool {
+	all := sql.Expressions(q.Items)
+	if i := rankingIn(q); i >= 0 {
+		all = append(all, lists.Map(all[i].(*sql.Call).Over.OrderBy, func(o sql.Order) sql.Expr { return o.Expr })...)
+	}
+	return q.GroupBy != nil || q.Having != nil || slices.ContainsFunc(all, func(e sql.Expr) bool { return sql.HasPart(e, scalar.Aggregates) })
+}
+
+// selectFrom returns the plan of all that follows WHERE.
+func (o *operand) selectFrom(q *sql.Select) logical.Node {
+	sc := o.scope()
+	list := &selectList{scope: sc, query: q, grouped: q.Distinct || groups(q), overs: &overs{binder: o.binder}}
+	items := list.bind()
+	keys := lists.Map(q.GroupBy, func(e sql.Expr) sql.Expr { return sc.record(o.selected(e, q.Items)) })
+	having := list.aliasing().expr(q.Having)
+	// rowsOf returns the rows, or their groups, with some items.
+	rowsOf := func(items []logical.Item) logical.Node {
+		if !list.grouped {
+			return &logical.Project{Pos: q.Pos, Input: o.node, Items: items}
+		}
+		if q.Distinct {
+			keys = lists.Map(items, func(item logical.Item) sql.Expr { return item.Expr })
+		}
+		return &logical.Aggregate{Pos: q.Pos, Input: o.node, Keys: keys, Items: items, Having: having, Distinct: q.Distinct}
+	}
+	if list.overs.nodes == nil {
+		return rowsOf(items)
+	}
+	return list.overs.over(q, items, rowsOf)
+}
+
+// selected returns the item of a SELECT that GROUP BY names by its position or alias, or else the expression itself.
+func (o *operand) selected(e sql.Expr, items []sql.Item) sql.Expr {
+	if l, ok := e.(*sql.Literal); ok && l.Kind == sql.Number {
+		n, err := strconv.Atoi(l.Text)
+		if err != nil || n < 1 || n > len(items) {
+			fail(sql.NoPosition(l, "GROUP BY", len(items)))
+		}
+		return items[n-1].Expr
+	}
+	if name, ok := e.(*sql.Column); ok && len(name.Path) == 1 && (o.names.lookUp(name) == nil || name.Path[0].Text == logical.WindowTime) {
+		if item, ok := lists.Find(items, func(item sql.Item) bool { return item.As.Text == name.Path[0].Text }); ok {
+			return item.Expr
+		}
+	}
+	return e
+}
+
+// selectList binds the items of a SELECT. Beside aggregates, an item and HAVING may name other items.
+type selectList struct {
+	*scope
+	query   *sql.Select
+	grouped bool
+	overs   *overs
+	done    map[int]sql.Expr // nil for an item that is being bound
+}
+
+// bind returns the items, with those that each * stands for.
+func (s *selectList) bind() (items []logical.Item) {
+	s.done = map[int]sql.Expr{}
+	for i, item := range s.query.Items {
+		if star, ok := item.Expr.(*sql.Star); ok {
+			for _, item := range s.star(star) {
+				s.count(item.Expr)
+				items = append(items, s.newItem(item.As, item.Expr))
+			}
+			continue
+		}
+		e, name, weak := s.item(i), item.As, ""
+		if name.Text == "" {
+			text, isWeak := s.names.itemName(item.Expr)
+			name = sql.Name{Pos: item.Expr.Place(), Text: text}
+			if isWeak {
+				name.Text, weak = "", text
+			}
+		}
+		own := s.newItem(name, e)
+		if weak != "" {
+			s.weak[own.Column] = &weakName{text: weak, columns: []*logical.Column{own.Column}}
+		}
+		items = append(items, own)
+	}
+	return items
+}
+
+// star returns the columns that a * stands for. Beside aggregates only t.* may stand, as it can if the query groups by the key of t.
+// Positions would count it as one item.
+func (s *selectList) star(star *sql.Star) []sql.Item {
+	isPosition := func(key sql.Expr) bool {
+		_, ok := sql.WholeNumber(key)
+		return ok
+	}
+	if s.grouped && !s.query.Distinct && (star.Of.Text == "" || slices.ContainsFunc(s.query.GroupBy, isPosition)) {
+		refuse(star, "the columns of GROUP BY, and aggregates", "SELECT * is not supported beside aggregates")
+	}
+	return s.names.all(star)
+}
+
+// item returns the bound expression of an item, or nil if that is being bound.
+func (s *selectList) item(i int) sql.Expr {
+	if _, begun := s.done[i]; !begun {
+		s.done[i] = nil
+		sc := s.aliasing()
+		sc.overs = s.overs
+		s.overs.ranks = i == rankingIn(s.query)
+		s.done[i] = sc.expr(s.query.Items[i].Expr)
+	}
+	return s.done[i]
+}
+
+// aliasing returns the scope in which a name may be that of an item.
+func (s *selectList) aliasing() *scope {
+	sc := *s.scope
+	if !s.grouped {
+		return &sc
+	}
+	sc.alias = func(name *sql.Column) sql.Expr {
+		for i, item := range s.query.Items {
+			if nameOf(item) == sql.Dotted(name.Path) && !sql.HasPart(item.Expr, sql.HasOver) && s.item(i) != nil {
+				return s.item(i)
+			}
+		}
+		return nil
+	}
+	return &sc
+}
