@@ -25,7 +25,7 @@ const resumeWithin = 30 * time.Second
 // changes returns the job as a subscriber sees it. It lacks revision, which means something else in a watch, and the columns that say
 // nothing without windows.
 func (j *job) changes() *query.Changes {
-	revision := len(j.columns) - 2
+	revision := len(j.columns) - lastColumns
 	key := len(j.listed.GetKey())
 	if !j.listed.GetGlobal() {
 		key += firstKey

@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sqltype"
+	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/apivalue"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -61,7 +62,10 @@ func (s source) job(ctx context.Context, listed *watershedv1.Job) (query.Relatio
 		}
 	}
 	j.setColumns(listedTypes(listed))
-	r := query.Relation{Name: j.name, FromSQL: listed.GetFromSql(), View: listed.GetViewName(), Columns: j.columns, Own: j.own(), Edges: firstKey, Scan: j.scan, Part: j.part, Changes: j.changes()}
+	r := query.Relation{Name: j.name, FromSQL: listed.GetFromSql(), Columns: j.columns, Own: j.own(), Edges: firstKey, Scan: j.scan, Part: j.part, Changes: j.changes()}
+	if view := listed.GetViewName(); strict.JobName(view) == j.name { // else this is one of the job's generations
+		r.View = view
+	}
 	if listed.GetRegional() != nil && s.locate != nil {
 		r.Scan, r.Part, r.Changes = j.scanLocated(s.locate), j.partLocated(s.locate), nil
 	}

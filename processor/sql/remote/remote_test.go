@@ -25,6 +25,7 @@ import (
 type node struct {
 	columns *watershedv1.Columns
 	types   map[string]string
+	view    string // its name in SQL, if that is another
 	rows    []*watershedv1.Row
 	older   bool  // it lists no columns
 	cut     bool  // its streams lack their last message
@@ -71,7 +72,7 @@ func (n *node) note(call string, s *watershedv1.Selection) {
 func (n *node) Invoke(_ context.Context, _ string, in, out any, _ ...grpc.CallOption) error {
 	switch out := out.(type) {
 	case *watershedv1.ListJobsResponse:
-		out.Jobs = []*watershedv1.Job{{Name: "clean", Pipe: true}, {Name: "folding"}, {Name: "rides", Lineage: n.lineage, Types: n.types}}
+		out.Jobs = []*watershedv1.Job{{Name: "clean", Pipe: true}, {Name: "folding"}, {Name: "rides", Lineage: n.lineage, Types: n.types, FromSql: n.view != "", ViewName: n.view}}
 		if !n.older {
 			out.Jobs[2].Columns = proto.CloneOf(n.columns)
 		}

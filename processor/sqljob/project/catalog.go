@@ -204,13 +204,17 @@ func (c *Catalog) listJobs() {
 	var sinks []*Object
 	for _, name := range lists.SortedKeys(c.jobs) {
 		e := c.jobs[name]
-		o := &Object{Kind: sql.KindMaterializedView, Name: strings.ReplaceAll(name, "-", "_"), Job: name, Digest: e.Digest, Pipe: e.Pipe, statement: e.own}
+		plain := strings.ReplaceAll(name, "-", "_")
+		o := &Object{Kind: sql.KindMaterializedView, Name: plain, Job: name, Digest: e.Digest, Pipe: e.Pipe, statement: e.own}
+		if e.own != nil && strings.ReplaceAll(e.own.name.Text, "_", "-") != name { // it has capitals, or other characters
+			o.Name = e.own.name.Text
+		}
 		if e.Pipe {
 			o.Kind = sql.KindSink
 		}
 		c.objects = append(c.objects, o)
 		for _, s := range e.sinks {
-			sinks = append(sinks, &Object{Kind: sql.KindSink, Name: cmp.Or(s.name.Text, o.Name+"_"+s.sinkType()), Job: name, Digest: e.Digest, statement: s})
+			sinks = append(sinks, &Object{Kind: sql.KindSink, Name: cmp.Or(s.name.Text, plain+"_"+s.sinkType()), Job: name, Digest: e.Digest, statement: s})
 		}
 	}
 	// A file need not name its sinks, and two files may use one name. A checksum tells those apart, whichever others come and go.
