@@ -82,12 +82,11 @@ func TestWritesOfARemovedRegionCountOnceWhenItIsReachedAgain(t *testing.T) {
 	rc.Must(write(rc, table.TypeUpDown, "k", again), write(rc, table.TypeSet, "s", two.op(table.Insert, "e")))
 	ra.Must(write(ra, table.TypeUpDown, "k", again))
 	epoch := uint64(election.EpochOf(2, 2))
-	ra.Must(&shard.CatalogCopy{Entries: []catalog.Entry{
-		{Epoch: epoch, Position: 1, Op: catalog.RegionRemoved, Name: "c", Generation: catalog.GenerationOf(epoch, 1)},
-	}})
-	for _, name := range []string{"a", "b"} {
+	for _, name := range []string{"a", "b"} { // the owned log, which these regions lack, brings a catalog's entries to each
 		r := w.Region(name)
-		w.Await("region "+name+" to know that it is removed", func() bool { return r.ID.Removed("c") })
+		r.Must(&shard.CatalogCopy{Entries: []catalog.Entry{
+			{Epoch: epoch, Position: 1, Op: catalog.RegionRemoved, Name: "c", Generation: catalog.GenerationOf(epoch, 1)},
+		}})
 		r.Must(members.NewTell(r.Replica.State().Catalog()))
 	}
 	for _, other := range []string{"a", "b"} {
