@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/durable"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
@@ -39,6 +40,10 @@ type candidate struct {
 	logger hclog.Logger
 	begin  func() error             // comes before any vote
 	now    atomic.Pointer[standing] // changes only after its vote is durable
+
+	learned  *state // a final state that is on the disk, and not in the vote yet
+	progress *progress
+	logged   clock.LogLimiter
 }
 
 // storedVote is the content of voteFile.
@@ -87,14 +92,15 @@ func (c *candidate) cast(v vote) error {
 	was := s.State
 	s.vote = v
 	c.now.Store(&s)
+	c.learned = nil
 	if was != nil && was.Chain != v.State.Chain {
 		return os.RemoveAll(c.checkpoint(was.Chain))
 	}
 	return nil
 }
 
-// advance takes all steps that the standings of the other replicas allow.
-func (c *candidate) advance(ctx context.Context, others []standing, dial dialer) (err error) {
+// advance takes all steps that the standings of the other replicas allow. Unless mayLearn, it only copies another one's final state.
+func (c *candidate) advance(ctx context.Context, others []standing, dial dialer, mayLearn bool) (err error) {
 	for ctx.Err() == nil {
 		self := c.standing()
 		v, step := self.vote, next(self, others)
@@ -115,8 +121,10 @@ func (c *candidate) advance(ctx context.Context, others []standing, dial dialer)
 		case choose:
 			v.Chosen = true
 		case learn:
-			v.Chosen = true
-			v.State, err = c.obtain(ctx, step.from, dial)
+			if err := c.learn(ctx, step.from, dial); err != nil || !mayLearn {
+				return err
+			}
+			v.Chosen, v.State = true, c.learned
 		}
 		if err != nil {
 			return err
@@ -128,12 +136,27 @@ func (c *candidate) advance(ctx context.Context, others []standing, dial dialer)
 	return ctx.Err()
 }
 
+// learn puts another replica's final state on the disk, unless it has done so since its last vote.
+func (c *candidate) learn(ctx context.Context, from standing, dial dialer) error {
+	if c.learned != nil {
+		return nil
+	}
+	s, err := c.obtain(ctx, from, dial)
+	if err == nil {
+		c.learned = s
+	}
+	return err
+}
+
 // convert makes a state of the replica's own store and log.
 func (c *candidate) convert(ctx context.Context, head group.SnapshotHead) (*state, error) {
 	began, old := time.Now(), c.old
 	c.logger.Info("converting the shard", "format", old.format, "applied", old.applied, "last entry", old.group.End.Index)
 	from := source{dir: old.data, format: old.format, config: &c.config, commands: func(each func(uint64, []byte) error) error {
-		return old.commands(c.raft, each)
+		return old.commands(c.raft, func(index uint64, command []byte) error {
+			c.progress.entries.Add(1)
+			return each(index, command)
+		})
 	}}
 	incoming := filepath.Join(c.dir, incomingDir)
 	chain, err := from.convert(ctx, head.StateIndex, incoming)
@@ -163,7 +186,9 @@ func (c *candidate) obtain(ctx context.Context, from standing, dial dialer) (*st
 			return nil, err
 		}
 	}
-	c.logger.Info("copying the converted shard from another node", "node", from.Node)
+	if c.logged.Due("copy") {
+		c.logger.Info("copying the converted shard from another node", "node", from.Node)
+	}
 	incoming := filepath.Join(c.dir, incomingDir)
 	if err := os.RemoveAll(incoming); err != nil {
 		return nil, err
@@ -180,7 +205,7 @@ func (c *candidate) obtain(ctx context.Context, from standing, dial dialer) (*st
 
 // copy creates dir with another replica's state. A node that runs sends its newest snapshot, whatever that is.
 func (c *candidate) copy(from standing, dial dialer, dir string) (*state, error) {
-	head, err := dial.fetch(from.Node, c.id, dir)
+	head, err := dial.fetch(from.Node, c.id, max(c.old.applied, c.old.group.Snapshot.Index), dir, &c.progress.copied)
 	if err != nil {
 		return nil, err
 	}
@@ -191,8 +216,6 @@ func (c *candidate) copy(from standing, dial dialer, dir string) (*state, error)
 		return nil, fmt.Errorf("%w: %w", errTransfer, err)
 	case index != head.StateIndex || (!isSnapshot && chain != from.State.Chain):
 		return nil, fmt.Errorf("%w: node %s has sent another state than it announced", errTransfer, from.Node)
-	case h.needsConversion() || head.Index <= max(c.old.applied, c.old.group.Snapshot.Index):
-		return nil, fmt.Errorf("%w: the snapshot of node %s is too old, and it makes another once the shard has a leader", errTransfer, from.Node)
 	case !isSnapshot:
 		return from.State, nil
 	}

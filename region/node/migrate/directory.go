@@ -5,13 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,7 +20,6 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/durable"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/base/config"
@@ -56,7 +53,8 @@ type Directory struct {
 	o          Options
 	raft       *group.Stored
 	candidates []*candidate
-	status     atomic.Pointer[string]
+	progress   progress
+	waiting    atomic.Pointer[notice]
 	sending    atomic.Int64 // states that other nodes are copying
 	prepared   bool         // the candidates have their directories
 	begin      func() error
@@ -72,7 +70,6 @@ func OpenDirectory(o Options) (*Directory, error) {
 	d := &Directory{o: o, raft: raft}
 	// A vote is worthless if an earlier build can still add to the log.
 	d.begin = sync.OnceValue(func() error { return datadir.BeginConversion(o.Config) })
-	d.status.Store(new("the node is converting its data directory"))
 	for id := range o.Config.Shards {
 		c, err := d.openCandidate(id)
 		switch {
@@ -91,7 +88,7 @@ func OpenDirectory(o Options) (*Directory, error) {
 func (d *Directory) openCandidate(id int) (*candidate, error) {
 	data := d.o.Config.Data
 	c := &candidate{id: id, dir: filepath.Join(data, datadir.ConversionFolder, strconv.Itoa(id)), raft: d.raft, config: d.o.Shard(id),
-		logger: d.o.Logger.With("shard", id), begin: d.begin}
+		logger: d.o.Logger.With("shard", id), begin: d.begin, progress: &d.progress}
 	self := &standing{Node: d.o.Config.Node}
 	c.now.Store(self)
 	var err error
@@ -112,7 +109,17 @@ func (d *Directory) openCandidate(id int) (*candidate, error) {
 func (d *Directory) IsNeeded() bool { return len(d.candidates) > 0 }
 
 // Status says what the node is doing or waiting for. Any goroutine may call it.
-func (d *Directory) Status() string { return *d.status.Load() }
+func (d *Directory) Status() string {
+	now := d.progressStatus()
+	if n := d.waiting.Load(); n != nil && n.progress == now {
+		return n.advice
+	}
+	return now
+}
+
+func (d *Directory) progressStatus() string {
+	return d.progress.status(lists.Count(d.candidates, func(c *candidate) bool { return c.standing().Chosen }), len(d.candidates))
+}
 
 // Convert returns when this build can run on the directory. After an error the process must end, and the next start continues.
 func (d *Directory) Convert(ctx context.Context) error {
@@ -161,13 +168,14 @@ func (d *Directory) agree(ctx context.Context) (err error) {
 	var ready, ended time.Time
 	for range clock.Rounds(ctx, pollEvery) {
 		heard := pollAll(port.Dial, others)
+		stuck, isStuck := lists.Find(d.candidates, func(c *candidate) bool { return !c.standing().canEnd(heard.of(c.id)) })
 		switch {
 		case lists.All(d.candidates, func(c *candidate) bool { return c.standing().Chosen }):
 			if d.sending.Load() == 0 && (!d.isAwaited(heard) || hasLasted(&ended)) {
 				return nil
 			}
-		case !lists.All(d.candidates, func(c *candidate) bool { return c.standing().canEnd(heard.of(c.id)) }):
-			d.sayWaiting(heard)
+		case isStuck:
+			d.sayWaiting(stuck.standing().obstacle(heard.of(stuck.id)), stuck.id, heard)
 			ready = time.Time{}
 			clock.Sleep(ctx, pollCalmly)
 		case d.prepared || len(heard.silent) == 0 || hasLasted(&ready):
@@ -199,14 +207,18 @@ func (d *Directory) advance(ctx context.Context, heard poll, dial dialer) error 
 	if err := d.prepare(); err != nil {
 		return err
 	}
-	done := lists.Count(d.candidates, func(c *candidate) bool { return c.standing().Chosen })
-	d.status.Store(new(fmt.Sprintf("the node is converting its data directory to storage format %d: %d of %d shards are done", format.Newest, done, len(d.candidates))))
+	// Until every shard has its snapshot, the earlier build must be able to start: it may be the only way to give one of them a leader.
+	mayLearn := datadir.Converting(d.o.Config.Data) || lists.All(d.candidates, func(c *candidate) bool { return c.learned != nil })
+	var lacking atomic.Pointer[candidate]
 	var steps errgroup.Group
 	steps.SetLimit(atOnce)
 	for _, c := range d.candidates {
 		steps.Go(func() error {
-			switch err := c.advance(ctx, heard.of(c.id), dial); {
+			switch err := c.advance(ctx, heard.of(c.id), dial, mayLearn); {
 			case errors.Is(err, errTransfer):
+				if errors.Is(err, errNoSnapshot) {
+					lacking.Store(c)
+				}
 				if d.logged.Due("transfer") {
 					c.logger.Warn("the shard is not converted yet; trying again", "error", err)
 				}
@@ -217,7 +229,13 @@ func (d *Directory) advance(ctx context.Context, heard poll, dial dialer) error 
 			return nil
 		})
 	}
-	return steps.Wait()
+	err := steps.Wait()
+	if c := lacking.Load(); c != nil {
+		d.sayWaiting(noSnapshot, c.id, heard)
+	} else {
+		d.waiting.Store(nil)
+	}
+	return err
 }
 
 // prepare creates the directories of the candidates. An earlier build ignores them.
@@ -235,27 +253,12 @@ func (d *Directory) prepare() error {
 	return errors.Join(durable.SyncFolder(filepath.Join(data, datadir.ConversionFolder)), durable.SyncFolder(data))
 }
 
-// sayWaiting tells which nodes are missing, and what to do.
-func (d *Directory) sayWaiting(heard poll) {
-	var missing []string
-	for _, node := range slices.Sorted(maps.Keys(heard.silent)) {
-		why := heard.silent[node].Error()
-		if errors.Is(heard.silent[node], group.ErrNotServed) {
-			why = "it runs an earlier version"
-		}
-		missing = append(missing, fmt.Sprintf("%s (%s)", node, why))
-	}
-	status := fmt.Sprintf("the data directory is of an earlier release. The node converts it to storage format %d once a majority of each shard's replicas runs this version", format.Newest)
-	if len(missing) > 0 {
-		status += ", and waits for " + strings.Join(missing, ", ")
-	}
-	status += ". Stop all nodes of the region, and start them with this version"
-	if !datadir.Converting(d.o.Config.Data) {
-		status += "; or start the earlier version on this node again, since nothing has been changed"
-	}
-	d.status.Store(&status)
-	if d.logged.Due("waiting") {
-		d.o.Logger.Warn(status)
+// sayWaiting tells what a shard waits for, and what to do.
+func (d *Directory) sayWaiting(o obstacle, id int, heard poll) {
+	advice := o.advice(id, heard.missing(), datadir.Converting(d.o.Config.Data))
+	d.waiting.Store(&notice{advice, d.progressStatus()})
+	if d.logged.Due(fmt.Sprint("waiting ", o)) {
+		d.o.Logger.Warn(advice)
 	}
 }
 
@@ -273,6 +276,7 @@ func (d *Directory) install() (err error) {
 			if err := c.install(reseeder, datadir.Shard(d.o.Config.Data, c.id)); err != nil {
 				return fmt.Errorf("shard %d: %w", c.id, err)
 			}
+			d.progress.installed.Add(1)
 			return nil
 		})
 	}

@@ -1,9 +1,12 @@
 package migrate
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"slices"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/raft/group"
@@ -30,9 +33,25 @@ func (n Running) standings() map[int]standing {
 func (n Running) open(id int) (group.SnapshotHead, string, io.Closer, error) {
 	all := n.Replicas()
 	if i := slices.IndexFunc(all, func(r *replica.Replica) bool { return int(r.Shard()) == id }); i >= 0 {
-		return all[i].OpenSnapshot()
+		return openSnapshot(all[i])
 	}
 	return group.SnapshotHead{}, "", nil, fmt.Errorf("node %s has no replica of shard %d", n.Node, id)
+}
+
+// openSnapshot returns a replica's newest snapshot, unless that needs a conversion itself.
+func openSnapshot(r *replica.Replica) (group.SnapshotHead, string, io.Closer, error) {
+	head, dir, held, err := r.OpenSnapshot()
+	if err != nil {
+		return head, "", nil, fmt.Errorf("%w: %w", errNoSnapshot, err)
+	}
+	h, _, _, err := readHistory(readOnly{vfs.Default}, dir)
+	if err == nil && h.needsConversion() {
+		err = errNoSnapshot
+	}
+	if err != nil {
+		return head, "", nil, errors.Join(err, held.Close())
+	}
+	return head, dir, held, nil
 }
 
 // CheckJob fails with shard.ErrOlder for a job that no replica may run in a format. A leader of the previous release can send one to a

@@ -10,6 +10,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"sync/atomic"
 	"time"
 
 	"github.com/watershed-db/watershed/region/raft/group"
@@ -31,14 +32,16 @@ const (
 
 type request struct {
 	Version int
-	Fetch   *int // the shard whose state is wanted; nil for the standings
+	Fetch   *int   // the shard whose state is wanted; nil for the standings
+	After   uint64 // that state must be beyond this index
 }
 
 type answer struct {
-	Error     string           `json:",omitzero"`
-	Standings map[int]standing `json:",omitzero"` // by shard
-	Head      group.SnapshotHead
-	Files     int // that follow
+	Error      string           `json:",omitzero"`
+	NoSnapshot bool             `json:",omitzero"` // the Error is errNoSnapshot
+	Standings  map[int]standing `json:",omitzero"` // by shard
+	Head       group.SnapshotHead
+	Files      int // that follow
 }
 
 func writeMessage(w io.Writer, message any) error {
@@ -69,6 +72,9 @@ func readAnswer(r io.Reader, node string) (a answer, err error) {
 	if err := readMessage(r, &a); err != nil {
 		return a, err
 	}
+	if a.NoSnapshot {
+		return a, fmt.Errorf("%w: node %s says: %s", errNoSnapshot, node, a.Error)
+	}
 	if a.Error != "" {
 		return a, errors.New(a.Error)
 	}
@@ -79,6 +85,9 @@ func readAnswer(r io.Reader, node string) (a answer, err error) {
 	}
 	return a, nil
 }
+
+// errNoSnapshot says that a node has no state which another can begin with.
+var errNoSnapshot = errors.New("no Raft snapshot is new enough")
 
 // Holder is a node as those that convert their data see it. Its methods are called concurrently.
 type Holder interface {
@@ -95,7 +104,7 @@ func Serve(conn net.Conn, h Holder) {
 	}
 	w := bufio.NewWriterSize(patient{conn, sendWithin}, 64<<10)
 	if err := respond(w, q, h); err != nil {
-		_ = writeMessage(w, answer{Error: err.Error()})
+		_ = writeMessage(w, answer{Error: err.Error(), NoSnapshot: errors.Is(err, errNoSnapshot)})
 	}
 	_ = w.Flush()
 }
@@ -112,6 +121,9 @@ func respond(w io.Writer, q request, h Holder) error {
 		return err
 	}
 	defer held.Close()
+	if head.Index <= q.After {
+		return errNoSnapshot
+	}
 	files, err := os.ReadDir(dir)
 	if err != nil {
 		return err
@@ -140,8 +152,8 @@ func (dial dialer) poll(node string) (map[int]standing, error) {
 	return a.Standings, err
 }
 
-// fetch creates dir with the checkpoint that a node has of a shard.
-func (dial dialer) fetch(node string, id int, dir string) (group.SnapshotHead, error) {
+// fetch creates dir with the checkpoint that a node has of a shard, which must be beyond an index. It adds the bytes to copied.
+func (dial dialer) fetch(node string, id int, after uint64, dir string, copied *atomic.Int64) (group.SnapshotHead, error) {
 	var a answer
 	conn, err := dial(node)
 	if err != nil {
@@ -150,13 +162,13 @@ func (dial dialer) fetch(node string, id int, dir string) (group.SnapshotHead, e
 	defer conn.Close()
 	timed := patient{conn, sendWithin}
 	r := bufio.NewReaderSize(timed, 64<<10)
-	if err = writeMessage(timed, request{Version: WireVersion, Fetch: &id}); err == nil {
+	if err = writeMessage(timed, request{Version: WireVersion, Fetch: &id, After: after}); err == nil {
 		a, err = readAnswer(r, node)
 	}
 	if err != nil {
 		return a.Head, fmt.Errorf("%w: %w", errTransfer, err)
 	}
-	if err := receiveFiles(r, dir); err != nil {
+	if err := receiveFiles(countedReader{r, copied}, dir); err != nil {
 		return a.Head, err
 	}
 	files, err := os.ReadDir(dir)

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"sync/atomic"
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -68,7 +69,7 @@ func TestATransferIsWholeOrFails(t *testing.T) {
 	whole := 0
 	for size := int64(0); size < 5<<10; size += 37 {
 		to := filepath.Join(t.TempDir(), "state")
-		head, err := dialTo(oneShard(from), size).fetch("n1", 3, to)
+		head, err := dialTo(oneShard(from), size).fetch("n1", 3, 9, to, new(atomic.Int64))
 		if errors.Is(err, errTransfer) {
 			continue
 		}
@@ -82,6 +83,14 @@ func TestATransferIsWholeOrFails(t *testing.T) {
 	}
 	if whole == 0 {
 		t.Error("no transfer has ended")
+	}
+}
+
+func TestAStateThatIsNotAheadIsNotCopied(t *testing.T) {
+	var copied atomic.Int64
+	_, err := dialTo(oneShard(t.TempDir()), 1<<20).fetch("n1", 3, accepted.State.Head.Index, filepath.Join(t.TempDir(), "state"), &copied)
+	if !errors.Is(err, errNoSnapshot) || !errors.Is(err, errTransfer) || copied.Load() > 0 {
+		t.Errorf("got %v, after %d bytes", err, copied.Load())
 	}
 }
 
