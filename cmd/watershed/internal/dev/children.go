@@ -18,6 +18,7 @@ import (
 	"github.com/watershed-db/watershed/log/kafka"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/base/config"
+	"github.com/watershed-db/watershed/region/node/migrate"
 )
 
 const (
@@ -171,18 +172,31 @@ func (d *Deployment) ended(p *process) {
 		p.name, d.options.Data)
 }
 
-// await waits until a process is ready, and fails if it ends first or takes too long. ready says what it lacks.
+// await waits until a process is ready, and fails if it ends first or takes too long. ready says what it lacks. The time begins
+// anew whenever any node gets further in converting its data, since the others wait for that one.
 func (d *Deployment) await(ctx context.Context, p *process, ready func(context.Context) error) error {
 	late := time.NewTimer(d.options.ReadyWithin)
 	defer late.Stop()
 	tick := time.NewTicker(readyEvery)
 	defer tick.Stop()
+	conversion, steps := "", d.conversionSteps.Load()
 	for {
 		try, cancel := context.WithTimeout(ctx, askWithin)
 		lacks := ready(try)
 		cancel()
 		if lacks == nil && p.alive() {
 			return nil
+		}
+		if status := fmt.Sprint(lacks); strings.HasPrefix(status, migrate.Converting) && status != conversion {
+			if conversion == "" {
+				d.event("%s is converting the data of an earlier release", p.name)
+			}
+			conversion = status
+			d.conversionSteps.Add(1)
+		}
+		if now := d.conversionSteps.Load(); now != steps {
+			steps = now
+			late.Reset(d.options.ReadyWithin)
 		}
 		select {
 		case <-ctx.Done():

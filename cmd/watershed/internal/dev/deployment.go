@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -37,6 +38,8 @@ type Deployment struct {
 	stopFollowing func() // ends followJobs and waits for it; nil until everything is up
 
 	authority *secure.Authority // nil without TLS
+
+	conversionSteps atomic.Uint64 // how often a node was seen to get further in converting its data
 
 	restarts sync.RWMutex // read-locked while a process is replaced
 	writing  sync.Mutex   // held while endpoints.json is written

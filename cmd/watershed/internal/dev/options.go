@@ -85,7 +85,7 @@ type Options struct {
 	Temporary bool
 	// Command is the command line of child processes, before their own arguments. Default: this executable.
 	Command []string
-	// ReadyWithin bounds how long a process may take to be ready. Default: 60 s.
+	// ReadyWithin bounds how long a process may take to be ready, counted from the last progress of a conversion. Default: 60 s.
 	ReadyWithin time.Duration
 	// StopWithin bounds how long a process may take to end by itself. Default: 10 s.
 	StopWithin time.Duration
