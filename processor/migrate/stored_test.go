@@ -85,6 +85,36 @@ func TestRetiredRulesConcernOnlyTheJobsThatRanByThem(t *testing.T) {
 	}
 }
 
+func TestAQuotientIsFoundWhereverAJobComputesWithIt(t *testing.T) {
+	const (
+		source = "sources: [{topic: t, format: json, key: [k], "
+		counts = "aggregates: {n: count()}}], window: {global: true}"
+	)
+	for where, text := range map[string]string{
+		"an aggregate": source + `time: ts, aggregates: {n: 'sum(X)'}}], window: {global: true}`,
+		"a filter":     source + `time: ts, where: 'X > 1', ` + counts,
+		"a time":       source + `time: {of: 'int(round(X))'}, ` + counts,
+		"the items":    source + `time: ts, explode: {of: 'list(X)'}, ` + counts,
+		"a function":   source + `time: ts, process: {call: p.f, version: 1, takes: {a: float}, with: {a: 'X'}, gives: {k: int}}, ` + counts,
+		"a fold": source + `time: ts, takes: {a: float}, with: {a: 'X'}}], fold: {call: p.f, version: 1, gives: {n: int}},
+			emit: {sinks: [{kafka: {topic: out}}]}`,
+	} {
+		for _, c := range []struct {
+			expression string
+			began      uint32
+			want       bool
+		}{{"decimal(x, 2) / 3 * 3", 12, true}, {"decimal(x, 2) / 3 * 3", 13, false}, {"decimal(x, 2) * 3", 12, false}} {
+			file, pins := []byte("{name: j, "+strings.ReplaceAll(text, "X", c.expression)+"}"), migratetest.PinsAt(c.began)
+			if _, err := job.Load("j", file, pins); err != nil {
+				t.Errorf("%s: %v", where, err)
+			}
+			if got := slices.ContainsFunc(retired.Rules(file, pins), func(r retired.Rule) bool { return r.Pin == "quotients" }); got != c.want {
+				t.Errorf("%s with %s, of format %d: got %t", where, c.expression, c.began, got)
+			}
+		}
+	}
+}
+
 func TestAMigratedJobIsToldWhatItMayHaveWrongAndWhatItKeeps(t *testing.T) {
 	jobs := storedJobs(t)
 	for _, c := range []struct {

@@ -70,20 +70,31 @@ func (l *Link) Horizon(id int, g crdt.GenerationID) (int64, bool) {
 	return crdt.MinTime, false
 }
 
+// shards is what propose needs of a router.Router.
+type shards interface {
+	Propose(context.Context, keyspace.ShardID, shard.Command) (shard.Result, error)
+	Points(context.Context, keyspace.ShardID, crdt.GenerationID) (router.Progress, error)
+}
+
+// propose fails with shard.ErrInvalid only if a later try can't succeed. Shards are raised one by one, so an Advance may be early.
+func propose(ctx context.Context, to shards, id keyspace.ShardID, c *shard.Advance) (shard.Result, error) {
+	res, err := to.Propose(ctx, id, c)
+	if !errors.Is(err, shard.ErrInvalid) {
+		return res, err
+	}
+	at, err := to.Points(ctx, id, c.Generation) // a new leader has applied its raise when it tells its points
+	if err != nil {
+		return res, err
+	}
+	if needs := shard.FormatOf(c); at.Format < needs {
+		return res, fmt.Errorf("shard %d is still in format %d: finish the upgrade with `watershed upgrade --to %d`", id, at.Format, needs)
+	}
+	return to.Propose(ctx, id, c)
+}
+
 // Advance makes a shard apply a.
 func (l *Link) Advance(ctx context.Context, id int, a *crdt.Advance) (worker.Reply, []crdt.Source, error) {
-	c := &shard.Advance{Advance: *a}
-	res, err := l.Router.Propose(ctx, keyspace.ShardID(id), c)
-	if errors.Is(err, shard.ErrInvalid) { // shards are raised one by one, and a new leader has applied its raise when it tells its points
-		var at router.Progress
-		switch at, err = l.Router.Points(ctx, keyspace.ShardID(id), a.Generation); {
-		case err != nil:
-		case at.Format < shard.FormatOf(c):
-			err = fmt.Errorf("shard %d is still in format %d: finish the upgrade with `watershed upgrade --to %d`", id, at.Format, shard.FormatOf(c))
-		default:
-			res, err = l.Router.Propose(ctx, keyspace.ShardID(id), c)
-		}
-	}
+	res, err := propose(ctx, l.Router, keyspace.ShardID(id), &shard.Advance{Advance: *a})
 	switch {
 	case errors.Is(err, group.ErrTooLarge):
 		return 0, nil, fmt.Errorf("%w: %w", worker.ErrTooLarge, err)

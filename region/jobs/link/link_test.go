@@ -1,14 +1,20 @@
 package link
 
 import (
+	"context"
 	"errors"
 	"io"
 	"testing"
 
 	"google.golang.org/grpc"
 
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/worker"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
+	"github.com/watershed-db/watershed/region/raft/router"
+	"github.com/watershed-db/watershed/region/shard"
 )
 
 // ended finds the error of a stream after an assignment that nobody takes.
@@ -65,6 +71,42 @@ func TestManySourcesAreReportedInSeveralMessages(t *testing.T) {
 		}
 		if err != nil || len(s.sent) != messages || told != sources {
 			t.Errorf("%d of %d sources in %d messages: %v", told, sources, len(s.sent), err)
+		}
+	}
+}
+
+// raising is a shard that refuses its first proposals.
+type raising struct {
+	refusals int
+	inForce  uint32
+	silence  error
+}
+
+func (s *raising) Propose(context.Context, keyspace.ShardID, shard.Command) (shard.Result, error) {
+	if s.refusals--; s.refusals >= 0 {
+		return shard.Result{}, shard.ErrInvalid
+	}
+	return shard.Result{Code: shard.Applied}, nil
+}
+
+func (s *raising) Points(context.Context, keyspace.ShardID, crdt.GenerationID) (router.Progress, error) {
+	return router.Progress{Format: s.inForce}, s.silence
+}
+
+// A worker stops a source at shard.ErrInvalid, and tries again after other errors.
+func TestAnAdvanceIsInvalidOnlyAtAShardThatHasItsFormat(t *testing.T) {
+	cutOver := &shard.Advance{Ranges: []crdt.Range{{To: crdt.Point{Cutover: crdt.Cutover{Format: format.Newest}}}}}
+	for name, c := range map[string]struct {
+		shard            raising
+		applied, invalid bool
+	}{
+		"not raised yet":   {shard: raising{refusals: 2, inForce: format.Previous}},
+		"silent":           {shard: raising{refusals: 2, silence: io.EOF}},
+		"raised meanwhile": {shard: raising{refusals: 1, inForce: format.Newest}, applied: true},
+		"raised":           {shard: raising{refusals: 2, inForce: format.Newest}, invalid: true},
+	} {
+		if _, err := propose(t.Context(), &c.shard, 1, cutOver); (err == nil) != c.applied || errors.Is(err, shard.ErrInvalid) != c.invalid {
+			t.Errorf("%s: got %v", name, err)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/jobs/switching"
@@ -58,6 +59,9 @@ func (w *Runner) stepRescale(ctx context.Context, l catalog.Lineage, x *switchin
 		lag = "the new shards to catch up with the old ones"
 	}
 	next, due = x.Step(v, lag, time.Now())
+	if due && r.Phase == catalog.Aligning && next.Rescale.Phase == catalog.HandingOver && w.wasSplitByUpgrade(r) {
+		return switching.Fail(l, "an upgrade has changed the job's rules during the rescale; run the rescale again", time.Now()), true
+	}
 	if due && next.Rescale.Phase == catalog.Done {
 		if region := w.checkpointAll(ctx, l); region != "" {
 			next, due = x.Wait("a checkpoint of region "+region, time.Now())
@@ -67,6 +71,28 @@ func (w *Runner) stepRescale(ctx context.Context, l catalog.Lineage, x *switchin
 		}
 	}
 	return next, due
+}
+
+// wasSplitByUpgrade reports whether an upgrade has found a generation and its copy at different offsets. Their rows may then differ,
+// and only the sinks of a replay are verified after the switch.
+func (w *Runner) wasSplitByUpgrade(r *catalog.Rescale) bool {
+	st := w.Router.State(0)
+	from, to := st.Generation(r.From), st.Generation(r.To)
+	return r.Copies() && from != nil && to != nil && cutoversDiffer(from.Plan.Rules, from.Points(), to.Points())
+}
+
+// cutoversDiffer reports whether two generations have reached an offset with different crdt.Cutovers. One that has read nothing under
+// the rules yet has its cutover where it stands.
+func cutoversDiffer(rules uint32, a, b crdt.Frontier) bool {
+	for source, p := range a {
+		q, ok := b[source]
+		p.Follow(rules)
+		q.Follow(rules)
+		if ok && p.Offset == q.Offset && p.Cutover != q.Cutover {
+			return true
+		}
+	}
+	return false
 }
 
 // caughtUp reports whether the new generation of a rescale has reached the old one in every region.
