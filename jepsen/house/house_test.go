@@ -116,7 +116,7 @@ var may = map[string][]string{
 	"internal/objects":         {"internal/redial"},
 	"region/shard/foldlog":     {"processor/plan", "crdt", "crdt/wire", "failover/ownedtable", "failover/election", "keyspace", "processor/fold"},
 	"region/flow/folding":      {"log", "processor/deadletter", "processor/meter", "processor/plan", "region/base/supervisor", "internal/sinks", "region/base/stall", "crdt", "failover/ownedtable", "failover/election", "processor/emit", "processor/fold", "processor/job", "region/shard/foldlog", "region/shard/catalog", "region/shard", "processor/rows"},
-	"region/jobs/sharing":      {"processor/plan", "internal/sinks", "crdt", "keyspace", "processor/job", "region/shard/catalog", "region/shard"},
+	"region/jobs/sharing":      {"processor/plan", "processor/sourcemap", "internal/sinks", "crdt", "keyspace", "processor/job", "region/shard/catalog", "region/shard"},
 	"region/flow/feeding":      {"region/shard/cut", "processor/meter", "processor/rows", "region/base/supervisor", "processor/plan", "crdt", "keyspace", "processor/job", "region/base/backlog", "region/base/backpressure", "region/base/stall", "region/shard/outbox", "region/shard", "processor/relay"},
 	"region/base/supervisor":   {},
 	"region/flow/repair":       {"processor/plan", "crdt", "crdt/wire", "internal/sinks", "keyspace", "processor/emit", "processor/job", "processor/rows"},

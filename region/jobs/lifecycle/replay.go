@@ -23,6 +23,7 @@ import (
 	"github.com/watershed-db/watershed/processor/sqljob"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/jobs/backfill"
+	"github.com/watershed-db/watershed/region/jobs/sharing"
 	"github.com/watershed-db/watershed/region/jobs/workflow"
 	"github.com/watershed-db/watershed/region/shard"
 	"github.com/watershed-db/watershed/region/shard/catalog"
@@ -174,9 +175,13 @@ func (c replayCall) translatedAnew(ctx context.Context, serving *plan.Plan) (*sq
 		return nil, status.Errorf(codes.FailedPrecondition, "the SQL of job %s is refused for a new generation, as `watershed job show %[1]s` explains: "+
 			"correct it, and pass it with --job", serving.Name)
 	case f == nil || sourcemap.Same(f.Text, serving.File):
-		return &sqljob.File{Text: serving.File}, nil
+		f = &sqljob.File{Text: serving.File}
 	}
-	return f, nil
+	text, err := sharing.KeepOutward(f.Text, serving)
+	if err != nil {
+		return nil, status.Errorf(codes.Internal, "keep the sinks of job %s as they are: %v", serving.Name, err)
+	}
+	return &sqljob.File{Text: text, Warnings: f.Warnings}, nil
 }
 
 // needless reports whether the request wants a replay only for a new meaning, and the file has none. It then fills in the answer.

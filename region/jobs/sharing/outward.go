@@ -5,9 +5,52 @@ import (
 	"slices"
 	"strings"
 
+	"go.yaml.in/yaml/v3"
+
 	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/sourcemap"
 )
+
+// KeepOutward returns a job's file, with the options written out by which the sinks that it shares with the running generation keep their
+// keys and the quotes around their JSON. It is for a replay whose user has given no file to set them in.
+func KeepOutward(file []byte, running *plan.Plan) ([]byte, error) {
+	j, err := job.LoadJob(running.Name, file)
+	if err == nil {
+		j, err = job.KeepTopics(running.Name, j, running)
+	}
+	if err != nil { // the check of the file says why
+		return file, nil
+	}
+	var keepsKeys, keepsQuotes bool
+	for _, sink := range j.Emit.Sinks {
+		for _, before := range running.Emit.Sinks {
+			if sink.Kind() == before.Kind() && sink.Target() == before.Target() {
+				keepsKeys = keepsKeys || (running.Outward.PlainKeys && !j.Outward.PlainKeys && remasked(sink, j, running) != "")
+				keepsQuotes = keepsQuotes || unquoted(sink, before, j, running) != ""
+			}
+		}
+	}
+	if !keepsKeys && !keepsQuotes {
+		return file, nil
+	}
+	var document yaml.Node
+	if err := yaml.Unmarshal(sourcemap.Strip(file), &document); err != nil {
+		return nil, err
+	}
+	root := document.Content[0]
+	writeOut := func(name, value string) {
+		root.Content = append(root.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: name}, &yaml.Node{Kind: yaml.ScalarNode, Value: value})
+	}
+	if keepsKeys {
+		writeOut("row_keys", "plain")
+	}
+	if keepsQuotes {
+		writeOut("json_columns", sinks.JSONAsText)
+	}
+	return sourcemap.Of(file).Rewritten(root, job.MaxFileBytes)
+}
 
 // remasked says why a sink would get the rows that another file has sent there under other keys, or returns "". Flat sinks have no
 // such keys in their records.
