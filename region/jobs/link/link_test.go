@@ -83,7 +83,8 @@ type raising struct {
 }
 
 func (s *raising) Propose(context.Context, keyspace.ShardID, shard.Command) (shard.Result, error) {
-	if s.refusals--; s.refusals >= 0 {
+	s.refusals--
+	if s.refusals >= 0 {
 		return shard.Result{}, shard.ErrInvalid
 	}
 	return shard.Result{Code: shard.Applied}, nil
