@@ -167,7 +167,7 @@ steps:
     e2e: [released, upgrade]
     paths: [jepsen/e2e/builds_test.go, jepsen/e2e/trials_test.go, internal/format, processor/job/cutover.go, processor/migrate, proto/watershed, region/shard, docs/upgrade.md]
   - name: fixtures
-    seconds: 620
+    seconds: 600
     packages: [jepsen/fixtures]
     paths: [internal/format, processor/migrate, region/node/migrate, processor/job, processor/plan, crdt, keyspace, region/shard, region/raft/group, region/raft/checkpoint,
       region/flow/emission, processor/emit, log/embedded, go.mod]
