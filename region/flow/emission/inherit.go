@@ -124,12 +124,12 @@ func (h *successor) take(ctx context.Context) error {
 	return err
 }
 
-// sentUnnoticed reports whether this region, as a deposed owner, has sent more than a handover knows. Without a repair, nobody would
-// retract those of the rows that `having` hides by now.
+// sentUnnoticed reports whether this region, as a deposed owner, has sent more than a handover knows. Then the handover is refused, or
+// nobody would retract those of the rows that `having` hides by now: the repair after a flip may find that it can't read the sink.
 func (h *successor) sentUnnoticed(a *shard.Handover) bool {
 	st := h.e.c.Replica.State()
 	g := h.in(st)
-	if g == nil || a.Theirs == nil || g.Outbox.Compares() {
+	if g == nil || a.Theirs == nil {
 		return false
 	}
 	o := &g.Outbox

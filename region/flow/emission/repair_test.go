@@ -1,6 +1,7 @@
 package emission
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -348,23 +349,27 @@ func TestHiddenRowsOfADeposedOwnerAreRetractedWithoutARepair(t *testing.T) {
 			s.flip()
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			s := newScript(t, "having", writeOnlyTopics)
-			s.a.askToCompare(s.v1.id) // which shows that the topic can't be read
-			s.drain(s.a, nil)
-			s.takeOver()
-			s.drain(s.b, nil)
-			for s.a.take(s.v1, s.a) {
-			}
-			s.hurry(s.a, s.v1)
-			s.drain(s.a, nil)
-			s.cut = false // only records cross
-			s.read(s.v1)
-			s.cut = true
-			heal(s)
-			s.settle()
-			s.check()
-		})
+		for _, known := range []bool{true, false} {
+			t.Run(fmt.Sprintf("%s, and the topic is known to be unreadable: %t", name, known), func(t *testing.T) {
+				s := newScript(t, "having", writeOnlyTopics)
+				if known {
+					s.a.askToCompare(s.v1.id)
+				}
+				s.drain(s.a, nil)
+				s.takeOver()
+				s.drain(s.b, nil)
+				for s.a.take(s.v1, s.a) {
+				}
+				s.hurry(s.a, s.v1)
+				s.drain(s.a, nil)
+				s.cut = false // only records cross
+				s.read(s.v1)
+				s.cut = true
+				heal(s)
+				s.settle()
+				s.check()
+			})
+		}
 	}
 }
 
