@@ -150,7 +150,7 @@ func (a *applier) install(c *Install) {
 	if a.endsCopy(g, c.Origin) {
 		origin.beganEmpty = true
 	}
-	if origin.declared && !a.advancesOrigin(origin, c) && c.Horizon <= g.Horizon {
+	if origin.declared && !a.advancesOrigin(origin, c) && c.Horizon <= g.Horizon && !g.HasNewRules() {
 		a.unstage(g, c.Origin, origin)
 		a.end(Duplicate, "")
 		return

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
@@ -26,6 +27,10 @@ func (a *applier) followRules() {
 		}
 	}
 }
+
+// HasNewRules reports whether an earlier release has stored the job, and the raise has given it today's rules. Equal points then don't
+// prove equal cells.
+func (g *Generation) HasNewRules() bool { return g.Plan.Rules == format.Newest }
 
 // isCutOver reports whether a command has a point with a crdt.Cutover.
 func isCutOver(c Command) bool {

@@ -16,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/wan/digest"
+	"github.com/watershed-db/watershed/region/wan/peer"
 )
 
 const (
@@ -36,6 +37,7 @@ type pass struct {
 	number  int
 	misses  int   // visits in a row that could not compare all the rest
 	differs bool  // as far as is known
+	excused int   // passes whose difference an upgrade has explained
 	offsets int64 // the sum of its points' at the last visit
 }
 
@@ -104,6 +106,9 @@ func (a *Auditor) passes(known map[passKey]*pass) map[passKey]*pass {
 					key := passKey{s.id, id, origin}
 					now[key] = cmp.Or(known[key], &pass{})
 					now[key].part = part{s, id, origin}
+					if len(st.Unreachable) > 0 {
+						a.hurryUnreconciled(now[key])
+					}
 				}
 			}
 		}
@@ -120,8 +125,11 @@ func (a *Auditor) visit(ctx context.Context, p *pass) (cost visitCost) {
 	if r == nil {
 		return cost
 	}
-	away := r.State().Unreachable
-	regions := lists.Filter(a.others(), func(region crdt.RegionID) bool { return !slices.Contains(away, region) })
+	st := r.State()
+	regions := lists.Filter(a.others(), func(region crdt.RegionID) bool { return !slices.Contains(st.Unreachable, region) })
+	if state, _ := reconciliation(st, p.part); state == peer.Unreconciled && slices.Contains(regions, p.origin) {
+		regions = []crdt.RegionID{p.origin}
+	}
 	if len(regions) == 0 {
 		return cost
 	}
@@ -139,6 +147,7 @@ func (a *Auditor) visit(ctx context.Context, p *pass) (cost visitCost) {
 	misses := p.misses + 1
 	p.misses = 0
 	switch {
+	case len(found.Differences) > 0 && a.reconcileDifference(ctx, st, p):
 	case len(found.Differences) > 0:
 		p.differs = true
 		a.logDifference(p.difference(found.Differences[0], x.own.holder, x.other.holder))
@@ -147,8 +156,11 @@ func (a *Auditor) visit(ctx context.Context, p *pass) (cost visitCost) {
 		p.rest = digest.Range{Above: found.Rest.Above, Through: crdt.MaxTime, After: found.Rest.After}
 	case err == nil && x.overlap.Through == crdt.MaxTime:
 		p.differs = false
+		a.reconcileEqual(ctx, st, p, x.own.head.Points)
 	case rest.After != nil && misses < tries: // a long pass does not begin again because its copies failed to meet once
 		p.rest, p.misses = rest, misses
+	default:
+		a.hurryUnreconciled(p)
 	}
 	return cost
 }

@@ -307,13 +307,14 @@ func (s *session) comparePoints(ctx context.Context) error {
 		}
 		for _, region := range originsOf(told) {
 			key := originKey{id, region}
-			if missing := s.compare(ctx, g, told, region); !missing {
+			replace := region == s.peer.Region && ReconciliationOf(st, g, region) == Replacing
+			if missing := s.compare(ctx, g, told, region); !missing && !replace {
 				delete(s.behind, key)
 				delete(s.goals, key)
 				s.noteJoin(key, nil)
 				continue
 			}
-			if level = false; s.overdue(g, told, key, b.changed[key]) {
+			if level = false; replace || s.overdue(g, told, key, b.changed[key]) {
 				s.joinIfBehind(ctx, g, told, key)
 			} else if late := s.behind[key]; late != nil && !s.replaces(flowKey{originKey: key}) && time.Now().After(late.again) {
 				delete(s.behind, key)

@@ -416,3 +416,24 @@ func TestAnAdvanceWaitsForItsFormatWithoutHoldingUpOthers(t *testing.T) {
 		t.Errorf("%d bytes of state were taken in place of the Advance", joined)
 	}
 }
+
+func TestAnOriginsStateReplacesACopyThatOtherRulesHaveCountedOnce(t *testing.T) {
+	w := peertest.New(t, peertest.Options{Format: format.Previous}, "a", "b")
+	a, b, source := w.Region("a"), w.Region("b"), peertest.Source("a", 0)
+	j := begin(t, w)
+	b.AwaitOffset(j, source, 0)
+	w.Between("a", "b", (*peertest.Proxy).Cut)
+	own, fromMirror := j.Step(source, "x", 0, 1, "k"), j.Step(source, "x", 0, 1, "other")
+	fromMirror.Ranges = own.Ranges
+	a.Must(own, &shard.Raise{Format: format.Newest})
+	b.Must(fromMirror, &shard.Raise{Format: format.Newest})
+	w.Between("a", "b", (*peertest.Proxy).Heal)
+
+	generation := func() *shard.Generation { return b.Replica.State().Generation(own.Generation) }
+	b.Must(peer.Reconcile(generation(), "a", true))
+	w.Await("the replacement", func() bool { return peer.ReconciliationOf(b.Replica.State(), generation(), "a") == peer.Reconciled })
+	w.AwaitAlike(j)
+	if res := b.Propose(peer.Reconcile(generation(), "a", true)); res.Code != shard.Refused {
+		t.Errorf("a second replacement is %v", res.Code)
+	}
+}
