@@ -137,7 +137,7 @@ var examples = map[string][]string{
 }
 
 func TestEachLimitOnThePageHasAnExample(t *testing.T) {
-	page, r := readLimits(t), &runner{zone: "UTC", topics: writeTopics(t), results: map[string]result{}}
+	page, r := readLimits(t), &runner{zone: "UTC", topics: writeTopics(t), deployment: startDeployment(t), results: map[string]result{}}
 	for _, w := range ways[:2] {
 		for _, text := range examples[w.limits] {
 			if _, err := w.run(r, t.Context(), combination{{sql: text}}); err == nil || !page.meet(w, err) {

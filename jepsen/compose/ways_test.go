@@ -21,6 +21,7 @@ import (
 	"github.com/watershed-db/watershed/processor/sql/pgcatalog"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	"github.com/watershed-db/watershed/processor/sqljob"
+	"github.com/watershed-db/watershed/region/api/ddl"
 )
 
 // way is one of those in which a user can run a combination.
@@ -56,7 +57,7 @@ type runner struct {
 	firstViews map[string][]byte
 }
 
-// relations are the sources as a query sees them.
+// relations stand in for the sources, whose topics a query would read from Kafka.
 type relations []relation
 
 func (all relations) Relations(context.Context) ([]query.Relation, error) {
@@ -72,16 +73,6 @@ func (all relations) Relations(context.Context) ([]query.Relation, error) {
 	}), nil
 }
 
-func (relations) FindFunction(_ context.Context, name string) (*sql.CreateFunction, error) {
-	statements, err := sql.Parse(functions)
-	for _, s := range statements {
-		if f := s.(*sql.CreateFunction); f.Name.Text == name {
-			return f, nil
-		}
-	}
-	return nil, err
-}
-
 var sources = relations{clicks(), events(), users()}
 
 func (r *runner) asQuery(ctx context.Context, c combination) (out result, _ error) {
@@ -89,7 +80,7 @@ func (r *runner) asQuery(ctx context.Context, c combination) (out result, _ erro
 	if err != nil {
 		return out, rejection{err}
 	}
-	q, err := query.Prepare(ctx, sources, statements[0].(*sql.Select), nil)
+	q, err := query.Prepare(ctx, &ddl.Sources{API: ddl.API{Client: r.deployment.client}, Jobs: sources}, statements[0].(*sql.Select), nil)
 	if err != nil {
 		return out, rejection{err}
 	}
