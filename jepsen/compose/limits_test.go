@@ -130,7 +130,7 @@ var examples = map[string][]string{
 	"Queries": {
 		`SELECT e.id, u.bonus FROM events e JOIN users FOR SYSTEM_TIME AS OF e.ts AS u ON u.k = e.k`,
 		`SELECT served(id) AS n FROM events`,
-		`SELECT "$offset" AS line FROM events`,
+		`SELECT "$key" AS name FROM events`,
 		`SELECT k, count(*) AS n FROM (SELECT * FROM SESSION(events, ts, INTERVAL '1' HOUR)) s GROUP BY window_start, k`,
 		`SELECT count(*) AS n FROM events e JOIN users u ON u.k = e.k GROUP BY TUMBLE(e.ts, INTERVAL '1' HOUR)`,
 	},

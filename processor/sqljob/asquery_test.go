@@ -110,7 +110,7 @@ func rowsOfQuery(ctx context.Context, source query.Source, s *sql.Select) (rows 
 	return rows, nil
 }
 
-// onlyInViews matches a view's options, and what docs/reference/sql-limits.md lists for queries.
+// onlyInViews matches a view's options, a lookup, and metadata, which these relations lack.
 var onlyInViews = regexp.MustCompile(`VIEW v [^\n]*WITH \(|SYSTEM_TIME|"\$`)
 
 func TestAViewHasTheRowsOfItsQuery(t *testing.T) {

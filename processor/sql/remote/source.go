@@ -19,9 +19,10 @@ import (
 
 // Source is a source of SQL, with the job that selects all its columns.
 type Source struct {
-	Name    string
-	Columns []string
-	Members []string // of the job's rows, for each column
+	Name     string
+	Columns  []string
+	Declared int      // how many of those * lists. The others are metadata
+	Members  []string // of the job's rows, for each column
 
 	File   []byte
 	Listed *watershedv1.Columns
@@ -38,6 +39,9 @@ func (s Source) Relation(conn grpc.ClientConnInterface) query.Relation {
 		at := slices.IndexFunc(j.columns[firstKey:len(j.columns)-lastColumns], func(c query.Column) bool { return c.Name == member }) + firstKey
 		if at < firstKey {
 			return query.Relation{Name: s.Name, NoRows: "a query can't read the column " + s.Columns[i] + " of " + s.Name + ": create a materialized view over it"}
+		}
+		if i < s.Declared {
+			r.Own = append(r.Own, i)
 		}
 		places = append(places, at)
 		r.Columns = append(r.Columns, query.Column{Name: s.Columns[i], Type: j.columns[at].Type})

@@ -65,6 +65,15 @@ func (s *Sources) FindFunction(ctx context.Context, name string) (*sql.CreateFun
 	return o.Statement().(*sql.CreateFunction), checkUnique(o, sql.Pos{})
 }
 
+// recordMetadata has what a query can name of a source of events without a declaration. A key or a header may be no text, and would
+// then make its record invalid for every query.
+var recordMetadata = []string{"$timestamp", "$partition", "$offset"}
+
+// readsChanges reports whether a source's rows may be other than its records.
+func readsChanges(source *sql.CreateSource) bool {
+	return source.Key != nil || slices.ContainsFunc(source.Options, func(o sql.Option) bool { return o.Path[0] == "envelope" })
+}
+
 func (api API) relationOf(ctx context.Context, c *project.Catalog, o *project.Object) query.Relation {
 	unread := func(err error) query.Relation {
 		why := err.Error()
@@ -77,7 +86,9 @@ func (api API) relationOf(ctx context.Context, c *project.Catalog, o *project.Ob
 		return unread(err)
 	}
 	source := o.Statement().(*sql.CreateSource)
-	files, err := draft{catalog: c, job: project.ReaderJob, text: o.SQL() + "\n" + project.ReaderOf(source)}.translate(ctx, api, sqljob.Deployment{})
+	declared := lists.Map(source.Columns, func(c sql.ColumnDef) string { return c.Name.Text })
+	metadata := lists.Filter(recordMetadata, func(name string) bool { return !readsChanges(source) && !slices.Contains(declared, name) })
+	files, err := draft{catalog: c, job: project.ReaderJob, text: o.SQL() + "\n" + project.ReaderOf(source, metadata...)}.translate(ctx, api, sqljob.Deployment{})
 	if err != nil {
 		return unread(err)
 	}
@@ -86,10 +97,10 @@ func (api API) relationOf(ctx context.Context, c *project.Catalog, o *project.Ob
 		return unread(err)
 	}
 	rows := remote.Source{
-		Name: o.Name, File: p.File, Listed: answer.Columns(p.Last()), Types: p.ColumnTypes(),
+		Name: o.Name, Columns: slices.Concat(declared, metadata), Declared: len(declared), File: p.File, Listed: answer.Columns(p.Last()), Types: p.ColumnTypes(),
 	}
-	for i, column := range files[0].Columns {
-		rows.Columns, rows.Members = append(rows.Columns, source.Columns[i].Name.Text), append(rows.Members, column.Member)
+	for _, column := range files[0].Columns {
+		rows.Members = append(rows.Members, column.Member)
 	}
 	r := rows.Relation(api.Conn)
 	r.Key = lists.Map(source.Key, func(key sql.Name) int {
