@@ -52,7 +52,7 @@ func (c treeCopier) copyOf(node any) reflect.Value {
 	copied.Elem().Set(original.Elem())
 	c.deepen(copied.Elem())
 	switch node.(type) {
-	case *Literal, *Unary, *Binary, *In, *Quantified, *Case, *Cast, *Call:
+	case *Literal, *Unary, *Binary, *In, *Quantified, *Case, *Cast, *Call, *Subquery, *Join, *Compound: // the last three compare or convert values too
 		copied.Elem().FieldByName("Zone").SetString(c.zone)
 	}
 	return copied

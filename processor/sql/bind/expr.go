@@ -38,6 +38,10 @@ func (sc *scope) expr(whole sql.Expr) sql.Expr {
 			refuse(e, "it in SELECT, WHERE or HAVING, also of a view that this query reads", "a subquery can't be used here")
 		case *sql.Call:
 			return sc.call(e)
+		case *sql.Binary:
+			if mayMeetInstant(e) {
+				return sc.ofInstants(e.Pos, e.Op, sc.expr(e.X), sc.expr(e.Y))
+			}
 		}
 		return nil
 	})

@@ -236,6 +236,13 @@ func using(j *logical.Join, names []sql.Name, sides [2]*operand) *relation {
 	shared := new(relation)
 	for _, name := range names {
 		left, right := sides[0].scope().expr(sql.Reference(name)), sides[1].scope().expr(sql.Reference(name))
+		at, both := name.Pos, [2]sql.Expr{left, right}
+		at.Zone = j.Zone
+		isBound := name.Text == logical.WindowStart || name.Text == logical.WindowEnd // a cast would hide that from the join
+		if i := sides[0].localSide(both); i >= 0 && (converts(at) || !isBound) {
+			both[i] = asInstant(at, both[i])
+		}
+		left, right = both[0], both[1]
 		j.On = sql.And(j.On, &sql.Binary{Pos: name.Pos, Op: "=", X: left, Y: right})
 		e := left
 		switch j.Type {

@@ -3,6 +3,7 @@ package bind
 import (
 	"strconv"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/logical"
@@ -39,6 +40,9 @@ func (b *binder) compound(c *sql.Compound, env environment) logical.Node {
 		check(err)
 		u.Own = append(u.Own, b.newColumn(first.Name, t))
 		b.inheritWeakName(u.Own[i], first)
+	}
+	if converts(c.Pos) {
+		u.Branches = lists.Map(u.Branches, func(branch logical.Node) logical.Node { return b.withInstants(c.Pos, branch, u.Own) })
 	}
 	return u
 }

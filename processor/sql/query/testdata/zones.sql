@@ -17,3 +17,17 @@ SELECT to_char(t, 'Day DY Dy D ID, DD Month MON FMMonth'), to_char(t, 'IYYY-"W"I
 SELECT TIMESTAMP '2026-11-01 01:30'::timestamptz, TIMESTAMP '2026-11-01 01:30' AT TIME ZONE 'America/New_York', DATE '2026-03-01' AT TIME ZONE 'Asia/Tokyo'
 SELECT date_trunc('day', TIMESTAMP '2026-03-01 22:00', 'Europe/Zurich'), '2026-03-01 23:00-05'::timestamp, '2026-03-01 23:00-05'::text::timestamp, '2026-03-01 23:00-05'::date
 SELECT z, t AT TIME ZONE z, (t AT TIME ZONE z)::date, (t AT TIME ZONE 'UTC') AT TIME ZONE z, date_trunc('day', t, z) FROM (VALUES ('Europe/Berlin'), ('asia/kolkata'), ('UTC'), (NULL)) v (z), generate_series(TIMESTAMPTZ '2026-03-28 21:30Z', '2026-03-29 03:00Z', '1 hour') t ORDER BY z COLLATE "C", t
+SELECT count(*), min(window_start) FROM (SELECT window_start::timestamp FROM plans) p LEFT JOIN sales USING (window_start) WHERE total > 0
+SELECT window_start, count(*) FROM (SELECT window_start::timestamp FROM refunds) r NATURAL FULL JOIN (SELECT window_start FROM plans) p GROUP BY 1 ORDER BY 1
+SELECT count(*) FROM sales s JOIN (SELECT country, window_start::timestamp AS t FROM plans) p ON p.country = s.country AND p.t BETWEEN s.window_start - INTERVAL '1 hour' AND s.window_start
+SELECT count(*) FROM sales s WHERE EXISTS (SELECT 1 FROM (SELECT window_start::timestamp AS t FROM plans) p WHERE p.t = s.window_start)
+SELECT count(*) FROM sales WHERE window_start NOT IN (SELECT window_start::timestamp FROM refunds WHERE window_start IS NOT NULL AND total > 1)
+SELECT count(*) FROM sales WHERE window_start >= (SELECT max(window_start::timestamp) FROM plans) AND window_start <= ALL (SELECT max(window_start::timestamp) FROM sales)
+SELECT window_start FROM plans INTERSECT SELECT window_start::timestamp FROM refunds ORDER BY 1
+SELECT window_start::date FROM plans UNION ALL SELECT window_start FROM refunds ORDER BY 1
+SELECT t FROM refunds, LATERAL (VALUES (window_start), (window_start::timestamp), (DATE '2026-03-05')) v (t) ORDER BY 1
+SELECT t, coalesce(lag(window_start, 1, TIMESTAMP '2026-03-05') OVER (ORDER BY window_start), TIMESTAMP '2026-01-01') FROM (SELECT DISTINCT window_start, window_start::timestamp AS t FROM plans) p ORDER BY 1
+SELECT (SELECT max(total) FROM (SELECT total, window_start::timestamp AS t FROM plans) p WHERE p.t < s.window_start) FROM refunds s ORDER BY 1
+SELECT (SELECT t FROM (SELECT country, window_start::timestamp AS t FROM sales) p WHERE p.country = s.country AND p.t < s.window_start ORDER BY t DESC LIMIT 1) FROM refunds s ORDER BY 1
+SELECT count(*) FROM sales s JOIN (SELECT country, window_start::timestamp AS t FROM plans) p ON p.country = s.country AND p.t - s.window_start BETWEEN INTERVAL '0 hours' AND INTERVAL '1 hour'
+SELECT count(*) FROM (SELECT window_start::timestamp AS t FROM sales) s WHERE t > now() - INTERVAL '1 hour'
