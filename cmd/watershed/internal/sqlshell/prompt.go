@@ -130,11 +130,9 @@ func (s *Shell) describe(all []query.Relation, name string) error {
 		return errors.New(all[i].NoRows)
 	}
 	return s.printPairs("column", "type", lists.Map(all[i].Columns, func(c query.Column) [2]string {
-		switch c.Type.Base() {
-		case sqltype.List:
-			return [2]string{c.Name, "list"}
-		case sqltype.Any:
-			return [2]string{c.Name, "any"}
+		switch c.Type.Kind {
+		case sqltype.List, sqltype.Any, sqltype.JSON, sqltype.Timestamp, sqltype.Timestamptz: // messages don't tell their forms apart
+			return [2]string{c.Name, c.Type.Widened().Notation()}
 		}
 		return [2]string{c.Name, c.Type.String()}
 	}))
