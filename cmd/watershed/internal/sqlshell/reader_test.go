@@ -56,7 +56,7 @@ func TestAPlaceIsShownWithACaret(t *testing.T) {
 	if got := s.show(sql.Pos{Line: 2, Column: 5}); got != "   ü, x\n      ^\n" {
 		t.Errorf("shown as\n%s", got)
 	}
-	if got := fmt.Sprint(s.place(sql.Pos{Line: 1, Column: 8}), s.place(sql.Pos{Line: 2, Column: 5})); got != "{3 12 0} {4 5 0}" {
+	if got := fmt.Sprint(s.place(sql.Pos{Line: 1, Column: 8}), s.place(sql.Pos{Line: 2, Column: 5})); got != "{3 12 0 } {4 5 0 }" {
 		t.Errorf("placed at %s", got)
 	}
 }
