@@ -194,6 +194,9 @@ func newChecker() expr.Checker {
 }
 
 func (l *level) compile(x scalar.Expr, at sql.Node) (*term, error) {
+	if x.Type.Wide { // as a float it would lose its units, which a view keeps
+		x = x.As(sqltype.Of(sqltype.Decimal))
+	}
 	t := &term{Expr: x, meter: l.meter, at: at, needs: l.needs(x)}
 	if !l.running {
 		return t, nil

@@ -40,6 +40,7 @@ func TestAViewsColumnsHaveTheirTypesOfSQL(t *testing.T) {
 	expect(t, strings.Join(names, " "), "timestamp text timestamp jsonb int8 _text text")
 	expect(t, run(prepare(typedNode(), `SELECT opens AT TIME ZONE 'Europe/Zurich', doc::text, n / 2, tags[1] FROM rides WHERE ip > '9.0.0.1'`)),
 		`["2027-01-08T08:00:00.000Z","{\"a\": [1, 2], \"bb\": 1}",3,"x"]`)
+	expect(t, run(prepare(typedNode(), `SELECT avg(n + 4611686018427387904) + 1 FROM rides`)), `[4611686018427387912`)
 	expect(t, run(prepare(typedNode(), `SELECT data_type FROM information_schema.columns WHERE table_name = 'rides' AND column_name IN ('opens', 'doc') ORDER BY 1`)),
 		`["jsonb"] ["timestamp without time zone"]`)
 }
