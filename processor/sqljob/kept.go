@@ -11,6 +11,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
@@ -144,6 +145,9 @@ func differences(stored []byte, anew *File) []string {
 			corrected = applied
 		}
 		_, settings := corrected.Diff(kept)
+		if local := lostTimestamps(kept, corrected); local != nil {
+			settings = append(settings, "the type of "+strings.Join(local, " and ")+" (queries get timestamptz for timestamp)")
+		}
 		if settings == nil {
 			return nil
 		}
@@ -154,6 +158,13 @@ func differences(stored []byte, anew *File) []string {
 		how = "watershed job replay " + corrected.Name
 	}
 	return []string{fmt.Sprintf("the %s keeps an earlier translation of %s; for the current one, %s", corrected.Kind(), what, how)}
+}
+
+// lostTimestamps returns the columns that have no zone by the job's SQL, which its kept file does not say.
+func lostTimestamps(kept, corrected *plan.Plan) []string {
+	return lists.Filter(corrected.Types.Columns, func(name string) bool {
+		return kept.Types.Partial && corrected.Types.Rows[name].Kind == sqltype.Timestamp
+	})
 }
 
 // fileHead has what this package reads of a job file without checking it.

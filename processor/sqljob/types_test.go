@@ -73,7 +73,7 @@ func TestAFileOfAnEarlierReleaseHasItsTypesInItsSourceMap(t *testing.T) {
 			t.Fatal(err)
 		}
 		kept, _ := Pick(files, "v")
-		if !sourcemap.Same(kept.Text, stored) || kept.Warnings != nil {
+		if !sourcemap.Same(kept.Text, stored) || len(kept.Warnings) != 1 || !strings.Contains(kept.Warnings[0], "differs in the type of opens (") {
 			t.Errorf("after %q the job changes, or has the warnings %q", comment, kept.Warnings)
 		}
 		p, err := kept.Plan()
