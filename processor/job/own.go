@@ -24,8 +24,9 @@ func (p *parser) ownOptions(m map[string]strict.Pair, what string, in *plan.Inpu
 		in.Lateness, in.HasLateness = p.Duration(lateness.Value, what+".allowed_lateness", 0)
 	}
 	if first := m["first_event"]; first.Given() {
-		var ok bool
-		if in.FirstEvent, ok = p.start(first); ok && (in.FirstEvent.Kind != plan.StartAt || in.Table) {
+		at, ok := p.start(first)
+		in.FirstEvent = at
+		if ok && (at.Kind != plan.StartAt || in.Table) {
 			p.Fail(first.Value, "a time such as 2026-01-01T00:00:00Z, in a source of events", "%s.first_event is %q", what, strict.Shorten(first.Value.Value))
 		}
 	}
