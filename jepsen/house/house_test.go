@@ -305,7 +305,7 @@ var may = map[string][]string{
 
 	"processor/sql":           {"internal/interval", "internal/strict"},
 	"processor/sql/pgcatalog": {"crdt", "internal/strict", "processor/sql", "processor/sql/scalar"},
-	"processor/sql/query":     {"keyspace", "proto/subscriber", "processor/frame", "processor/pairing", "processor/plan", "processor/sql/pgcatalog", "crdt", "processor/expr", "internal/strict", "processor/sql", "processor/sql/scalar", "processor/times"},
+	"processor/sql/query":     {"keyspace", "processor/sql/logical", "proto/subscriber", "processor/frame", "processor/pairing", "processor/plan", "processor/sql/pgcatalog", "crdt", "processor/expr", "internal/strict", "processor/sql", "processor/sql/scalar", "processor/times"},
 	"processor/sql/remote":    {"internal/strict", "proto/subscriber", "processor/times", "processor/sql", "crdt", "processor/apivalue", "processor/sql/query", "proto"},
 	"processor/sql/scalar":    {"internal/interval", "crdt", "processor/expr", "processor/sql", "internal/strict", "processor/times", "internal/zone"},
 	"processor/frame":         {"crdt", "processor/plan"},

@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/logical"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -52,7 +52,7 @@ func (s *source) watermark(w *sql.Watermark) error {
 	s.time, s.clock.parts[0] = c.origin(), text(w.Column, "field", c.field)
 	e := w.As
 	if minus, ok := e.(*sql.Binary); ok && minus.Op == "-" {
-		if err := bind.CheckLength(minus.Y); err != nil {
+		if err := logical.CheckLength(minus.Y); err != nil {
 			return err
 		}
 		if set := s.node.part("out_of_orderness"); set != nil {

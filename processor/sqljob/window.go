@@ -221,7 +221,7 @@ func windowNode(w *logical.Window) *node {
 	return window
 }
 
-// formatLength returns an interval that has passed bind.CheckLength as a job file has it.
+// formatLength returns an interval that has passed logical.CheckLength as a job file has it.
 func formatLength(i *sql.Interval) string {
 	switch {
 	case i.Months == 0:

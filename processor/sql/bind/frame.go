@@ -169,7 +169,7 @@ func distance(b sql.Bound, of logical.Frame) int64 {
 	case !of.Range:
 		return int64(b.Side) * numberOfRows(b.Distance)
 	}
-	check(CheckLength(b.Distance))
+	check(logical.CheckLength(b.Distance))
 	interval := b.Distance.(*sql.Interval)
 	if interval.Months != 0 || interval.Millis < 0 {
 		refuse(interval, "days or shorter units, such as INTERVAL '30' DAY", "a RANGE of months or of a negative interval is not supported")

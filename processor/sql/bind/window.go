@@ -3,7 +3,6 @@ package bind
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sqltype"
@@ -12,17 +11,6 @@ import (
 	"github.com/watershed-db/watershed/processor/sql/logical"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
-
-// windowForms has, for each kind of windows, how many intervals its call has at least and at most.
-var windowForms = map[string]struct {
-	least, most int
-	usage       string
-}{
-	logical.Tumble:   {1, 2, "TUMBLE(source, time, size [, offset])"},
-	logical.Hop:      {2, 3, "HOP(source, time, slide, size [, offset])"},
-	logical.Cumulate: {2, 3, "CUMULATE(source, time, step, size [, offset])"},
-	logical.Session:  {1, 1, "SESSION(source, time, gap)"},
-}
 
 // InclusiveOption puts events that are exactly one gap apart into one session.
 const InclusiveOption = "window.inclusive"
@@ -34,7 +22,7 @@ const ZoneStep = 15 * 60 * 1000
 func (b *binder) window(r *relation, call *sql.Window) {
 	column := func(name sql.Name) sql.Expr { return b.find(sql.Reference(name), namespace{r}, nil).Expr }
 	w := &logical.Window{Pos: call.Pos, Input: r.node, Call: call, Time: column(call.Time)}
-	checkWindow(w)
+	check(logical.CheckWindow(call))
 	b.followOptions(w)
 	time := b.typeOf(w.Time)
 	if !time.IsTime() && time.Kind != sqltype.Any {
@@ -56,36 +44,6 @@ func (b *binder) window(r *relation, call *sql.Window) {
 		return !slices.Contains(logical.BoundNames, item.As.Text) || (item.As.Text == logical.WindowTime && isScan)
 	}), bounds[:2]...)
 	r.node, r.hidden = w, bounds[2:]
-}
-
-func checkWindow(w *logical.Window) {
-	call, form := w.Call, windowForms[w.Call.Kind]
-	if n := len(call.Args); n < form.least || n > form.most {
-		fail(sql.Errorf(call, sql.Syntax, form.usage, "%s with %d arguments", strings.ToUpper(call.Kind), n+2))
-	}
-	if call.PartitionBy != nil && call.Kind != logical.Session {
-		fail(sql.Errorf(call.PartitionBy[0], sql.Syntax, "GROUP BY alone", "only SESSION has PARTITION BY"))
-	}
-	for _, arg := range call.Args {
-		check(CheckLength(arg))
-	}
-	if step, size := w.Interval(0), w.Size(); step.Months > size.Months || (step.Months == size.Months && step.Millis > size.Millis) {
-		fail(sql.Errorf(step, sql.WrongValue, form.usage, "the first interval is longer than the second"))
-	}
-}
-
-// CheckLength checks that an expression is an interval that a job can go by.
-func CheckLength(e sql.Expr) error {
-	const century = 100 * 365 * logical.Day
-	switch i, ok := e.(*sql.Interval); {
-	case !ok:
-		return sql.Errorf(e, sql.WrongType, "one such as INTERVAL '5' MINUTE", "the length of a window must be a constant interval")
-	case i.Months != 0 && i.Millis != 0:
-		return sql.Errorf(e, sql.WrongValue, "whole months, or no months", "the interval has both months and shorter units")
-	case max(i.Millis, -i.Millis) > century:
-		return sql.Errorf(e, sql.WrongValue, "at most a hundred years", "the interval is too long")
-	}
-	return nil
 }
 
 // followOptions tells windows what the options of their view say of them.

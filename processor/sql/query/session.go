@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/logical"
 )
 
 // around returns the SELECT that has nothing but f after FROM, or else an empty one.
@@ -47,7 +48,7 @@ func (c *cutter) sessions(around *sql.Select) (_ func(request) error, err error)
 
 func namesBound(e sql.Expr) bool {
 	c, ok := e.(*sql.Column)
-	return ok && slices.Contains([]string{windowStart, windowEnd, windowTime}, c.Path[len(c.Path)-1].Text)
+	return ok && slices.Contains(logical.BoundNames, c.Path[len(c.Path)-1].Text)
 }
 
 // itemOr returns the item that an entry of GROUP BY names by its position or its alias, or else the entry.

@@ -6,15 +6,14 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/logical"
 	"github.com/watershed-db/watershed/processor/times"
 )
 
-// The columns that TUMBLE, HOP, CUMULATE and SESSION give a row. The time is the last millisecond before the end.
-const windowStart, windowEnd, windowTime = "window_start", "window_end", "window_time"
+const windowStart, windowEnd, windowTime = logical.WindowStart, logical.WindowEnd, logical.WindowTime
 
 // windowColumns has the positions of the bounds among a table's columns.
 type windowColumns struct {
@@ -23,66 +22,31 @@ type windowColumns struct {
 	byStart, byEnd bool
 }
 
-// windowKinds has the windows of each call after FROM, and the number of its intervals before the offset.
-var windowKinds = map[string]struct {
-	kind    keyspace.WindowKind
-	lengths int
-	usage   string
-}{
-	"tumble":   {keyspace.Tumbling, 1, "TUMBLE(source, time, size [, offset])"},
-	"hop":      {keyspace.Hopping, 2, "HOP(source, time, slide, size [, offset])"},
-	"cumulate": {keyspace.Cumulative, 2, "CUMULATE(source, time, step, size [, offset])"},
-	"session":  {keyspace.Session, 1, "SESSION(source, time, gap)"},
+var windowKinds = map[string]keyspace.WindowKind{
+	logical.Tumble: keyspace.Tumbling, logical.Hop: keyspace.Hopping, logical.Cumulate: keyspace.Cumulative, logical.Session: keyspace.Session,
 }
-
-// maxWindowMillis bounds each interval of a window, so that its bounds can't overflow.
-const maxWindowMillis = 101 * 12 * keyspace.Month
 
 // windowOf returns the windows of a call, which are those that a job cuts.
 func windowOf(call *sql.Window) (w keyspace.Window, _ error) {
-	form := windowKinds[call.Kind]
-	if n := len(call.Args); n != form.lengths && (n != form.lengths+1 || form.kind == keyspace.Session) {
-		return w, sql.Errorf(call, sql.Syntax, form.usage, "%s with %d arguments", strings.ToUpper(call.Kind), n+2)
-	}
-	if call.PartitionBy != nil && form.kind != keyspace.Session {
-		return w, sql.Errorf(call.PartitionBy[0], sql.Syntax, "GROUP BY alone", "only SESSION has PARTITION BY")
-	}
-	intervals, err := each(call.Args, intervalOfWindow)
-	if err != nil {
+	if err := logical.CheckWindow(call); err != nil {
 		return w, err
 	}
-	w = keyspace.Window{Kind: form.kind, Months: intervals[form.lengths-1].Months != 0}
-	lengths := lists.Map(intervals, func(i *sql.Interval) int64 { return i.Months*keyspace.Month + i.Millis })
-	w.Size = lengths[form.lengths-1]
-	if form.lengths == 2 {
-		w.Every = lengths[0]
+	written := &logical.Window{Call: call}
+	length := func(i *sql.Interval) int64 { return i.Months*keyspace.Month + i.Millis }
+	w = keyspace.Window{Kind: windowKinds[call.Kind], Size: length(written.Size()), Offset: length(written.Offset()), Months: written.Size().Months != 0}
+	if w.Kind == keyspace.Hopping || w.Kind == keyspace.Cumulative {
+		w.Every = length(written.Interval(0))
 	}
-	if len(lengths) > form.lengths {
-		w.Offset = lengths[form.lengths]
-		if w.Offset < 0 {
-			w.Offset += w.Period()
-		}
+	if w.Offset < 0 {
+		w.Offset += w.Period()
 	}
-	if !w.Months && slices.ContainsFunc(intervals, func(i *sql.Interval) bool { return i.Months != 0 }) {
-		return w, sql.Errorf(call, sql.WrongValue, "a size in months too", "only windows of whole months can move by months")
+	if !w.Months && written.Offset().Months != 0 {
+		return w, sql.Errorf(written.Offset(), sql.WrongValue, "a size in months too", "only windows of whole months can move by months")
 	}
 	if err := w.Validate(); err != nil {
-		return w, sql.Errorf(call, sql.WrongValue, form.usage, "%v", err)
+		return w, sql.Errorf(call, sql.WrongValue, "", "%v", err)
 	}
 	return w, nil
-}
-
-func intervalOfWindow(e sql.Expr) (*sql.Interval, error) {
-	i, ok := e.(*sql.Interval)
-	switch {
-	case !ok:
-		return nil, sql.Errorf(e, sql.WrongType, "one such as INTERVAL '5' MINUTE", "the length of a window must be a constant interval")
-	case i.Months != 0 && i.Millis != 0:
-		return nil, sql.Errorf(e, sql.WrongValue, "whole months, or no months", "the interval has both months and shorter units")
-	case max(i.Millis, -i.Millis) > maxWindowMillis || max(i.Months, -i.Months) > maxWindowMillis/keyspace.Month:
-		return nil, sql.Errorf(e, sql.WrongValue, "at most a hundred years", "the interval is too long")
-	}
-	return i, nil
 }
 
 // cutter puts the rows of a relation into windows. Its level has only that relation, so its terms read the relation's own rows.
@@ -202,7 +166,9 @@ func lastMillisecond(end sql.Expr) sql.Expr {
 	return &sql.Binary{Pos: end.Place(), Op: "-", X: end, Y: &sql.Interval{Pos: end.Place(), Millis: 1}}
 }
 
-func isGroupWindow(e sql.Expr) bool { return sql.IsCall(e, "tumble", "hop", "session") }
+func isGroupWindow(e sql.Expr) bool {
+	return sql.IsCall(e, logical.Tumble, logical.Hop, logical.Session)
+}
 
 // withWindowAfterFrom returns a query that has TUMBLE, HOP or SESSION in GROUP BY as one that has it after FROM. Other queries stay.
 func (l *level) withWindowAfterFrom(s *sql.Select) (*sql.Select, error) {
