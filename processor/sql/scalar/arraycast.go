@@ -29,6 +29,11 @@ func (t *translator) castItems(e *sql.Cast, array Expr) Expr {
 	})
 }
 
+// movesInZone reports whether a cast is between instants and local times, in a zone where those differ.
+func (t *translator) movesInZone(from, to Type) bool {
+	return t.reader != nil && t.reader.Zone != "" && from.IsTime() && to.IsTime() && from.IsLocal() != to.IsLocal()
+}
+
 // quotedItem is the text $1 as it stands within an array.
 const quotedItem = `CASE WHEN $1 ~* '^(null)?$|[{},"\\\s\v]' THEN '"' || regexp_replace($1, '["\\]', '\\\&', 'g') || '"' ELSE $1 END`
 
@@ -43,13 +48,17 @@ func (t *translator) arrayText(at sql.Node, array Expr) Expr {
 // joinedArrays translates || with an array on one side, and an array or an element on the other. It reports whether e is that.
 func (t *translator) joinedArrays(e *sql.Binary, x, y Expr) (Expr, bool) {
 	isElement := func(x Expr) bool { return x.Type.Kind != List && !x.Equal(Null) }
-	switch x, y := x.AsArray(), y.AsArray(); {
+	x, y = x.AsArray(), y.AsArray()
+	call := func(name string) Expr { // the parameter of a formula would lose a time's kind
+		return t.apart(&sql.Call{Pos: e.Pos, Name: name, Args: []sql.Expr{translated{e.Pos, x}, translated{e.Pos, y}}})
+	}
+	switch {
 	case x.Type.Is(ArrayForm) && holds(x.Type, y.Type): // here null is as an empty array
 		return Call("coalesce", x.Type, Call("chain", x.Type, x, y), x, y), true
 	case x.Type.Is(ArrayForm) && isElement(y) && !isUntyped(e.Y):
-		return t.formula(e, "array_append($1, $2)", x, y), true
+		return call("array_append"), true
 	case y.Type.Is(ArrayForm) && isElement(x) && !isUntyped(e.X):
-		return t.formula(e, "array_prepend($1, $2)", x, y), true
+		return call("array_prepend"), true
 	}
 	return Null, false
 }

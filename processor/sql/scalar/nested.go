@@ -142,6 +142,8 @@ func (t *translator) castNested(e *sql.Cast) Expr {
 	switch {
 	case x.Equal(Null):
 		return Call("list", to, x)
+	case to.Is(ArrayForm) && isFlatArray(x) && t.movesInZone(x.Type.Element(), to.Element()):
+		return t.castItems(e, x)
 	case holds(to, x.Type) && keepsTextuals(to, x.Type):
 		return x.As(to)
 	case to.Is(ArrayForm) && isFlatArray(x) && collected.Element().IsDate(): // an aggregate's list has dates as times, and an array as their texts
@@ -175,7 +177,9 @@ func (t *translator) construct(e *sql.Cast, parts []sql.Expr, to Type) Expr {
 	var items []Expr
 	for i, part := range parts {
 		def := defs[i%len(defs)]
-		x := t.expr(&sql.Cast{Pos: part.Place(), X: part, To: def.Type}, Type{})
+		at := part.Place()
+		at.Zone = e.Zone
+		x := t.expr(&sql.Cast{Pos: at, X: part, To: def.Type}, Type{})
 		if to.Is(RowForm) {
 			items = append(items, Quoted(def.Name.Written))
 		} else if to.Is(MapForm) && i%2 == 0 {

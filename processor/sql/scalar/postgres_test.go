@@ -99,7 +99,7 @@ var inAllForms = []string{
 	`quote_{literal|nullable}({s|i|b|s || '''\'})`, "format('%L and %s', {s|b|t}, i)", "array_lower(ARRAY[i], 1)::bigint", "text(i) || int8(d) || float8(j)", "s ^@ 'a'",
 	"ARRAY[{s, u|i, j|d, -d|b, NULL|t, m|k|t::date|'null', 'a\"b\\c'}]::text", "array_to_string(ARRAY[{i, j|d, -d|t, m|b, b|t::date}]::text[], ';', '-')",
 	"ARRAY[{j, 1|d, e|f, g|s, '3'}]::{bigint|numeric(14,1)}[]::text", "string_to_array('1,' || j, ',')::bigint[]::text", "ARRAY[t, m]::{date|timestamp}[]::text",
-	"(ARRAY[i] || j)::text", "(u || ARRAY[s])::text", "array_to_json(ARRAY[i, j])::jsonb",
+	"(ARRAY[i] || j)::text", "(ARRAY[k] || k)::text", "(t::date || ARRAY[w::date])::text", "(u || ARRAY[s])::text", "array_to_json(ARRAY[i, j])::jsonb",
 	"{num_nulls|num_nonnulls}(i, s, NULL)::bigint", "regexp_substr(s, '(a)b+')", "regexp_count(s, 'a')::bigint", "split_part(u, ',', j::int)",
 	"(p::jsonb){['a']|[0]|['bb'][1]}", "j {|NOT} BETWEEN SYMMETRIC 3 AND i", "s {ISNULL|NOTNULL}", "s {~~|!~~} 'a%'", `(s COLLATE "C") < u`,
 	"$$it's $1$$ || $a$ $$ $a$ || s", "double precision '1.5' * f", "jsonb '[1]' || p",
