@@ -41,6 +41,9 @@ func (s *script) fallbackNotes(isScript bool) (notes []dialect.Note) {
 		note(call, "these windows by columns of a global window, so the state of %s is unbounded. Windows close only if they go by a WATERMARK, "+
 			"and the query groups or joins by window_start or window_end itself. %s", s.result, advice)
 	}
+	for _, at := range s.bound.OpenSessions {
+		note(at, "these sessions by window functions, so the state of %s is unbounded. Sessions close only if they read a source's own events. %s", s.result, advice)
+	}
 	for _, at := range s.unbounded.comparisons {
 		note(at, "this comparison by a join with the clock, so the state of %s is unbounded. A lower bound such as ts > now() - INTERVAL '1' DAY "+
 			"in WHERE deletes older events. %s", s.result, advice)

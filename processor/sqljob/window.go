@@ -162,7 +162,7 @@ func (o *operand) cut(w *windowing) ([]sql.Item, error) {
 		return nil, err
 	}
 	if w.call.Kind == logical.Session && !o.rows.readsTopic() {
-		return nil, sql.Errorf(w.call, sql.Unsupported, "a second job that reads these rows", "sessions of aggregates, of a join or of a union are not supported")
+		return nil, sql.Errorf(w.call, sql.Unsupported, "GROUP BY window_start in the query that has SESSION", "sessions of aggregates, of a join or of a union are not supported here")
 	}
 	if err := o.advance((*stage).reader); err != nil {
 		return nil, err

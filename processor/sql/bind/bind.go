@@ -40,12 +40,14 @@ type Source struct {
 // Plan is a bound query.
 type Plan struct {
 	Root logical.Node
-	// Definitions has the file's sources and views, and then the queries of WITH.
+	// Definitions has the file's sources and views.
 	Definitions []*Definition
 	// Functions has those of processors, whose calls stay in expressions.
 	Functions map[string]*sql.CreateFunction
 	// NullTests has the place of each NOT IN that must look for nulls among all rows.
 	NullTests []sql.Pos
+	// OpenSessions has the place of each call of SESSION that window functions stand for. No watermark closes those.
+	OpenSessions []sql.Pos
 }
 
 // Definition is a source, a view or a query of WITH.
@@ -108,7 +110,7 @@ func Bind(ctx context.Context, job Job) (_ *Plan, err error) {
 	}
 	b.define(job.Relations)
 	b.owner = b.enter(nil, job.Options)
-	b.Root = b.query(b.inZone(job.Query), environment{sees: slices.Clone(b.Definitions)}, nil)
+	b.Root = b.query(b.inZone(job.Query), environment{sees: slices.Clip(b.Definitions)}, nil)
 	if !job.NamesColumns {
 		b.claimAll(b.Root)
 	}

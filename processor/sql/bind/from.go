@@ -18,7 +18,6 @@ func (b *binder) with(views []*sql.CreateView, env environment) environment {
 		}
 		if b.withs[v] == nil {
 			b.withs[v] = &Definition{Name: v.Name, query: v.Select, sees: env.sees}
-			b.Definitions = append(b.Definitions, b.withs[v])
 		}
 		env.sees = append([]*Definition{b.withs[v]}, env.sees...)
 	}

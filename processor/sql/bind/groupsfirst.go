@@ -26,7 +26,8 @@ func joinsGroups(q *sql.Select) bool {
 		return ok && sql.Mirrored[c.Op] != "" && readsClock(c) && sql.HasPart(c, scalar.Aggregates)
 	}
 	joins := func(item sql.Item) bool {
-		return followsGroups(item.Expr) && (sql.HasPart(item.Expr, isSubquery) || sql.HasPart(item.Expr, comparesGroup))
+		isKey := slices.ContainsFunc(q.GroupBy, func(key sql.Expr) bool { return itemOr(key, q) == item.Expr })
+		return !isKey && followsGroups(item.Expr) && (sql.HasPart(item.Expr, isSubquery) || sql.HasPart(item.Expr, comparesGroup))
 	}
 	return groups(q) && (followsGroups(q.Having) || slices.ContainsFunc(q.Items, joins))
 }

@@ -177,9 +177,11 @@ func (o *operand) joinParts(on *conditions, open []*conditions) {
 			j.Pos = rest[i].from.Name.Pos
 		}
 		joined = joined.join(&j, rest[i])
-		if n := joined.node.(*logical.Join); n.Type == logical.Inner {
+		n := joined.node.(*logical.Join)
+		if n.Type == logical.Inner {
 			n.On = sql.And(n.On, joined.scope().record(joined.take(func(e sql.Expr) bool { return !readsClock(e) }, open...)))
 		}
+		joined.node = o.chainLookups(n)
 		joined.filter(joined.take(always, open...))
 		rest = slices.Delete(rest, i, i+1)
 	}

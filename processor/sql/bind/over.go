@@ -38,6 +38,10 @@ func (sc *scope) windowCall(call *sql.Call) sql.Expr {
 	bound := *call
 	bound.Args, bound.Filter, bound.OrderBy = lists.Map(call.Args, within.expr), within.expr(call.Filter), orderOf(call.OrderBy)
 	node := &logical.Over{Pos: call.Over.Pos, Partition: lists.Map(call.Over.PartitionBy, within.expr), Order: orderOf(call.Over.OrderBy)}
+	if node.Order == nil && call.Over.Frame == nil && scalar.IsAggregate(call) && !sql.IsCall(call, "first_value", "last_value") { // all rows are peers
+		node.Order = []sql.Order{{Expr: sql.True(call.Over)}}
+		bound.Over = &sql.Over{Pos: call.Over.Pos, Frame: &sql.Frame{Pos: call.Over.Pos, From: sql.Bound{Side: -1}, To: sql.Bound{Side: 1}}}
+	}
 	if same, ok := lists.Find(all.nodes, func(other *logical.Over) bool { return sameOrder(node, other) }); ok {
 		node = same
 	} else {

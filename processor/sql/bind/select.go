@@ -30,9 +30,16 @@ func (b *binder) selection(q *sql.Select, env environment, l *link) logical.Node
 	b.sharedBounds = nil
 
 	var o *operand
-	if l != nil && l.reaches(q.From) {
+	tied := l != nil && l.reaches(q.From)
+	if tied {
 		o, q = b.tiedFrom(q, env, l)
-	} else if o = b.gather(q.From, q.Where, env); l != nil {
+	} else {
+		o = b.gather(q.From, q.Where, env)
+		if byOver := o.sessionsByOver(q); byOver != nil {
+			return b.selection(byOver, env, l)
+		}
+	}
+	if l != nil && !tied {
 		seek := l.seekOf(q, o.names)
 		if over := l.overDomain(q, o.names, seek); over != nil {
 			return b.selection(over, env, l)
@@ -72,9 +79,13 @@ func refuseClauses(q *sql.Select) {
 // groups reports whether a SELECT has GROUP BY, HAVING or an aggregate.
 func groups(q *sql.Select) bool {
 	all := sql.Expressions(q.Items)
-	if i := rankingIn(q); i >= 0 {
-		all = append(all, lists.Map(all[i].(*sql.Call).Over.OrderBy, func(o sql.Order) sql.Expr { return o.Expr })...)
-	}
+	sql.Walk(sql.Conjunction(all), func(e sql.Expr) bool {
+		if sql.HasOver(e) {
+			over := e.(*sql.Call).Over
+			all = slices.Concat(all, over.PartitionBy, lists.Map(over.OrderBy, func(o sql.Order) sql.Expr { return o.Expr }))
+		}
+		return true
+	})
 	return q.GroupBy != nil || q.Having != nil || slices.ContainsFunc(all, func(e sql.Expr) bool { return sql.HasPart(e, scalar.Aggregates) })
 }
 

@@ -142,7 +142,7 @@ func (b *binder) distinct(at sql.Node, rows logical.Node) *logical.Aggregate {
 // truth returns EXISTS or IN as a value. Each row gets at most one partner.
 func (o *operand) truth(sub *sql.Subquery, lax bool) sql.Expr {
 	partners, l := o.partners(sub, lax, true)
-	if l.nullable != nil {
+	if l.nullable != nil && len(l.on) > 1 {
 		mayBeNull(l.nullable)
 	}
 	l.requireEqualities()
@@ -150,7 +150,11 @@ func (o *operand) truth(sub *sql.Subquery, lax bool) sql.Expr {
 	found := o.newItem(sql.Name{Pos: sub.Pos}, sql.True(sub))
 	rows.Items = append(rows.Items, found)
 	o.attach(logical.Left, rows, l)
-	return sql.IsNotNull(found.At(sub))
+	if l.nullable == nil {
+		return sql.IsNotNull(found.At(sub))
+	}
+	o.NullTests = append(o.NullTests, sub.Pos)
+	return sql.Fill(sub, "CASE WHEN $1 IS NOT NULL THEN true WHEN $2 THEN false END", found.At(sub), o.replace(rewrite.NullTest(sub), true))
 }
 
 // value returns the one value of a subquery.
@@ -206,13 +210,7 @@ func (o *operand) totals(at sql.Node, q *sql.Select) []sql.Expr {
 
 // attach joins the rows of a subquery to the operand's. Their columns begin with the link's keys.
 func (o *operand) attach(typ string, rows logical.Node, l *link) {
-	columns := rows.Columns()
-	on := sql.Rewrite(sql.Conjunction(l.on), func(e sql.Expr) sql.Expr {
-		if i := slices.Index(l.standIns, logical.ColumnOf(e)); i >= 0 {
-			return columns[i].At(e)
-		}
-		return nil
-	})
+	on := substitute(sql.Conjunction(l.on), l.standIns, refsTo(l, rows.Columns()))
 	inner := &operand{binder: o.binder, env: o.env, from: new(sql.From), node: rows}
 	*o = *o.join(&sql.Join{Pos: l.Pos, Type: typ, On: on}, inner)
 	o.node.(*logical.Join).OfValue = true

@@ -3,7 +3,6 @@ package bind
 import (
 	"cmp"
 	"slices"
-	"strconv"
 
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/lists"
@@ -67,18 +66,14 @@ func (o *operand) limitRanking(where sql.Expr) (rest sql.Expr) {
 			rest = sql.And(rest, e)
 		}
 	}
-	if bound == nil {
+	if bound == nil || last > aggregate.MaxLength { // no aggregate keeps so many, so all rows are numbered
 		return where
 	}
-	checkPlaces(bound, last)
+	if last < 1 {
+		fail(sql.Errorf(bound, sql.WrongValue, "at least 1", "the ranking keeps %d places", last))
+	}
 	v.Query, o.known = r.limitedTo(int(last)), new(logical.Deriver)
 	return rest
-}
-
-func checkPlaces(at sql.Node, last int64) {
-	if last < 1 || last > aggregate.MaxLength {
-		fail(sql.Errorf(at, sql.WrongValue, "1 to "+strconv.Itoa(aggregate.MaxLength), "the ranking keeps %d places", last))
-	}
 }
 
 // limitedTo returns a copy of the ranking's query in which a TopN takes the place of its function. Other readers keep the query as it is.
@@ -100,11 +95,8 @@ func (r *ranking) limitedTo(n int) logical.Node {
 // ordered returns the plan of a query with ORDER BY. With LIMIT that is a TopN. Without, it is only checked: rows have no order.
 // l is as for nested: each row of the outer query then has a ranking of its own.
 func (b *binder) ordered(q *sql.Select, env environment, l *link) logical.Node {
-	switch {
-	case q.OrderBy == nil:
+	if q.OrderBy == nil {
 		refuse(cmp.Or(q.Limit, q.Offset), "ORDER BY before it", "LIMIT or OFFSET without ORDER BY is not supported: regions would keep different rows")
-	case q.Limit == nil && q.Offset != nil:
-		refuse(q.Offset, "LIMIT beside it", "a ranking of all rows is not supported")
 	}
 	all := unordered(q)
 	all.With = nil
@@ -127,7 +119,7 @@ func (b *binder) ordered(q *sql.Select, env environment, l *link) logical.Node {
 	shown := keys - (len(all.Items) - len(own))
 	order := b.orderOf(q, own, items[:shown], items[shown:keys])
 	wanted := slices.Concat(items[:shown], items[keys:])
-	if q.Limit == nil {
+	if !q.Limited() {
 		switch n := rows.(type) {
 		case *logical.Project:
 			n.Items = wanted
@@ -175,21 +167,35 @@ func (b *binder) orderOf(q *sql.Select, written []sql.Item, shown, more []logica
 // limited returns the rows that LIMIT and OFFSET keep of each partition.
 func (b *binder) limited(q *sql.Select, rows logical.Node, partition []sql.Expr, order []sql.Order) logical.Node {
 	count, ok := sql.WholeNumber(q.Limit)
-	if !ok || count < 1 {
-		fail(sql.Errorf(q.Limit, sql.WrongValue, "a number from 1 to "+strconv.Itoa(aggregate.MaxLength), "argument of LIMIT must be a positive constant"))
+	if q.Limit != nil && (!ok || count < 1) {
+		fail(sql.Errorf(q.Limit, sql.WrongValue, "a number from 1", "argument of LIMIT must be a positive constant"))
 	}
 	skipped, ok := sql.WholeNumber(cmp.Or(q.Offset, sql.Whole(q, 0)))
 	if !ok || skipped < 0 || (skipped > 0 && q.WithTies) {
 		fail(sql.Errorf(q.Offset, sql.WrongValue, "a number from 0, and none beside WITH TIES", "argument of OFFSET must be a constant that is not negative"))
 	}
-	at := q.Limit.Place()
-	checkPlaces(at, skipped+count)
+	at := cmp.Or(q.Limit, q.Offset).Place()
 	place := b.newColumn(sql.Name{Pos: at}, sqltype.Of(sqltype.Int))
-	kept := &logical.TopN{Pos: at, Input: rows, Partition: partition, Order: order, N: int(skipped + count), Ties: q.WithTies, Rank: place}
-	if skipped == 0 {
-		return kept
+	var kept sql.Expr
+	if skipped > 0 {
+		kept = sql.Infix(place.At(at), ">", q.Offset)
 	}
-	return &logical.Filter{Pos: at, Input: kept, Where: &sql.Binary{Pos: at, Op: ">", X: place.At(at), Y: q.Offset}}
+	if q.Limit != nil && skipped+count <= aggregate.MaxLength {
+		rows = &logical.TopN{Pos: at, Input: rows, Partition: partition, Order: order, N: int(skipped + count), Ties: q.WithTies, Rank: place}
+	} else { // no aggregate keeps so many, so all rows are numbered
+		number := &logical.Function{Column: place, Frame: logical.Frame{Unbounded: true}, Aggregate: sql.CallAt(at, "count"), Called: "row_number"}
+		if q.WithTies {
+			number.Rank, number.Called = "rank", "rank"
+		}
+		rows = &logical.Over{Pos: at, Input: rows, Partition: partition, Order: order, Functions: []*logical.Function{number}}
+		if q.Limit != nil {
+			kept = sql.And(kept, sql.Infix(place.At(at), "<=", sql.Whole(at, skipped+count)))
+		}
+	}
+	if kept == nil {
+		return rows
+	}
+	return &logical.Filter{Pos: at, Input: rows, Where: kept}
 }
 
 // unordered returns a copy of a query without ORDER BY, LIMIT and OFFSET.

@@ -89,8 +89,8 @@ func (a *Aggregate) takesWindows(d *Deriver) bool {
 	switch {
 	case ReadsClock(AllExprs(a)...):
 		return false
-	case !rows.TellsWindowsApart(a.Keys): // a query that names no bound has a mistake, which its stage reports
-		return !rows.readsBounds(a.Keys...) || rows.Window.Call.Kind == Cumulate
+	case !rows.TellsWindowsApart(a.Keys): // a query that ignores its own windows has a mistake, which its stage reports
+		return hasOwnWindows(a.Input) && (!rows.readsBounds(a.Keys...) || rows.Window.Call.Kind == Cumulate)
 	case rows.mixesBounds(a.Keys):
 		return false
 	}

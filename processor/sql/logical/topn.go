@@ -92,8 +92,8 @@ func (t *TopN) derive(d *Deriver) *Properties {
 // takesWindows is as for Aggregate, but nothing may read the bounds.
 func (t *TopN) takesWindows(d *Deriver) bool {
 	rows := d.Of(t.Input)
-	if !rows.TellsWindowsApart(t.Partition) { // that is a mistake, which its stage reports
-		return true
+	if !rows.TellsWindowsApart(t.Partition) {
+		return t.Over != nil && hasOwnWindows(t.Input)
 	}
 	return !rows.filtersBounds && !rows.mixesBounds(t.Partition) && !rows.readsBounds(sortedBy(t.Order)...)
 }

@@ -184,3 +184,14 @@ func (w *Window) describe(d *Deriver) string {
 	}
 	return text
 }
+
+// hasOwnWindows reports whether the ungrouped rows of a node have got their windows in its own SELECT, and not in a view or a subquery.
+func hasOwnWindows(n Node) bool {
+	switch n.(type) {
+	case *Window:
+		return true
+	case *View:
+		return false
+	}
+	return hasOwnWindows(Inputs(n)[0])
+}

@@ -2,6 +2,7 @@ package rewrite
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
@@ -47,6 +48,11 @@ func (sc *Scope) zip(f *sql.From, r *Relation, out *sql.From) {
 // collect translates ARRAY(SELECT ...). The rows of a job have no order, so the query must name one, or be those of one array.
 func (sc *Scope) collect(e *sql.Subquery) transpile.Typed {
 	q := *e.Query
+	kept := "$1"
+	count, limited := sql.WholeNumber(q.Limit)
+	if skipped, ok := sql.WholeNumber(cmp.Or(q.Offset, sql.Whole(e, 0))); limited && ok && min(count, skipped) >= 0 && !q.WithTies && q.OrderBy != nil {
+		q.Limit, q.Offset, kept = nil, nil, fmt.Sprintf("($1)[%d:%d]", skipped+1, skipped+count)
+	}
 	if !sc.isNative() || !selectsOneOfEach(&q) {
 		refuse(e, "(SELECT array_agg(x ORDER BY y) FROM ...)", "ARRAY of this subquery is not supported")
 	}
@@ -66,7 +72,7 @@ func (sc *Scope) collect(e *sql.Subquery) transpile.Typed {
 		all.OrderBy = append(all.OrderBy, o)
 	}
 	q.Items, q.OrderBy = []sql.Item{{Expr: all}}, nil
-	return sc.Expr(sql.Fill(e, "coalesce($1, '{}')", &sql.Subquery{Pos: e.Pos, Query: &q}))
+	return sc.Expr(sql.Fill(e, "coalesce("+kept+", '{}')", &sql.Subquery{Pos: e.Pos, Query: &q}))
 }
 
 // withFrom returns SELECT unnest(x), which has no FROM, as SELECT e FROM unnest(x) AS e. It does the same for a set-returning function of

@@ -53,7 +53,7 @@ func (b *Binder) query(q *sql.Select, with *withQuery, outer *Scope) Rows {
 	}
 	switch {
 	case outer != nil: // a view can't name the columns of another query
-	case slices.ContainsFunc(q.Items, b.joinsRank) && !q.Distinct && q.DistinctOn == nil && !q.Limited():
+	case slices.ContainsFunc(q.Items, b.joinsRank) && !HasTotals(q) && !q.Distinct && q.DistinctOn == nil && !q.Limited():
 		out = sc.joinDenseRank(q, out)
 	case HasTotals(q):
 		out = sc.joinTotals(q, out)
