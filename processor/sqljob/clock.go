@@ -98,7 +98,7 @@ func (o *operand) expireBy(bounds []clockBound) error {
 			return err
 		}
 		// Duplicates share a state entry, and are only known to agree in their event time.
-		if !typ.IsTime() || (s.in.node.part("unique") != nil && !s.in.isEventTime(value)) {
+		if !typ.IsTime() || (s.in.unique && !s.in.isEventTime(value)) {
 			continue
 		}
 		if err := o.advance(func(s *stage) (*stage, error) { return s.close() }); err != nil {
@@ -213,7 +213,7 @@ func (p *planner) latestTick(at sql.Node) (*stage, error) {
 	if err != nil {
 		return nil, err
 	}
-	clocks.in.node, clocks.in.table = mapping(at, "", bare(at, "clock", "true")), true
+	clocks.in.node, clocks.in.table, clocks.in.topic = mapping(at, "", bare(at, "clock", "true")), true, ""
 	latest, err := clocks.close()
 	if err != nil {
 		return nil, err

@@ -62,7 +62,6 @@ func copied(e sql.Expr, x scalar.Expr) scalar.Expr {
 
 // readsDatabase reports whether a source has the changes of a table. A script's source says what its engine makes of other values.
 func (s *source) readsDatabase() bool {
-	envelope := s.node.part("envelope")
-	ofTable := s.readsDebezium() || (envelope != nil && envelope.value == "upsert")
-	return ofTable && s.node.part("mistyped") == nil && s.node.part("read_as") == nil
+	ofTable := s.readsDebezium() || s.envelope == "upsert"
+	return ofTable && s.mistyped == "" && !s.foreign
 }

@@ -92,7 +92,7 @@ func (s *source) textualNode(name string, written sql.Type, t sqltype.Type) *nod
 }
 
 func (s *source) readsDebezium() bool {
-	return strings.HasPrefix(cmp.Or(s.node.part("envelope"), new(node)).value, "debezium")
+	return strings.HasPrefix(s.envelope, "debezium")
 }
 
 // ofColumn adds the column's name to an error about its type.

@@ -163,7 +163,7 @@ func (s *stage) keepLast(key []int, at sql.Node) (_ *stage, bounds []string, err
 func (s *stage) recency(key []int, at sql.Node) []sql.Expr {
 	inKey := func(e sql.Expr) bool { return sql.IndexOf(s.itemsAt(key), e) >= 0 }
 	switch {
-	case s.readsTopic() && !s.in.table && s.in.time != recordTime && !s.in.sharesOffsets():
+	case s.readsTopic() && !s.in.table && s.in.time != recordTime && !s.in.explodes:
 		return s.in.position(at)
 	case s.grouped && s.windows == nil && s.ranking == nil && s.union == nil && !lists.All(s.groups, inKey): // these rows have no time
 		changed := "max"

@@ -58,10 +58,10 @@ func (s *source) watermark(w *sql.Watermark) error {
 		if set := s.node.part("out_of_orderness"); set != nil {
 			return sql.Errorf(set.nameAt, sql.WrongValue, "one setting", "out_of_orderness is set already, by the WATERMARK")
 		}
-		s.node.add(text(minus.Y, "out_of_orderness", formatLength(minus.Y.(*sql.Interval))))
+		s.setDelay(minus.Y, formatLength(minus.Y.(*sql.Interval)))
 		e = minus.X
-	} else if s.time == recordTime && s.node.part("out_of_orderness") == nil { // the job file would not show that a watermark is declared
-		s.node.add(text(w.Column, "out_of_orderness", "0s"))
+	} else if s.time == recordTime && !s.delayed { // the job file would not show that a watermark is declared
+		s.setDelay(w.Column, "0s")
 	}
 	if name, ok := e.(*sql.Column); !ok || s.find(name.Path...) == nil || !s.isEventTime(s.find(name.Path...).at(e)) {
 		return sql.Errorf(e, sql.Unsupported, strings.ReplaceAll(sourcemap.WatermarkExample, "ts", w.Column.Written), "a watermark is its column, or that minus an interval")
@@ -71,7 +71,7 @@ func (s *source) watermark(w *sql.Watermark) error {
 
 // asDeclared returns a column's type with the times local that are declared so. With time.zone the source has made instants of them.
 func (s *source) asDeclared(t sqltype.Type, written sql.Type) sqltype.Type {
-	if zone := s.clock.part("zone"); zone != nil && zone.value != "UTC" {
+	if s.times.isLocal() {
 		return t
 	}
 	return scalar.AsDeclared(t, s.ownType(written))

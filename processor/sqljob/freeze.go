@@ -34,7 +34,7 @@ func (j *join) withinTTL() sql.Expr {
 // firstTime returns the time by which the first record in each of the source's rows expires, or nil.
 func (s *source) firstTime(at sql.Node) sql.Expr {
 	if s.before == nil {
-		if s.keepTimestampOrder(at); s.table || cmp.Or(s.node.part(processingTime), new(node)).value == "true" {
+		if s.keepTimestampOrder(at); s.table || s.arrival == byArrival {
 			return nil
 		}
 		return cmp.Or(s.computedTime, s.find(sql.Name{Written: s.time})).at(at)

@@ -53,7 +53,7 @@ func (p *planner) tableFunction(n *logical.TableFunction) (*operand, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !o.rows.readsTopic() || o.rows.in.sharesOffsets() {
+	if !o.rows.readsTopic() || o.rows.in.explodes {
 		return nil, notOfRecords(n.Call)
 	}
 	gives, err := o.process(n.Function, n.Call)
@@ -75,7 +75,7 @@ func (f function) process(call *sql.Call) ([]sql.Item, error) {
 	switch {
 	case s != nil && s.processed != nil && sql.Equal(s.processed.call, call):
 		return s.processed.gives, nil
-	case s == nil || s.table || s.sharesOffsets() || sql.FirstPart(call, foreign) != nil:
+	case s == nil || s.table || s.explodes || sql.FirstPart(call, foreign) != nil:
 		return nil, notOfRecords(call)
 	}
 	takes, with := mapping(f, "takes"), mapping(call, "with")
@@ -93,7 +93,7 @@ func (f function) process(call *sql.Call) ([]sql.Item, error) {
 	version := cmp.Or(optionAt(f.Options, "version"), &sql.Literal{Pos: f.Pos, Kind: sql.Number, Text: "1"})
 	gives := mapping(f, "gives")
 	s.node.add(tall(mapping(call, "process", text(f.Call, "call", f.Call.Text), optionValue(sql.Option{Pos: f.Pos, Value: version}, "version"), takes, with, gives)))
-	s.processed = &processed{call: call}
+	s.processed, s.explodes = &processed{call: call}, true
 	for _, def := range f.results() {
 		c, err := s.given(def, gives)
 		if err != nil {

@@ -64,8 +64,7 @@ func (s *stage) onlyDropsDuplicates() bool {
 	if !s.grouped || s.ranking != nil || s.union != nil || s.in.before != nil || !s.cuts() || s.windows.call.Kind != "tumble" {
 		return false
 	}
-	has := func(option string) bool { return s.in.node.part(option) != nil }
-	if s.having != nil || s.in.time == recordTime || slices.ContainsFunc([]string{"explode", "process", "unique", "envelope"}, has) {
+	if s.having != nil || s.in.time == recordTime || s.in.explodes || s.in.unique || s.in.envelope != "" {
 		return false
 	}
 	for _, e := range s.groups { // a key changes values of other types: 1.0 becomes 1

@@ -49,8 +49,8 @@ func (c *column) original() *column {
 // connect makes the source read the stage before it, which is written: only then is it known where its values are.
 func (s *source) connect(at sql.Node) {
 	s.node.add(text(at, "stage", s.before.name))
-	if explode := s.before.next.in.node.part("explode"); explode != nil && s != s.before.next.in {
-		s.node.add(explode)
+	if explode := s.before.next.in.explosion; explode != nil && s != s.before.next.in {
+		s.setExplode(explode)
 	}
 	for _, c := range s.copies {
 		c.Expr = c.original().Expr

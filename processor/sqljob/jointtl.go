@@ -113,8 +113,8 @@ func (s *script) timeByArrival(v *sql.CreateView, at sql.Node) (mayBeLate bool) 
 	for _, e := range s.events() {
 		switch {
 		case e.keeper != v:
-		case onlyByTTL && e.time == recordTime && e.node.part(processingTime) == nil && e.node.part("out_of_orderness") == nil:
-			e.node.add(bare(at, processingTime, "true"))
+		case onlyByTTL && e.time == recordTime && e.arrival == arrivalByDefault && !e.delayed:
+			e.setArrival(at, byArrival)
 		default:
 			mayBeLate = true
 		}

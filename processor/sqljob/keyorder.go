@@ -282,7 +282,7 @@ func (s *stage) onlyAppends() bool {
 
 // dropsCopies reports whether the stage selects from a topic with the option unique. The copies of a record must meet on one shard.
 func (s *stage) dropsCopies() bool {
-	isUnique := func(input *stage) bool { return input.in.node.part("unique") != nil }
+	isUnique := func(input *stage) bool { return input.in.unique }
 	return !s.grouped && s.join == nil && s.over == nil && slices.ContainsFunc(s.inputs(), isUnique)
 }
 

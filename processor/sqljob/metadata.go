@@ -28,7 +28,7 @@ func (s *source) ofMetadata(def sql.ColumnDef) (*column, error) {
 		def.Name.Written = member
 		return s.stored(def)
 	case kind == "envelope" && member != "", from == "headers":
-		if kind == "envelope" && s.node.part("envelope") == nil {
+		if kind == "envelope" && s.envelope == "" {
 			return nil, sql.Errorf(def.Metadata, sql.WrongValue, "the option envelope = 'debezium'", "the source has no envelope")
 		}
 		if from == "headers" && def.Type.Name != "map" {
@@ -40,7 +40,7 @@ func (s *source) ofMetadata(def sql.ColumnDef) (*column, error) {
 		def.Name = own
 		return s.stored(def)
 	case from == "topic":
-		return s.castColumn(&column{Expr: scalar.Quoted(s.node.part("topic").value)}, def.Type)
+		return s.castColumn(&column{Expr: scalar.Quoted(s.topic)}, def.Type)
 	case s.newMetadata(own.Written) == nil:
 		return nil, sql.Errorf(def.Metadata, sql.Unsupported, "timestamp, partition, offset, topic, headers, headers.NAME, key, key.FIELD or envelope.FIELD",
 			"the metadata %q is not supported here", strict.Shorten(from))
@@ -75,7 +75,7 @@ func (s *source) takeFromKey(field sql.Name, from string) {
 func (s *source) settleKeyFields() error {
 	format := cmp.Or(s.node.part("key_format"), new(node))
 	whole := format.value == "text" || format.value == "int"
-	switch upserts := cmp.Or(s.node.part("envelope"), new(node)).value == "upsert"; {
+	switch upserts := s.envelope == "upsert"; {
 	case s.format == "csv" && format.value != "text": // the job's parser reports it
 	case !upserts && s.node.part("key_fields") == nil:
 		s.node.parts = lists.Filter(s.node.parts, func(n *node) bool { return n != format })
@@ -110,5 +110,5 @@ func (r *ranking) breakTies(s *stage) {
 
 // isLogOrder reports whether the order of events decides the ranking's ties. Only it knows the order of one record's rows.
 func (r *ranking) isLogOrder(s *source) bool {
-	return len(r.order) == 1 && s.isEventTime(r.order[0].Expr) && (!r.order[0].Descending || s.sharesOffsets())
+	return len(r.order) == 1 && s.isEventTime(r.order[0].Expr) && (!r.order[0].Descending || s.explodes)
 }

@@ -117,7 +117,7 @@ func (s *source) derive(key string, c *column) *column {
 
 // orNull returns the expression that converts a field, which gives null where it fails if the source says so. An event time must be right.
 func (s *source) orNull(def sql.ColumnDef, x scalar.Expr) scalar.Expr {
-	if n := s.node.part("mistyped"); n == nil || n.value != string(plan.ConvertOrNull) || def.Name.Text == s.watermarked {
+	if s.mistyped != string(plan.ConvertOrNull) || def.Name.Text == s.watermarked {
 		return x
 	}
 	return scalar.Call("try", x.Type, x)

@@ -153,11 +153,6 @@ func commaList(o sql.Option, name string) *node {
 	return n
 }
 
-// readsRows reports whether a source's envelope, which may be nil, is that of another job's rows.
-func readsRows(envelope *node) bool {
-	return envelope != nil && (envelope.value == "rows" || envelope.value == "regional-rows")
-}
-
 // withDefault returns options that have one of that name.
 func withDefault(options []sql.Option, at sql.Node, name, value string) []sql.Option {
 	if optionAt(options, name) != nil {

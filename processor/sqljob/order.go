@@ -10,11 +10,6 @@ import (
 
 // This file keeps rows in the order of their events where the engine's own order, by millisecond and offset, is not enough.
 
-// sharesOffsets reports whether a record can give several rows. Only the engine's first and last know their order.
-func (s *source) sharesOffsets() bool {
-	return s.node.part("explode") != nil || s.node.part("process") != nil
-}
-
 // byValue has, for each aggregate that goes by the order of events, the one that goes by a value.
 var byValue = map[string]string{"first": "min_by", "first_value": "min_by", "last": "max_by", "last_value": "max_by", "collect": "bottomn"}
 
@@ -32,7 +27,7 @@ func (s *stage) followEvents() {
 // fineTime returns the event time of the source's rows, or nil if they have none that can have microseconds.
 func (s *source) fineTime(at sql.Node) sql.Expr {
 	if s.before == nil {
-		if s.watermarked == "" || s.sharesOffsets() {
+		if s.watermarked == "" || s.explodes {
 			return nil
 		}
 		if c := s.find(sql.Name{Text: s.watermarked, Written: s.time}); c.Type.Micros {

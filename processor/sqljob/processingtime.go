@@ -20,7 +20,7 @@ func (s *source) isArrival(e sql.Expr, known map[*column]bool) bool {
 		return false
 	}
 	if s.before == nil {
-		return s.isEventTime(e) && s.node.part(processingTime) != nil && s.node.part(processingTime).value == "true"
+		return s.isEventTime(e) && s.arrival == byArrival
 	}
 	c = c.original()
 	if _, ok := known[c]; !ok {
@@ -68,8 +68,8 @@ func (r *ranking) byArrival(s *stage) bool {
 // keepTimestampOrder opts out of processing time, which is the job file's default where the log's timestamp only orders records. It is
 // for a query that asks for the order of those timestamps.
 func (s *source) keepTimestampOrder(at sql.Node) {
-	if s.time == recordTime && !s.table && s.node.part(processingTime) == nil {
-		s.node.add(bare(at, processingTime, "false"))
+	if s.time == recordTime && !s.table && s.arrival == arrivalByDefault {
+		s.setArrival(at, byTimestamp)
 	}
 }
 

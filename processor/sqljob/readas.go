@@ -43,11 +43,11 @@ func (s *source) foreignType(name string, written sql.Type) *node {
 	}
 	t := transpile.Flink.TypeOf(written) // both engines have the same names
 	kind, _, _ := strings.Cut(t.String(), "(")
-	switch decimals := s.node.part("decimals"); {
+	switch {
 	case t.IsFloat():
 		kind = string(recordformat.Double)
-	case t.IsTimestamp() && slices.ContainsFunc(s.clock.parts, isTimeForm),
-		t.IsDecimal() && decimals != nil && decimals.value == "base64",
+	case t.IsTimestamp() && s.times != timeForm{},
+		t.IsDecimal() && textAt(s.create.Options, "decimals") == "base64",
 		!slices.Contains(recordformat.SingleTypes, recordformat.Type(kind)):
 		kind = string(recordformat.Any)
 	}

@@ -36,7 +36,7 @@ func (s *sorting) follow(options []sql.Option) error {
 func (s *sorting) pays(j *join, r *joinRange) bool {
 	points, bounds := j.sides[r.points], j.sides[1-r.points]
 	stays := func(x *side) bool { // a table that is joined by its primary key has one candidate for each row
-		return x.input().readsTopic() && (x.in.table || slices.Contains(s.inPlace, x.in.node.part("topic").value))
+		return x.input().readsTopic() && (x.in.table || slices.Contains(s.inPlace, x.in.topic))
 	}
 	// Events that follow another one, as the payments of an order do, mostly have its id as their key, and so one candidate too.
 	follows := func(c comparison) bool {

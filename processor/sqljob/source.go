@@ -21,11 +21,13 @@ import (
 // source is what a stage reads: its entry in the job file, and the columns that expressions can name. It is a CREATE SOURCE, or the rows
 // of the stage before.
 type source struct {
+	traits
 	node    *node
 	columns []*column
 
-	before *stage    // nil for a topic
-	copies []*column // of a fork, in place of columns
+	before    *stage    // nil for a topic
+	explosion *node     // as for setExplode; else nil
+	copies    []*column // of a fork, in place of columns
 
 	// Only a topic has the rest.
 	create   *sql.CreateSource
@@ -95,7 +97,7 @@ var typeNames = map[sqltype.Kind]string{sqltype.Bool: "bool", sqltype.Int: "int"
 
 // newSource returns the source of a topic. A pipe's has no event time.
 func newSource(c *sql.CreateSource, inPipe bool, prefix ...string) (*source, error) {
-	s := &source{create: c, names: []string{c.Name.Text}, metadata: map[string]*column{}, prefix: prefix, time: recordTime}
+	s := &source{traits: traitsOf(c), create: c, names: []string{c.Name.Text}, metadata: map[string]*column{}, prefix: prefix, time: recordTime}
 	s.clock = mapping(c, "time", text(c, "field", recordTime))
 	s.node = tall(mapping(c, "", s.clock))
 	if err := setOptions(s.node, c.Options, sourcemap.SourceOptionSays); err != nil {
@@ -121,7 +123,7 @@ func newSource(c *sql.CreateSource, inPipe bool, prefix ...string) (*source, err
 			return nil, err
 		}
 	}
-	return s, cmp.Or(refuseOwnEnvelope(s.node.part("envelope")), s.setTime(c.Watermark), s.setKey(c.Key), s.settleKeyFields(), s.setUnique())
+	return s, cmp.Or(s.refuseOwnEnvelope(), s.setTime(c.Watermark), s.setKey(c.Key), s.settleKeyFields(), s.setUnique())
 }
 
 // declareGiven makes columns of the fields that the source's function returns.
@@ -262,8 +264,8 @@ func (s *source) newMetadata(name string) *column {
 	read := func(function string, typ sqltype.Type, args ...scalar.Expr) *column {
 		return &column{Expr: scalar.Call(function, typ, args...), name: name, source: s, field: name}
 	}
-	switch envelope := s.node.part("envelope"); {
-	case isBound(name) && readsRows(envelope):
+	switch {
+	case isBound(name) && s.readsRows():
 		return read("timestamp", timestamp, field)
 	case name == recordTime:
 		return read("timestamp", timestamp, field, scalar.Quoted("ms"))
@@ -365,16 +367,16 @@ func (s *source) setKey(names []sql.Name) error {
 		}
 		s.key = append(s.key, c)
 	}
-	switch envelope := s.node.part("envelope"); {
+	switch envelope := optionAt(s.create.Options, "envelope"); {
 	case names != nil && envelope == nil:
 		return sql.Errorf(names[0], sql.WrongValue, "the option envelope = 'debezium', 'upsert' or 'rows'; or no PRIMARY KEY, if the records are events",
 			"the table has no envelope that tells its changes")
-	case names == nil && envelope != nil && envelope.value == "upsert":
+	case names == nil && s.envelope == "upsert":
 		return sql.Errorf(envelope, sql.WrongValue, "PRIMARY KEY after the columns that the records' keys have", "a table of upserts needs a primary key")
-	case names == nil && envelope != nil && envelope.value == "debezium" && s.create.Table:
+	case names == nil && s.envelope == "debezium" && s.create.Table:
 		return sql.Errorf(envelope, sql.WrongValue, "PRIMARY KEY after the columns that name a row; or CREATE SOURCE, to count each change as an event",
 			"a table of Debezium's changes needs a primary key")
-	case names != nil || readsRows(envelope):
+	case names != nil || s.readsRows():
 		s.table = true
 		s.node.add(bare(envelope, "table", "true"))
 	}

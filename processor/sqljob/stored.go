@@ -7,15 +7,15 @@ func sourceNames(stages []*stage) map[string]string {
 	names := map[string]string{}
 	for _, s := range stages {
 		for _, input := range s.inputs() {
-			topic := input.in.node.part("topic")
-			if topic == nil || input.in.create == nil {
+			topic := input.in.topic
+			if topic == "" {
 				continue
 			}
 			name := input.in.create.Name.Text
-			if other, shared := names[topic.value]; shared && other != name {
-				name = topic.value
+			if other, shared := names[topic]; shared && other != name {
+				name = topic
 			}
-			names[topic.value] = name
+			names[topic] = name
 		}
 	}
 	maps.DeleteFunc(names, func(topic, name string) bool { return name == topic })

@@ -15,21 +15,21 @@ import (
 func (s *source) timeColumn(def sql.ColumnDef, field string) *column {
 	c := &column{Expr: scalar.Expr{Type: timestamp}, field: field}
 	function, arguments := "timestamp", []scalar.Expr{s.reference(field)}
-	unit, layout, zone := s.clock.part("unit"), s.clock.part("layout"), s.clock.part("zone")
+	form := s.times
 	switch own, sure := s.debeziumUnit(def); {
 	case sure:
 		arguments = append(arguments, scalar.Quoted(own))
 	case own != "":
 		arguments[0] = scalar.Call("fit_time", timestamp, arguments[0], scalar.Quoted(own))
-	case unit != nil:
-		arguments = append(arguments, scalar.Quoted(unit.value))
+	case form.unit != "":
+		arguments = append(arguments, scalar.Quoted(form.unit))
 	case def.Name.Text == s.watermarked: // timestamp() reads the event time as the source does
-	case layout != nil:
-		function, arguments = "parse_time", append(arguments, scalar.Quoted(layout.value))
-		if zone != nil {
-			arguments = append(arguments, scalar.Quoted(zone.value))
+	case form.layout != "":
+		function, arguments = "parse_time", append(arguments, scalar.Quoted(form.layout))
+		if form.zone != "" {
+			arguments = append(arguments, scalar.Quoted(form.zone))
 		}
-	case zone != nil && zone.value != "UTC":
+	case form.isLocal():
 		c.needsLayout = true
 	}
 	if s.keepsMicros(def) {
@@ -44,12 +44,11 @@ func (s *source) timeColumn(def sql.ColumnDef, field string) *column {
 // sure of a declared precision that time.unit does not contradict, and else of time.unit. Without either, the database may be
 // PostgreSQL, whose default is microseconds, or MySQL.
 func (s *source) debeziumUnit(def sql.ColumnDef) (unit string, sure bool) {
-	option := func(of *node, name string) string { return cmp.Or(of.part(name), new(node)).value }
-	declared := option(s.clock, "unit")
+	declared := s.times.unit
 	switch {
 	case s.format != "json", !s.readsDebezium():
 		return "", false
-	case def.Name.Text == s.watermarked, declared == "s", option(s.clock, "layout") != "", option(s.clock, "zone") != "":
+	case def.Name.Text == s.watermarked, declared == "s", s.times.layout != "", s.times.zone != "":
 		return "", false
 	case ofEnvelope(def):
 		return cmp.Or(declared, "ms"), true
@@ -88,7 +87,7 @@ func (s *source) timeOfDayUnit(t sql.Type) string {
 		return "ms"
 	case t.Args != nil && t.Args[0] > 6:
 		return "ns"
-	case t.Args != nil, s.readsDebezium() && s.clock.part("unit") == nil:
+	case t.Args != nil, s.readsDebezium() && s.times.unit == "":
 		return "us"
 	}
 	return ""
@@ -107,8 +106,7 @@ func (s *source) keepsMicros(def sql.ColumnDef) bool {
 
 // mayHaveMicros reports whether records can have microseconds in a column of times.
 func (s *source) mayHaveMicros(def sql.ColumnDef) bool {
-	switch unit, layout := s.clock.part("unit"), s.clock.part("layout"); {
-	case unit != nil && (unit.value == "s" || unit.value == "ms"), layout != nil && !strings.Contains(layout.value, "05"):
+	if form := s.times; form.unit == "s" || form.unit == "ms" || (form.layout != "" && !strings.Contains(form.layout, "05")) {
 		return false
 	}
 	return !isBound(def.Name.Text)

@@ -153,7 +153,7 @@ func (r *ranking) addTo(row *row) error {
 		}
 	}
 	if r.explodes() {
-		row.next.in.node.add(text(r.call, "explode", name))
+		row.next.in.setExplode(text(r.call, "explode", name))
 	}
 	switch {
 	case counted: // rows that tie have the place of the first of them

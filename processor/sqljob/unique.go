@@ -50,7 +50,7 @@ func (s *stage) followsKey(key []sql.Expr, column sql.Expr) bool {
 // hasTableKey reports whether the stage reads a table whose primary key is among some expressions.
 func (s *stage) hasTableKey(key []sql.Expr) bool {
 	inKey := func(c *column) bool { return sql.IndexOf(key, c.at(s)) >= 0 }
-	return s.in.table && s.in.key != nil && !s.in.sharesOffsets() && lists.All(s.in.key, inKey)
+	return s.in.table && s.in.key != nil && !s.in.explodes && lists.All(s.in.key, inKey)
 }
 
 // determines reports whether an expression is computed from the members of a key alone.

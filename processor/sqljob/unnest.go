@@ -42,9 +42,9 @@ func (p *planner) explodeStage(s *stage, list sql.Expr) (_ *stage, element sql.E
 		return nil, nil, sql.Errorf(list, sql.Unsupported, sourcemap.ViewAndSink, "a pipe writes at most one record for each that it reads")
 	case s.windows != nil && s.windows.call.Kind == "session":
 		return nil, nil, sql.Errorf(list, sql.Unsupported, "a second job that reads the sessions", "several rows for one of a session are not supported")
-	case s.readsTopic() && !s.in.table && !s.in.sharesOffsets():
+	case s.readsTopic() && !s.in.table && !s.in.explodes:
 		x, err := scalar.Translate(list, sqltype.Type{}, s.in.scope)
-		s.in.node.add(mapping(list, "explode", formula(list, "of", x)))
+		s.in.setExplode(mapping(list, "explode", formula(list, "of", x)))
 		c := &column{Expr: scalar.OfPart(untyped(plan.ItemField), x.Type.Element()), name: "element", field: plan.ItemField}
 		return s, s.in.derive(c.field, c).at(list), err
 	case s.cuts() && !s.combines():
@@ -62,6 +62,6 @@ func (p *planner) explodeStage(s *stage, list sql.Expr) (_ *stage, element sql.E
 	c, err := s.newColumn(&next.in.columns, list, "element")
 	use(c.at(list))
 	s.exploded = true
-	next.in.node.add(text(list, "explode", c.name))
+	next.in.setExplode(text(list, "explode", c.name))
 	return next, (&column{Expr: scalar.OfPart(untyped(c.name), c.Type.Element()), name: c.name}).at(list), err
 }

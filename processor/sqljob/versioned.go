@@ -40,7 +40,7 @@ func (s *stage) envelopeOfVersions() string {
 	if r == nil || r.n != 1 || r.ties() || s.windows != nil || s.in.before != nil || len(s.groups) == 0 {
 		return ""
 	}
-	changesRecords := s.in.sharesOffsets() || s.in.node.part("envelope") != nil || s.in.node.part("unique") != nil
+	changesRecords := s.in.explodes || s.in.envelope != "" || s.in.unique
 	if changesRecords || !lists.All(s.groups, func(e sql.Expr) bool { return columnOf(e) != nil }) {
 		return ""
 	}
@@ -64,7 +64,7 @@ func (s *stage) asTable(envelope string) (*stage, error) {
 	if startup := in.node.part("startup"); startup != nil {
 		return nil, sql.Errorf(startup, sql.Unsupported, "the earliest offset", "a topic that FOR SYSTEM_TIME looks up is read from its first record")
 	}
-	in.table = true
+	in.table, in.envelope, in.arrival = true, envelope, arrivalByDefault
 	in.key = lists.Map(s.groups, columnOf)
 	in.node.parts = slices.DeleteFunc(in.node.parts, func(n *node) bool { return n.name == processingTime })
 	in.node.add(text(r.call, "envelope", envelope), bare(r.call, "table", "true"))
@@ -91,9 +91,9 @@ type versions struct {
 }
 
 // refuseOwnEnvelope refuses the envelopes of versioned views as options. WHERE would not mean for them what it does for a table.
-func refuseOwnEnvelope(envelope *node) error {
-	if envelope == nil || (envelope.value != plan.PlainEnvelope && envelope.value != plan.VersionedEnvelope) {
+func (s *source) refuseOwnEnvelope() error {
+	if s.envelope != plan.PlainEnvelope && s.envelope != plan.VersionedEnvelope {
 		return nil
 	}
-	return sql.Errorf(envelope, sql.Unsupported, "no envelope and no PRIMARY KEY, and a view that keeps the last record of each key", "SQL has no envelope %s", envelope.value)
+	return sql.Errorf(optionAt(s.create.Options, "envelope"), sql.Unsupported, "no envelope and no PRIMARY KEY, and a view that keeps the last record of each key", "SQL has no envelope %s", s.envelope)
 }

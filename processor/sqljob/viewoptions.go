@@ -302,6 +302,5 @@ func (s *script) latenessOf(v *sql.CreateView, read []events) string {
 
 // lacksWatermark reports whether the events go by their timestamps, and declare no delay. No record of their job is then late.
 func (e events) lacksWatermark() bool {
-	arrives := cmp.Or(e.node.part(processingTime), new(node)).value == "true"
-	return e.time == recordTime && !arrives && e.node.part("out_of_orderness") == nil
+	return e.time == recordTime && e.arrival != byArrival && !e.delayed
 }
