@@ -7,6 +7,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/logical"
 )
 
 // This file gives a view and its sinks their defaults, as if their author had written them. The job's parser can't do that for SQL: a flat
@@ -21,14 +22,15 @@ type defaults struct {
 
 // open returns the translation, with the first defaults that suit it.
 func (r result) open() (*File, error) {
-	plain, s, err := r.openWithDefaults()
-	if s == nil || s.view == nil {
-		return plain, err
-	}
-	for _, r.defaults = range s.possibleDefaults(r.stored) {
+	for _, r.defaults = range r.possibleDefaults() {
 		if f, tried, err := r.openWithDefaults(); err == nil && tried.suits(r.defaults, f) {
 			return r.withKeptJoins(f, tried), nil
 		}
+	}
+	r.defaults = defaults{}
+	plain, s, err := r.openWithDefaults()
+	if s == nil || s.view == nil {
+		return plain, err
 	}
 	if err == nil && s.inherited != nil {
 		_, err = plain.Plan()
@@ -39,13 +41,21 @@ func (r result) open() (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.defaults = defaults{}
 	return r.withKeptJoins(plain, s), nil
 }
 
 // viewOption returns the text of one of the view's options, or "".
 func (s *script) viewOption(path string) string {
 	return textAt(s.view.Options, path)
+}
+
+// possibleDefaults returns those of the result's view. It is nil for a pipe, and for a text with a mistake, which its translation reports.
+func (r result) possibleDefaults() []defaults {
+	s, _, err := r.read()
+	if err != nil || s.view == nil || (s.sinks == nil && !s.mayTakeStateTTL()) || s.bind() != nil || s.chooseKey() != nil {
+		return nil
+	}
+	return s.possibleDefaults(r.stored)
 }
 
 // possibleDefaults returns the combinations of values that are worth a translation, in the order of preference.
@@ -69,6 +79,7 @@ func (s *script) possibleDefaults(running storedSinks) (list []defaults) {
 			switch {
 			case d == defaults{}:
 			case form == "upsert" && s.emitsOnClose() && s.view.Key == nil: // it asks for each row once
+			case form == "upsert" && s.view.Key == nil && !logical.IsGrouped(s.bound.Root) && lacksAllForms(s.sinks, running): // no key names its rows
 			case form == "append" && corrections != "reject": // consumers could not tell versions from rows
 			default:
 				list = append(list, d)
@@ -91,6 +102,11 @@ func isTopic(c *sql.CreateSink) bool { return optionAt(c.Options, "kafka.topic")
 // lacksForm leaves out Protobuf, which has only one. A sink's key makes it upsert only if that key names the rows as they are; see suits.
 func lacksForm(c *sql.CreateSink) bool {
 	return isTopic(c) && c.Option("form").Text == "" && c.Option("format").Text != "protobuf"
+}
+
+// lacksAllForms reports whether each sink without a form takes the default, and not that of a running job's sink.
+func lacksAllForms(all []*sql.CreateSink, running storedSinks) bool {
+	return !slices.ContainsFunc(all, func(c *sql.CreateSink) bool { return lacksForm(c) && running.hasTopic(c) })
 }
 
 func lacksCorrections(c *sql.CreateSink) bool {
