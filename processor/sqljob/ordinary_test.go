@@ -77,7 +77,7 @@ func TestWhatWouldHaveNoCertainRowsIsRejected(t *testing.T) {
 		"unnest(ARRAY[id]) AS x, unnest(ARRAY[ARRAY[k]]) AS y FROM s":                        "beside another unnest",
 		"to_jsonb(t) AS x FROM s LEFT JOIN t USING (id)":                                     "a whole row beside an outer join",
 		"ARRAY(SELECT n FROM t WHERE t.id = s.id) AS x FROM s":                               "without an order",
-		"ARRAY(SELECT n FROM t WHERE t.id = s.id ORDER BY n LIMIT 2) AS x FROM s":            "ARRAY of this subquery",
+		"ARRAY(SELECT n FROM t WHERE t.id = s.id LIMIT 2) AS x FROM s":                       "ARRAY of this subquery",
 		"m[1] AS x FROM s, regexp_matches(words, 'a*', 'g') m":                               "a pattern that may be empty",
 		"x FROM s, jsonb_path_query(doc, '$.a ? (@ > 1)') x":                                 "is not supported",
 		"s.id FROM s JOIN t ON t.id = (SELECT max(id) FROM t) FULL JOIN s b ON b.k = s.k":    "a subquery in ON",

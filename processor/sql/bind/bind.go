@@ -88,8 +88,8 @@ type binder struct {
 	// sharedBounds has the names in the current SELECT that are only unambiguous if its rows are in windows.
 	sharedBounds []*sql.Column
 
-	columns, depth, reads, joins int
-	parts, bytes                 int // of the expressions so far, and of their constants
+	columns, depth, reads, joins, timed int
+	parts, bytes                        int // of the expressions so far, and of their constants
 }
 
 // Bind returns the plan of a job. The error is an *sql.Error, or that of the context.
@@ -210,6 +210,14 @@ func (b *binder) count(e sql.Expr) {
 func (b *binder) countJoin(at sql.Node) {
 	b.joins++
 	if b.joins > plan.MaxStages+1 {
+		fail(TooManyStages(at))
+	}
+}
+
+// countTimed takes a node that needs an event time from what a query may have. Each gets a stage, and a domain may have it bound twice.
+func (b *binder) countTimed(at sql.Node) {
+	b.timed++
+	if b.timed > 2*plan.MaxStages {
 		fail(TooManyStages(at))
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/logical"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -46,9 +45,7 @@ func (sc *scope) windowCall(call *sql.Call) sql.Expr {
 		node = same
 	} else {
 		all.nodes = append(all.nodes, node)
-	}
-	if len(all.nodes) > plan.MaxStages {
-		fail(TooManyStages(call))
+		sc.countTimed(call)
 	}
 	return windowFunctions{all, node, &bound, ranks}.add()
 }

@@ -24,6 +24,9 @@ func (b *binder) window(r *relation, call *sql.Window) {
 	w := &logical.Window{Pos: call.Pos, Input: r.node, Call: call, Time: column(call.Time)}
 	check(logical.CheckWindow(call))
 	b.followOptions(w)
+	if !w.Computable() {
+		b.countTimed(call)
+	}
 	time := b.typeOf(w.Time)
 	if !time.IsTime() && time.Kind != sqltype.Any {
 		fail(sql.Errorf(call.Time, sql.WrongType, "a TIMESTAMP, which a computed column can make of it", "time column %s must be timestamp, not %s", call.Time.Written, time))

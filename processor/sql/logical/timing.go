@@ -139,12 +139,18 @@ func (f *Field) mayBeEventTime() bool {
 func (c *chooser) derive(t Timing) *Deriver {
 	t.AsColumns = map[*Window]bool{}
 	d := &Deriver{Timing: t}
+	seen := c.nodes[:0]
 	giveUp := func(w *Window) {
-		if w.Computable() && !t.AsColumns[w] {
-			t.AsColumns[w], d.known = true, nil
+		if !w.Computable() || t.AsColumns[w] {
+			return
+		}
+		t.AsColumns[w] = true
+		for _, above := range seen[slices.Index(seen, Node(w)):] {
+			delete(d.known, above)
 		}
 	}
-	for _, n := range c.nodes {
+	for i, n := range c.nodes {
+		seen = c.nodes[:i+1]
 		if w, ok := n.(*Window); ok && !w.isTimeOf(d.Of(w.Input)) {
 			giveUp(w)
 		}
