@@ -107,7 +107,7 @@ func (f *nativeFile) rowsOf(q *sql.Select, needsNames bool) rewrite.Rows {
 		rewrite.RefuseUnlimited(rows.Columns...)
 		rows.With = j.with
 	} else {
-		rows.Columns = j.binder.CheckNames(q)
+		rows.Columns = j.binder.ColumnsOf(q)
 	}
 	if needsNames {
 		rewrite.NameAll(rows.Columns)

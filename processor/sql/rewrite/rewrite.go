@@ -84,7 +84,7 @@ type Binder struct {
 	Numberings []*Numbering
 
 	dialect   Dialect
-	asWritten bool // see CheckNames
+	asWritten bool // see ColumnsOf
 	unit      unit
 }
 
@@ -97,9 +97,9 @@ func (b *Binder) Query(q *sql.Select) Rows {
 	return b.query(q, nil, nil)
 }
 
-// CheckNames binds a query of Watershed's SQL that needs no rewrite, and returns its columns. The planner gets it as it is written.
+// ColumnsOf returns the columns of a query of Watershed's SQL that needs no rewrite. Package bind gets it as it is written.
 // The binder can't translate queries afterwards.
-func (b *Binder) CheckNames(q *sql.Select) []*Column {
+func (b *Binder) ColumnsOf(q *sql.Select) []*Column {
 	b.asWritten = true
 	return b.Query(q).Columns
 }
