@@ -25,8 +25,10 @@ type precisionSearch struct {
 // refineEventTimes declares those times with six places.
 func (s *script) refineEventTimes() {
 	nodes := logical.Nodes(s.bound.Root)
-	search := precisionSearch{s, logical.Sources(nodes), map[*logical.Column]*logical.Table{}, map[*logical.Column]bool{}, map[*logical.Table]bool{},
-		map[*logical.Column]*logical.Aggregate{}}
+	search := precisionSearch{
+		script: s, madeOf: logical.Sources(nodes), times: map[*logical.Column]*logical.Table{}, within: map[*logical.Column]*logical.Aggregate{},
+		seen: map[*logical.Column]bool{}, shown: map[*logical.Table]bool{},
+	}
 	ranks, explodes := s.keepsLastRows(), map[*logical.Table]bool{}
 	for _, n := range nodes {
 		switch n := n.(type) {

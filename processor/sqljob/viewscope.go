@@ -107,14 +107,6 @@ func (v *viewScopes) read(in *source, view *sql.CreateView, keeps bool) {
 	}
 }
 
-// keeperOf returns the view below the result that keeps the state of a topic's records, or nil.
-func (v *viewScopes) keeperOf(in *source) *sql.CreateView {
-	if r := v.readers[in]; r != nil {
-		return r.keeper
-	}
-	return nil
-}
-
 // textAt returns the text of an option, or "".
 func textAt(options []sql.Option, path string) string {
 	return cmp.Or(optionAt(options, path), new(sql.Literal)).Text

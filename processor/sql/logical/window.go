@@ -155,7 +155,7 @@ func (w *Window) derive(d *Deriver) *Properties {
 }
 
 func (w *Window) need(*Deriver) need {
-	n := need{input: w.Input, time: w.Time, met: w.isTimeOf}
+	n := need{input: w.Input, time: w.Time, level: optional, met: w.isTimeOf}
 	if !w.Computable() {
 		n.level = required
 	}
