@@ -126,6 +126,12 @@ var examples = map[string][]string{
 		`SELECT id, count(*) OVER (ORDER BY ts GROUPS 1 PRECEDING) AS n FROM events`,
 		`SELECT count(*) AS n FROM events GROUP BY v > (SELECT max(v) FROM clicks)`,
 		`SELECT id, (SELECT v FROM clicks c WHERE c.id = e.id) AS v FROM events e`,
+		`SELECT e.id FROM events e JOIN clicks c ON e.v < c.v`,
+		`SELECT id FROM events WHERE (k, v) NOT IN (SELECT k, v FROM clicks)`,
+		`SELECT id, count(*) OVER (ORDER BY ts ROWS BETWEEN CURRENT ROW AND UNBOUNDED FOLLOWING) AS n FROM events`,
+		`SELECT k, count(*) AS n FROM TUMBLE(events, ts, INTERVAL '1' HOUR) GROUP BY k`,
+		`WITH all_rows AS (SELECT k, ts FROM events UNION ALL SELECT k, ts FROM clicks)
+			SELECT k, count(*) AS n FROM (SELECT * FROM SESSION(all_rows, ts, INTERVAL '1' HOUR)) s GROUP BY window_start, k`,
 	},
 	"Queries": {
 		`SELECT e.id, u.bonus FROM events e JOIN users FOR SYSTEM_TIME AS OF e.ts AS u ON u.k = e.k`,
