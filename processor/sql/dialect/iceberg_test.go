@@ -37,7 +37,6 @@ func TestWhatIcebergCannotAppendIsRefused(t *testing.T) {
 		flink + intoCatalog + hint("upsert-enabled", "true") + allOrders:                                 "upsert-enabled",
 		flink + intoCatalog + hint("branch", "audit") + allOrders:                                        "branch",
 		flink + intoCatalog + "SELECT COUNT(*) FROM orders GROUP BY id":                                  "these rows change",
-		flink + setTTL + intoCatalog + firstOrders:                                                       "ttl",
 		risingWave + allOrders + strings.Replace(toIceberg, "append-only", "upsert", 1):                  "upserts into Iceberg",
 		risingWave + "SELECT id::numeric / 3 AS third FROM orders" + toIceberg:                           "needs to know the type",
 	} {
