@@ -30,9 +30,12 @@ func Dashed(written string) string {
 
 var notInName = regexp.MustCompile(`[^a-z0-9-]+`)
 
+// generationSuffix follows a job's name in that of a generation, which may then be longer than a name.
+var generationSuffix = regexp.MustCompile(`-v[0-9]{1,10}$`)
+
 // JobName returns the name of the job that a view of SQL is. If Dashed gives no valid name, it has the view's plain letters and a hash.
 func JobName(view string) string {
-	if name := Dashed(view); view == "" || IsName(name) {
+	if name := Dashed(view); view == "" || IsName(generationSuffix.ReplaceAllString(name, "")) || IsName(name) {
 		return name
 	}
 	const mostLetters = 40 // that leaves room for the suffix of a generation
