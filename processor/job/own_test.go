@@ -2,6 +2,7 @@ package job
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -23,6 +24,9 @@ func TestEachSourcesEventsExpireAsInAJobOfTheirOwn(t *testing.T) {
 		return p
 	}
 	shared := load("1m", "", ", ttl: 7m", ", ttl: 100s", ", ttl: forever")
+	if forever, finite := shared.LongestTTL(), load("1m", "", ", ttl: 7m").LongestTTL(); forever != math.MaxInt64 || finite != 420_000 {
+		t.Errorf("the longest ttls are %d and %d", forever, finite)
+	}
 	random := rand.New(rand.NewPCG(1, 2))
 	for i, ttl := range []string{"1m", "7m", "100s"} {
 		alone := load(ttl, "", "")

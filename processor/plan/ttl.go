@@ -72,6 +72,14 @@ func (p *Plan) ExpiryOfEvent(in *Input, time int64) int64 {
 	return SliceStart(in.TTL, time) + SliceOf(in.TTL) - 1 + in.TTL - p.TTL
 }
 
+// LongestTTL returns the time after which every event of a job with a ttl has expired. It is crdt.MaxTime if some never do.
+func (p *Plan) LongestTTL() int64 {
+	if slices.ContainsFunc(p.topics, func(in Input) bool { return !in.Table && in.TTL == 0 }) {
+		return crdt.MaxTime
+	}
+	return slices.Max(p.ttls)
+}
+
 // HasTTLsOf reports whether a horizon means the same in two jobs with a ttl.
 func (p *Plan) HasTTLsOf(other *Plan) bool { return slices.Equal(p.ttls, other.ttls) }
 

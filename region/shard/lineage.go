@@ -54,7 +54,7 @@ func (g *Generation) Keeps(at *SourceState) bool {
 	case g.Plan.Sources()[at.Source.Input].Table || needs.Owner || g.Horizon == crdt.MinTime:
 		return true
 	case g.Plan.TTL > 0:
-		return until > g.Horizon
+		return until == crdt.MaxTime || g.Plan.ExpiryOfEvent(&g.Plan.Sources()[at.Source.Input], until) > g.Horizon
 	default:
 		stage, _ := g.Plan.ReaderOf(int(at.Source.Input))
 		return until > stage.Window.Start(g.Horizon)

@@ -266,7 +266,7 @@ func (w *writer) changeByExpiry(row, old *rows.Row) rows.Change {
 	switch {
 	case old == nil || row.Hidden || !w.g.Spec.HasEventTime:
 		return rows.Restated
-	case w.g.Plan.TTL > 0 && row.Time-old.Time >= w.g.Plan.TTL:
+	case w.g.Plan.TTL > 0 && row.Time-old.Time >= w.g.Plan.LongestTTL():
 		return rows.Added
 	case row.Time < old.Time:
 		return rows.Corrected
