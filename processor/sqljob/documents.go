@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
+	"github.com/watershed-db/watershed/processor/sql/dialect"
 )
 
 // Documents returns the members of a running job's rows that hold JSON. Keys that a job has begun to write as texts are left out,
@@ -22,6 +23,7 @@ func Documents(ctx context.Context, running *plan.Plan, texts bool) (members []s
 	}
 	if running.Types.Partial {
 		types = retyped(ctx, running, source)
+		texts = texts || dialect.IsScript(source.Text()) // releases before 0.7.0 did not note that they had detected a script
 	}
 	for _, c := range columns {
 		member := sinks.DocumentsIn(c.Name, types[running.Last().NameOf(c)])
