@@ -5,7 +5,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/region/shard"
 	"github.com/watershed-db/watershed/region/wan/peer"
 )
@@ -39,16 +38,13 @@ func (a *Auditor) reconcileDifference(ctx context.Context, st *shard.State, p *p
 }
 
 // reconcileEqual notes that a part is equal in two regions, once no region can count any more records by the earlier rules.
-func (a *Auditor) reconcileEqual(ctx context.Context, st *shard.State, p *pass, points crdt.Frontier) {
+func (a *Auditor) reconcileEqual(ctx context.Context, st *shard.State, p *pass) {
 	state, g := reconciliation(st, p.part)
 	if state != peer.Unreconciled || len(st.Unreachable) > 0 {
 		return
 	}
-	for _, point := range points {
-		if point.Cutover != (crdt.Cutover{}) { // a region takes such a point only after its raise
-			a.note(ctx, p, peer.Reconcile(g, p.origin, false))
-			return
-		}
+	if raised, _ := a.region.Raised(ctx); raised {
+		a.note(ctx, p, peer.Reconcile(g, p.origin, false))
 	}
 }
 

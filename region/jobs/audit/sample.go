@@ -106,7 +106,7 @@ func (a *Auditor) passes(known map[passKey]*pass) map[passKey]*pass {
 					key := passKey{s.id, id, origin}
 					now[key] = cmp.Or(known[key], &pass{})
 					now[key].part = part{s, id, origin}
-					if len(st.Unreachable) > 0 {
+					if slices.Contains(st.Unreachable, origin) {
 						a.hurryUnreconciled(now[key])
 					}
 				}
@@ -127,8 +127,8 @@ func (a *Auditor) visit(ctx context.Context, p *pass) (cost visitCost) {
 	}
 	st := r.State()
 	regions := lists.Filter(a.others(), func(region crdt.RegionID) bool { return !slices.Contains(st.Unreachable, region) })
-	if state, _ := reconciliation(st, p.part); state == peer.Unreconciled && slices.Contains(regions, p.origin) {
-		regions = []crdt.RegionID{p.origin}
+	if state, _ := reconciliation(st, p.part); state == peer.Unreconciled && slices.Contains(a.others(), p.origin) {
+		regions = lists.Filter(regions, func(region crdt.RegionID) bool { return region == p.origin })
 	}
 	if len(regions) == 0 {
 		return cost
@@ -156,7 +156,7 @@ func (a *Auditor) visit(ctx context.Context, p *pass) (cost visitCost) {
 		p.rest = digest.Range{Above: found.Rest.Above, Through: crdt.MaxTime, After: found.Rest.After}
 	case err == nil && x.overlap.Through == crdt.MaxTime:
 		p.differs = false
-		a.reconcileEqual(ctx, st, p, x.own.head.Points)
+		a.reconcileEqual(ctx, st, p)
 	case rest.After != nil && misses < tries: // a long pass does not begin again because its copies failed to meet once
 		p.rest, p.misses = rest, misses
 	default:

@@ -307,7 +307,10 @@ func (s *session) comparePoints(ctx context.Context) error {
 		}
 		for _, region := range originsOf(told) {
 			key := originKey{id, region}
-			replace := region == s.peer.Region && ReconciliationOf(st, g, region) == Replacing
+			replace := ReconciliationOf(st, g, region) == Replacing && s.shard.isMember(region) && !slices.Contains(st.Unreachable, region)
+			if replace && region != s.peer.Region { // a third region's copy may differ too
+				continue
+			}
 			if missing := s.compare(ctx, g, told, region); !missing && !replace {
 				delete(s.behind, key)
 				delete(s.goals, key)
