@@ -41,7 +41,7 @@ func (s *script) settleCorrections(fields *node, c *sql.CreateSink) {
 func (s *script) chooseVersions() bool {
 	once := lists.Filter(s.sinks, s.rejectsCorrections)
 	isAuto := func(c *sql.CreateSink) bool { return c.Option("corrections").Text == autoCorrections }
-	unclosed := len(s.derived.AsColumns) > 0 && slices.ContainsFunc(logical.Nodes(s.bound.Root), s.derived.NeverCloses)
+	unclosed := s.bound.OpenSessions != nil || (len(s.derived.AsColumns) > 0 && slices.ContainsFunc(logical.Nodes(s.bound.Root), s.derived.NeverCloses))
 	s.updating = once != nil && lists.All(once, isAuto) && (s.rows().Updating || s.keepsLastRows()) && !s.emitsOnClose() && !unclosed
 	return s.updating
 }

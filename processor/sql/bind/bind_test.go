@@ -177,3 +177,14 @@ func TestBindingEndsWithItsContext(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// Each of these may have the properties of the whole plan derived again.
+func TestMoreWindowFunctionsThanStagesAreRefusedBeforeTheirTimingIsChosen(t *testing.T) {
+	var items []string
+	for n := range 200 {
+		items = append(items, fmt.Sprintf("lag(id) OVER (PARTITION BY shop + %d ORDER BY id)", n))
+	}
+	if _, err := bindText(t.Context(), t, "SELECT "+strings.Join(items, ", ")+" FROM orders"); err == nil || !strings.Contains(err.Error(), "stages") {
+		t.Error(err)
+	}
+}
