@@ -119,6 +119,12 @@ var examples = map[string][]string{
 	"Views": {
 		`WITH RECURSIVE r AS (SELECT id FROM events UNION SELECT id / 2 FROM r) SELECT id FROM r`,
 		`SELECT id FROM events LIMIT 1`,
+		`SELECT id, count(*) OVER (ORDER BY v RANGE 0.5 PRECEDING) AS n FROM events`,
+		`SELECT id, lag(v) OVER () AS n FROM events`,
+		`SELECT id FROM events e WHERE EXISTS (SELECT e.v FROM clicks c GROUP BY c.k HAVING max(c.v) > e.v)`,
+		`SELECT e.id FROM events e JOIN LATERAL (SELECT k FROM clicks) c USING (k)`,
+		`SELECT sum(DISTINCT v) AS s, avg(id) AS a FROM events`,
+		`SELECT n FROM generate_series(1, 3) AS n`,
 		`SELECT id, now() AS at FROM events`,
 		`SELECT id, random() AS r FROM events`,
 		`SELECT k FROM events INTERSECT ALL SELECT k FROM clicks`,
