@@ -40,13 +40,19 @@ func OutlineOf(ctx context.Context, name, text string, view *sql.CreateView) (*O
 	if err != nil {
 		return nil, cmp.Or(ctx.Err(), inFile(name, text, err))
 	}
-	return outlineOf(s.bound.Root), nil
+	return outlineOf(s.bound.Root, view.Columns), nil
 }
 
-func outlineOf(root logical.Node) *Outline {
+// outlineOf returns that of a plan, whose first columns are spelled as a view declares them.
+func outlineOf(root logical.Node, declared []sql.ColumnDef) *Outline {
 	rows, maker := logical.ChooseTiming(root, logical.KeepAlways).Of(root), logical.Maker(root)
 	_, ranks := maker.(*logical.TopN)
-	nameOf := func(c *logical.Column) sql.Name { return sql.Name{Text: c.Name.Text, Written: c.Name.Text} }
+	nameOf := func(c *logical.Column) sql.Name {
+		if i := slices.Index(root.Columns(), c); i < len(declared) {
+			return declared[i].Name
+		}
+		return sql.Name{Text: c.Name.Text, Written: c.Name.Text}
+	}
 	o := new(Outline)
 	for _, c := range root.Columns() {
 		o.Columns = append(o.Columns, sql.ColumnDef{Name: nameOf(c), Type: scalar.Declaration(c.Type)})
