@@ -15,7 +15,7 @@ import (
 // command reads the line of a command; nil for an unknown one.
 func (sc *scenario) command(verb string, a *args) Command {
 	switch verb {
-	case "job", "update":
+	case "job", "newjob", "update":
 		return sc.generation(verb, a)
 	case "drop":
 		return &DropGeneration{a.generation()}
@@ -73,11 +73,15 @@ func (sc *scenario) command(verb string, a *args) Command {
 func (sc *scenario) generation(verb string, a *args) Command {
 	n := int(a.int(strings.TrimPrefix(a.next(), "g")))
 	file := sc.jobOf(a)
-	j, err := job.Load("scenario", file, nil)
+	var pins []job.Pinned
+	if verb == "newjob" {
+		pins = []job.Pinned{{Name: plan.FilePin, Version: 1}}
+	}
+	j, err := job.Load("scenario", file, pins)
 	if err != nil {
 		a.t.Fatalf("job: %v", err)
 	}
-	if verb == "job" {
+	if verb != "update" {
 		sc.jobs[n] = j
 		return &AddGeneration{ID: catalog.GenerationOf(1, uint64(n)), Name: "count", File: file, Meaning: j.Meaning(), Pinned: job.PinsOf(j)}
 	}

@@ -179,6 +179,7 @@ func (a *args) deltas(j *plan.Plan, text string) (list []crdt.Delta) {
 //	restart                                          close it and open it from its store
 //	state | rows G [key=K] | floor G | out N | stood G origin partition:position | catalog | ownership | owned | values | value type key
 //	job G window=... lateness=.. retention=.. sink max_session=..
+//	newjob G ...    as job, but of this release and not of an earlier one
 //	and one line for each command, see run
 func (sc *scenario) run(line string) string {
 	a := &args{t: sc.t, named: map[string]string{}}
