@@ -15,9 +15,6 @@ import (
 // This file gives JSON the equality and the order of PostgreSQL's jsonb. A value keeps its spelling until it is compared, since sinks
 // get that spelling.
 
-// verbatimType is PostgreSQL's json. It differs from jsonb only in its text, and in what clients are told.
-var verbatimType = Type{Kind: sqltype.JSON, Verbatim: true}
-
 func isJSONB(t Type) bool { return t.IsJSON() && !t.Verbatim }
 
 // printedJSON returns a jsonb with the text that PostgreSQL gives it, and all else as it is.
