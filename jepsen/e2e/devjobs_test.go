@@ -41,7 +41,7 @@ func TestDevMakesLaterTopicsAndReplacesAnEditedJob(t *testing.T) {
 	d.start("--job", edited)
 	counts("first", `"events":1`)
 
-	noError(t, os.WriteFile(edited, fmt.Appendf(nil, editedJob, "first", "one", "revision"), 0o600))
+	noError(t, os.WriteFile(edited, fmt.Appendf(nil, editedJob, "first", "one", "who"), 0o600))
 	await(t, settleWithin, "a message about the wrong file", func() (bool, string) {
 		return strings.Contains(d.output.String(), "is not applied, and what ran before runs on"), d.output.String()
 	})

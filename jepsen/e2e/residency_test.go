@@ -179,7 +179,7 @@ func TestARegionalPipeAndACopiedTableRunInARegionOnceTheyNameIt(t *testing.T) {
 	}
 	for _, kafka := range d.kafkas {
 		createTopic(t, kafka, "people", 1)
-		createTopic(t, kafka, "copied", 1)
+		createTopicWith(t, kafka, "copied", 1, map[string]*string{"retention.ms": new("-1")})
 	}
 	d.produce("events", "home")
 	noError(t, d.kafkas[east].ProduceSync(t.Context(), &kgo.Record{Topic: "events", Value: []byte(`{"customer":"amy"}`)}).FirstErr())
