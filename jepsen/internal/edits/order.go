@@ -57,7 +57,7 @@ func (d *Deployment) PlayOrder(ctx context.Context, seed int) (Outcome, error) {
 		text := t.appendingSQL(kind)
 		t.note("%s:\n%s", kind.name, text)
 		steps := []func(context.Context) error{func(ctx context.Context) error { return t.beginWithBacklog(ctx, text) }}
-		for _, parallelism := range []int{1, 2, 4} {
+		for _, parallelism := range []int{4, 1, 2} {
 			steps = append(steps, func(ctx context.Context) error {
 				if kind.early() {
 					t.traffic(30, 0, allAccounts)

@@ -5,11 +5,11 @@ import (
 	"fmt"
 )
 
-// PlayRescales is Play in a deployment with four shards, for a job that also moves between them. It narrows while its topics are whole.
+// PlayRescales is Play in a deployment with four shards, for a job that also moves between them. It widens and narrows while its topics are whole.
 // Then it widens twice, and is edited in between.
 func (d *Deployment) PlayRescales(ctx context.Context, seed int) (Outcome, error) {
 	return d.playWith(ctx, seed, func(t *trial, ctx context.Context) error {
-		return inOrder(ctx, t.begin, t.endFirstPeriod, t.rescaleTo(1), t.awaitRead, t.trim,
+		return inOrder(ctx, t.begin, t.endFirstPeriod, t.rescaleTo(4), t.rescaleTo(1), t.awaitRead, t.trim,
 			t.rescaleTo(2), t.awaitRead, t.editGlobal, t.rescaleTo(4), t.checkSinks)
 	})
 }
