@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/region/flow/repair"
 	"github.com/watershed-db/watershed/region/shard/outbox"
 )
 
@@ -36,4 +37,17 @@ func TestARepairRetractsARowThatVanishesBeforeItIsDueHere(t *testing.T) {
 	}
 	old.put("b", 1112, 1, 7, 5)
 	later("when the partner comes", "3005", "gone")
+}
+
+func TestAnAppendedRowOfAnOpenWindowIsGoneOnlyIfTheShardIsNotCatchingUp(t *testing.T) {
+	g := *newMachine(t).generation()
+	open := &repair.Name{End: g.Watermark + 1}
+	for causes, mayCome := range map[outbox.Causes]bool{
+		outbox.Rewritten: false, outbox.Corrected: false, outbox.OldState: true, outbox.Rewritten | outbox.OldState: true, outbox.Rewritten | outbox.Remainder: true,
+	} {
+		g.Outbox.PendingRepair.Causes = causes
+		if got := (&sinkDiff{g: &g}).mayStillCome(open); got != mayCome {
+			t.Errorf("after %v, the row may still come: %t", causes.Names(), got)
+		}
+	}
 }

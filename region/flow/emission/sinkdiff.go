@@ -448,8 +448,11 @@ func (s *sinkDiff) found(n *repair.Name, v repair.Verdict) error {
 
 // mayStillCome reports whether the shard may lack a row only because it is catching up. To reject such a row as removed would be the
 // last word on it: a later pass finds it equal to the appended one.
+//
+// If only its state was replaced, the shard has all records from which it made the sink's rows. No later pass would report the row then.
 func (s *sinkDiff) mayStillCome(n *repair.Name) bool {
-	return n.End > s.g.Watermark && !s.g.Outbox.PendingRepair.Causes.Has(outbox.Corrected)
+	causes := s.g.Outbox.PendingRepair.Causes
+	return n.End > s.g.Watermark && !causes.Has(outbox.Corrected) && causes != outbox.Rewritten
 }
 
 // The Revision of a difference says what a sink that appends each row once has of it. Among several such sinks, the highest counts.
