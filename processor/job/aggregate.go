@@ -31,7 +31,7 @@ func (p *parser) aggregates(n *yaml.Node, what string, s *scope, input int) {
 		p.Fail(n, aggregatesExpected, "%s is empty", what)
 	}
 	for _, m := range members {
-		if len(p.job.Aggregates) == MaxAggregates {
+		if len(p.job.windows.Aggregates) == MaxAggregates {
 			p.Fail(m.Key, "", "more than %d aggregates", MaxAggregates)
 			return
 		}
@@ -41,8 +41,8 @@ func (p *parser) aggregates(n *yaml.Node, what string, s *scope, input int) {
 		a.Name, a.Input = name, input
 		switch {
 		case claimed && ok:
-			p.job.Aggregates = append(p.job.Aggregates, a)
-			if a.Op == crdt.OpSum && !p.job.sqlNulls {
+			p.job.windows.Aggregates = append(p.job.windows.Aggregates, a)
+			if a.Op == crdt.OpSum && !p.job.Plan.SQLNulls {
 				p.expressions.Totals = append(p.expressions.Totals, name)
 			}
 		case claimed:

@@ -45,7 +45,7 @@ func (p *parser) expire(member strict.Pair) {
 		return
 	}
 	j, what := p.job, p.stage.prefix+"expire"
-	if j.selects == nil || p.stage.joins || p.stage.unites || !j.readsEvents() {
+	if j.selects == nil || p.stage.joins || p.stage.unites || !j.ReadsEvents() {
 		p.Fail(member.Key, "a stage that only selects the events of one topic", "%s is not supported in this stage", what)
 		return
 	}
@@ -71,7 +71,7 @@ func (p *parser) settleExpiries(root *yaml.Node) {
 	if !slices.ContainsFunc(p.job.Sources(), func(in plan.Input) bool { return in.Clock }) {
 		p.Fail(root, "a source with clock: true, or a ttl in its place", "a stage has expire, but the job does not read the clock")
 	}
-	byEventTime := p.job.ttl > 0 || slices.ContainsFunc(stages, func(s *draft) bool { return s.Window.Kind != keyspace.Global })
+	byEventTime := p.job.Plan.TTL > 0 || slices.ContainsFunc(stages, func(s *draft) bool { return s.Window.Kind != keyspace.Global })
 	for _, s := range stages {
 		if byEventTime && s.expires() {
 			s.selects.Expiry = nil

@@ -55,7 +55,7 @@ func (p *parser) checkConsistentStage(n *yaml.Node, m map[string]strict.Pair) {
 	}
 	const byTime = "its rows depend on a watermark, and not on a cut"
 	at := cmp.Or(m["join"].Key, m["over"].Key, m["window"].Key, n)
-	switch join, clock := j.join(), slices.IndexFunc(j.Inputs, func(in plan.Input) bool { return in.Clock }); {
+	switch join, clock := j.Join(), slices.IndexFunc(j.Inputs, func(in plan.Input) bool { return in.Clock }); {
 	case clock >= 0:
 		p.notConsistent(p.stage.sources[clock].node, "now()", "rows would change between two cuts")
 	case join != nil && join.Over != nil && !join.Over.Sorted():
@@ -77,14 +77,14 @@ func (p *parser) settleConsistency(m strict.Pair) {
 	if len(p.Errs) > 0 {
 		return
 	}
-	if p.job.properties.WaitsForRowTime {
+	if p.job.Properties.WaitsForRowTime {
 		p.notConsistent(m.Key, "rows that wait for the watermark", "the first event of each key is known only then")
 	}
+	if !p.consistent {
+		return
+	}
+	p.job.Plan.Consistent = true
 	for _, s := range p.job.Stages() {
-		s.consistency = p.consistency
-		if !p.consistent {
-			continue
-		}
 		for i := range s.Inputs {
 			in := &s.Inputs[i]
 			in.ByCommit = in.Tallies || (in.Table && in.Envelope == plan.Debezium && plan.TimedByLog(in))

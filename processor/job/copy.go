@@ -32,7 +32,7 @@ func (p *parser) copyingPipe(root *yaml.Node, m map[string]strict.Pair, in plan.
 		}
 	}
 	if n, ok := p.Need(root, m, "the pipe", "to", "such as {topic: customers.copy}"); ok {
-		p.job.Pipe.To = p.pipeOutput(n, "to", in.Topic)
+		p.job.Plan.Pipe.To = p.pipeOutput(n, "to", in.Topic)
 	}
-	p.job.Pipe.Copies, p.job.Inputs = true, []plan.Input{in}
+	p.job.Plan.Pipe.Copies, p.job.Inputs = true, []plan.Input{in}
 }

@@ -37,13 +37,13 @@ func (p *parser) early(m strict.Pair, at *yaml.Node, what string, s sinks.Sink) 
 	case !plan.ChooseEarly(&p.chosen, outlet, early):
 		p.Fail(at, "the same early in all of them, or a job for each", "the job's %s sinks differ in early, and are written in one transaction", s.Kind())
 	case m.Given():
-		plan.ChooseEarly(&j.Emit, outlet, early)
+		plan.ChooseEarly(&j.Plan.Emit, outlet, early)
 	}
 }
 
 // endsGloballyAfterWindows reports whether the stage is global, and reads what windows give. It can't tell open ones from closed ones.
 func (j *draft) endsGloballyAfterWindows() bool {
-	hasWindows := func(s *draft) bool { return s.Window.Kind != keyspace.Global && !s.onlySlices }
+	hasWindows := func(s *draft) bool { return s.Window.Kind != keyspace.Global && !s.OnlySlices }
 	return j.Window.Kind == keyspace.Global && slices.ContainsFunc(j.chain, hasWindows)
 }
 
@@ -52,13 +52,13 @@ func (p *parser) eventTimeOf(from *draft, at *yaml.Node, what string) bool {
 	if len(p.Errs) > 0 {
 		return false
 	}
-	earlier := lists.Map(p.job.chain[:from.number+1], (*draft).stage)
+	earlier := p.job.Plan.Stages[:from.Number+1]
 	switch {
 	case from.Window.Kind != keyspace.Global:
-		p.Fail(at, "no time here", "%s is %s, and the rows of the stage %s already use their event times", what, plan.EventTime, from.stageName)
-	case !plan.PropertiesOf(earlier)[from.number].HasEventTime:
+		p.Fail(at, "no time here", "%s is %s, and the rows of the stage %s already use their event times", what, plan.EventTime, from.Name)
+	case !plan.PropertiesOf(earlier)[from.Number].HasEventTime:
 		p.Fail(at, "a stage that keeps the first record of each key, or has over",
-			"%s is %s, and the rows of the stage %s have no event time", what, plan.EventTime, from.stageName)
+			"%s is %s, and the rows of the stage %s have no event time", what, plan.EventTime, from.Name)
 	default:
 		return true
 	}
@@ -72,9 +72,9 @@ func (j *draft) readsByEventTime() bool {
 
 // timedFeeders is feeders, with a select of events in place of each stage that is read by event time.
 func (j *draft) timedFeeders() []*draft {
-	return lists.Map(j.wiring.Edges, func(e plan.Edge) *draft {
+	return lists.Map(j.Edges, func(e plan.Edge) *draft {
 		if e.Input < len(j.Inputs) && j.Inputs[e.Input].ByEventTime {
-			return &draft{Window: plan.FoldWindow(), onlySlices: true}
+			return &draft{Window: plan.FoldWindow(), OnlySlices: true}
 		}
 		return j.chain[e.From]
 	})
@@ -86,18 +86,18 @@ func (j *draft) appendsStatelessRows() bool {
 		t := sinks.TraitsOf(s)
 		return t.Topic != "" && t.Flat != nil && !t.Flat.Upsert
 	}
-	return j.canKeepSourceOrder() && len(j.Emit.Sinks) > 0 && lists.All(j.Emit.Sinks, isAppend)
+	return j.canKeepSourceOrder() && len(j.Plan.Emit.Sinks) > 0 && lists.All(j.Plan.Emit.Sinks, isAppend)
 }
 
 func (j *draft) canKeepSourceOrder() bool {
-	keyless := func(s *draft) bool { return len(s.KeyNames) == 1 && s.order == nil && s.Window.Kind != keyspace.Global }
-	return j.Last().properties.Stateless && lists.All(j.Stages(), keyless)
+	keyless := func(s *draft) bool { return len(s.Key) == 1 && s.Order == nil && s.Window.Kind != keyspace.Global }
+	return j.Last().Properties.Stateless && lists.All(j.Stages(), keyless)
 }
 
 // awaitsSinks reports whether the job is a view of SQL that begins without sinks, as every view of a session does. It begins with what
 // its first topic may need, and could not get afterwards.
 func (j *draft) awaitsSinks() bool {
-	return j.terms.deployed && j.sqlNulls && j.hasRows() && len(j.Emit.Sinks) == 0
+	return j.terms.deployed && j.Plan.SQLNulls && j.hasRows() && len(j.Plan.Emit.Sinks) == 0
 }
 
 // keepsSourceOrder is plan.Stage.BySource. The sinks decide that for a new job. A running one keeps its cells whatever sinks it gets.
@@ -110,7 +110,7 @@ func (j *draft) keepsSourceOrder() bool {
 
 // settleDelivery gives the stage's inputs their default idle_after. It follows settleProcessingTime.
 func (j *draft) settleDelivery() {
-	j.bySource = j.keepsSourceOrder()
+	j.BySource = j.keepsSourceOrder()
 	for i := range j.Inputs {
 		in := &j.Inputs[i]
 		if in.Staged || j.consistent {
@@ -118,9 +118,9 @@ func (j *draft) settleDelivery() {
 		}
 		switch {
 		case !j.hasRows() || slices.Contains(j.saysIdleAfter, i):
-		case in.ProcessingTime && (j.Last().properties.UsesEventTime || j.Last().stage().GroupsRows()):
+		case in.ProcessingTime && (j.Last().Properties.UsesEventTime || j.Last().GroupsRows()):
 			in.IdleAfter = arrivalIdleAfter
-		case in.Table && in.Bound > 0 && j.join() != nil && j.join().Kind == plan.Lookup: // its changes are known to come late
+		case in.Table && in.Bound > 0 && j.Join() != nil && j.Join().Kind == plan.Lookup: // its changes are known to come late
 			in.IdleAfter = defaultIdleAfter
 		}
 		if !slices.Contains(j.saysIdleAfter, i) { // a record may be on its way for that long

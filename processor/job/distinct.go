@@ -64,7 +64,7 @@ func (p *parser) checkDistinct() {
 			continue
 		}
 		at := memberOf(p.stage.sources[i].node, "distinct")
-		if j.join() == nil || j.hasOver() || j.join().Kind != plan.InWindow || j.Window.Kind != keyspace.Tumbling {
+		if j.Join() == nil || j.hasOver() || j.Join().Kind != plan.InWindow || j.Window.Kind != keyspace.Tumbling {
 			p.Fail(at, "unique; or a stage with these fields as its key", "distinct is only for the sources of a join with a tumbling window")
 			continue
 		}
@@ -75,7 +75,7 @@ func (p *parser) checkDistinct() {
 				break
 			}
 		}
-		if in.DistinctStage != "" && (j.ttl > 0 || plan.NewGroups(i, &in, j.selects.Kept[i]) == nil) {
+		if in.DistinctStage != "" && (j.Plan.TTL > 0 || plan.NewGroups(i, &in, j.selects.Kept[i]) == nil) {
 			p.Fail(at, "only fields that key, on or select read, a key of plain fields, and no ttl", "the join does not store the rows of the distinct_stage %s", in.DistinctStage)
 		}
 	}

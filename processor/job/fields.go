@@ -59,7 +59,7 @@ func (p *parser) keyFields(n *yaml.Node, format strict.Pair, what string, in *pl
 	const expected = "fields and their names in the record's key, such as {id: id} or {id: $key}"
 	r := &in.Reading
 	formats := []string{"text", "int", "json", "avro", "protobuf"}
-	if p.job.Pipe != nil { // it asks no registry
+	if p.job.Plan.Pipe != nil { // it asks no registry
 		formats = formats[:3]
 	}
 	name := cmp.Or(p.choice(format, what+".key_format", formats...), in.Format.String())

@@ -26,9 +26,10 @@ func (p *parser) fold(m map[string]strict.Pair) {
 	f := &plan.Fold{Every: defaultFoldEvery, ForgetAfter: plan.Forever}
 	j := p.job
 	j.foldAt = position{m["fold"].Key.Line, m["fold"].Key.Column}
-	j.Fold, j.Window, j.Retention = f, plan.FoldWindow(), defaultFoldRetention
+	j.Body, j.Window = f, plan.FoldWindow()
+	j.Plan.Fold, j.Plan.Retention = f, defaultFoldRetention
 	p.without(m, "a job with a fold", "either a fold, or a window with aggregates", "window", "allowed_lateness", "max_session", "derive", "having", "stages", "join", "over", "select")
-	p.duration(&j.Retention, m["retention"], "retention", plan.FoldSlot)
+	p.duration(&j.Plan.Retention, m["retention"], "retention", plan.FoldSlot)
 	n := m["fold"].Value
 	fields := p.Fields(n, "fold", "call", "version", "gives", "every", "forget_after")
 	if n.Kind != yaml.MappingNode {
@@ -53,13 +54,13 @@ func (p *parser) fold(m map[string]strict.Pair) {
 
 // foldEmit checks the emit of a job with a fold, which has been read.
 func (p *parser) foldEmit(emit strict.Pair) {
-	if p.job.Fold == nil {
+	if p.job.Plan.Fold == nil {
 		return
 	}
-	if p.job.Emit.EveryRegion && !p.job.where.Regional { // that is refused already
+	if p.job.Plan.Emit.EveryRegion && !p.job.Plan.Scope.Regional { // that is refused already
 		p.Fail(emit.Key, "emit.from: owner", "the rows of a fold are emitted only by the owner region")
 	}
-	for _, s := range p.job.Emit.Sinks {
+	for _, s := range p.job.Plan.Emit.Sinks {
 		if !sinks.TraitsOf(s).TakesFold {
 			p.Fail(emit.Key, "a sink that takes JSON: "+sinks.ForFolds(), "the sink %s %s can't take the rows of a fold", s.Kind(), s.Target())
 		}
@@ -68,7 +69,7 @@ func (p *parser) foldEmit(emit strict.Pair) {
 
 // foldMembers returns the members that a source may have, given those that it has without a fold.
 func (p *parser) foldMembers(known []string) []string {
-	if p.job.Fold == nil {
+	if p.job.Plan.Fold == nil {
 		return known
 	}
 	return append(slices.DeleteFunc(known, func(name string) bool { return name == "aggregates" }), "takes", "with")
@@ -76,7 +77,7 @@ func (p *parser) foldMembers(known []string) []string {
 
 // events reads what a fold takes of a source's records, instead of its aggregates.
 func (p *parser) events(n *yaml.Node, m map[string]strict.Pair, what string, s *scope, input int) {
-	f := p.job.Fold
+	f := p.job.Plan.Fold
 	t, ok := p.Need(n, m, what, "takes", foldTakesExpected)
 	if !ok {
 		return

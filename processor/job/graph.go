@@ -8,16 +8,11 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
-	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // Sources returns the sources of all stages that are topics, in the order of the file. A crdt.Source's Input is an index into it.
-func (j *draft) Sources() []plan.Input {
-	if j.chain == nil {
-		return j.Inputs
-	}
-	var topics []plan.Input
+func (j *draft) Sources() (topics []plan.Input) {
 	for _, s := range j.Stages() {
 		topics = plan.AppendTopics(topics, s.Inputs)
 	}
@@ -30,58 +25,16 @@ func (j *draft) readsTopics() bool {
 
 // feeders returns the stages that this one reads, one for each edge.
 func (j *draft) feeders() []*draft {
-	return lists.Map(j.wiring.Edges, func(e plan.Edge) *draft { return j.chain[e.From] })
-}
-
-// readers returns the stages that read this one.
-func (j *draft) readers() []*draft {
-	return lists.Filter(j.chain, func(s *draft) bool {
-		return slices.ContainsFunc(s.wiring.Edges, func(e plan.Edge) bool { return e.From == j.number })
-	})
-}
-
-// upstream returns the stage, and all that its rows are made of.
-func (j *draft) upstream() []*draft {
-	found := []*draft{j}
-	for i := 0; i < len(found); i++ {
-		for _, s := range found[i].feeders() {
-			if !slices.Contains(found, s) {
-				found = append(found, s)
-			}
-		}
-	}
-	return found
-}
-
-// readsEvents reports whether the stage reads a topic that is no table.
-func (j *draft) readsEvents() bool {
-	return slices.ContainsFunc(j.Inputs, func(in plan.Input) bool { return !in.Staged && !in.Table })
-}
-
-// lag returns how far the time of one of the stage's rows may lie before the window that has it. Selects keep the slices of an interval
-// join, and the times of its rows.
-func (j *draft) lag() int64 {
-	if j.hasOver() { // a row is in the slice of its record
-		return 0
-	}
-	lag := j.join().Reach()
-	if j.selects != nil && j.inherits {
-		for _, e := range j.wiring.Edges {
-			lag = max(lag, e.Lag)
-		}
-	}
-	return lag
+	return lists.Map(j.Edges, func(e plan.Edge) *draft { return j.chain[e.From] })
 }
 
 // addEdge lets an input of the present stage read an earlier one, and returns the scope of that one's rows.
 func (p *parser) addEdge(from, input int) (*scope, *columnScope) {
-	j, before := p.job, p.job.chain[from]
-	p.graph.edges++
-	j.wiring.Edges = append(j.wiring.Edges, plan.Edge{Number: p.graph.edges, From: from, To: j.number, Input: input, Lag: before.lag(),
-		LikeTable: !before.hasEvents || !slices.ContainsFunc(before.upstream(), (*draft).readsEvents)})
+	before := p.job.chain[from]
+	p.job.Connect(&before.Stage, input)
 	rows := p.graph.rows[from]
 	rows.names = slices.Clip(rows.names) // explode adds one
-	rows.scope = &scope{what: "the stage " + before.stageName, digits: before.readsDigits(), other: &rows}
+	rows.scope = &scope{what: "the stage " + before.Name, digits: before.readsDigits(), other: &rows}
 	return rows.scope, &rows
 }
 
@@ -89,7 +42,6 @@ func (p *parser) addEdge(from, input int) (*scope, *columnScope) {
 type graphState struct {
 	entries []strict.Pair // of `stages`
 	rows    []columnScope // of the stages that have been read
-	edges   int
 	topics  int
 }
 
@@ -131,7 +83,7 @@ const earlierExpected = "the name of an earlier stage"
 // earlierStage returns the number of the stage that n names, and says what is wrong if the present one can't read that.
 func (p *parser) earlierStage(n *yaml.Node, what string) (number int, ok bool) {
 	name, ok := p.Text(n, what+".stage", earlierExpected)
-	own, names := p.job.number, p.graph.names()
+	own, names := p.job.Number, p.graph.names()
 	expected := "topic: the first stage reads topics"
 	if own > 0 {
 		expected = "a topic, or an earlier stage: " + strings.Join(names[:own], ", ")
@@ -146,7 +98,7 @@ func (p *parser) earlierStage(n *yaml.Node, what string) (number int, ok bool) {
 		p.Fail(n, expected, "the stages form a cycle: %s reads %s", names[own], strings.Join(p.graph.path(i, own), ", which reads "))
 	case i > own:
 		p.Fail(n, name+" before "+names[own]+" in stages", "%s reads %s, which comes later", p.stage.what, name)
-	case p.graph.edges >= plan.MaxEdges-1: // a last join needs one more
+	case len(p.job.Plan.Edges()) >= plan.MaxEdges-1: // a last join needs one more
 		p.Fail(n, chainJobs, "more than %d sources are stages", plan.MaxEdges-1)
 	default:
 		return i, true
@@ -165,7 +117,7 @@ func (p *parser) checkSources() {
 		switch at := p.stage.sources[i].node; {
 		case p.graph.topics == MaxSources+1:
 			p.Fail(at, chainJobs, "more than %d sources are topics", MaxSources)
-		case j.wiring.IsFed() && !p.stage.joins:
+		case j.IsFed() && !p.stage.joins:
 			p.Fail(at, "a stage of its own for the topic, with select or aggregates", "%ssources[%d] is a topic, and only a join can read both a topic and a stage",
 				p.stage.prefix, i)
 		}
@@ -184,27 +136,4 @@ func (p *parser) checkGraph(root *yaml.Node) {
 		}
 		read = append(read, p.graph.reads(e.Value)...)
 	}
-}
-
-func (j *draft) isChain() bool {
-	return lists.All(j.Stages(), func(s *draft) bool { return s.stage().Chained() })
-}
-
-// finishWiring sets what only the whole graph tells of each stage.
-func (j *draft) finishWiring() {
-	if j.isChain() {
-		return
-	}
-	shared := lists.Count(j.Stages(), (*draft).readsTopics) > 1
-	for _, s := range slices.Backward(j.Stages()) {
-		s.wiring.Timed = slices.ContainsFunc(s.readers(), (*draft).goesByTime)
-		if shared && s.readsTopics() {
-			s.wiring.Prefix = plan.PrefixOf(s.number)
-		}
-	}
-}
-
-// goesByTime reports whether the times of the rows that a stage reads decide any values, there or later.
-func (j *draft) goesByTime() bool {
-	return j.Window.Kind != keyspace.Global && (j.selects == nil || j.join() != nil || j.wiring.Timed)
 }

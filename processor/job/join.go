@@ -19,14 +19,6 @@ import (
 // An interval join's reach is cut into at most this many slices, each of whole seconds.
 const intervalSlices, second = 16, 1000
 
-// join returns the stage's join, or nil.
-func (j *draft) join() *plan.Join {
-	if j.selects == nil {
-		return nil
-	}
-	return j.selects.Join
-}
-
 // alias reads the name of a source in its join.
 func (p *parser) alias(n *yaml.Node, m map[string]strict.Pair, what string, in *plan.Input) {
 	const expected = "a short name of letters, digits and _, such as o"

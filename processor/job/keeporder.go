@@ -4,10 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
-	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -18,21 +16,21 @@ func (p *parser) keepOrder(m strict.Pair) {
 	}
 	j := p.job
 	switch {
-	case j.Fold != nil || j.Pipe != nil:
+	case j.Plan.Fold != nil || j.Plan.Pipe != nil:
 		p.Fail(m.Key, "no "+plan.KeepOrder, "%s is only for a job with select or aggregates", plan.KeepOrder)
 		return
-	case readsTable(j) || (j.selects != nil && plan.HasUnique(j.Inputs)):
+	case j.ReadsTable() || (j.selects != nil && plan.HasUnique(j.Inputs)):
 		p.Fail(m.Key, "a last stage that selects these rows", "%s can't move the records of a table, or of a source with unique", plan.KeepOrder)
 		return
 	}
-	members := j.KeyNames
+	members := j.Key
 	if j.selects != nil {
 		members = members[:len(members)-1]
 	}
-	names := slices.Concat(lists.Map(j.valueNames(), j.outward.Written.NameOf), members)
+	names := slices.Concat(lists.Map(j.valueNames(), j.Plan.Outward.Written.NameOf), members)
 	readsTopics := slices.ContainsFunc(j.Inputs, func(in plan.Input) bool { return !in.Staged })
 	expected := "a list of selected values: " + strings.Join(names, ", ")
-	j.order = new(plan.KeptOrder)
+	j.Order = new(plan.KeptOrder)
 	for _, item := range p.Items(m.Value, plan.KeepOrder, expected) {
 		name, ok := p.Text(item, plan.KeepOrder, expected)
 		switch i := slices.Index(names, name); {
@@ -42,18 +40,7 @@ func (p *parser) keepOrder(m strict.Pair) {
 		case i < 0:
 			p.Fail(item, expected, "%s: unknown name %q%s", plan.KeepOrder, strict.Shorten(name), strict.DidYouMean(name, names))
 		default:
-			j.order.By = append(j.order.By, i)
+			j.Order.By = append(j.Order.By, i)
 		}
 	}
-}
-
-// sortsByEvent reports whether the stage's rows go to topics in the order of their records. Sessions and a last stage's windows go by
-// their ends instead, and the rows of a ranking by their places.
-func (j *draft) sortsByEvent() bool {
-	hasOwnOrder := func(s *draft) bool {
-		ranks := func(a plan.Aggregate) bool { return a.Op.Spec().Gives == aggregate.List }
-		return s.Window.Kind == keyspace.Session || slices.ContainsFunc(s.Aggregates, ranks)
-	}
-	byRecord := j.selects != nil || j.Window.Kind == keyspace.Global
-	return j.order != nil && byRecord && j.givesEvents() && !slices.ContainsFunc(j.upstream(), hasOwnOrder)
 }

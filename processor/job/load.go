@@ -43,24 +43,24 @@ func loadLike(filename string, src []byte, p *plan.Plan) (*plan.Plan, error) {
 }
 
 func load(filename string, src []byte, t terms, f form) (*plan.Plan, error) {
-	j, err := parse(filename, src, t, f)
-	if err != nil {
+	p := newParser(filename, src, t)
+	if err := p.parse(src, f); err != nil {
 		return nil, err
 	}
-	return j.reviewed(filename), nil
+	job := p.finish()
+	p.job.review(filename, job)
+	return job, nil
 }
 
-// reviewed returns the job's plan, with all else that a node asks about its file.
-func (j *draft) reviewed(filename string) *plan.Plan {
-	p := j.bare()
+// review gives the job's plan all else that a node asks about its file. j is the last stage.
+func (j *draft) review(filename string, p *plan.Plan) {
 	p.Review = plan.Review{
-		Warnings:    j.warnings(),
+		Warnings:    j.warnings(p),
 		Consistency: j.consistencyWarnings(p),
-		Loop:        j.loop(),
+		Loop:        p.Loop(),
 		Unsaid:      j.requireTopics(filename),
 		Unfit:       j.requireFit(filename),
 		Split:       j.errorOf(filename, j.splitWindows()),
 	}
 	j.settleStored(p)
-	return p
 }

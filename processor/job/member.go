@@ -28,7 +28,7 @@ func (p *parser) choice(m strict.Pair, what string, allowed ...string) (s string
 // name reads the name of a job or a pipe.
 func (p *parser) name(root *yaml.Node, m map[string]strict.Pair, what string) {
 	if n, ok := p.Need(root, m, what, "name", strict.NameExpected); ok {
-		p.job.Name = p.Name(n, "name")
+		p.job.Plan.Name = p.Name(n, "name")
 	}
 }
 
@@ -66,12 +66,12 @@ func (p *parser) call(n *yaml.Node, m map[string]strict.Pair, what, expected str
 
 // nullRules reads what null means in the file's expressions.
 func (p *parser) nullRules(m strict.Pair) {
-	p.job.sqlNulls = p.choice(m, "nulls", "sql") == "sql"
-	p.expressions.SQLNulls = p.job.sqlNulls
+	p.job.Plan.SQLNulls = p.choice(m, "nulls", "sql") == "sql"
+	p.expressions.SQLNulls = p.job.Plan.SQLNulls
 	p.expressions.SQLNumbers = p.job.sqlNumbers()
 }
 
-func (j *draft) sqlNumbers() bool { return j.sqlNulls && !j.terms.stored.UntypedNumbers }
+func (j *draft) sqlNumbers() bool { return j.Plan.SQLNulls && !j.terms.stored.UntypedNumbers }
 
 // flag reads a member that is true, or not given.
 func (p *parser) flag(m strict.Pair, what string) bool {

@@ -48,10 +48,10 @@ func (p *parser) reserved(what, name string) string {
 	isValue := what != "key"
 	read := !p.stage.last || p.stage.joins // by another stage
 	switch {
-	case p.job.Pipe != nil:
-	case isValue && plan.IsBound(name) && (!p.job.sqlNulls || p.job.Fold != nil): // else it hides the bound
+	case p.job.Plan.Pipe != nil:
+	case isValue && plan.IsBound(name) && (!p.job.Plan.SQLNulls || p.job.Plan.Fold != nil): // else it hides the bound
 		return "as a member of every row is"
-	case isValue && slices.Contains(rowMembers, name) && p.job.Fold != nil:
+	case isValue && slices.Contains(rowMembers, name) && p.job.Plan.Fold != nil:
 		return "as a member of every row is"
 	case read && plan.IsBound(name), !p.stage.last && name == plan.Rank:
 		return "which is reserved for a field that the next stage receives"
@@ -68,7 +68,7 @@ func (p *parser) reserved(what, name string) string {
 // flat sinks still know them by their own names. m has the members of the file.
 func (p *parser) renameValues(m map[string]strict.Pair) sinks.Written {
 	j := p.job
-	if j.Fold != nil {
+	if j.Plan.Fold != nil {
 		return nil
 	}
 	needed := p.neededNames(m)
@@ -85,11 +85,11 @@ func (p *parser) renameValues(m map[string]strict.Pair) sinks.Written {
 		p.names[member], written[member] = p.names[*name], *name
 		*name = member
 	}
-	for i := range j.Aggregates {
-		rename(&j.Aggregates[i].Name)
+	for i := range j.windows.Aggregates {
+		rename(&j.windows.Aggregates[i].Name)
 	}
-	for i := range j.Derived {
-		rename(&j.Derived[i].Name)
+	for i := range j.windows.Derived {
+		rename(&j.windows.Derived[i].Name)
 	}
 	if j.selects != nil {
 		for i := range j.selects.Gives {
@@ -112,7 +112,7 @@ func (p *parser) neededNames(m map[string]strict.Pair) []string {
 	if p.stage.joins {
 		names = append(names, stageFields...)
 	}
-	if p.stage.joins || p.job.revises() {
+	if p.stage.joins || p.job.Plan.Revises() {
 		names = append(names, stagedMembers...)
 	}
 	if list := memberOf(m["emit"].Value, "sinks"); list != nil && slices.ContainsFunc(list.Content, hasRankColumns) {

@@ -88,9 +88,9 @@ func (p *parser) canOrder(at *yaml.Node, what string, sorted bool) bool {
 	return false
 }
 
-func (j *draft) hasOver() bool { return j.join() != nil && j.join().Over != nil }
+func (j *draft) hasOver() bool { return j.Join() != nil && j.Join().Over != nil }
 
-func (j *draft) hasOverByTime() bool { return j.hasOver() && !j.join().Over.Sorted() }
+func (j *draft) hasOverByTime() bool { return j.hasOver() && !j.Join().Over.Sorted() }
 
 var rankFunctions = map[string]plan.Ranks{"rank": plan.RankOfRow, "dense_rank": plan.RankOfPeers}
 

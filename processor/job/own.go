@@ -15,7 +15,7 @@ import (
 // ownOptions reads those of a source.
 func (p *parser) ownOptions(m map[string]strict.Pair, what string, in *plan.Input) {
 	if !in.Table {
-		in.TTL = p.job.ttl
+		in.TTL = p.job.Plan.TTL
 	}
 	if ttl := m["ttl"]; ttl.Given() {
 		p.sourceTTL(ttl, what+".ttl", in)
@@ -31,7 +31,7 @@ func (p *parser) ownOptions(m map[string]strict.Pair, what string, in *plan.Inpu
 		}
 	}
 	switch start, ok := p.start(m["start"]); {
-	case !ok || !m["start"].Given() || start == p.job.start:
+	case !ok || !m["start"].Given() || start == p.job.Plan.Start:
 	case start.Kind != plan.StartAt || in.Table:
 		p.Fail(m["start"].Value, "a time, in a source of events; or the same start at the top of the file", "%s.start differs from the job's start", what)
 	default:
@@ -42,14 +42,14 @@ func (p *parser) ownOptions(m map[string]strict.Pair, what string, in *plan.Inpu
 // sourceTTL reads how long the events of a source count. The job's horizon goes by its own ttl, which is the shortest.
 func (p *parser) sourceTTL(m strict.Pair, what string, in *plan.Input) {
 	switch {
-	case p.job.ttl == 0:
+	case p.job.Plan.TTL == 0:
 		p.Fail(m.Key, "the shortest ttl at the top of the file, and longer ones in their sources", "%s is given, but the job has no ttl", what)
 	case in.Table:
 		p.Fail(m.Key, "no ttl here", "%s would free nothing: a table's rows stay until they are deleted", what)
 	case m.Value.Value == "forever":
 		in.TTL = 0
 	default:
-		p.duration(&in.TTL, m, what+" (or forever)", p.job.ttl)
+		p.duration(&in.TTL, m, what+" (or forever)", p.job.Plan.TTL)
 	}
 }
 
@@ -60,41 +60,28 @@ func (p *parser) checkOwnOptions() {
 	}
 	j := p.job
 	global := j.Window.Kind == keyspace.Global
-	cutsOnce := j.join() == nil && (j.selects != nil || j.Window.Kind == keyspace.Tumbling)
+	cutsOnce := j.Join() == nil && (j.selects != nil || j.Window.Kind == keyspace.Tumbling)
 	for i, in := range j.Inputs {
 		source := p.stage.sources[i].node
 		switch {
 		case in.Staged || in.Table:
-		case in.TTL != j.ttl && !global:
+		case in.TTL != j.Plan.TTL && !global:
 			p.Fail(cmp.Or(memberOf(source, "ttl"), source), "the same ttl for all sources, or a job for each",
-				"the events of %s are in windows, and can't be kept for longer than the job's ttl of %s", in.Topic, strict.FormatDuration(j.ttl))
+				"the events of %s are in windows, and can't be kept for longer than the job's ttl of %s", in.Topic, strict.FormatDuration(j.Plan.TTL))
 		case in.TTL != j.Inputs[0].TTL && j.selects == nil:
 			p.Fail(cmp.Or(memberOf(source, "ttl"), source), "one ttl for them, or a stage for each", "the sources of one aggregation have different ttls")
-		case in.Start.Kind == plan.StartAt && (j.Fold != nil || !(global || cutsOnce)):
+		case in.Start.Kind == plan.StartAt && (j.Plan.Fold != nil || !(global || cutsOnce)):
 			p.Fail(memberOf(source, "start"), "the same start for the whole job",
 				"%s can't have a start of its own here, since its first windows would be incomplete", in.Topic)
-		case in.HasLateness && j.Fold != nil:
+		case in.HasLateness && j.Plan.Fold != nil:
 			p.Fail(memberOf(source, "allowed_lateness"), "no allowed_lateness", "no event of a fold is late")
 		}
 	}
 }
 
-// stageTTL is plan.Stage.TTL.
-func (j *draft) stageTTL() (least int64) {
-	if j.wiring.IsFed() || !j.readsEvents() {
-		return j.ttl
-	}
-	for _, in := range j.Inputs {
-		if in.TTL > 0 && (least == 0 || in.TTL < least) {
-			least = in.TTL
-		}
-	}
-	return least
-}
-
 // hasOwnTTLs reports whether the events of any source count for longer than the job's ttl.
 func (j *draft) hasOwnTTLs() bool {
-	return slices.ContainsFunc(j.Sources(), func(in plan.Input) bool { return !in.Table && in.TTL != j.ttl })
+	return slices.ContainsFunc(j.Sources(), func(in plan.Input) bool { return !in.Table && in.TTL != j.Plan.TTL })
 }
 
 // settleOwnLateness keeps all windows open for as long as any source may correct them. The other sources keep the job's lateness.
@@ -121,11 +108,4 @@ func (j *draft) longestLateness() int64 {
 		longest = max(longest, in.Lateness)
 	}
 	return longest
-}
-
-func (j *draft) setLateness(ms int64) {
-	j.Lateness = ms
-	if j.selects != nil {
-		j.selects.Lateness = ms
-	}
 }

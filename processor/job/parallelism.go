@@ -61,24 +61,14 @@ func (p *parser) parallelism(f strict.Pair) {
 		p.job.keepsShards = true
 	case f.Value.Value == "auto":
 	case f.Value.Value == "all":
-		p.job.parallelism = plan.AllShards
+		p.job.Plan.Parallelism = plan.AllShards
 	case f.Value.ShortTag() != "!!int":
 		p.Fail(f.Value, "auto, all or a number of shards", "parallelism is %s", strict.KindOf(f.Value))
 	default:
 		n, _ := p.Whole(f.Value, "parallelism", 1, plan.AllShards)
-		p.job.parallelism = int(n)
-		if why := p.job.needsAllShards(); why != "" {
+		p.job.Plan.Parallelism = int(n)
+		if why := p.job.Plan.NeedsAllShards(); why != "" {
 			p.Fail(f.Value, "no parallelism", "the job always runs on all shards, since %s", why)
 		}
 	}
-}
-
-func (j *draft) needsAllShards() string {
-	outline := plan.Plan{Pipe: j.Pipe, Fold: j.Fold, Emit: j.Emit, TTL: j.ttl, ForgetsDeletes: j.forgetsDeletes, Stages: make([]*plan.Stage, len(j.chain))}
-	return outline.NeedsAllShards()
-}
-
-// autoscales reports whether the job's parallelism is auto, as it is by default, and the job can be rescaled.
-func (j *draft) autoscales() bool {
-	return j.parallelism == 0 && !j.keepsShards && j.needsAllShards() == ""
 }

@@ -35,11 +35,10 @@ var (
 	eitherForm = form{jobForm.what, jobForm.members, (*parser).jobOrPipe}
 )
 
-// parse reads and checks a file, and returns its last stage.
-func parse(filename string, src []byte, t terms, f form) (*draft, error) {
-	p := newParser(filename, src, t)
+// parse reads and checks a file.
+func (p *parser) parse(src []byte, f form) error {
 	if root := p.Root(src, MaxFileBytes, f.what, f.members); root != nil {
-		if t.migrates() {
+		if t := p.job.terms; t.migrates() {
 			migrate.Job(root, t.pins)
 			if p.sourceMap != nil {
 				migrate.Script(root, p.sourceMap.Dialect, p.sourceMap.SQL)
@@ -51,23 +50,17 @@ func parse(filename string, src []byte, t terms, f form) (*draft, error) {
 		p.checkEdition(root)
 		f.read(p, root)
 	}
-	if len(p.Errs) > 0 {
-		p.withoutCuts()
-		if p.sourceMap == nil {
-			p.NoteSpaces()
-		}
-		return nil, p.sourceMap.Errors(p.Errs)
+	if len(p.Errs) == 0 {
+		return nil
 	}
-	p.job.noteDocuments()
-	p.job.makeRoom()
-	for _, s := range p.job.Stages() {
-		s.noteChangeValues()
+	p.withoutCuts()
+	if p.sourceMap == nil {
+		p.NoteSpaces()
 	}
-	p.share()
-	return p.job, nil
+	return p.sourceMap.Errors(p.Errs)
 }
 
-// parser fills a draft from the nodes of a file.
+// parser fills a plan from the nodes of a file.
 type parser struct {
 	strict.Reader
 	job   *draft // the stage that is being read; in the end the last
@@ -89,11 +82,13 @@ type parser struct {
 	chosen  plan.Emit // has the early of each outlet so far, also where it is the default
 	schemas schemaFiles
 
-	consistency
+	*consistency // that of the document
 }
 
 func newParser(filename string, src []byte, t terms) *parser {
-	return &parser{Reader: strict.Reader{File: filename}, job: &draft{File: src, terms: t, sourcesAt: make(map[int]position)}, names: make(map[string]taken),
+	d := &document{terms: t}
+	first := d.addStage(&plan.Plan{File: src, Stored: t.stored})
+	return &parser{Reader: strict.Reader{File: filename}, job: first, names: make(map[string]taken), consistency: &d.consistency,
 		expressions: expr.Checker{IsAggregate: isAggregate}, sourceMap: sourcemap.Of(src)}
 }
 
@@ -108,9 +103,9 @@ func (p *parser) root(root *yaml.Node) {
 	}
 	p.name(root, m, "the job")
 	p.nullRules(m["nulls"])
-	p.job.start, _ = p.start(m["start"])
+	p.job.Plan.Start, _ = p.start(m["start"])
 	p.schemaTexts(m["schemas"])
-	p.duration(&p.job.ttl, m["ttl"], "ttl", minTTL)
+	p.duration(&p.job.Plan.TTL, m["ttl"], "ttl", minTTL)
 	p.readConsistency(m)
 	p.stages(root, m)
 	p.columnTypes(m)
@@ -145,7 +140,7 @@ func listed(names []string) string {
 // rowScope returns the scope of the key's members and the aggregates.
 func (p *parser) rowScope() *scope {
 	s := &scope{what: "the row", types: make(map[string]expr.Type), slots: make(map[string]int), digits: p.job.readsDigits()}
-	for i, name := range p.job.KeyNames {
+	for i, name := range p.job.Key {
 		s.add(name, expr.Any, p.untypedKey(i))
 		s.know(p.keyNumbers(i))
 		if in := p.job.Inputs; len(in) == 1 && i < len(in[0].Key) && in[0].Key[i] != nil {
@@ -153,8 +148,8 @@ func (p *parser) rowScope() *scope {
 		}
 		s.knowTime(p.keyIsTime(i))
 	}
-	results := (&plan.Windows{Aggregates: p.job.Aggregates, SQLNumbers: p.expressions.SQLNumbers}).AllColumns()
-	for i, a := range p.job.Aggregates {
+	results := (&plan.Windows{Aggregates: p.job.windows.Aggregates, SQLNumbers: p.expressions.SQLNumbers}).AllColumns()
+	for i, a := range p.job.windows.Aggregates {
 		s.add(a.Name, resultType(a), p.untypedResult(a))
 		s.know(plan.ResultNumbers(a))
 		p.keepType(s, results[i])
@@ -163,7 +158,7 @@ func (p *parser) rowScope() *scope {
 	for _, name := range p.wrong {
 		s.add(name, expr.Any|expr.List, nil) // what went wrong there is told already, here as below
 	}
-	if len(p.job.Inputs) == 0 || len(p.job.Aggregates) == 0 {
+	if len(p.job.Inputs) == 0 || len(p.job.windows.Aggregates) == 0 {
 		s.unknown = true
 	}
 	return s
@@ -181,7 +176,7 @@ func (p *parser) keepType(s *scope, c plan.RowColumn) {
 
 // derive reads derive and having, over the key's members, the aggregates, and the derived values before.
 func (p *parser) derive(m map[string]strict.Pair) {
-	p.job.clamps = plan.Clamps(p.job.Aggregates)
+	p.job.windows.Clamps = plan.Clamps(p.job.windows.Aggregates)
 	s := p.rowScope()
 	if d := m["derive"]; d.Given() {
 		for i, member := range p.Pairs(d.Value, "derive", `a mapping such as {ratio: "a / b"}`) {
@@ -193,7 +188,7 @@ func (p *parser) derive(m map[string]strict.Pair) {
 			claimed := p.claim(member.Key, "derived value", name)
 			prog := p.expression(member.Value, p.stage.prefix+"derive."+name, s, expr.Any|expr.List)
 			if claimed {
-				p.job.Derived = append(p.job.Derived, plan.Derived{Name: name, Program: prog})
+				p.job.windows.Derived = append(p.job.windows.Derived, plan.Derived{Name: name, Program: prog})
 				if prog == nil {
 					s.add(name, expr.Any|expr.List, nil)
 				} else {
@@ -206,7 +201,7 @@ func (p *parser) derive(m map[string]strict.Pair) {
 		}
 	}
 	if h := m["having"]; h.Given() {
-		p.job.Having = p.expression(h.Value, p.stage.prefix+"having", s, expr.Bool)
+		p.job.windows.Having = p.expression(h.Value, p.stage.prefix+"having", s, expr.Bool)
 	}
 }
 
@@ -248,7 +243,7 @@ func (p *parser) untypedResult(a plan.Aggregate) *crdt.Notation {
 }
 
 func (p *parser) partial(n *yaml.Node) {
-	e := &p.job.Emit
+	e := &p.job.Plan.Emit
 	switch {
 	case n.Kind == yaml.ScalarNode && n.Value == "auto":
 		e.Partial, e.Auto, e.PartialAfter = true, true, timing.AutoPartial.Milliseconds()
@@ -261,7 +256,7 @@ func (p *parser) partial(n *yaml.Node) {
 
 func (p *parser) emit(n *yaml.Node) {
 	m := p.Fields(n, "emit", "from", "unreachable", "sinks")
-	e := &p.job.Emit
+	e := &p.job.Plan.Emit
 	e.EveryRegion = p.everyRegion(m["from"])
 	if u := m["unreachable"]; u.Given() {
 		expected := p.sourceMap.Either("wait, or {partial: 5s}", "emit.unreachable = 'wait', or emit.unreachable.partial = '5s'")

@@ -91,7 +91,7 @@ func (t terms) beforeRaise() bool { return t.pins[migrate.BeforeRaise] > 0 }
 // settleStored completes the Stored and the pins of the job's plan.
 func (j *draft) settleStored(p *plan.Plan) {
 	p.Review.Begins = j.terms.begins()
-	mayGetTopics := len(p.Emit.Topics()) == 0 && j.sqlNulls && !p.Scope.Regional && (j.awaitsSinks() || !p.Review.Begins)
+	mayGetTopics := len(p.Emit.Topics()) == 0 && j.Plan.SQLNulls && !p.Scope.Regional && (j.awaitsSinks() || !p.Review.Begins)
 	p.Stored.FixedEpoch = (p.Review.Begins || p.Stored.FixedEpoch) && (p.SendsBeside(p.Emit.TopicOutlet()) || mayGetTopics)
 	if !p.Review.Begins {
 		p.Review.Pins = maps.Clone(j.terms.pins)
@@ -101,8 +101,8 @@ func (j *draft) settleStored(p *plan.Plan) {
 		return
 	}
 
-	p.Stored.SourceOrder = j.bySource
-	p.Stored.KeepsDeletes = !p.ForgetsDeletes && slices.ContainsFunc(j.Stages(), readsTable)
+	p.Stored.SourceOrder = j.BySource
+	p.Stored.KeepsDeletes = !p.ForgetsDeletes && slices.ContainsFunc(p.Stages, (*plan.Stage).ReadsTable)
 	p.Review.Pins = map[string]uint16{plan.FilePin: 1}
 	for _, name := range p.Stored.Names() {
 		p.Review.Pins[name] = 1

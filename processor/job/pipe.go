@@ -60,11 +60,12 @@ func (p *parser) pipe(root *yaml.Node) {
 		return
 	}
 	j := p.job
-	j.Pipe, j.Window.Kind = new(plan.Pipe), keyspace.Global
+	j.Plan.Pipe = new(plan.Pipe)
+	j.Body, j.Window.Kind = j.Plan.Pipe, keyspace.Global
 	p.name(root, m, "the pipe")
 	p.regionScope(m)
 	if p.sourceMap != nil {
-		_, j.reads = migrate.Types(p.sourceMap.Former)
+		_, j.Plan.Reads = migrate.Types(p.sourceMap.Former)
 	}
 	p.reads(m[readsMember])
 	p.stage.selects = m["select"].Given()
@@ -72,7 +73,7 @@ func (p *parser) pipe(root *yaml.Node) {
 		p.without(m, "a pipe without select", "nulls with select only", "nulls")
 	}
 	p.nullRules(m["nulls"])
-	j.Pipe.Resume = p.choice(m["lost_cursor"], "lost_cursor", "wait", "resume") == "resume"
+	j.Plan.Pipe.Resume = p.choice(m["lost_cursor"], "lost_cursor", "wait", "resume") == "resume"
 	in := plan.Input{MaxFuture: plan.NoMaxFuture, MaxPast: plan.NoMaxFuture, IdleAfter: defaultIdleAfter}
 	if p.flag(m["copy"], "copy") {
 		p.copyingPipe(root, m, in)
@@ -92,11 +93,11 @@ func (p *parser) pipe(root *yaml.Node) {
 		p.kept(k.Value, s, &in)
 	}
 	if n, ok := p.Need(root, m, "the pipe", "to", "such as {topic: payments-scored}"); ok {
-		j.Pipe.To = p.pipeOutput(n, "to", in.Topic)
+		j.Plan.Pipe.To = p.pipeOutput(n, "to", in.Topic)
 	}
 	if o := m["side_outputs"]; o.Given() {
 		if x := p.Fields(o.Value, "side_outputs", "invalid")["invalid"]; x.Given() {
-			j.SideOutputs.Invalid = p.pipeOutput(x.Value, "side_outputs.invalid", in.Topic, j.Pipe.To)
+			j.Plan.SideOutputs.Invalid = p.pipeOutput(x.Value, "side_outputs.invalid", in.Topic, j.Plan.Pipe.To)
 		}
 	}
 	in.Fields = s.fields
@@ -200,7 +201,7 @@ func (p *parser) kept(n *yaml.Node, s *scope, in *plan.Input) {
 			p.Fail(item, "the name of a field", "%q is not a field name", strict.Shorten(name))
 		case in.Process != nil && slices.ContainsFunc(in.Process.Gives, func(c plan.Column) bool { return c.Name == path[0] }):
 			p.Fail(item, "each name of a row once", "keep has %q, and the function gives %s", strict.Shorten(name), path[0])
-		case !addKept(&p.job.Pipe.Keep, path, field):
+		case !addKept(&p.job.Plan.Pipe.Keep, path, field):
 			p.Fail(item, "each field once", "keep already has %q, or a field that contains it or is nested in it", strict.Shorten(name))
 		}
 	}

@@ -37,7 +37,7 @@ func (p *parser) process(m strict.Pair, what string, s *scope, in *plan.Input) *
 	if n.Kind != yaml.MappingNode {
 		return s
 	}
-	f := &plan.Process{Recorded: p.job.Pipe != nil}
+	f := &plan.Process{Recorded: p.job.Plan.Pipe != nil}
 	in.Process = f
 	f.Processor, f.Function, f.Version = p.call(n, fields, what, callExpected)
 	if t, ok := p.Need(n, fields, what, "takes", takesExpected); ok {

@@ -22,7 +22,7 @@ func (p *parser) processingTime(m strict.Pair, what string, s *scope, in *plan.I
 
 // defaultsToProcessingTime reports whether an input's time is the log's timestamp, and serves only to order its records.
 func (j *draft) defaultsToProcessingTime(in plan.Input) bool {
-	rows := j.Last().properties
+	rows := j.Last().Properties
 	return rows.UsesOrder && !rows.UsesEventTime && plan.TimedByLog(&in) && !in.Table && in.Bound == 0 && !in.SaysProcessingTime
 }
 

@@ -15,7 +15,7 @@ import (
 
 // settleRecord sets how an input reads its records, once its aggregates are known.
 func (p *parser) settleRecord(in *plan.Input) {
-	stored, aggregates := p.job.terms.stored, p.job.Aggregates[in.FirstAggregate:]
+	stored, aggregates := p.job.terms.stored, p.job.windows.Aggregates[in.FirstAggregate:]
 	in.CountsItems = countsOnly(in)
 	in.Time.Integers = hasTimeInDigits(*in)
 	in.FollowsSweeps = !stored.UntaggedRows && in.Envelope == plan.JobRows
@@ -65,7 +65,7 @@ func needsRowOrder(in *plan.Input, aggregates []plan.Aggregate) bool {
 
 // readsDigits reports whether the job has a source whose texts may be Debezium's decimals.
 func (j *draft) readsDigits() bool {
-	return slices.ContainsFunc(j.upstream(), func(s *draft) bool {
+	return slices.ContainsFunc(j.Upstream(), func(s *plan.Stage) bool {
 		return slices.ContainsFunc(s.Inputs, func(in plan.Input) bool { return plan.HasImages(in.Envelope) })
 	})
 }

@@ -16,12 +16,12 @@ const regionalRows = "regional-rows"
 // regionScope reads scope and regions.
 func (p *parser) regionScope(m map[string]strict.Pair) {
 	j := p.job
-	j.where.Regional = p.choice(m["scope"], "scope", "global", "region") == "region"
+	j.Plan.Scope.Regional = p.choice(m["scope"], "scope", "global", "region") == "region"
 	regional := p.sourceMap.Either("scope: region", "scope = 'region'")
 	switch {
-	case !j.where.Regional && m["regions"].Given():
+	case !j.Plan.Scope.Regional && m["regions"].Given():
 		p.Fail(m["regions"].Key, regional+" beside it", "regions is given, but a global job runs in all of them")
-	case !j.where.Regional:
+	case !j.Plan.Scope.Regional:
 	case m["fold"].Given():
 		p.Fail(m["scope"].Key, "windows, a select or a pipe", "a fold can't have %s: every region stores its state, for failover", regional)
 	case m["regions"].Given():
@@ -51,14 +51,14 @@ func (p *parser) regions(m strict.Pair) {
 		}
 	}
 	slices.Sort(regions)
-	p.job.where.Regions = regions
+	p.job.Plan.Scope.Regions = regions
 }
 
 // everyRegion reads emit.from.
 func (p *parser) everyRegion(from strict.Pair) bool {
 	said := p.choice(from, "emit.from", fromOwner, fromEveryRegion)
-	if said == fromOwner && p.job.where.Regional {
+	if said == fromOwner && p.job.Plan.Scope.Regional {
 		p.Fail(from.Value, "no emit.from", "emit.from is owner, but each region emits its own rows of a regional job")
 	}
-	return said == fromEveryRegion || p.job.where.Regional
+	return said == fromEveryRegion || p.job.Plan.Scope.Regional
 }

@@ -25,9 +25,9 @@ func (p *parser) horizons(m map[string]strict.Pair) {
 		j.Lateness, ok = p.Duration(l.Value, "allowed_lateness", 0)
 		j.saysLateness = true
 	}
-	if p.retention(m["retention"]) && ok && j.Retention < j.Lateness {
+	if p.retention(m["retention"]) && ok && j.Plan.Retention < j.Lateness {
 		p.Fail(m["retention"].Value, "a retention of at least "+strict.FormatDuration(j.Lateness), "retention %s is less than allowed_lateness %s",
-			strict.FormatDuration(j.Retention), strict.FormatDuration(j.Lateness))
+			strict.FormatDuration(j.Plan.Retention), strict.FormatDuration(j.Lateness))
 	}
 	p.maxSession(m["max_session"])
 }
@@ -36,19 +36,19 @@ func (p *parser) horizons(m map[string]strict.Pair) {
 func (p *parser) retention(m strict.Pair) (ok bool) {
 	j, grows := p.job, p.job.growsForever()
 	byClock := slices.ContainsFunc(j.Stages(), (*draft).expires)
-	j.Retention = plan.Forever
+	j.Plan.Retention = plan.Forever
 	switch {
-	case !m.Given(), j.ttl > 0, m.Value.Value == "forever":
+	case !m.Given(), j.Plan.TTL > 0, m.Value.Value == "forever":
 	case m.Value.Value == plan.ForDelivery:
 		j.saysDelivery = true
 		if grows == "" && !byClock && j.Window.Kind != keyspace.Global {
-			j.Retention = j.deliveryNeeds()
+			j.Plan.Retention = j.deliveryNeeds()
 		}
 	case byClock:
 		p.Fail(m.Value, "no retention, or forever", "retention is %s, but the clock decides how long the job keeps its events", m.Value.Value)
 		return false
 	default:
-		j.Retention, ok = p.Duration(m.Value, "retention", 0)
+		j.Plan.Retention, ok = p.Duration(m.Value, "retention", 0)
 		if ok && grows != "" {
 			p.Fail(m.Value, "forever; or windows that end"+orTTL, "retention is %s, but %s", m.Value.Value, grows)
 		}
@@ -59,7 +59,7 @@ func (p *parser) retention(m strict.Pair) (ok bool) {
 
 // deliveryNeeds returns the retention of a job whose windows only its sinks need.
 func (j *draft) deliveryNeeds() int64 {
-	if j.properties.Stateless {
+	if j.Properties.Stateless {
 		return max(statelessDelivery, j.Lateness)
 	}
 	return max(statefulDelivery, j.longestLateness())
@@ -73,7 +73,7 @@ func (p *parser) maxSession(m strict.Pair) {
 			w = s.Window
 		}
 	}
-	j.MaxSession = longestSession
+	j.Plan.MaxSession = longestSession
 	if !m.Given() {
 		if w.Kind == keyspace.Session && j.First() != j {
 			j.keepWholeSessions()
@@ -81,28 +81,28 @@ func (p *parser) maxSession(m strict.Pair) {
 		return
 	}
 	var ok bool
-	j.MaxSession, ok = p.Duration(m.Value, "max_session", 1)
+	j.Plan.MaxSession, ok = p.Duration(m.Value, "max_session", 1)
 	switch {
 	case w.Kind == 0: // its mistake is told already
 	case w.Kind != keyspace.Session:
 		p.Fail(m.Key, "max_session with {session: ...} only", "the window has no \"max_session\"")
-	case ok && j.MaxSession < w.Size && !j.terms.migrates(): // a converted file has its retention there
-		p.Fail(m.Value, "at least "+strict.FormatDuration(w.Size), "max_session %s is less than the gap", strict.FormatDuration(j.MaxSession))
+	case ok && j.Plan.MaxSession < w.Size && !j.terms.migrates(): // a converted file has its retention there
+		p.Fail(m.Value, "at least "+strict.FormatDuration(w.Size), "max_session %s is less than the gap", strict.FormatDuration(j.Plan.MaxSession))
 	}
 }
 
 // keepWholeSessions lifts the retention of a job in which a stage reads sessions of any length. Any of its windows may need the oldest record.
 func (j *draft) keepWholeSessions() {
-	if j.Retention != plan.Forever && !j.saysDelivery {
+	if j.Plan.Retention != plan.Forever && !j.saysDelivery {
 		j.idleRetention = []string{"retention frees nothing here: a stage reads sessions, which may be of any length. max_session leaves out longer ones"}
 	}
-	j.Retention = plan.Forever
+	j.Plan.Retention = plan.Forever
 }
 
 // keepsRecords reports whether a stage has a slot for each record of a topic that is no table, and the clock deletes none.
 func (j *draft) keepsRecords() bool {
 	return slices.ContainsFunc(j.Stages(), func(s *draft) bool {
-		return !s.expires() && (plan.HasUnique(s.Inputs) || (s.selects != nil && s.readsEvents()))
+		return !s.expires() && (plan.HasUnique(s.Inputs) || (s.selects != nil && s.ReadsEvents()))
 	})
 }
 

@@ -13,6 +13,7 @@ func (j *draft) valueNames() []string {
 	if j.selects != nil {
 		return lists.Map(j.selects.Gives, func(c plan.RowColumn) string { return c.Name })
 	}
-	all := append(lists.Map(j.Aggregates, func(a plan.Aggregate) string { return a.Name }), lists.Map(j.Derived, func(d plan.Derived) string { return d.Name })...)
-	return plan.Shown(j.show, all)
+	aggregates := lists.Map(j.windows.Aggregates, func(a plan.Aggregate) string { return a.Name })
+	derived := lists.Map(j.windows.Derived, func(d plan.Derived) string { return d.Name })
+	return plan.Shown(j.windows.Show, append(aggregates, derived...))
 }

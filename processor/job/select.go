@@ -17,7 +17,8 @@ const selectExpected = `names and expressions such as {id: order_id, net: "price
 // selection reads select, and the join that it may be over.
 func (p *parser) selection(n *yaml.Node, m map[string]strict.Pair) {
 	b := new(plan.Select)
-	p.job.selects, p.job.KeyNames = b, append(p.job.KeyNames, plan.RowMember)
+	p.job.selectBy(b)
+	p.job.Key = append(p.job.Key, plan.RowMember)
 	if p.stage.unites {
 		p.union(m["select"], b)
 		return
@@ -37,7 +38,7 @@ func (p *parser) selection(n *yaml.Node, m map[string]strict.Pair) {
 // selected reads the members of select.
 func (p *parser) selected(n *yaml.Node, s *scope) (values []*expr.Program, columns []plan.RowColumn) {
 	what := p.stage.prefix + "select"
-	if n.Kind == yaml.MappingNode && len(n.Content) == 0 && p.job.Pipe != nil {
+	if n.Kind == yaml.MappingNode && len(n.Content) == 0 && p.job.Plan.Pipe != nil {
 		p.Fail(n, selectExpected, "%s is empty", what)
 	}
 	for i, member := range p.Pairs(n, what, selectExpected) {
@@ -57,7 +58,7 @@ func (p *parser) selected(n *yaml.Node, s *scope) (values []*expr.Program, colum
 // pipeSelect reads the select of a pipe.
 func (p *parser) pipeSelect(m map[string]strict.Pair, s *scope) {
 	p.without(m, "a pipe with select", "either select, or process and keep", "process", "keep")
-	p.job.Pipe.Select, p.job.Pipe.Gives = p.selected(m["select"].Value, s)
+	p.job.Plan.Pipe.Select, p.job.Plan.Pipe.Gives = p.selected(m["select"].Value, s)
 }
 
 // hiddenStage adds the stage that keeps the rows of a last join, with the same key and values. at is the join.
@@ -68,19 +69,20 @@ func (p *parser) hiddenStage(at *yaml.Node) {
 	joined := p.job
 	p.nextStage()
 	p.stage.last, p.stage.selects = true, true
-	s, _ := p.addEdge(joined.number, 0)
+	s, _ := p.addEdge(joined.Number, 0)
 	s.digits = false // it only copies
 	column := func(name string) *expr.Program {
 		prog, _ := expr.Named([]string{name}, s.forExpressions())
 		return prog
 	}
-	keys := joined.KeyNames[:len(joined.KeyNames)-1]
+	keys := joined.Key[:len(joined.Key)-1]
 	p.addInput(at, plan.Input{Staged: true, MaxFuture: plan.NoMaxFuture, MaxPast: plan.NoMaxFuture, Key: lists.Map(keys, column), Keyless: len(keys) == 0}, s, s)
 	j := p.job
-	j.KeyNames, j.selects = joined.KeyNames, &plan.Select{Kept: [][]*expr.Program{lists.Map(joined.valueNames(), column)}, Gives: joined.selects.Gives}
+	j.Key = joined.Key
+	j.selectBy(&plan.Select{Kept: [][]*expr.Program{lists.Map(joined.valueNames(), column)}, Gives: joined.selects.Gives})
 	j.Window = p.passedWindow(joined)
-	j.inherits = true
+	j.Inherits = true
 	j.Trigger = joined.Trigger
-	j.prompted, j.eachChange = joined.prompted, joined.eachChange
+	j.prompted, j.EachChange = joined.prompted, joined.EachChange
 	p.closeInputs()
 }

@@ -11,7 +11,7 @@ func (p *parser) show(m strict.Pair) {
 	if !m.Given() {
 		return
 	}
-	if p.job.Fold != nil {
+	if p.job.Plan.Fold != nil {
 		p.Fail(m.Key, "show with a window only", "a fold has no \"show\"")
 		return
 	}
@@ -30,5 +30,5 @@ func (p *parser) show(m strict.Pair) {
 			show = append(show, i)
 		}
 	}
-	p.job.show = show
+	p.job.windows.Show = show
 }

@@ -15,5 +15,5 @@ func (p *parser) sideOutputs(n *yaml.Node) {
 		}
 		return p.writtenTopic(s.Value, p.Fields(s.Value, what, "topic"), what)
 	}
-	p.job.SideOutputs = plan.SideOutputs{Filtered: topic("filtered"), Late: topic("late"), Implausible: topic("implausible"), Invalid: topic("invalid")}
+	p.job.Plan.SideOutputs = plan.SideOutputs{Filtered: topic("filtered"), Late: topic("late"), Implausible: topic("implausible"), Invalid: topic("invalid")}
 }

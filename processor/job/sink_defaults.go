@@ -1,10 +1,6 @@
 package job
 
-import (
-	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/sinks"
-	"github.com/watershed-db/watershed/processor/plan"
-)
+import "github.com/watershed-db/watershed/internal/sinks"
 
 // This file chooses the options that a sink leaves out.
 
@@ -37,7 +33,7 @@ func (p *parser) withForm(item sinkItem) sinkItem {
 	if !p.accepts(item) {
 		return item
 	}
-	if item.option("form") == "" && !p.job.where.Regional {
+	if item.option("form") == "" && !p.job.Plan.Scope.Regional {
 		for _, form := range []string{"upsert", "append", sinks.RowsForm} {
 			formed := p.withCorrections(item.with("form", form))
 			if p.accepts(formed) && (form != "append" || formed.option("corrections") == "reject") {
@@ -52,9 +48,9 @@ func (p *parser) withCorrections(item sinkItem) sinkItem {
 	if item.option("form") != "append" || item.option("corrections") != "" {
 		return item
 	}
-	rows := plan.PropertiesOf(lists.Map(p.job.Stages(), (*draft).stage))[p.job.number]
+	rows := p.job.Properties
 	early := item.early.Given() && isTrue(item.early.Value)
-	once := !early && rows.SentOnce(p.job.Emit.Partial && !item.unreachable.Given())
+	once := !early && rows.SentOnce(p.job.Plan.Emit.Partial && !item.unreachable.Given())
 	for _, value := range []string{"reject", "append"} {
 		if chosen := item.with("corrections", value); (once || value != "reject") && p.accepts(chosen) {
 			return chosen

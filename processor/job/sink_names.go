@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // requireFit checks what a new job must satisfy, and a running one need not: it has no splitWindows, and its sinks can take its names and
@@ -58,10 +59,9 @@ func (p *parser) writtenTopic(n *yaml.Node, m map[string]strict.Pair, what strin
 }
 
 // nameWarnings lists the names that a target takes, and that some of its readers can't tell apart.
-func (j *draft) nameWarnings() (list []string) {
-	for _, s := range j.Emit.Sinks {
+func (j *draft) nameWarnings(whole *plan.Plan) (list []string) {
+	for _, s := range j.Plan.Emit.Sinks {
 		described := j.forSinks()
-		whole := j.bare()
 		_, addressed := whole.Address()
 		described.Changes = whole.Last().Updating
 		described.Opaque = !addressed

@@ -73,7 +73,7 @@ func (p *parser) sinks(n *yaml.Node, saysFrom bool) {
 	for _, item := range items {
 		p.sink(item)
 	}
-	plan.WaitForAppends(&p.job.Emit)
+	plan.WaitForAppends(&p.job.Plan.Emit)
 }
 
 // sinkItems returns a sink for each kind that an item names. Only one is valid.
@@ -100,7 +100,7 @@ func (p *parser) sink(item sinkItem) {
 	if s == nil {
 		return
 	}
-	p.job.Emit.Sinks = append(p.job.Emit.Sinks, s)
+	p.job.Plan.Emit.Sinks = append(p.job.Plan.Emit.Sinks, s)
 	p.early(item.early, item.node, item.path("early"), s)
 	p.sinkWriters(item, s)
 	p.sinkWaits(item, s)
@@ -117,9 +117,9 @@ func (p *parser) parseSink(item sinkItem) sinks.Sink {
 		p.Fail(n, "another name for it, or a sink with a form", "%s is computed here, and sinks get the %[1]s of each row's own window", bound)
 	case len(s.Target()) > maxTarget:
 		p.Fail(n, fmt.Sprintf("at most %d bytes", maxTarget), "the target of %s has a name of %d bytes", what, len(s.Target()))
-	case !item.kind.SharesOutlet && slices.Contains(p.job.Emit.Outlets(), sinks.OutletOf(s)):
+	case !item.kind.SharesOutlet && slices.Contains(p.job.Plan.Emit.Outlets(), sinks.OutletOf(s)):
 		p.Fail(n, "each target once", "%s writes to %s, as an earlier sink does", what, sinks.OutletOf(s))
-	case slices.ContainsFunc(p.job.Emit.Sinks, func(other sinks.Sink) bool { return other.Kind() == s.Kind() && other.Target() == s.Target() }):
+	case slices.ContainsFunc(p.job.Plan.Emit.Sinks, func(other sinks.Sink) bool { return other.Kind() == s.Kind() && other.Target() == s.Target() }):
 		p.unfit(n, "each topic once", "%s writes to topic %s, as an earlier sink does, so it would get every row twice", what, s.Target())
 		return s // a job that runs so must still load
 	default:
@@ -138,21 +138,21 @@ var boundsOf = map[keyspace.WindowKind][][]string{
 
 // forSinks returns what a kind of sink may know of the job, without Columns and EveryRegion.
 func (j *draft) forSinks() *sinks.Job {
-	s := &sinks.Job{Name: j.Name, Keys: j.publicKey(), Values: j.valueNames(), Members: rowMembers, Staged: j.revises(),
+	s := &sinks.Job{Name: j.Plan.Name, Keys: j.publicKey(), Values: j.valueNames(), Members: rowMembers, Staged: j.Plan.Revises(),
 		Sources: lists.Map(j.Sources(), func(in plan.Input) string { return in.Topic }), RowInNames: j.terms.stored.RowInNames, HashedKeys: j.terms.stored.HashedKeys}
-	s.Selects = len(j.Inputs) > 0 && len(j.KeyNames) > len(j.Inputs[0].Key)
-	s.Expires = j.ttl > 0
-	s.Written = j.outward.Written
-	s.TextJSON = j.outward.JSONColumns == sinks.JSONAsText
+	s.Selects = len(j.Inputs) > 0 && len(j.Key) > len(j.Inputs[0].Key)
+	s.Expires = j.Plan.TTL > 0
+	s.Written = j.Plan.Outward.Written
+	s.TextJSON = j.Plan.Outward.JSONColumns == sinks.JSONAsText
 	if j.hidesMembers() {
-		s.Hidden = j.outward.Hidden
+		s.Hidden = j.Plan.Outward.Hidden
 	}
 	s.Bounds = boundsOf[j.Window.Kind]
 	if s.Staged {
 		s.Members = slices.Concat(rowMembers, stagedMembers)
 	}
-	if j.Fold != nil {
-		s.Values, s.Members = lists.Map(j.Fold.Gives, func(c plan.Column) string { return c.Name }), foldRowMembers
+	if j.Plan.Fold != nil {
+		s.Values, s.Members = lists.Map(j.Plan.Fold.Gives, func(c plan.Column) string { return c.Name }), foldRowMembers
 	}
 	return s
 }

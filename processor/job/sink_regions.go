@@ -19,10 +19,10 @@ func (p *parser) topicWriters(topics []sinkItem, jobSaysFrom bool) {
 	j := p.job
 	switch first, said := lists.Find(topics, func(i sinkItem) bool { return i.from.Given() }); {
 	case said:
-		plan.ChooseFrom(&j.Emit, sinks.KafkaKind, p.fromEveryRegion(first))
-	case len(topics) == 0 || jobSaysFrom || j.where.Regional || j.Fold != nil:
+		plan.ChooseFrom(&j.Plan.Emit, sinks.KafkaKind, p.fromEveryRegion(first))
+	case len(topics) == 0 || jobSaysFrom || j.Plan.Scope.Regional || j.Plan.Fold != nil:
 	default:
-		plan.ChooseFrom(&j.Emit, sinks.KafkaKind, true)
+		plan.ChooseFrom(&j.Plan.Emit, sinks.KafkaKind, true)
 	}
 }
 
@@ -32,9 +32,9 @@ func (p *parser) fromEveryRegion(item sinkItem) bool {
 	case item.from.Given():
 		return item.from.Value.Value == fromEveryRegion
 	case item.kind.Name == sinks.KafkaKind:
-		return p.job.Emit.FromEveryRegion(sinks.KafkaKind)
+		return p.job.Plan.Emit.FromEveryRegion(sinks.KafkaKind)
 	}
-	return p.job.Emit.EveryRegion
+	return p.job.Plan.Emit.EveryRegion
 }
 
 // appendsToTable reports whether a sink appends to a target that regions share, unlike a topic.
@@ -44,14 +44,14 @@ func appendsToTable(s sinks.Sink) bool { return sinks.Appends(s) && sinks.Traits
 func (p *parser) sinkWriters(item sinkItem, s sinks.Sink) {
 	j, what, at := p.job, item.path("from"), item.from.Value
 	switch from := p.choice(item.from, what, fromOwner, fromEveryRegion); {
-	case from == "" && appendsToTable(s) && !j.where.Regional: // whatever emit.from says for the sake of topics
-		plan.ChooseFrom(&j.Emit, sinks.OutletOf(s), false)
+	case from == "" && appendsToTable(s) && !j.Plan.Scope.Regional: // whatever emit.from says for the sake of topics
+		plan.ChooseFrom(&j.Plan.Emit, sinks.OutletOf(s), false)
 	case from == "":
-	case from == fromOwner && j.where.Regional:
+	case from == fromOwner && j.Plan.Scope.Regional:
 		p.Fail(at, "no from", "%s is owner, but each region emits its own rows of a regional job", what)
-	case from == fromEveryRegion && j.Fold != nil:
+	case from == fromEveryRegion && j.Plan.Fold != nil:
 		p.Fail(at, fromOwner, "%s is every-region, but the rows of a fold are emitted only by the owner region", what)
-	case !plan.ChooseFrom(&j.Emit, sinks.OutletOf(s), from == fromEveryRegion):
+	case !plan.ChooseFrom(&j.Plan.Emit, sinks.OutletOf(s), from == fromEveryRegion):
 		p.Fail(at, "the same from in all of them, or a job for each", "the job's %s sinks differ in from, and are written in one transaction", s.Kind())
 	}
 }
@@ -59,10 +59,10 @@ func (p *parser) sinkWriters(item sinkItem, s sinks.Sink) {
 // sinkWaits reads a sink's unreachable. The default yields to emit.unreachable.
 func (p *parser) sinkWaits(item sinkItem, s sinks.Sink) {
 	const wait = "wait"
-	e, what := &p.job.Emit, item.path("unreachable")
+	e, what := &p.job.Plan.Emit, item.path("unreachable")
 	byDefault := sinks.Appends(s) && !e.Partial && !e.Waits
 	switch said := p.choice(item.unreachable, what, wait) == wait; {
-	case said && p.job.Fold != nil:
+	case said && p.job.Plan.Fold != nil:
 		p.Fail(item.unreachable.Key, "emit.unreachable", "%s is set, but all sinks of a fold get the same rows", what)
 	case said || byDefault:
 		plan.ChooseWaiting(e, sinks.OutletOf(s))

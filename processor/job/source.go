@@ -36,7 +36,7 @@ func (p *parser) sources(n *yaml.Node) {
 // isStaged reports whether a source is meant to be a stage.
 func (p *parser) isStaged(source *yaml.Node) bool {
 	namesNothing := memberOf(source, "topic") == nil && memberOf(source, "format") == nil && !isClock(source)
-	return memberOf(source, "stage") != nil || (p.job.number > 0 && namesNothing)
+	return memberOf(source, "stage") != nil || (p.job.Number > 0 && namesNothing)
 }
 
 // sourceMembers returns the members that a source may have if it is a topic.
@@ -115,9 +115,9 @@ func (p *parser) sourceKey(n *yaml.Node, m map[string]strict.Pair, what string, 
 
 // sourceValues reads what the stage takes of each record, if the source says that.
 func (p *parser) sourceValues(n *yaml.Node, m map[string]strict.Pair, what string, s *scope, in *plan.Input) {
-	in.FirstAggregate = len(p.job.Aggregates)
+	in.FirstAggregate = len(p.job.windows.Aggregates)
 	switch a := m["aggregates"]; {
-	case p.job.Fold != nil:
+	case p.job.Plan.Fold != nil:
 		p.events(n, m, what, s, in.Index)
 	case a.Given() && in.Table:
 		p.Fail(a.Key, "a stage that selects the table's rows, and a later one with the aggregates", "%s is a table and has aggregates, which could not be retracted when a row is updated", what)
@@ -129,7 +129,7 @@ func (p *parser) sourceValues(n *yaml.Node, m map[string]strict.Pair, what strin
 			p.aggregates(a, what+".aggregates", s, in.Index)
 		}
 	}
-	in.Aggregates = len(p.job.Aggregates) - in.FirstAggregate
+	in.Aggregates = len(p.job.windows.Aggregates) - in.FirstAggregate
 }
 
 // addInput adds a source to its stage. record is the scope of its records, and after that behind its function, if it has one.
@@ -185,14 +185,14 @@ const keyExpected = `a list of fields such as [channel], or names and expression
 
 // mayLackKey reports whether a source may do without a key.
 func (p *parser) mayLackKey(in *plan.Input) bool {
-	return p.job.Fold == nil && (!in.Table || in.Envelope == plan.JobRows)
+	return p.job.Plan.Fold == nil && (!in.Table || in.Envelope == plan.JobRows)
 }
 
 // noKey notes that a source has no key. The first source must have none either.
 func (p *parser) noKey(n *yaml.Node, what string, in *plan.Input) {
 	in.Keyless = true
-	if len(p.job.KeyNames) > 0 {
-		p.Fail(n, "the key of the first source: "+strings.Join(p.job.KeyNames, ", "), "%s has no key", what)
+	if len(p.job.Key) > 0 {
+		p.Fail(n, "the key of the first source: "+strings.Join(p.job.Key, ", "), "%s has no key", what)
 	}
 }
 
@@ -237,7 +237,7 @@ func (p *parser) key(n *yaml.Node, what string, s *scope, in *plan.Input) {
 	case len(names) > MaxKeyParts:
 		p.Fail(n, "", "%s has more than %d parts", what, MaxKeyParts)
 	}
-	if !in.Staged && !p.job.sqlNulls {
+	if !in.Staged && !p.job.Plan.SQLNulls {
 		in.KeyFields = s.required(in.Key)
 	}
 	p.agreeOnKey(n, what, names, nodes, in)
@@ -248,7 +248,7 @@ func (p *parser) agreeOnKey(n *yaml.Node, what string, names []string, nodes []*
 	if in.Index == 0 {
 		for i, name := range names {
 			if p.claim(nodes[i], "key", name) {
-				p.job.KeyNames = append(p.job.KeyNames, name)
+				p.job.Key = append(p.job.Key, name)
 			}
 		}
 		return
@@ -256,7 +256,7 @@ func (p *parser) agreeOnKey(n *yaml.Node, what string, names []string, nodes []*
 	if len(p.job.Inputs) > 0 && p.job.Inputs[0].Keyless {
 		p.Fail(n, "no key, as the first source has none", "%s has the members %s", what, strings.Join(names, ", "))
 	}
-	want := p.job.KeyNames
+	want := p.job.Key
 	if len(want) == 0 {
 		return // what is wrong with the first source's key is told already
 	}

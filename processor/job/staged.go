@@ -55,12 +55,12 @@ func (p *parser) valueBindings(j *draft) []expr.Binding {
 	if j.selects != nil {
 		return lists.Map(j.selects.Values(), gives)
 	}
-	all := lists.Map(j.Aggregates, func(a plan.Aggregate) expr.Binding {
+	all := lists.Map(j.windows.Aggregates, func(a plan.Aggregate) expr.Binding {
 		b := expr.Binding{Type: resultType(a), Texts: p.untypedResult(a), Shape: resultShape(a)}
 		b.Numbers, b.Scale = plan.ResultNumbers(a)
 		return b
 	})
-	return plan.Shown(j.show, append(all, lists.Map(j.Derived, func(d plan.Derived) expr.Binding { return gives(d.Program) })...))
+	return plan.Shown(j.windows.Show, append(all, lists.Map(j.windows.Derived, func(d plan.Derived) expr.Binding { return gives(d.Program) })...))
 }
 
 // resultShape returns what is known of the items of an aggregate's result, or nil.

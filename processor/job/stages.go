@@ -6,7 +6,6 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
@@ -42,13 +41,13 @@ func (p *parser) stages(root *yaml.Node, m map[string]strict.Pair) {
 	p.graph.entries = append(p.graph.entries, p.tallyEntry(root, m)...)
 	for _, e := range p.graph.entries {
 		name := e.Key.Value
-		p.job.stageName, p.stage.what, p.stage.prefix = name, "the stage "+name, "stages."+name+"."
+		p.job.Name, p.stage.what, p.stage.prefix = name, "the stage "+name, "stages."+name+"."
 		known := []string{"sources", "window", "derive", "having", "show", "join", "over", "select", "expire", "late", typesMember}
 		if members := p.Fields(e.Value, p.stage.what, known...); e.Value.Kind == yaml.MappingNode {
 			p.readStage(e.Value, members)
 			p.expire(members["expire"])
 			p.packedTypes(members[typesMember])
-			p.job.closesItself = p.choice(members["late"], p.stage.prefix+"late", "by-own-slices") != ""
+			p.job.ClosesItself = p.choice(members["late"], p.stage.prefix+"late", "by-own-slices") != ""
 		}
 		p.nextStage()
 	}
@@ -59,13 +58,13 @@ func (p *parser) stages(root *yaml.Node, m map[string]strict.Pair) {
 	if p.stage.joins {
 		p.hiddenStage(cmp.Or(m["join"].Key, m["over"].Key))
 	}
-	p.job.outward.Written = written
+	p.job.Plan.Outward.Written = written
 	p.keepOrder(m[plan.KeepOrder])
 	if len(p.Errs) == 0 {
-		p.job.properties = plan.PropertiesOf(lists.Map(p.job.Stages(), (*draft).stage))[p.job.number]
+		p.job.Properties = plan.PropertiesOf(p.job.Plan.Stages)[p.job.Number]
 	}
 	p.settleExpiries(root)
-	if p.job.Fold == nil {
+	if p.job.Plan.Fold == nil {
 		p.horizons(m)
 	}
 }
@@ -95,6 +94,7 @@ const chainJobs = "another job that reads this one's topic with table: true and 
 
 // readStage reads the members of one stage into p.job.
 func (p *parser) readStage(n *yaml.Node, m map[string]strict.Pair) {
+	p.job.windows.SQLNumbers, p.job.windows.Strict = p.job.sqlNumbers(), p.job.Plan.SQLNulls
 	p.stage.over = m["over"].Given()
 	p.stage.joins = m["join"].Given() || p.stage.over
 	p.stage.unites = isUnion(m) && !p.stage.over
@@ -113,7 +113,7 @@ func (p *parser) readStage(n *yaml.Node, m map[string]strict.Pair) {
 		p.Need(n, m, p.stage.what, "select", "the columns of the table that rows have, such as {balance: balance}")
 	}
 	p.closeInputs()
-	if p.job.Fold == nil {
+	if p.job.Plan.Fold == nil {
 		p.settleWindow(n, m)
 	}
 	p.checkConsistentStage(n, m)
@@ -125,39 +125,9 @@ func (p *parser) readStage(n *yaml.Node, m map[string]strict.Pair) {
 
 // nextStage ends the stage that has been read, and begins the next one.
 func (p *parser) nextStage() {
-	done := p.job
-	done.hasEvents = done.givesEvents()
-	p.graph.rows = append(p.graph.rows, p.columnsOf(done))
-	p.stage = stageState{}
-	p.job = &draft{Name: done.Name, File: done.File, terms: done.terms, sqlNulls: done.sqlNulls, start: done.start, ttl: done.ttl,
-		number: done.number + 1, sourcesAt: make(map[int]position)}
-	p.job.chain = append(done.Stages(), p.job)
+	p.graph.rows = append(p.graph.rows, p.columnsOf(p.job))
+	p.job, p.stage = p.job.addStage(p.job.Plan), stageState{}
 	p.names, p.wrong = make(map[string]taken), nil
-}
-
-// share gives every stage what belongs to the whole job, which the last one has. It ends the reading of a file without mistakes.
-func (p *parser) share() {
-	last := p.job
-	for _, s := range last.Stages() {
-		s.chain, s.Emit, s.SideOutputs, s.unfit = last.chain, last.Emit, last.SideOutputs, last.unfit
-		s.Lateness, s.Retention, s.MaxSession = last.Lateness, last.Retention, last.MaxSession
-		s.where = last.where
-		s.saysDelivery = last.saysDelivery
-		if b := s.selects; b != nil {
-			b.Window, b.Trigger, b.Lateness = s.Window, s.Trigger, s.Lateness
-		}
-		s.settleMicros(p.expressions.ReadsMicros)
-		s.settleJobRows()
-		s.settleHalts(last)
-		s.settleAlternatives(p.alternatives)
-		s.settlePatches(last.ttl == 0 && !last.forgetsDeletes)
-	}
-	last.finishWiring()
-	for _, s := range slices.Backward(last.Stages()) {
-		s.settleChain()
-	}
-	last.settleLateness()
-	last.settleOwnLateness()
 }
 
 // stagedMembers are the members that the rows of later stages have in sinks, besides rowMembers.

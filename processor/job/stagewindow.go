@@ -27,16 +27,16 @@ func (p *parser) settleWindow(n *yaml.Node, m map[string]strict.Pair) {
 	case !w.Given():
 		j.Window = implied
 	case j.Window.Kind == keyspace.Global && (implied.Kind == keyspace.Global || p.stage.unites):
-	case j.Window.Kind == keyspace.Global && !p.stage.joins && !p.stage.last && j.readsEvents(): // its rows then wait for no watermark
+	case j.Window.Kind == keyspace.Global && !p.stage.joins && !p.stage.last && j.ReadsEvents(): // its rows then wait for no watermark
 	case implied.Kind != 0 && why != "":
 		p.Fail(w.Key, "no window here", "%s has a window, but %s", p.stage.what, why)
-	case j.wiring.IsFed() && j.Window.Kind == keyspace.Session:
+	case j.IsFed() && j.Window.Kind == keyspace.Session:
 		p.Fail(w.Value, "sessions in a stage that reads topics; or "+chainJobs, "%s has sessions, which only a stage over topics can have", p.stage.what)
 	case p.stage.joins && j.Window.Kind != keyspace.Tumbling && j.Window.Kind != keyspace.Global:
 		p.Fail(w.Value, "a tumbling or global window; or no window, and join.between", "the window of a join is %s", j.Window.Kind)
 	}
-	j.inherits = (!w.Given() || j.Window.Kind == keyspace.Global) && p.keepsWindows()
-	j.onlySlices = !w.Given() && (!j.inherits || slices.ContainsFunc(j.timedFeeders(), (*draft).passesSlices))
+	j.Inherits = (!w.Given() || j.Window.Kind == keyspace.Global) && p.keepsWindows()
+	j.OnlySlices = !w.Given() && (!j.Inherits || slices.ContainsFunc(j.timedFeeders(), (*draft).passesSlices))
 	p.settleTrigger(w, memberOf(m["emit"].Value, "sinks"))
 	j.windowAt = position{cmp.Or(w.Value, n).Line, cmp.Or(w.Value, n).Column}
 }
@@ -45,12 +45,12 @@ func (p *parser) settleWindow(n *yaml.Node, m map[string]strict.Pair) {
 // may name another. If there is none, why may tell more.
 func (p *parser) impliedWindow() (w keyspace.Window, why string) {
 	j, global := p.job, keyspace.Window{Kind: keyspace.Global}
-	switch join := j.join(); {
+	switch join := j.Join(); {
 	case p.stage.over:
 		return cmp.Or(p.stage.interval, global), "the frames of over define which records are aggregated"
 	case join != nil && join.Kind == plan.Interval:
 		return p.stage.interval, "join.between defines which times match"
-	case join != nil && join.Kind == plan.Lookup && j.wiring.IsFed() && j.wiring.Edges[0].Lag == 0:
+	case join != nil && join.Kind == plan.Lookup && j.IsFed() && j.Edges[0].Lag == 0:
 		return p.passedWindow(j.timedFeeders()[0]), "a lookup keeps the windows of the rows that it reads"
 	case join != nil && join.Kind == plan.Lookup:
 		return plan.FoldWindow(), "a lookup gives a row for each record"
@@ -60,7 +60,7 @@ func (p *parser) impliedWindow() (w keyspace.Window, why string) {
 		return global, "it reads a global stage, whose rows have no time"
 	case p.readsUnknown():
 		return w, ""
-	case j.wiring.IsFed() && !j.readsTopics():
+	case j.IsFed() && !j.readsTopics():
 		return p.inheritedWindow()
 	case join != nil:
 		return w, "a join needs one, or between, or lookup"
@@ -85,7 +85,7 @@ func (p *parser) readsUnknown() bool {
 func (p *parser) inheritedWindow() (w keyspace.Window, why string) {
 	from := p.job.timedFeeders()
 	w = p.passedWindow(from[0])
-	alike := lists.All(from, func(s *draft) bool { return sameWindows(p.passedWindow(s), w) })
+	alike := lists.All(from, func(s *draft) bool { return plan.SameWindow(p.passedWindow(s), w) })
 	switch {
 	case p.stage.joins && (!alike || slices.ContainsFunc(from, (*draft).passesSlices)):
 		return keyspace.Window{}, "a join needs one, or between, or lookup, unless both its sources have the same windows"
@@ -112,7 +112,7 @@ func (p *parser) passedWindow(from *draft) keyspace.Window {
 		return plan.FoldWindow()
 	case w.Kind == keyspace.Session:
 		return keyspace.Window{}
-	case from.join() != nil && from.join().Kind == plan.Interval:
+	case from.Join() != nil && from.Join().Kind == plan.Interval:
 		return keyspace.Window{Kind: keyspace.Tumbling, Size: w.Every}
 	default:
 		return w.Unsliced()
@@ -120,33 +120,26 @@ func (p *parser) passedWindow(from *draft) keyspace.Window {
 }
 
 // passesSlices reports whether the stage's passedWindow only cuts time.
-func (j *draft) passesSlices() bool { return j.onlySlices || j.Window.Kind == keyspace.Session }
+func (j *draft) passesSlices() bool { return j.OnlySlices || j.Window.Kind == keyspace.Session }
 
 // keepsWindows reports whether each row that the present stage reads can stay in its window. A join finds a row by its time.
 func (p *parser) keepsWindows() bool {
 	j := p.job
-	return j.wiring.IsFed() && !j.readsByEventTime() && lists.All(j.wiring.Edges, func(e plan.Edge) bool {
-		return sameWindows(p.passedWindow(j.chain[e.From]), j.Window) && (!p.stage.joins || e.Lag == 0)
+	return j.IsFed() && !j.readsByEventTime() && lists.All(j.Edges, func(e plan.Edge) bool {
+		return plan.SameWindow(p.passedWindow(j.chain[e.From]), j.Window) && (!p.stage.joins || e.Lag == 0)
 	})
-}
-
-func sameWindows(a, b keyspace.Window) bool {
-	if a.Zone.String() == b.Zone.String() {
-		a.Zone = b.Zone
-	}
-	return a == b
 }
 
 // settleTrigger makes a global stage pass its changes on, unless it is a job of its own with aggregates that only queries read. sinks may be nil.
 func (p *parser) settleTrigger(window strict.Pair, sinks *yaml.Node) {
 	j := p.job
-	alone := p.stage.last && !j.revises() && !p.stage.selects
+	alone := p.stage.last && !j.Plan.Revises() && !p.stage.selects
 	if j.Trigger.Count != 0 && (!alone || plan.HasUnique(j.Inputs)) {
 		p.Fail(memberOf(window.Value, "count"), "every, such as {global: true, every: 10s}", "window.count is only for a job without stages, select, join or unique, and without a ttl")
 	}
 	// Replicas of all builds must agree on whether a stored job has a trigger.
 	sends := sinks != nil && len(sinks.Content) > 0 && !j.terms.migrates()
 	if j.Window.Kind == keyspace.Global && (!alone || sends) && !j.Trigger.Set() {
-		j.Trigger.Every, j.prompted = plan.DefaultEvery, true
+		j.Trigger.Every, j.EachChange, j.prompted = plan.DefaultEvery, true, true
 	}
 }

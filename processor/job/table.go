@@ -26,7 +26,7 @@ func isPlainTable(m map[string]strict.Pair) bool {
 // table reads whether a source is a table, and what only tables have. It follows unwrap, and gives m the default of time.
 func (p *parser) table(n *yaml.Node, m map[string]strict.Pair, what string, in *plan.Input) {
 	envelopes := p.sourceMap.Say("envelope: debezium") + ", upsert or rows"
-	if p.job.Fold != nil {
+	if p.job.Plan.Fold != nil {
 		p.without(m, "the source of a fold", "a job with select", "table", "unique")
 	}
 	before := len(p.Errs)
@@ -55,7 +55,7 @@ func (p *parser) table(n *yaml.Node, m map[string]strict.Pair, what string, in *
 	}
 	in.IdleAfter = tableIdleAfter
 	in.PartitionTimes = p.job.terms.stored.PartitionTimes
-	in.MarksFailures = p.job.sqlNulls && !p.job.terms.beforeRaise()
+	in.MarksFailures = p.job.Plan.SQLNulls && !p.job.terms.beforeRaise()
 	in.Unwraps = in.Envelope == plan.Upsert && in.Format == recordformat.JSON
 	p.without(m, "a table", "a source without table: true; a table has one row for each key", "explode", "process", "unique")
 	p.without(m, "a table", "none: a table is read from its first record, in the order of its log", "startup", "processing_time")
@@ -118,32 +118,5 @@ func (p *parser) unique(m strict.Pair, what string, s, after *scope, in *plan.In
 			p.Fail(m.Value, "fields outside the array", "%s: %s belongs to an array element, but all elements of a record share one id", what, field.Name)
 			return
 		}
-	}
-}
-
-func readsTable(j *draft) bool {
-	return slices.ContainsFunc(j.Inputs, func(in plan.Input) bool { return in.Table })
-}
-
-// settlePatches sets which of a stage's tables keep the values that an update leaves out.
-func (j *draft) settlePatches(keepsDeletes bool) {
-	for i := range j.Inputs {
-		in := &j.Inputs[i]
-		in.Patches = !j.terms.stored.WholeRows && plan.MayPatch(*in)
-		in.KeepsDeletes = in.Patches && keepsDeletes
-	}
-}
-
-// settleHalts sets which of a stage's inputs have changes of a table. Without a primary key, a job follows a table by taking back
-// its old rows, which may be another input's task.
-func (j *draft) settleHalts(last *draft) {
-	takesBack := func(topic string) bool {
-		return slices.ContainsFunc(last.Stages(), func(s *draft) bool {
-			return slices.ContainsFunc(s.Inputs, func(in plan.Input) bool { return in.OldRows && in.Topic == topic })
-		})
-	}
-	for i := range j.Inputs {
-		in := &j.Inputs[i]
-		in.Halts = (in.Table && !in.Clock) || in.Undoes || (plan.HasImages(in.Envelope) && takesBack(in.Topic))
 	}
 }

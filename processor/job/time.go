@@ -137,6 +137,6 @@ func (p *parser) keyIsTime(i int) bool {
 // settleMicros says whether the times of a stage's topics keep their microseconds, which costs time for each record.
 func (j *draft) settleMicros(read bool) {
 	for i := range j.Inputs {
-		j.Inputs[i].KeepsMicros = read && !j.Inputs[i].Staged && j.Pipe == nil
+		j.Inputs[i].KeepsMicros = read && !j.Inputs[i].Staged && j.Plan.Pipe == nil
 	}
 }

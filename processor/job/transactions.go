@@ -182,7 +182,7 @@ func textOf(n *yaml.Node, member string) string {
 
 // followDatabase prepares a source that goes by a database's log. With transactions, each of its records counts once, at the time of its commit.
 func (p *parser) followDatabase(n *yaml.Node, s *scope, in *plan.Input) {
-	in.Tallies = p.keepsTransactions && p.job.stageName == plan.TallyStage
+	in.Tallies = p.keepsTransactions && p.job.Name == plan.TallyStage
 	// A stored job gains positions at the raise, unless its tally would have to change with them.
 	hasPositions := !p.job.terms.migrates() || !(p.keepsTransactions || p.job.terms.beforeRaise())
 	in.KeepsPositions = hasPositions && (in.Tallies || (in.Table && in.Envelope == plan.Debezium))

@@ -11,7 +11,7 @@ import (
 // trigger reads every and count of a global window.
 func (p *parser) trigger(every, count strict.Pair) {
 	if every.Given() && every.Value.Value == "change" {
-		p.job.eachChange = true
+		p.job.EachChange = true
 		p.job.Trigger.Every = plan.DefaultEvery
 	} else {
 		p.duration(&p.job.Trigger.Every, every, "window.every", 1)
@@ -34,7 +34,7 @@ func (p *parser) trigger(every, count strict.Pair) {
 
 // triggerWarnings warns of a global window that has sinks or a trigger, and not both.
 func (j *draft) triggerWarnings() []string {
-	switch sinks := len(j.Emit.Sinks) > 0; {
+	switch sinks := len(j.Plan.Emit.Sinks) > 0; {
 	case j.Window.Kind != keyspace.Global || sinks == j.Trigger.Set() || j.prompted:
 		return nil
 	case sinks:

@@ -12,9 +12,6 @@ import (
 
 const minTTL = 1000 // ms
 
-// revises is plan.Plan.Revises, asked of the last stage.
-func (j *draft) revises() bool { return j.number > 0 || j.ttl > 0 || j.forgetsDeletes }
-
 // orTTL ends the advice to a job that would grow for ever.
 const orTTL = "; or a ttl in place of the retention, after which an event counts no more"
 
@@ -22,14 +19,14 @@ const orTTL = "; or a ttl in place of the retention, after which an event counts
 func (p *parser) expiry(m map[string]strict.Pair) {
 	switch j := p.job; {
 	case len(p.Errs) > 0:
-	case j.ttl > 0:
+	case j.Plan.TTL > 0:
 		p.checkTTL(m)
-	case m["retention"].Given() && j.Retention != plan.Forever && j.Window.Kind == keyspace.Global:
+	case m["retention"].Given() && j.Plan.Retention != plan.Forever && j.Window.Kind == keyspace.Global:
 		why := j.keepsDeletes(m["emit"])
 		if p.consistent {
 			why = "a consistent job keeps everything"
 		}
-		j.forgetsDeletes = why == ""
+		j.Plan.ForgetsDeletes = why == ""
 		if why != "" {
 			j.idleRetention = []string{"retention frees nothing here: " + why}
 		}
@@ -39,14 +36,14 @@ func (p *parser) expiry(m map[string]strict.Pair) {
 func (p *parser) checkTTL(m map[string]strict.Pair) {
 	j, at := p.job, m["ttl"].Key
 	overlapping, overlaps := lists.Find(j.Stages(), func(s *draft) bool {
-		return s.readsEvents() && s.selects == nil && (s.Window.Sliced() || s.Window.Kind == keyspace.Session)
+		return s.ReadsEvents() && s.selects == nil && (s.Window.Sliced() || s.Window.Kind == keyspace.Session)
 	})
 	switch {
-	case j.Fold != nil:
+	case j.Plan.Fold != nil:
 		p.Fail(at, "fold.forget_after", "ttl would free nothing: a fold keeps states, and no events")
 	case j.Window.Kind != keyspace.Global:
 		p.Fail(at, "retention, which says how long they are kept", "ttl would free nothing: the job's rows have windows that end")
-	case !slices.ContainsFunc(j.Stages(), (*draft).readsEvents):
+	case !slices.ContainsFunc(j.Stages(), (*draft).ReadsEvents):
 		p.Fail(at, "retention, which says how long deletes are kept", "ttl would free nothing: a table's rows stay until they are deleted")
 	case m["retention"].Given():
 		p.Fail(m["retention"].Key, "only one of them", "the job has both ttl and retention")
@@ -65,11 +62,11 @@ func (j *draft) keepsDeletes(emit strict.Pair) string {
 		return "the job keeps its tables' deletes, as it did when it began. A replay into new targets drops them"
 	case !slices.ContainsFunc(tables, func(in plan.Input) bool { return plan.HasOwnTimes(&in) }):
 		return "the retractions of another job have no time, and are kept"
-	case j.number > 0:
+	case j.Number > 0:
 		return ""
 	}
 	// Sinks then get the rows as those of a later stage, which not every file allows.
-	if name, taken := lists.Find(slices.Concat(j.KeyNames, j.valueNames()), func(name string) bool { return slices.Contains(stagedMembers, name) }); taken {
+	if name, taken := lists.Find(slices.Concat(j.Key, j.valueNames()), func(name string) bool { return slices.Contains(stagedMembers, name) }); taken {
 		return "deletes are kept while a column is named " + name
 	}
 	if emit.Given() {
@@ -83,15 +80,15 @@ func (j *draft) keepsDeletes(emit strict.Pair) string {
 // freezing reads freeze. A row's time is that of the event which the last stage picks, so it must keep the last one of each key.
 func (p *parser) freezing(m strict.Pair) {
 	j := p.job
-	p.duration(&j.freeze, m, "freeze", 1)
+	p.duration(&j.Plan.Freeze, m, "freeze", 1)
 	isGlobal := func(s *draft) bool { return s.Window.Kind == keyspace.Global }
 	switch {
-	case len(p.Errs) > 0 || j.freeze == 0:
-	case j.ttl <= j.freeze:
+	case len(p.Errs) > 0 || j.Plan.Freeze == 0:
+	case j.Plan.TTL <= j.Plan.Freeze:
 		p.Fail(m.Key, "a ttl that is longer", "freeze would keep all rows from the sinks")
 	case j.hasOwnTTLs():
 		p.Fail(m.Key, "the same ttl for all sources", "freeze needs events that expire at one age")
-	case !j.isFedEvents() || j.readsEvents() || !j.picksRecords() || j.Aggregates[0].Op != crdt.OpLast || !lists.All(j.Stages(), isGlobal):
+	case !j.IsFedEvents() || j.ReadsEvents() || !j.PicksRecords() || j.windows.Aggregates[0].Op != crdt.OpLast || !lists.All(j.Stages(), isGlobal):
 		p.Fail(m.Key, "global stages, the last of which has only last(...) of joined events", "freeze needs rows that each have the time of one event")
 	}
 }

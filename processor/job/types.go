@@ -26,23 +26,23 @@ func (p *parser) columnTypes(m map[string]strict.Pair) {
 	j := p.job
 	switch {
 	case !m[typesMember].Given() && p.sourceMap != nil:
-		j.types, j.reads = migrate.Types(p.sourceMap.Former)
+		j.Plan.Types, j.Plan.Reads = migrate.Types(p.sourceMap.Former)
 	case m[typesMember].Given() && len(p.Errs) == 0:
 		bounds := []plan.RowColumn{{Name: plan.WindowStart, Type: plan.RowTime}, {Name: plan.WindowEnd, Type: plan.RowTime}}
 		values := lists.Map(j.ValueColumns(), func(c plan.RowColumn) plan.RowColumn {
-			c.Name = j.outward.Written.NameOf(c.Name)
+			c.Name = j.Plan.Outward.Written.NameOf(c.Name)
 			return c
 		})
-		j.types.Columns, j.types.Rows = p.types(m[typesMember], typesMember, slices.Concat(values, j.KeyColumns(), bounds))
+		j.Plan.Types.Columns, j.Plan.Types.Rows = p.types(m[typesMember], typesMember, slices.Concat(values, j.KeyColumns(), bounds))
 	}
 	if p.stageTypes != nil {
-		j.types.Stages = p.stageTypes
+		j.Plan.Types.Stages = p.stageTypes
 	}
 	if view := m[viewMember]; view.Given() {
 		var isText bool
-		j.types.View, isText = p.Text(view.Value, viewMember, "the name of the job's view in SQL")
-		if isText && len(j.types.View) > expr.MaxFieldName {
-			p.Fail(view.Value, "at most 1024 bytes", "the view is named %q", strict.Shorten(j.types.View))
+		j.Plan.Types.View, isText = p.Text(view.Value, viewMember, "the name of the job's view in SQL")
+		if isText && len(j.Plan.Types.View) > expr.MaxFieldName {
+			p.Fail(view.Value, "at most 1024 bytes", "the view is named %q", strict.Shorten(j.Plan.Types.View))
 		}
 	}
 	p.reads(m[readsMember])
@@ -58,7 +58,7 @@ func (p *parser) packedTypes(m strict.Pair) {
 	if p.stageTypes == nil {
 		p.stageTypes = map[string]map[string]sqltype.Type{}
 	}
-	p.stageTypes[p.job.stageName] = types
+	p.stageTypes[p.job.Name] = types
 }
 
 // types reads the types of some columns. Of two columns with one name, the first counts.
@@ -90,10 +90,10 @@ func (p *parser) reads(m strict.Pair) {
 		return
 	}
 	const expected = "a list of the names of jobs"
-	p.job.reads = nil
+	p.job.Plan.Reads = nil
 	for _, item := range p.Items(m.Value, readsMember, expected) {
 		if name, ok := p.Text(item, "a part of "+readsMember, expected); ok {
-			p.job.reads = append(p.job.reads, name)
+			p.job.Plan.Reads = append(p.job.Plan.Reads, name)
 		}
 	}
 }

@@ -29,19 +29,17 @@ func (p *parser) maxFuture(m strict.Pair, what string, in *plan.Input) {
 	}
 }
 
-// settleLateness keeps all windows open to corrections if the file declares neither a watermark nor a lateness. The stages are settled.
+// settleLateness keeps all windows open to corrections if the file declares neither a watermark nor a lateness. j is the last stage.
 func (j *draft) settleLateness() {
-	if j.Fold != nil || j.saysLateness || !slices.ContainsFunc(j.Stages(), (*draft).impliesWatermark) {
+	if j.Plan.Fold != nil || j.saysLateness || !slices.ContainsFunc(j.Stages(), (*draft).impliesWatermark) {
 		return
 	}
-	for _, s := range j.Stages() {
-		s.setLateness(neverLate)
-	}
+	j.Lateness = neverLate
 }
 
 // impliesWatermark reports whether events could be late for the stage by their timestamps, although no delay is declared for those.
 func (j *draft) impliesWatermark() bool {
-	if j.Window.Kind == keyspace.Global || !(j.goesByTime() || plan.HasUnique(j.Inputs)) {
+	if j.Window.Kind == keyspace.Global || !(j.GoesByTime() || plan.HasUnique(j.Inputs)) {
 		return false
 	}
 	return slices.ContainsFunc(j.Inputs, func(in plan.Input) bool {

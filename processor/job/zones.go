@@ -15,11 +15,11 @@ func (j *draft) splitWindows() (errs strict.ErrorList) {
 	passed := make([]keyspace.Window, len(j.Stages())) // by stage: of the latest on the way to it that aggregates
 	for _, s := range j.Stages() {
 		var inner keyspace.Window
-		for _, e := range s.wiring.Edges {
+		for _, e := range s.Edges {
 			inner = cmp.Or(inner, passed[e.From])
 		}
-		passed[s.number] = inner
-		if s.selects != nil || s.inherits {
+		passed[s.Number] = inner
+		if s.selects != nil || s.Inherits {
 			continue
 		}
 		if inner.Size > 0 && inner.Kind == keyspace.Tumbling && s.Window.Zone != nil && endsWithin(s.Window, inner) {
@@ -28,7 +28,7 @@ func (j *draft) splitWindows() (errs strict.ErrorList) {
 					s.Window.Zone, strict.FormatDuration(inner.Size)),
 				Expected: "earlier windows that end with them, such as of 15 minutes"})
 		}
-		passed[s.number] = s.Window
+		passed[s.Number] = s.Window
 	}
 	return errs
 }

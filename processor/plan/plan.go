@@ -110,6 +110,10 @@ type Stage struct {
 	// Inherits says that the stage has no window of its own. A row of the stage before then stays in its window: it is placed by that window's
 	// last millisecond, and not by its own time. Such a stage never has slices or sessions.
 	Inherits bool
+	// OnlySlices says that the stage's windows only cut time, and that no file has named them.
+	OnlySlices bool
+	// hasEvents says that the stage's rows stand for single events. Other rows have only the time of their window. Connect sets it.
+	hasEvents bool
 	// TellsEvents says that the stage's rows carry their events, since the next stage goes by them.
 	TellsEvents bool
 	// Sorts says that the values of aggregates that can't subtract have slots of their own (keyspace.Sorted). The stage is global, and fed.
