@@ -121,13 +121,15 @@ func twinOf(tb rapid.TB, m *Machine, id crdt.GenerationID) *twin {
 
 // fuzzer makes random commands for one shard, most of which could be real ones.
 type fuzzer struct {
-	t    *testing.T
-	rt   *rapid.T
-	job  *plan.Plan
-	id   crdt.GenerationID
-	twin *twin
-	m    *Machine
-	raw  [][]byte // the log: command i has index i+1
+	t   *testing.T
+	rt  *rapid.T
+	job *plan.Plan
+	id  crdt.GenerationID
+	// migrated says that an earlier release has stored the job. Its state is replaced even at equal points.
+	migrated bool
+	twin     *twin
+	m        *Machine
+	raw      [][]byte // the log: command i has index i+1
 }
 
 // This test drives a shard with random commands. It must hold what the twin holds; and after a crash at
@@ -144,7 +146,11 @@ func TestReplayAfterACrashGivesTheBytesOfAReplicaThatNeverCrashed(t *testing.T) 
 		fs := crashfs.New()
 		f := &fuzzer{t: t, rt: rt, job: j, id: catalog.GenerationOf(1, 1), twin: newTwin(), m: openMachine(t, twoRegions(), fs)}
 		defer func() { closeMachine(t, f.m) }()
-		f.apply(&AddGeneration{ID: f.id, Name: "count", File: file, Meaning: j.Meaning()})
+		var pins []job.Pinned
+		if f.migrated = rapid.Bool().Draw(rt, "migrated"); !f.migrated {
+			pins = []job.Pinned{{Name: plan.FilePin, Version: 1}}
+		}
+		f.apply(&AddGeneration{ID: f.id, Name: "count", File: file, Meaning: j.Meaning(), Pinned: pins})
 		for _, region := range []string{"a", "b"} {
 			c := &AddSources{Generation: f.id, Origin: crdt.RegionID(region)}
 			for p := range int32(2) {
@@ -273,7 +279,7 @@ func (f *fuzzer) install() {
 		want = Refused
 	case len(c.Confirmed) > 0 && c.Confirmed[0].Mark.Offset > 0 && f.int("unconfirmed", 0, 5) == 0: // where a source begins needs no proof
 		c.Confirmed, want = c.Confirmed[1:], Refused
-	case moves == 0 && c.Horizon <= f.twin.horizon:
+	case moves == 0 && c.Horizon <= f.twin.horizon && !f.migrated:
 		want = Duplicate
 	}
 	if got := f.apply(c).Code; got != want {
