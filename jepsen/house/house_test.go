@@ -305,7 +305,7 @@ var may = map[string][]string{
 
 	"processor/sql":           {"internal/interval", "internal/strict"},
 	"processor/sql/pgcatalog": {"crdt", "internal/strict", "processor/sql", "processor/sql/scalar"},
-	"processor/sql/query":     {"keyspace", "processor/sql/logical", "proto/subscriber", "processor/frame", "processor/pairing", "processor/plan", "processor/sql/pgcatalog", "crdt", "processor/expr", "internal/strict", "processor/sql", "processor/sql/scalar", "processor/times"},
+	"processor/sql/query":     {"keyspace", "processor/sql/bind", "processor/sql/logical", "proto/subscriber", "processor/frame", "processor/pairing", "processor/plan", "processor/sql/pgcatalog", "crdt", "processor/expr", "internal/strict", "processor/sql", "processor/sql/scalar", "processor/times"},
 	"processor/sql/remote":    {"internal/strict", "proto/subscriber", "processor/times", "processor/sql", "crdt", "processor/apivalue", "processor/sql/query", "proto"},
 	"processor/sql/scalar":    {"internal/interval", "crdt", "processor/expr", "processor/sql", "internal/strict", "processor/times", "internal/zone"},
 	"processor/frame":         {"crdt", "processor/plan"},
@@ -324,7 +324,7 @@ var may = map[string][]string{
 	"processor/rows/internal/rowstest": {"processor/rows", "processor/rows/join", "processor/rows/over", "processor/record", "processor/plan", "crdt"},
 
 	"processor/sql/rewrite":   {"processor/job", "processor/sql", "processor/sql/transpile", "processor/sql/scalar", "internal/strict"},
-	"processor/sql/bind":      {"processor/job", "processor/plan", "processor/sql", "processor/sql/logical", "processor/sql/rewrite", "processor/sql/scalar", "internal/strict"},
+	"processor/sql/bind":      {"processor/job", "processor/plan", "processor/sql", "processor/sql/logical", "processor/sql/pgcatalog", "processor/sql/rewrite", "processor/sql/scalar", "internal/strict"},
 	"processor/sql/logical":   {"processor/sql", "processor/sql/scalar", "internal/strict"},
 	"processor/sql/transpile": {"processor/sql", "internal/strict"},
 

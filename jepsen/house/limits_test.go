@@ -114,7 +114,7 @@ var limitConstants = [][2]string{
 	{"the memory that one query uses to build a row, and to join, sort, group or deduplicate rows", "processor/sql/query/maxQueryBytes"},
 	{"the memory that all queries on a node use for those operations", "processor/sql/query/maxProcessBytes"},
 	{"pairs of rows that joins and subqueries compare, plus rows that series and recursion generate", "maxMadeRows madePerRead"},
-	{"relations in one `FROM` clause, and `SELECT`s in one query", "processor/sql/query/maxRelations processor/sql/query/maxSelects"},
+	{"relations in one `FROM` clause, and `SELECT`s in one query", "processor/sql/bind/MaxRelations processor/sql/query/maxSelects"},
 	{"grouping sets of `ROLLUP`, `CUBE` and `GROUPING SETS`", "maxGroupingSets"},
 	{"the result of `string_agg` or `array_agg`", "processor/sql/query/maxValueBytes"},
 	{"elements of an array that is passed as a query parameter", "region/api/pgwire/datum/maxItems"},
@@ -122,7 +122,7 @@ var limitConstants = [][2]string{
 	{"the topic of a table that a query reads", "maxHeldRecords maxHeldBytes"},
 	{"sources, plain views and functions that are created alone", "MaxDeclarations"},
 	{"keys that a query looks up individually", "processor/sql/remote/maxKeys"},
-	{"columns of a result, and aggregates in a query", "processor/sql/query/maxItems crdt/MaxColumns"},
+	{"columns of a result, and aggregates in a query", "processor/sql/bind/MaxSelected crdt/MaxColumns"},
 
 	{"regions of `dev`", "MaxRegions"},
 	{"`--partitions` of `dev`", "MaxPartitions"},

@@ -29,6 +29,10 @@ const (
 	WrongObject     Code = "42809"
 	ReadOnly        Code = "25006"
 	WrongValue      Code = "22023"
+	AmbiguousColumn Code = "42702"
+	DuplicateAlias  Code = "42712"
+	WrongReference  Code = "42P10"
+	WrongWindow     Code = "42P20"
 )
 
 // CastOrOther is the remedy for a value of the wrong type.

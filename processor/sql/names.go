@@ -56,20 +56,20 @@ func NoColumn(at Node, name string, known []string, expected string) *Error {
 	return Errorf(at, UnknownColumn, expected, "column %q does not exist%s", strict.Shorten(name), strict.DidYouMean(name, known))
 }
 
-// Ambiguous returns the error for a name that several columns of a job's query have.
+// Ambiguous returns the error for a name that several columns have.
 func Ambiguous(at Node, name string) *Error {
-	return Errorf(at, UnknownColumn, "its relation's name before it, or AS and a name of its own where it is selected",
+	return Errorf(at, AmbiguousColumn, "its relation's name before it, or AS and a name of its own where it is selected",
 		"column reference %q is ambiguous", strict.Shorten(name))
 }
 
 // NoPosition returns the error for a number in a clause such as ORDER BY that is not the position of an item.
 func NoPosition(number *Literal, clause string, items int) *Error {
-	return Errorf(number, WrongValue, fmt.Sprint("1 to ", items), "%s position %s is not in select list", clause, strict.Shorten(number.Text))
+	return Errorf(number, WrongReference, fmt.Sprint("1 to ", items), "%s position %s is not in select list", clause, strict.Shorten(number.Text))
 }
 
 // TooManyNames returns the error for a list of names that is longer than a relation's list of columns.
 func TooManyNames(names []Name, columns int) *Error {
-	return Errorf(names[0], Syntax, "no more names than columns", "the relation has %d columns available but %d columns specified", columns, len(names))
+	return Errorf(names[0], WrongReference, "no more names than columns", "the relation has %d columns available but %d columns specified", columns, len(names))
 }
 
 // UnequalSides returns the error for the queries of UNION, INTERSECT or EXCEPT if their numbers of columns differ.

@@ -59,8 +59,10 @@ func (p printer) operation(e Expr) (_ string, binds int) {
 		return p.operand(e.X, bindsJoined) + " IN (" + commas(e.List, p.expr) + ")", bindsTest
 	case *Subquery:
 		if e.In != nil {
-			return p.operand(e.In, bindsJoined) + " IN " + p.subquery(e.Query), bindsTest
+			return p.operand(e.In, bindsJoined) + " IN " + p.queryOf(e), bindsTest
 		}
+	case *Quantified:
+		return p.operand(e.X, bindsJoined) + " " + e.Op + when(e.All, " ALL") + when(!e.All, " ANY") + " (" + p.expr(e.Of) + ")", bindsTest
 	case *Literal:
 		if e.Kind == Number && strings.HasPrefix(e.Text, "-") {
 			return e.Text, bindsSign
@@ -98,7 +100,7 @@ func (p printer) primary(e Expr) string {
 	case *Param:
 		return fmt.Sprint("$", e.Number)
 	case *Subquery:
-		return when(e.Exists, "EXISTS ") + when(e.Array, "ARRAY") + p.subquery(e.Query)
+		return when(e.Exists, "EXISTS ") + when(e.Array, "ARRAY") + p.queryOf(e)
 	case *Case:
 		var b strings.Builder
 		for i := range e.When {
@@ -116,6 +118,14 @@ func (p printer) primary(e Expr) string {
 		return p.call(e)
 	}
 	return ""
+}
+
+// queryOf returns the query of a subquery. One that has a plan is given by its place, under which EXPLAIN prints that.
+func (p printer) queryOf(e *Subquery) string {
+	if e.Plan != nil {
+		return fmt.Sprintf("(subquery %d:%d)", e.Line, e.Column)
+	}
+	return p.subquery(e.Query)
 }
 
 // quote returns a text as a constant. A file's line ends may be changed, so they are escaped.
@@ -156,7 +166,7 @@ func (p printer) call(c *Call) string {
 	}
 	parts := optional(" PARTITION BY ", commas(o.PartitionBy, p.expr)) + optional(" ORDER BY ", commas(o.OrderBy, p.order))
 	if f := o.Frame; f != nil {
-		parts += when(f.Range, " RANGE") + when(!f.Range, " ROWS") + " BETWEEN " + p.bound(f.From) + " AND " + p.bound(f.To)
+		parts += when(f.Range, " RANGE") + when(f.Groups, " GROUPS") + when(!f.Range && !f.Groups, " ROWS") + " BETWEEN " + p.bound(f.From) + " AND " + p.bound(f.To)
 	}
 	return s + when(o.IgnoreNulls, " IGNORE NULLS") + " OVER (" + strings.TrimPrefix(parts, " ") + ")"
 }

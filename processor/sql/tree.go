@@ -274,6 +274,7 @@ type Subquery struct {
 	In     Expr
 	Query  *Select
 	Array  bool // it is ARRAY(Query); only in reads
+	Plan   Node // of the Query, once that is bound; else nil
 }
 
 // Quantified is X Op ANY (Of), or X Op ALL (Of). Of is an array. A query in its place is given as ARRAY(query), and a job has only that.

@@ -102,7 +102,7 @@ func Rewrite(e Expr, replace func(Expr) Expr) Expr {
 	case *In:
 		return &In{e.Pos, one(e.X), lists.Map(e.List, one)}
 	case *Subquery:
-		return &Subquery{e.Pos, e.Exists, one(e.In), e.Query, e.Array}
+		return &Subquery{e.Pos, e.Exists, one(e.In), e.Query, e.Array, e.Plan}
 	case *Quantified:
 		return &Quantified{e.Pos, e.Op, e.All, one(e.X), one(e.Of)}
 	case *Case:

@@ -1,5 +1,5 @@
-// Package bind makes the logical plan of a job's query. It resolves each name to a column, gives each column its type, and turns
-// subqueries into joins. Every job passes it, in whichever dialect it was written. The package is pure.
+// Package bind makes the logical plan of a job or a query. It resolves each name to a column, and gives each column its type. For a job it
+// also turns subqueries into joins. Every job passes it, in whichever dialect it was written. The package is pure.
 package bind
 
 import (
@@ -30,10 +30,12 @@ type Job struct {
 	Source func(*sql.CreateSource) (*Source, error)
 }
 
-// Source is a table, and what finds the fields that * does not list.
+// Source is a table, with the fields that * does not list.
 type Source struct {
 	*logical.Table
-	// Find returns metadata, or a field in the spelling that records have for it. It returns nil for other names.
+	// Hidden has those that are known before they are named.
+	Hidden []*logical.Field
+	// Find returns metadata, or a field in the spelling that records have for it. It returns nil for other names, and may be nil itself.
 	Find func(path []sql.Name) *logical.Field
 }
 
@@ -61,6 +63,10 @@ type Definition struct {
 	sees   []*Definition // what the query can read, the nearest first
 	ofFile bool          // it is a statement of the file
 	open   bool          // the query is being bound
+
+	// A query's WITH is bound before it is read:
+	rows  logical.Node
+	names []sql.Name // for its first columns
 }
 
 // MaxDepth bounds the queries within each other, and those of one WITH.
@@ -72,7 +78,7 @@ const (
 	maxParts = 200_000
 )
 
-// binder binds one job. Its methods end with fail where the query has a mistake.
+// binder binds one job or one query. Its methods end with fail where the query has a mistake.
 type binder struct {
 	Plan
 	ctx       context.Context
@@ -88,26 +94,19 @@ type binder struct {
 	// sharedBounds has the names in the current SELECT that are only unambiguous if its rows are in windows.
 	sharedBounds []*sql.Column
 
+	// These are nil in a job.
+	catalog    Catalog
+	subqueries map[*sql.Subquery]sql.Expr // those that are bound
+
 	columns, depth, reads, joins, timed int
 	parts, bytes                        int // of the expressions so far, and of their constants
 }
 
 // Bind returns the plan of a job. The error is an *sql.Error, or that of the context.
 func Bind(ctx context.Context, job Job) (_ *Plan, err error) {
-	defer func() {
-		if r := recover(); r != nil {
-			f, ok := r.(failure)
-			if !ok {
-				panic(r)
-			}
-			err = f.error
-		}
-	}()
-	b := &binder{
-		Functions: map[string]*sql.CreateFunction{}, ctx: ctx, job: job, known: new(logical.Deriver), functions: map[string]*function{},
-		sources: map[*sql.CreateSource]*Source{}, withs: map[*sql.CreateView]*Definition{}, bound: map[boundQuery]logical.Node{},
-		rankings: map[logical.Node]*ranking{}, weak: map[*logical.Column]*weakName{},
-	}
+	defer catch(&err)
+	b := newBinder(ctx)
+	b.job = job
 	b.define(job.Relations)
 	b.owner = b.enter(nil, job.Options)
 	b.Root = b.query(b.inZone(job.Query), environment{sees: slices.Clip(b.Definitions)}, nil)
@@ -118,8 +117,30 @@ func Bind(ctx context.Context, job Job) (_ *Plan, err error) {
 	return &b.Plan, nil
 }
 
-// failure ends the binding of a job.
+func newBinder(ctx context.Context) *binder {
+	return &binder{
+		Functions: map[string]*sql.CreateFunction{}, ctx: ctx, known: new(logical.Deriver), functions: map[string]*function{},
+		sources: map[*sql.CreateSource]*Source{}, withs: map[*sql.CreateView]*Definition{}, bound: map[boundQuery]logical.Node{},
+		rankings: map[logical.Node]*ranking{}, weak: map[*logical.Column]*weakName{},
+	}
+}
+
+// forgetProperties must be called when a node of the plan has changed.
+func (b *binder) forgetProperties() { b.known = &logical.Deriver{InQuery: b.inQuery()} }
+
+// failure ends the binding.
 type failure struct{ error }
+
+// catch, when it is deferred, turns a failure into an error.
+func catch(err *error) {
+	switch r := recover().(type) {
+	case nil:
+	case failure:
+		*err = r.error
+	default:
+		panic(r)
+	}
+}
 
 func fail(err error) { panic(failure{err}) }
 
@@ -166,13 +187,20 @@ func (b *binder) define(relations []sql.Statement) {
 // newColumn returns a column with the next id.
 func (b *binder) newColumn(name sql.Name, typ sqltype.Type) *logical.Column {
 	b.columns++
+	if b.inQuery() && b.columns > maxColumns {
+		fail(TooLarge(name))
+	}
 	return &logical.Column{ID: b.columns, Name: name, Type: typ}
 }
 
 // newItem returns a column that a bound expression computes.
 func (b *binder) newItem(name sql.Name, e sql.Expr) logical.Item {
 	c := b.newColumn(name, b.typeOf(e))
-	if from := logical.ColumnOf(e); from != nil {
+	if b.inQuery() {
+		if isUntyped(e) {
+			c.Constant = e
+		}
+	} else if from := logical.ColumnOf(e); from != nil {
 		c.Constant = from.Constant
 		if name.Text == "" {
 			b.inheritWeakName(c, from)
@@ -190,6 +218,10 @@ func (b *binder) copies(at sql.Node, columns []*logical.Column) []logical.Item {
 
 // count takes an expression from what a query may have. It also fails once the caller has left.
 func (b *binder) count(e sql.Expr) {
+	if b.inQuery() {
+		logical.HasPart(e, func(part sql.Expr) bool { check(b.catalog.Count(part)); return false })
+		return
+	}
 	sql.Walk(e, func(part sql.Expr) bool {
 		if constant, ok := part.(*sql.Literal); ok {
 			b.bytes += len(constant.Text)

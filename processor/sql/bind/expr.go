@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/logical"
@@ -17,24 +18,42 @@ type environment struct {
 	around []namespace   // of the queries that it is a subquery of
 }
 
+// after returns the environment after an entry of WITH.
+func (env environment) after(d *Definition) environment {
+	return environment{sees: append([]*Definition{d}, env.sees...), around: env.around}
+}
+
+// within returns the environment of a subquery that can name some relations.
+func (env environment) within(n namespace) environment {
+	return environment{sees: env.sees, around: append(slices.Clip(env.around), n)}
+}
+
 // scope binds the expressions of one SELECT.
 type scope struct {
 	*binder
-	names  namespace
-	around []namespace
+	environment
+	names namespace
 	// alias returns the bound item that a name stands for if no column has it, or nil. It may be nil itself.
 	alias func(*sql.Column) sql.Expr
 	// overs collects the window functions. It is nil where none may stand.
 	overs *overs
+	// groupWindow is the call of TUMBLE, HOP or SESSION in the GROUP BY of a query, or nil.
+	groupWindow *sql.Call
 }
 
 // expr returns an expression, which may be nil, with columns in place of its names. The bodies of functions are written out.
 func (sc *scope) expr(whole sql.Expr) sql.Expr {
 	e := sql.Rewrite(whole, func(e sql.Expr) sql.Expr {
+		if sc.inQuery() {
+			check(sc.catalog.Count(e))
+		}
 		switch e := e.(type) {
 		case *sql.Column:
 			return sc.column(e)
 		case *sql.Subquery:
+			if sc.inQuery() {
+				return sc.subqueryAsValue(e)
+			}
 			refuse(e, "it in SELECT, WHERE or HAVING, also of a view that this query reads", "a subquery can't be used here")
 		case *sql.Call:
 			return sc.call(e)
@@ -55,8 +74,37 @@ func (sc *scope) record(e sql.Expr) sql.Expr {
 	return sc.expr(e)
 }
 
+// condition is expr for WHERE, ON or HAVING. The parameters in a query's conditions get their types now, before the items that may
+// depend on those.
+func (sc *scope) condition(e sql.Expr) sql.Expr {
+	bound := sc.expr(e)
+	for _, part := range sql.Conjuncts(bound) {
+		if sc.inQuery() && sql.HasPart(part, isParam) {
+			_, err := sc.catalog.TypeOf(part, sqltype.Of(sqltype.Bool))
+			check(err)
+		}
+	}
+	return bound
+}
+
+// operands returns a call whose arguments, FILTER and ORDER BY are bound.
+func (sc *scope) operands(call *sql.Call) *sql.Call {
+	bound := *call
+	bound.Args, bound.Filter, bound.OrderBy = lists.Map(call.Args, sc.expr), sc.expr(call.Filter), sc.order(call.OrderBy)
+	return &bound
+}
+
+func (sc *scope) order(written []sql.Order) []sql.Order {
+	return lists.Map(written, func(o sql.Order) sql.Order { o.Expr = sc.expr(o.Expr); return o })
+}
+
+// knows reports whether a name is a column that the scope can use.
+func (sc *scope) knows(name *sql.Column) bool {
+	return sc.mentions(name, sc.names, sc.around) != nil
+}
+
 func (sc *scope) column(name *sql.Column) sql.Expr {
-	if sc.alias != nil && sc.names.lookUp(name) == nil {
+	if sc.alias != nil && !sc.knows(name) {
 		if e := sc.alias(name); e != nil {
 			return e
 		}
@@ -66,6 +114,9 @@ func (sc *scope) column(name *sql.Column) sql.Expr {
 
 // call binds a call that is more than a function of its arguments. It returns nil for others.
 func (sc *scope) call(c *sql.Call) sql.Expr {
+	if sc.inQuery() {
+		return sc.callInQuery(c)
+	}
 	if composed := scalar.ComposedInJob(c); composed != nil {
 		return sc.expr(composed)
 	}
@@ -91,10 +142,27 @@ func (b *binder) typeOf(e sql.Expr) sqltype.Type {
 	if c := logical.ColumnOf(e); c != nil {
 		return c.Type
 	}
+	if b.inQuery() {
+		t, err := b.catalog.TypeOf(e, sqltype.Type{})
+		check(err)
+		return t
+	}
 	e = sql.Rewrite(e, func(e sql.Expr) sql.Expr { return FineAggregate(e, b.ofRows) })
 	x, err := scalar.Translate(e, sqltype.Type{}, GroupScope(e, b.ofRows))
 	check(err)
 	return x.Type
+}
+
+// commonType returns the type that holds the values of some bound expressions. what names their place.
+func (b *binder) commonType(list []sql.Expr, what string) (t sqltype.Type) {
+	var err error
+	if b.inQuery() {
+		t, err = b.catalog.CommonType(list, what)
+	} else {
+		t, err = scalar.Common(list, ofColumns, what)
+	}
+	check(err)
+	return t
 }
 
 // ofColumns is the scalar.Scope that gives the types of a plan's columns.

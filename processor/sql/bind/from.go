@@ -19,30 +19,28 @@ func (b *binder) with(views []*sql.CreateView, env environment) environment {
 		if b.withs[v] == nil {
 			b.withs[v] = &Definition{Name: v.Name, query: v.Select, sees: env.sees}
 		}
-		env.sees = append([]*Definition{b.withs[v]}, env.sees...)
+		env = env.after(b.withs[v])
 	}
 	return env
 }
 
 // relation binds one relation after FROM.
 func (b *binder) relation(f *sql.From, env environment) *relation {
-	if f.Call != nil {
+	if f.Call != nil && !b.inQuery() {
 		refuse(f.Name, "it after the relation whose column it takes: FROM orders, UNNEST(items)", "%s can't be the first after FROM", f.Call.Name)
 	}
-	check(b.ctx.Err())
-	b.reads++
-	if b.reads > maxReads {
-		fail(sql.Errorf(f.Name, sql.TooComplex, "", "sources and views are read more than %d times", maxReads))
-	}
+	b.countRead(f)
 	r := &relation{from: f, names: lists.Filter([]string{f.Name.Text, f.As.Text}, func(name string) bool { return name != "" })}
-	if f.Query != nil {
-		b.view(r, &logical.View{Pos: f.Name.Pos, Name: f.Name, Alias: f.As.Text, Query: b.shared(f.Query, env, false)})
-	} else if d := env.definition(f); d.Source != nil {
-		d.Read = true
-		b.scan(r, d.Source)
-	} else {
-		d.Read = true
-		b.view(r, &logical.View{Pos: f.Name.Pos, Name: d.Name, Alias: f.As.Text, Query: b.defined(d, f), Declaration: d.Materialized})
+	switch {
+	case f.Call != nil:
+		b.series(r, env)
+	case f.Query != nil:
+		b.view(r, &logical.View{Pos: f.Name.Pos, Name: f.Name, Alias: f.As.Text, Query: b.shared(f.Query, env, false), Lateral: f.Lateral})
+	default:
+		b.named(r, env)
+	}
+	if b.inQuery() { // as in PostgreSQL, an alias hides the name
+		r.dropName()
 	}
 	if len(env.around) > 0 { // the name may be that of an outer relation
 		r.dropName()
@@ -54,25 +52,52 @@ func (b *binder) relation(f *sql.From, env environment) *relation {
 	return r
 }
 
-func (env environment) definition(f *sql.From) *Definition {
-	if f.Schema.Text != "" {
-		refuse(f.Schema, "the source's name alone", "sources have no schemas")
+// countRead takes a relation from what a job or a query may have. It also fails once the caller has left.
+func (b *binder) countRead(f *sql.From) {
+	check(b.ctx.Err())
+	b.reads++
+	switch {
+	case b.inQuery():
+		check(b.catalog.Count(f.Name))
+	case b.reads > maxReads:
+		fail(sql.Errorf(f.Name, sql.TooComplex, "", "sources and views are read more than %d times", maxReads))
 	}
-	d, ok := lists.Find(env.sees, func(d *Definition) bool { return d.Name.Text == f.Name.Text })
-	if !ok {
-		fail(sql.Undeclared(f.Name, slices.Sorted(slices.Values(lists.Map(env.sees, func(d *Definition) string { return d.Name.Text })))))
-	}
-	return d
 }
 
-// scan makes a relation that of a source's records.
-func (b *binder) scan(r *relation, declared *sql.CreateSource) {
+// named makes a relation that of the source, the view, the query of WITH or the stored table that has its name.
+func (b *binder) named(r *relation, env environment) {
+	f := r.from
+	d, ok := lists.Find(env.sees, func(d *Definition) bool { return d.Name.Text == f.Name.Text && f.Schema.Text == "" })
+	switch {
+	case ok && d.Source != nil:
+		d.Read = true
+		b.scan(r, b.source(d.Source))
+	case ok:
+		d.Read = true
+		b.view(r, &logical.View{Pos: f.Name.Pos, Name: d.Name, Alias: f.As.Text, Query: b.defined(d, f), Declaration: d.Materialized})
+		r.rename(d.names)
+	case b.inQuery():
+		b.stored(r)
+	case f.Schema.Text != "":
+		refuse(f.Schema, "the source's name alone", "sources have no schemas")
+	default:
+		fail(sql.Undeclared(f.Name, slices.Sorted(slices.Values(lists.Map(env.sees, func(d *Definition) string { return d.Name.Text })))))
+	}
+}
+
+// source returns the table that a statement declares.
+func (b *binder) source(declared *sql.CreateSource) *Source {
 	if b.sources[declared] == nil {
 		source, err := b.job.Source(declared)
 		check(err)
 		b.sources[declared] = source
 	}
-	source, at := b.sources[declared], r.from.Name.Pos
+	return b.sources[declared]
+}
+
+// scan makes a relation that of a source's records.
+func (b *binder) scan(r *relation, source *Source) {
+	at := r.from.Name.Pos
 	scan := &logical.Scan{Pos: at, Table: source.Table, Alias: cmp.Or(r.from.As.Text, r.from.Name.Text)}
 	read := func(f *logical.Field) *logical.Column {
 		own, ok := lists.Find(scan.Reads, func(own logical.Read) bool { return own.Field == f })
@@ -83,6 +108,10 @@ func (b *binder) scan(r *relation, declared *sql.CreateSource) {
 		return own.Column
 	}
 	r.node, r.items = scan, itemsOf(at, lists.Map(source.Fields, read))
+	r.hidden = itemsOf(at, lists.Map(source.Hidden, read))
+	if source.Find == nil {
+		return
+	}
 	r.unlisted = func(path []sql.Name) *logical.Column {
 		if f := source.Find(path); f != nil {
 			return read(f)
@@ -111,6 +140,9 @@ func (b *binder) shared(q *sql.Select, env environment, ofFile bool) logical.Nod
 
 // defined returns the plan of a view, which is read at a place.
 func (b *binder) defined(d *Definition, at *sql.From) logical.Node {
+	if d.rows != nil {
+		return d.rows
+	}
 	if d.open {
 		refuse(at.Name, "views that each read a source or another view", "%s reads itself", d.Name.Written)
 	}
@@ -129,7 +161,7 @@ func (b *binder) defined(d *Definition, at *sql.From) logical.Node {
 
 // nested returns the plan of a query within another one. l is nil, unless the query may name the columns of that.
 func (b *binder) nested(q *sql.Select, env environment, l *link) logical.Node {
-	if b.depth == MaxDepth {
+	if b.depth == MaxDepth && !b.inQuery() { // the parser bounds that of a query, which reads no other text
 		fail(sql.Errorf(q, sql.TooComplex, "", "more than %d queries within each other", MaxDepth))
 	}
 	b.depth++
@@ -146,6 +178,10 @@ func (b *binder) view(r *relation, v *logical.View) {
 		declare(v.Own, d)
 	}
 	r.node, r.items = v, itemsOf(v, v.Own)
+	r.unlisted = func(path []sql.Name) *logical.Column { return b.boundOf(v, sql.Dotted(path)) }
+	if b.inQuery() {
+		return
+	}
 	selected := selectedBy(v.Query)
 	for i, item := range selected { // a column that is selected twice is not ambiguous
 		same := func(other logical.Item) bool {
@@ -155,7 +191,6 @@ func (b *binder) view(r *relation, v *logical.View) {
 			r.items[i].Expr = r.items[first].Expr
 		}
 	}
-	r.unlisted = func(path []sql.Name) *logical.Column { return b.boundOf(v, sql.Dotted(path)) }
 }
 
 // selectedBy returns the items of a query's plan, or nil for a union.

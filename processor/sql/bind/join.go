@@ -4,8 +4,11 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
+	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/logical"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // operand is one relation after FROM, or a join of several.
@@ -21,7 +24,7 @@ type operand struct {
 }
 
 func (o *operand) scope() *scope {
-	return &scope{binder: o.binder, names: o.names, around: o.env.around}
+	return &scope{binder: o.binder, environment: o.env, names: o.names}
 }
 
 // gather binds the relations after FROM, and leaves their joins open. Relations with commas between them are parts of one operand.
@@ -207,14 +210,15 @@ func (o *operand) join(written *sql.Join, right *operand) *operand {
 	out := &operand{binder: o.binder, env: o.env, from: &sql.From{Name: sql.Name{Pos: written.Pos}}, names: slices.Concat(o.names, right.names), query: o.query}
 	sides, both := [2]*operand{o, right}, out.scope()
 	ttl := o.option("join.ttl")
-	j := &logical.Join{Pos: written.Pos, Type: written.Type, On: both.record(written.On), Expires: ttl != nil && ttl.Text != "forever"}
+	check(refuseAggregate(sql.FirstPart(written.On, scalar.Aggregates)))
+	j := &logical.Join{Pos: written.Pos, Type: written.Type, On: both.condition(written.On), Expires: ttl != nil && ttl.Text != "forever", Nearest: written.AsOf}
 	for i, side := range sides {
 		j.Sides[i], j.AsOf[i] = side.node, both.record(side.from.AsOf)
 	}
 	if written.Using != nil {
-		shared := using(j, written.Using, sides)
+		shared, merged := using(j, written.Using, sides)
 		for _, r := range out.names {
-			r.merged = append(r.merged, lists.Map(written.Using, func(n sql.Name) string { return n.Text })...)
+			r.merged = append(r.merged, merged...)
 		}
 		out.names = slices.Insert(out.names, 0, shared)
 	}
@@ -233,27 +237,48 @@ func (o *operand) join(written *sql.Join, right *operand) *operand {
 	return out
 }
 
-// using adds the equalities of USING to a join, and returns the columns that stand for both sides.
-func using(j *logical.Join, names []sql.Name, sides [2]*operand) *relation {
-	shared := new(relation)
-	for _, name := range names {
-		left, right := sides[0].scope().expr(sql.Reference(name)), sides[1].scope().expr(sql.Reference(name))
-		at, both := name.Pos, [2]sql.Expr{left, right}
+// using adds the comparisons of USING to a join. It returns the columns that stand for both sides, and the names of those that they replace.
+func using(j *logical.Join, names []sql.Name, sides [2]*operand) (shared *relation, merged []string) {
+	shared = new(relation)
+	for n, name := range names {
+		left, right := sides[0].usedBy(name), sides[1].usedBy(name)
+		at, both := name.Pos, [2]sql.Expr{left.Expr, right.Expr}
 		at.Zone = j.Zone
 		isBound := name.Text == logical.WindowStart || name.Text == logical.WindowEnd // a cast would hide that from the join
 		if i := sides[0].localSide(both); i >= 0 && (converts(at) || !isBound) {
 			both[i] = asInstant(at, both[i])
 		}
-		left, right = both[0], both[1]
-		j.On = sql.And(j.On, &sql.Binary{Pos: name.Pos, Op: "=", X: left, Y: right})
-		e := left
-		switch j.Type {
-		case logical.Right:
-			e = right
-		case logical.Full:
-			e = sql.CallAt(name, "coalesce", left, right)
+		op := "="
+		if j.Nearest && n == len(names)-1 {
+			op = ">="
 		}
-		shared.items = append(shared.items, sql.Item{Expr: e, As: name})
+		j.On = sql.And(j.On, &sql.Binary{Pos: name.Pos, Op: op, X: both[0], Y: both[1]})
+		shared.items = append(shared.items, sql.Item{Expr: sides[0].either(j.Type, name, both), As: left.As})
+		merged = append(merged, left.As.Text, right.As.Text)
 	}
-	return shared
+	return shared, merged
+}
+
+// usedBy returns the operand's column for a name of USING.
+func (o *operand) usedBy(name sql.Name) sql.Item {
+	switch column := sql.Reference(name); {
+	case !o.inQuery():
+		return sql.Item{Expr: o.scope().expr(column), As: name}
+	case o.names.lookUpInQuery(column) != nil:
+		return o.find(column, o.names, nil)
+	}
+	fail(sql.Errorf(name, sql.UnknownColumn, "a column that both sides have", "column %q specified in USING clause does not exist", strict.Shorten(name.Text)))
+	return sql.Item{}
+}
+
+// either returns the value of a column of USING. In a query it has the type that both sides have in common.
+func (b *binder) either(joinType string, at sql.Node, both [2]sql.Expr) sql.Expr {
+	if joinType == logical.Right {
+		slices.Reverse(both[:])
+	}
+	differ := func(x, y sqltype.Type) bool { return x.Base() != y.Base() || x.IsLocal() != y.IsLocal() }
+	if joinType == logical.Full || (b.inQuery() && differ(b.typeOf(both[0]), b.typeOf(both[1]))) {
+		return sql.CallAt(at, "coalesce", both[:]...)
+	}
+	return both[0]
 }

@@ -22,21 +22,13 @@ const overInSubquery = "it with AS in the SELECT of a subquery, and its name her
 
 // windowCall adds a call with OVER to its SELECT, and returns its result.
 func (sc *scope) windowCall(call *sql.Call) sql.Expr {
-	all := sc.overs
-	if all == nil {
-		fail(sql.Errorf(call, sql.WrongGrouping, overInSubquery, "window function %s is not allowed here", call.Name))
-	}
-	ranks, within := all.ranks, *sc
-	within.overs = nil
-	orderOf := func(order []sql.Order) []sql.Order {
-		return lists.Map(order, func(o sql.Order) sql.Order { o.Expr = within.expr(o.Expr); return o })
-	}
+	within, all := sc.withinOver(call), sc.overs
+	ranks := all.ranks
 	if ranks {
 		checkRanking(call)
 	}
-	bound := *call
-	bound.Args, bound.Filter, bound.OrderBy = lists.Map(call.Args, within.expr), within.expr(call.Filter), orderOf(call.OrderBy)
-	node := &logical.Over{Pos: call.Over.Pos, Partition: lists.Map(call.Over.PartitionBy, within.expr), Order: orderOf(call.Over.OrderBy)}
+	bound := within.operands(call)
+	node := &logical.Over{Pos: call.Over.Pos, Partition: lists.Map(call.Over.PartitionBy, within.expr), Order: within.order(call.Over.OrderBy)}
 	if node.Order == nil && call.Over.Frame == nil && scalar.IsAggregate(call) && !sql.IsCall(call, "first_value", "last_value") { // all rows are peers
 		node.Order = []sql.Order{{Expr: sql.True(call.Over)}}
 		bound.Over = &sql.Over{Pos: call.Over.Pos, Frame: &sql.Frame{Pos: call.Over.Pos, From: sql.Bound{Side: -1}, To: sql.Bound{Side: 1}}}
@@ -47,7 +39,17 @@ func (sc *scope) windowCall(call *sql.Call) sql.Expr {
 		all.nodes = append(all.nodes, node)
 		sc.countTimed(call)
 	}
-	return windowFunctions{all, node, &bound, ranks}.add()
+	return windowFunctions{all, node, bound, ranks}.add()
+}
+
+// withinOver returns the scope for the parts of a call with OVER, if that may stand here.
+func (sc *scope) withinOver(call *sql.Call) *scope {
+	if sc.overs == nil {
+		fail(sql.Errorf(call, sql.WrongWindow, overInSubquery, "window function %s is not allowed here", call.Name))
+	}
+	within := *sc
+	within.overs = nil
+	return &within
 }
 
 func sameOrder(a, b *logical.Over) bool {

@@ -22,6 +22,7 @@ type relation struct {
 	from     *sql.From    // nil if it can't be read by itself
 	unnamed  bool         // no text can name its columns, and * leaves them out
 	mayLack  bool         // an outer join has made rows without it
+	isValue  bool         // it is a function of one column in a query, for which its name stands too
 	merged   []string     // the columns that USING has replaced, unless the relation's name stands before them
 }
 
@@ -145,6 +146,12 @@ func placed(item sql.Item, at sql.Pos) sql.Item {
 func (n namespace) all(star *sql.Star) (items []sql.Item) {
 	of := lists.Filter(n, func(r *relation) bool { return star.Of.Text == "" || slices.Contains(r.names, star.Of.Text) })
 	if of == nil {
+		of = n.named(star.Of.Text)
+	}
+	switch {
+	case len(n) == 0:
+		fail(sql.Errorf(star, sql.Syntax, "FROM and a job or table", "SELECT * with no tables specified is not valid"))
+	case of == nil:
 		fail(sql.NotInFrom(star, star.Of.Text))
 	}
 	for _, r := range of {
@@ -220,9 +227,17 @@ func (b *binder) claimFor(name *sql.Column, n namespace) {
 	}
 }
 
+// mentions returns the different columns that a name may mean among some relations. around has those of outer queries.
+func (b *binder) mentions(name *sql.Column, n namespace, around []namespace) []mention {
+	if b.inQuery() {
+		return resolve(name, n, around)
+	}
+	return n.lookUp(name)
+}
+
 // find returns the column of a name.
 func (b *binder) find(name *sql.Column, n namespace, around []namespace) sql.Item {
-	found := n.lookUp(name)
+	found := b.mentions(name, n, around)
 	if found == nil {
 		b.claimFor(name, n)
 		found = n.lookUp(name)
@@ -232,6 +247,8 @@ func (b *binder) find(name *sql.Column, n namespace, around []namespace) sql.Ite
 		return found[0].Item
 	case len(found) > 1:
 		return b.sharedBound(name, found)
+	case b.inQuery():
+		fail(noColumnInQuery(name, n, around))
 	case slices.Concat(around...).having(name) != nil:
 		refuse(name, "it in the WHERE of a subquery of its own query, without UNION", "a column of an outer query can't be used here")
 	case last == logical.WindowStart || last == logical.WindowEnd:

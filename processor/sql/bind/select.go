@@ -12,12 +12,19 @@ import (
 
 // query returns the plan of a query, which has a column for each of its items. l is as for nested, and the link's keys come last.
 func (b *binder) query(q *sql.Select, env environment, l *link) logical.Node {
+	if q.With != nil && b.inQuery() {
+		return b.withQueries(q, env)
+	}
 	env = b.with(q.With, env)
-	switch {
-	case q.OrderBy != nil || q.Limited():
-		return b.ordered(q, env, l)
-	case q.Compound != nil:
+	switch sorted := isSorted(q); {
+	case q.Compound != nil && !sorted:
 		return b.compound(q.Compound, env)
+	case q.Values != nil && !sorted && b.inQuery():
+		return b.values(q, env)
+	case b.inQuery():
+		return b.selectAsWritten(q, env)
+	case sorted:
+		return b.ordered(q, env, l)
 	}
 	return b.selection(q, env, l)
 }
@@ -59,9 +66,7 @@ func (b *binder) selection(q *sql.Select, env environment, l *link) logical.Node
 		o.whereSubqueries(e)
 	}
 	rows := o.selectFrom(o.withSubqueriesJoined(q))
-	if b.sharedBounds != nil && b.known.Of(joined).Window == nil {
-		fail(sql.Ambiguous(b.sharedBounds[0], sql.Dotted(b.sharedBounds[0].Path)))
-	}
+	b.checkSharedBounds(joined)
 	return rows
 }
 
@@ -95,7 +100,7 @@ func (o *operand) selectFrom(q *sql.Select) logical.Node {
 	list := &selectList{scope: sc, query: q, grouped: q.Distinct || groups(q), overs: &overs{binder: o.binder}}
 	items := list.bind()
 	keys := lists.Map(q.GroupBy, func(e sql.Expr) sql.Expr { return sc.record(o.selected(e, q.Items)) })
-	having := list.aliasing().expr(q.Having)
+	having := list.aliasing(len(q.Items)).expr(q.Having)
 	// rowsOf returns the rows, or their groups, with some items.
 	rowsOf := func(items []logical.Item) logical.Node {
 		if !list.grouped {
@@ -142,6 +147,7 @@ type selectList struct {
 func (s *selectList) bind() (items []logical.Item) {
 	s.done = map[int]sql.Expr{}
 	for i, item := range s.query.Items {
+		s.checkWidth(items)
 		if star, ok := item.Expr.(*sql.Star); ok {
 			for _, item := range s.star(star) {
 				s.count(item.Expr)
@@ -150,7 +156,9 @@ func (s *selectList) bind() (items []logical.Item) {
 			continue
 		}
 		e, name, weak := s.item(i), item.As, ""
-		if name.Text == "" {
+		if name.Text == "" && s.inQuery() {
+			name = sql.NameAt(item.Expr, s.resultName(item.Expr))
+		} else if name.Text == "" {
 			text, isWeak := s.names.itemName(item.Expr)
 			name = sql.Name{Pos: item.Expr.Place(), Text: text}
 			if isWeak {
@@ -163,7 +171,14 @@ func (s *selectList) bind() (items []logical.Item) {
 		}
 		items = append(items, own)
 	}
+	s.checkWidth(items)
 	return items
+}
+
+func (s *selectList) checkWidth(items []logical.Item) {
+	if s.inQuery() && len(items) > MaxSelected {
+		fail(sql.Errorf(items[MaxSelected].Expr, sql.TooComplex, "", "the select list has more than %d columns", MaxSelected))
+	}
 }
 
 // star returns the columns that a * stands for. Beside aggregates only t.* may stand, as it can if the query groups by the key of t.
@@ -183,7 +198,7 @@ func (s *selectList) star(star *sql.Star) []sql.Item {
 func (s *selectList) item(i int) sql.Expr {
 	if _, begun := s.done[i]; !begun {
 		s.done[i] = nil
-		sc := s.aliasing()
+		sc := s.aliasing(i)
 		sc.overs = s.overs
 		s.overs.ranks = i == rankingIn(s.query)
 		s.done[i] = sc.expr(s.query.Items[i].Expr)
@@ -191,9 +206,13 @@ func (s *selectList) item(i int) sql.Expr {
 	return s.done[i]
 }
 
-// aliasing returns the scope in which a name may be that of an item.
-func (s *selectList) aliasing() *scope {
+// aliasing returns the scope in which a name may be that of an item. A query can use only the aliases of some first items.
+func (s *selectList) aliasing(first int) *scope {
 	sc := *s.scope
+	if s.inQuery() {
+		sc.alias = func(name *sql.Column) sql.Expr { return s.aliased(name, first) }
+		return &sc
+	}
 	if !s.grouped {
 		return &sc
 	}

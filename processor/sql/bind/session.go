@@ -110,7 +110,7 @@ func (s sessions) ofGroup(whole sql.Expr) sql.Expr {
 		case bound == logical.WindowEnd:
 			return end
 		case bound == logical.WindowTime:
-			return sql.Infix(end, "-", &sql.Interval{Pos: s.window.Pos, Millis: 1})
+			return logical.LastMillisecond(end)
 		}
 		return nil
 	})

@@ -81,7 +81,7 @@ func (o *operand) replace(whole sql.Expr, lax bool) sql.Expr {
 func (o *operand) subquery(at sql.Node, q *sql.Select, isValue bool) (*logical.Project, *link) {
 	o.countJoin(at)
 	l := &link{Pos: at.Place(), outer: o, hasViews: q.With != nil, isValue: isValue}
-	rows := o.nested(q, environment{sees: o.env.sees, around: append(slices.Clip(o.env.around), o.names)}, l)
+	rows := o.nested(q, o.env.within(o.names), l)
 	items := o.copies(q, rows.Columns())
 	for i, item := range selectedBy(rows) {
 		items[i].Expr = item.At(item.Expr)

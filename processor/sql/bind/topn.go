@@ -72,7 +72,8 @@ func (o *operand) limitRanking(where sql.Expr) (rest sql.Expr) {
 	if last < 1 {
 		fail(sql.Errorf(bound, sql.WrongValue, "at least 1", "the ranking keeps %d places", last))
 	}
-	v.Query, o.known = r.limitedTo(int(last)), new(logical.Deriver)
+	v.Query = r.limitedTo(int(last))
+	o.forgetProperties()
 	return rest
 }
 
@@ -155,13 +156,17 @@ func (b *binder) orderOf(q *sql.Select, written []sql.Item, shown, more []logica
 		case isSelected(o.Expr, written):
 			o.Expr = b.find(o.Expr.(*sql.Column), namespace{columns}, nil).Expr
 		case q.Distinct && !slices.ContainsFunc(shown, func(item logical.Item) bool { return sql.Equal(item.Expr, more[0].Expr) }):
-			fail(sql.Errorf(o.Expr, sql.WrongGrouping, "it among the items of the SELECT", "for SELECT DISTINCT, ORDER BY expressions must appear in select list"))
+			fail(notSelected(o.Expr))
 		default:
 			more[0].Name.Text = ""
 			o.Expr, more = more[0].At(o.Expr), more[1:]
 		}
 		return o
 	})
+}
+
+func notSelected(at sql.Node) error {
+	return sql.Errorf(at, sql.WrongReference, "it among the items of the SELECT", "for SELECT DISTINCT, ORDER BY expressions must appear in select list")
 }
 
 // limited returns the rows that LIMIT and OFFSET keep of each partition.

@@ -24,7 +24,7 @@ func (b *binder) window(r *relation, call *sql.Window) {
 	w := &logical.Window{Pos: call.Pos, Input: r.node, Call: call, Time: column(call.Time)}
 	check(logical.CheckWindow(call))
 	b.followOptions(w)
-	if !w.Computable() {
+	if !w.Computable() && !b.inQuery() {
 		b.countTimed(call)
 	}
 	time := b.typeOf(w.Time)
@@ -42,11 +42,12 @@ func (b *binder) window(r *relation, call *sql.Window) {
 		w.Bounds = append(w.Bounds, b.newColumn(sql.NameAt(call, name), typ))
 	}
 	_, isScan := r.node.(*logical.Scan)
+	isScan = isScan && !(b.inQuery() && r.find([]sql.Name{{Text: logical.WindowEnd}}) != nil) // a query scans views too
 	bounds := itemsOf(call, w.Bounds)
 	r.items = append(lists.Filter(r.items, func(item sql.Item) bool {
 		return !slices.Contains(logical.BoundNames, item.As.Text) || (item.As.Text == logical.WindowTime && isScan)
 	}), bounds[:2]...)
-	r.node, r.hidden = w, bounds[2:]
+	r.node, r.hidden = w, append(bounds[2:], lists.Filter(r.hidden, func(item sql.Item) bool { return item.As.Text != logical.WindowTime })...)
 }
 
 // followOptions tells windows what the options of their view say of them.
@@ -72,7 +73,8 @@ func (b *binder) boundOf(v *logical.View, name string) *logical.Column {
 	c, ok := lists.Find(v.Bounds, func(c *logical.Column) bool { return c.Name.Text == name })
 	if !ok {
 		c = b.newColumn(sql.NameAt(v, name), b.known.Of(v).Window.Bounds[i].Type)
-		v.Bounds, b.known = append(v.Bounds, c), new(logical.Deriver)
+		v.Bounds = append(v.Bounds, c)
+		b.forgetProperties()
 	}
 	return c
 }
@@ -93,6 +95,13 @@ func (b *binder) sharedBound(name *sql.Column, found []mention) sql.Item {
 		first.Expr = sql.CallAt(name, "coalesce", lists.Map(found, func(m mention) sql.Expr { return m.Expr })...)
 	}
 	return first.Item
+}
+
+// checkSharedBounds fails if sharedBound has taken a name of the current SELECT for a bound, and its joined rows are in no windows.
+func (b *binder) checkSharedBounds(joined logical.Node) {
+	if b.sharedBounds != nil && b.known.Of(joined).Window == nil {
+		fail(sql.Ambiguous(b.sharedBounds[0], sql.Dotted(b.sharedBounds[0].Path)))
+	}
 }
 
 // MisplacedBound returns the error for a bound of windows where rows have none.

@@ -2,6 +2,7 @@ package logical
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
@@ -13,6 +14,8 @@ type Aggregate struct {
 	sql.Pos
 	Input Node
 	Keys  []sql.Expr
+	// Sets has the grouping sets of a query, as positions among the Keys. It is nil for one set of all.
+	Sets [][]int
 	// Items and Having are over the keys, and over calls of aggregates.
 	Items  []Item
 	Having sql.Expr // nil without
@@ -48,6 +51,9 @@ func (a *Aggregate) calls() (calls []sql.Expr) {
 }
 
 func (a *Aggregate) derive(d *Deriver) *Properties {
+	if a.Sets != nil {
+		return unknown()
+	}
 	rows := d.read(a.Input, AllExprs(a)...)
 	rows.groupBy(a.Keys)
 	rows.Updating = rows.Updating || (rows.Window == nil && a.calls() != nil)
@@ -101,7 +107,14 @@ func (a *Aggregate) describe(*Deriver) string {
 	if a.Distinct {
 		return "Distinct " + formatItems(a.Items)
 	}
-	return "Aggregate " + formatItems(a.Items) + clause("GROUP BY", a.Keys...) + clause("HAVING", a.Having)
+	groups := clause("GROUP BY", a.Keys...)
+	if a.Sets != nil {
+		sets := lists.Map(a.Sets, func(set []int) string {
+			return "(" + format(lists.Map(set, func(i int) sql.Expr { return a.Keys[i] })...) + ")"
+		})
+		groups = " GROUP BY GROUPING SETS (" + strings.Join(sets, ", ") + ")"
+	}
+	return "Aggregate " + formatItems(a.Items) + groups + clause("HAVING", a.Having)
 }
 
 // Maker returns the node that makes the rows of another. Those between them only filter and project, and don't read the clock.

@@ -2,6 +2,7 @@ package logical
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
@@ -9,7 +10,8 @@ import (
 )
 
 // Explain returns a plan as text. Each node has a line, above those that it reads, and below it what is known of its rows. A column is
-// given with its id. The query of a view that has several readers is printed for the first.
+// given with its id. The query of a view that has several readers is printed for the first. The rows of a query are read once, so
+// its nodes have no second line. Its subqueries follow the inputs of the nodes that have them.
 func (d *Deriver) Explain(root Node) string {
 	var out strings.Builder
 	printed := map[Node]bool{}
@@ -21,15 +23,35 @@ func (d *Deriver) Explain(root Node) string {
 		}
 		_, isScan := n.(*Scan)
 		printed[n] = !isScan
-		fmt.Fprintf(&out, "%s%s\n%[1]s  | %[3]s\n", indent, n.describe(d), d.Of(n).describe(n.Columns()))
+		fmt.Fprintf(&out, "%s%s\n", indent, n.describe(d))
+		if !d.InQuery {
+			fmt.Fprintf(&out, "%s  | %s\n", indent, d.Of(n).describe(n.Columns()))
+		}
 		for _, input := range Inputs(n) {
 			print(input, indent+"  ")
+		}
+		for _, sub := range subqueriesOf(n) {
+			fmt.Fprintf(&out, "%s  Subquery %d:%d\n", indent, sub.Line, sub.Column)
+			print(sub.Plan.(Node), indent+"    ")
 		}
 	}
 	columns := lists.Map(root.Columns(), func(c *Column) string { return c.String() + " " + c.Type.String() })
 	fmt.Fprintf(&out, "Columns %s\n", strings.Join(columns, ", "))
 	print(root, "")
 	return out.String()
+}
+
+// subqueriesOf returns the different subqueries in the expressions of a node.
+func subqueriesOf(n Node) (all []*sql.Subquery) {
+	for _, e := range AllExprs(n) {
+		HasPart(e, func(e sql.Expr) bool {
+			if sub, ok := e.(*sql.Subquery); ok && !slices.ContainsFunc(all, func(other *sql.Subquery) bool { return other.Plan == sub.Plan }) {
+				all = append(all, sub)
+			}
+			return false
+		})
+	}
+	return all
 }
 
 // describe returns the properties of rows that have some columns.

@@ -33,6 +33,8 @@ type Join struct {
 	Expires bool
 	// OfValue says that the second side is a subquery in an expression.
 	OfValue bool
+	// Nearest says that it is the ASOF JOIN of a query: a row of the first side meets only the nearest row, by one inequality.
+	Nearest bool
 }
 
 // Columns implements Node.
@@ -248,6 +250,8 @@ func (j *Join) describe(d *Deriver) string {
 	switch m := d.Matching(j); {
 	case j.LookedUp() >= 0:
 		kind = "Lookup join"
+	case j.Nearest:
+		kind = "Asof join"
 	case m.Window != nil:
 		kind = "Window join"
 	case m.Interval:

@@ -1,5 +1,5 @@
-// Package logical has the typed logical plan of a job: a graph of relational operators whose expressions refer to columns by identity.
-// Package bind makes it of a syntax tree, and package sqljob makes stages of it.
+// Package logical has the typed logical plan of a job or a query: a graph of relational operators whose expressions refer to columns by
+// identity. Package bind makes it of a syntax tree. Package sqljob makes stages of it, and package query runs it.
 //
 // Each kind of node has a file, which says what the node's columns are, how it is printed, and which Properties its rows have, given
 // those of its inputs. The package is pure.
@@ -70,6 +70,35 @@ func IsConstant(e sql.Expr) bool {
 		return (IsColumn(e) && ColumnOf(e).Constant == nil) || scalar.Aggregates(e) || IsClock(e)
 	})
 }
+
+// HasPart is sql.HasPart that also looks into OVER, which stays in the expressions of a query.
+func HasPart(whole sql.Expr, matches func(sql.Expr) bool) bool {
+	return sql.HasPart(whole, func(e sql.Expr) bool {
+		return matches(e) || slices.ContainsFunc(partsOfOver(e), func(e sql.Expr) bool { return HasPart(e, matches) })
+	})
+}
+
+// partsOfOver returns the expressions after OVER, if e is a call that has it.
+func partsOfOver(e sql.Expr) []sql.Expr {
+	if !sql.HasOver(e) {
+		return nil
+	}
+	o := e.(*sql.Call).Over
+	parts := slices.Concat(o.PartitionBy, sortedBy(o.OrderBy))
+	if o.Frame != nil {
+		parts = append(parts, o.Frame.From.Distance, o.Frame.To.Distance)
+	}
+	return parts
+}
+
+// Equal is sql.Equal that also compares what follows OVER.
+func Equal(a, b sql.Expr) bool {
+	return a == b || (sql.Equal(a, b) && (!sql.HasPart(sql.And(a, b), sql.HasOver) || sql.FormatExpr(a) == sql.FormatExpr(b)))
+}
+
+// These calls stand for to_json(t) and to_jsonb(t) of a relation in a query. They have the name and the value of each column in turn.
+// No text can name them.
+const RowInJSON, RowInJSONB = "row in json", "row in jsonb"
 
 // Item is a column with the expression that computes it.
 type Item struct {

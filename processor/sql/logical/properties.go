@@ -133,6 +133,9 @@ func (p *Properties) addKey(columns []*Column) {
 	}
 }
 
+// unknown returns the properties of rows of which nothing is known.
+func unknown() *Properties { return &Properties{Global: true, facts: map[*Column]Fact{}} }
+
 func (p *Properties) clone() *Properties {
 	other := *p
 	other.Keys, other.facts = slices.Clone(p.Keys), maps.Clone(p.facts)
@@ -281,7 +284,9 @@ func (p *Properties) mixesBounds(list []sql.Expr) bool {
 // Deriver derives the properties of a plan's nodes, from the scans upwards. It keeps its answers, so the plan must not change.
 type Deriver struct {
 	Timing
-	known map[Node]*Properties
+	// InQuery says that the plan is that of a query, for which the clock stands still.
+	InQuery bool
+	known   map[Node]*Properties
 }
 
 // Of returns the properties of a node, which the caller must not change.
@@ -298,7 +303,7 @@ func (d *Deriver) Of(n Node) *Properties {
 // read returns a copy of the properties of an input, as some expressions see it. If those read the clock, rows change as time passes.
 func (d *Deriver) read(input Node, by ...sql.Expr) *Properties {
 	p := d.Of(input).clone()
-	if ReadsClock(by...) {
+	if ReadsClock(by...) && !d.InQuery {
 		p.leaveWindows()
 		p.keepTimes(none)
 		p.stored()

@@ -20,6 +20,8 @@ type View struct {
 	Own []*Column
 	// Bounds has those bounds of the rows' windows that the reader names, and the Query does not select.
 	Bounds []*Column
+	// Lateral says that it is a subquery of a query, which may name the columns of the relations before it.
+	Lateral bool
 }
 
 // Columns implements Node.

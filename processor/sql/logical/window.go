@@ -18,6 +18,11 @@ const WindowStart, WindowEnd, WindowTime = "window_start", "window_end", "window
 // BoundNames has those in their order.
 var BoundNames = []string{WindowStart, WindowEnd, WindowTime}
 
+// LastMillisecond returns the WindowTime for a WindowEnd.
+func LastMillisecond(end sql.Expr) sql.Expr {
+	return sql.Infix(end, "-", &sql.Interval{Pos: end.Place(), Millis: 1})
+}
+
 // Day is the length of a day, in milliseconds.
 const Day = 24 * 3600 * 1000
 

@@ -36,7 +36,7 @@ func (i inequality) limits(other inequality) bool {
 func (l *level) nearestOf(n *node) (*nearest, error) {
 	left, right := n.parts[0], n.parts[1]
 	if right.needs&left.has != 0 {
-		return nil, sql.Errorf(n.at, wrongReference, "a source, a view or a subquery", "the right side of ASOF JOIN can't read its left side")
+		return nil, sql.Errorf(n.at, sql.WrongReference, "a source, a view or a subquery", "the right side of ASOF JOIN can't read its left side")
 	}
 	var all []inequality
 	for _, c := range n.on {

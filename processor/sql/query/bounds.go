@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/logical"
 	"github.com/watershed-db/watershed/processor/times"
 )
 
@@ -34,12 +35,12 @@ func (l *level) equalityOf(c *condition) (equality, bool) {
 func (p *selection) narrow(asked map[int]Bound) {
 	always := slices.Concat(p.where, p.from.always())
 	sure := p.boundsOfAll(always)
-	if p.groups == nil && p.windows.calls == nil && p.distinctOn == nil && !p.Limited() {
+	if p.groups == nil && p.windows.calls == nil && p.distinctOn == nil && p.limit == nil && p.offset == nil {
 		for i, b := range asked {
-			if i >= len(p.list) { // see withBounds
+			if i >= len(p.items) { // see withBounds
 				continue
 			}
-			if s := p.slotOf(p.list[i].expr); s != nil {
+			if s := p.slotOf(p.items[i]); s != nil {
 				sure[s.index] = sure[s.index].and(b)
 			}
 		}
@@ -125,7 +126,7 @@ func (l *level) boundsOf(e sql.Expr) map[int]Bound {
 			return joined(l.boundsOf(e.X), l.boundsOf(e.Y), e.Op == "AND")
 		}
 		switch mirrored, ok := mirrors[e.Op]; {
-		case ok && has(e.Y, isColumn):
+		case ok && logical.HasPart(e.Y, logical.IsColumn):
 			return l.compared(e.Y, mirrored, e.X)
 		case ok:
 			return l.compared(e.X, e.Op, e.Y)

@@ -10,18 +10,23 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/logical"
 )
 
-// compound translates UNION, INTERSECT or EXCEPT.
-func (p *planner) compound(c *sql.Compound, around surroundings) (*table, error) {
-	sides, err := each([]*sql.Select{c.Left, c.Right}, func(s *sql.Select) (*table, error) { return p.query(s, around) })
+// compound translates UNION, INTERSECT or EXCEPT. Its branches are combined from the left, two at a time.
+func (p *planner) compound(c *logical.Union, around surroundings) (*table, error) {
+	branches, err := each(c.Branches, func(n logical.Node) (*table, error) { return p.table(n, around) })
+	for err == nil && len(branches) > 1 {
+		branches[1], err = p.combined(c, branches[0], branches[1])
+		branches = branches[1:]
+	}
 	if err != nil {
 		return nil, err
 	}
-	return p.combined(c, sides[0], sides[1])
+	return branches[0], nil
 }
 
-func (p *planner) combined(c *sql.Compound, left, right *table) (*table, error) {
+func (p *planner) combined(c *logical.Union, left, right *table) (*table, error) {
 	sides, err := p.unified(c, left, right)
 	if err != nil {
 		return nil, err
@@ -44,7 +49,7 @@ func (p *planner) combined(c *sql.Compound, left, right *table) (*table, error) 
 }
 
 // compare runs INTERSECT or EXCEPT.
-func compare(c *sql.Compound, left, right *table, others *tally, r request) error {
+func compare(c *logical.Union, left, right *table, others *tally, r request) error {
 	out := r.row
 	r.row = func(row []crdt.Value) error {
 		_, err := others.add(row)
@@ -64,11 +69,8 @@ func compare(c *sql.Compound, left, right *table, others *tally, r request) erro
 }
 
 // unified returns both sides with the types that their columns have in common, and the names of the left.
-func (p *planner) unified(c *sql.Compound, left, right *table) ([]*table, error) {
+func (p *planner) unified(c *logical.Union, left, right *table) ([]*table, error) {
 	n := len(left.columns)
-	if len(right.columns) != n {
-		return nil, sql.Errorf(c, sql.Syntax, "as many on both sides", "each %s query must have the same number of columns, not %d and %d", c.Op, n, len(right.columns))
-	}
 	s, values := p.over(c, typesOf(slices.Concat(left.columns, right.columns))...)
 	columns := slices.Clone(left.columns)
 	var terms [2][]*term
@@ -105,16 +107,13 @@ func converted(t *table, columns []Column, terms []*term, first int) *table {
 	}}
 }
 
-// valuesList translates VALUES.
-func (l *level) valuesList(s *sql.Select) (*table, error) {
-	if len(s.Values[0]) > maxItems {
-		return nil, sql.Errorf(s, sql.TooComplex, "", "VALUES has more than %d columns", maxItems)
-	}
+// valuesList translates the rows of VALUES.
+func (l *level) valuesList(values [][]sql.Expr) (*table, error) {
 	t := new(table)
-	rows := make([][]*term, len(s.Values))
-	for i := range s.Values[0] {
+	rows := make([][]*term, len(values))
+	for i := range values[0] {
 		name := "column" + strconv.Itoa(i+1)
-		terms, err := l.rows().alike(lists.Map(s.Values, func(row []sql.Expr) sql.Expr { return row[i] }), name+" of VALUES")
+		terms, err := l.rows().alike(lists.Map(values, func(row []sql.Expr) sql.Expr { return row[i] }), name+" of VALUES")
 		if err != nil {
 			return nil, err
 		}

@@ -44,13 +44,18 @@ func (q *Query) describe(ctx context.Context) error {
 	refused := map[sql.Pos]int{}
 	plan := func() (*table, error) {
 		for {
-			p := q.planner(ctx, Session{})
-			p.refused = refused
-			p.texts = map[sql.Pos]bool{}
-			plan, err := p.query(q.sel, surroundings{})
-			p.memory.release()
+			texts := map[sql.Pos]bool{}
+			describing := func() *planner {
+				p := q.planner(ctx, Session{})
+				p.refused, p.texts = refused, texts
+				return p
+			}
+			plan, err := (*table)(nil), describing().bind()
+			if err == nil {
+				plan, err = describing().described()
+			}
 			at, ok := errors.AsType[*sql.Error](err)
-			if !ok || !p.texts[at.Pos] || refused[at.Pos] == len(standIns[sqltype.Text])-1 || len(refused) > maxRefused {
+			if !ok || !texts[at.Pos] || refused[at.Pos] == len(standIns[sqltype.Text])-1 || len(refused) > maxRefused {
 				return plan, err
 			}
 			refused[at.Pos]++
@@ -69,7 +74,8 @@ func (q *Query) describe(ctx context.Context) error {
 		return err
 	}
 	q.mixes = p.mixes
-	for _, c := range p.columns {
+	result := q.plan.Columns()
+	for i, c := range p.columns {
 		c.Type = c.Type.Declared()
 		if pgcatalog.IsReference(c.Type) {
 			c.Type = textType
@@ -78,8 +84,15 @@ func (q *Query) describe(ctx context.Context) error {
 			c.Type.Scale = -1 // it may depend on a parameter's value
 		}
 		q.Columns = append(q.Columns, c)
+		result[i].Type = c.Type
 	}
 	return nil
+}
+
+// described returns the table of the query's plan, which can't run.
+func (p *planner) described() (*table, error) {
+	defer p.memory.release()
+	return p.table(p.plan, surroundings{})
 }
 
 // literal counts a constant, and reads those that only queries have: arrays, and names that stand for numbers of the catalog.

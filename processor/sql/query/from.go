@@ -6,10 +6,11 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/pairing"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/logical"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -18,7 +19,6 @@ type node struct {
 	at    sql.Node
 	has   origins
 	needs origins // what it reads of the relations before it, and whether of the outside
-	names []name
 
 	table *table // of a relation
 	first int    // its first slot
@@ -82,70 +82,98 @@ func (l *level) sidesOf(t *term) ([]*term, error) {
 	return each(sides, func(x scalar.Expr) (*term, error) { return l.compile(x, t.at) })
 }
 
-// fromClause translates FROM. Without one there is a single row without columns.
-func (l *level) fromClause(f *sql.From) (*node, error) {
-	switch {
-	case f == nil:
-		return &node{}, nil
-	case f.AsOf != nil:
-		return nil, sql.Errorf(f.AsOf, sql.Unsupported, "ASOF JOIN with a source of the table's changes; or a materialized view",
-			"FOR SYSTEM_TIME needs earlier versions of rows, which a query can't read")
-	case f.Window != nil:
-		return l.leaf(f, func() (*table, error) { return l.windowed(f) })
-	case f.Join != nil:
-		return l.joinClause(f.Join)
-	case f.Lateral:
-		return l.lateral(f)
+// fromClause translates the joins and the relations of a SELECT.
+func (l *level) fromClause(n logical.Node) (*node, error) {
+	if j, ok := n.(*logical.Join); ok {
+		return l.joinClause(j)
 	}
-	return l.leaf(f, func() (*table, error) {
-		if f.Query != nil {
-			return l.query(f.Query, l.surroundings)
-		}
-		if q := l.with.find(f); q != nil {
-			return q.use(l.outer), nil
-		}
-		return l.named(f)
-	})
+	if v, ok := n.(*logical.Values); ok && v.Own == nil {
+		return &node{}, nil
+	}
+	return l.leaf(n)
 }
 
 // maxSlots bounds the columns of all relations of one FROM.
-const maxSlots = 4 * maxItems
+const maxSlots = 4 * bind.MaxSelected
 
-// leaf plans a relation, and gives it its slots and names.
-func (l *level) leaf(f *sql.From, plan func() (*table, error)) (*node, error) {
+// placement is a relation's table, with the position that each column of the plan has in its rows.
+type placement struct {
+	*table
+	at    map[*logical.Column]int
+	needs origins // what it reads of the relations before it
+}
+
+// inOrder returns the placement of a table that begins with some columns.
+func inOrder(t *table, columns []*logical.Column) placement {
+	p := placement{table: cmp.Or(t.inFrom, t), at: map[*logical.Column]int{}}
+	for i, c := range columns {
+		p.at[c] = i
+	}
+	return p
+}
+
+// leaf translates a relation, and gives it its slots.
+func (l *level) leaf(relation logical.Node) (*node, error) {
 	before := l.outer.uses()
-	t, err := plan()
+	p, err := l.place(relation)
 	if err != nil {
 		return nil, err
 	}
-	t = cmp.Or(t.inFrom, t)
-	if l.leaves == maxRelations || len(l.slots)+len(t.columns) > maxSlots {
-		return nil, sql.Errorf(f.Name, sql.TooComplex, "", "FROM has more than %d relations or %d columns", maxRelations, maxSlots)
+	if len(l.slots)+len(p.columns) > maxSlots {
+		return nil, sql.Errorf(relation, sql.TooComplex, "", "FROM has more than %d columns", maxSlots)
 	}
-	n := &node{at: f.Name, has: 1 << l.leaves, table: t, first: len(l.slots)}
+	n := &node{at: relation, has: 1 << l.leaves, needs: p.needs, table: p.table, first: len(l.slots)}
 	l.leaves++
 	if l.outer.uses() != before {
-		n.needs = outside
+		n.needs |= outside
 	}
-	relation := cmp.Or(f.As.Text, f.Name.Text)
-	if f.Call != nil {
-		relation = cmp.Or(f.As.Text, f.Call.Name)
-	}
-	listed := listedOf(t.columns, t.own)
-	shown, err := renamed(lists.Map(listed, func(i int) Column { return t.columns[i] }), f.Columns)
-	if err != nil {
-		return nil, err
-	}
-	n.names = make([]name, len(listed))
-	for i, c := range t.columns {
-		if at := slices.Index(listed, i); at >= 0 {
-			n.names[at] = name{relation: undashed(relation), column: shown[at].Name, expr: l.addSlot(f.Name, shown[at], n.has)}
-		} else {
-			n.names = append(n.names, name{relation: undashed(relation), column: c.Name, expr: l.addSlot(f.Name, c, n.has), unlisted: true})
+	slots := lists.Map(p.columns, func(c Column) *slot { return l.addSlot(c, n.has) })
+	for _, c := range relation.Columns() {
+		if i, ok := p.at[c]; ok {
+			l.slotFor[c] = slots[i]
+		} else if p.window != nil {
+			l.addBound(c, slots[p.window.start], slots[p.window.end])
 		}
 	}
 	l.noteDependencies(n)
-	return n, l.memory.take(len(t.columns) * columnBytes)
+	return n, l.memory.take(len(p.columns) * columnBytes)
+}
+
+// place translates a relation.
+func (l *level) place(relation logical.Node) (placement, error) {
+	rows, own := relation, relation.Columns()
+	switch n := relation.(type) {
+	case *logical.Scan:
+		return l.scanned(n)
+	case *logical.Window:
+		return l.windowed(n)
+	case *logical.Series:
+		return l.lateral(n, n.Own)
+	case *logical.View:
+		if n.Lateral {
+			return l.lateral(n.Query, n.Own)
+		}
+		if q := l.with.find(n.Query); q != nil {
+			return inOrder(q.use(l.outer), n.Own), nil
+		}
+		rows, own = n.Query, n.Own
+	}
+	t, err := l.table(rows, l.surroundings)
+	if err != nil {
+		return placement{}, err
+	}
+	return inOrder(t, own), nil
+}
+
+// scanned returns the job, the table or the part of the catalog that a scan reads.
+func (p *planner) scanned(n *logical.Scan) (placement, error) {
+	of := p.tables[n.Table]
+	t, err := p.named(of.from)
+	at := map[*logical.Column]int{}
+	for _, r := range n.Reads {
+		at[r.Column] = slices.Index(of.fields, r.Field)
+	}
+	return placement{table: t, at: at}, err
 }
 
 // noteDependencies notes which of a relation's slots depend on others.
@@ -171,71 +199,41 @@ func (l *level) noteDependencies(n *node) {
 // columnBytes is about what a plan takes for a column of a relation, with the term that a star makes of it.
 const columnBytes = 1 << 10
 
-// renamed returns columns of which the first have other names.
-func renamed(columns []Column, names []sql.Name) ([]Column, error) {
-	if len(names) > len(columns) {
-		return nil, sql.Errorf(names[len(columns)], wrongReference, "", "%d names are given for %d columns", len(names), len(columns))
-	}
-	columns = slices.Clone(columns)
-	for i, n := range names {
-		columns[i].Name = n.Text
-	}
-	return columns, nil
-}
-
-// lateral plans a function or a query that may read the relations before it.
-func (l *level) lateral(f *sql.From) (*node, error) {
+// lateral translates a function or a query that may read the relations before it. own has the columns that stand for its own.
+func (l *level) lateral(rows logical.Node, own []*logical.Column) (placement, error) {
 	k := &link{scope: l.rows()}
-	n, err := l.leaf(f, func() (*table, error) {
-		if f.Call != nil {
-			return l.planner.level(k.inside()).tableFunction(f)
-		}
-		return l.query(f.Query, k.inside())
-	})
+	t, err := l.table(rows, k.inside())
 	if err != nil {
-		return nil, err
+		return placement{}, err
 	}
-	inner := n.table
-	n.needs |= k.origins()
-	if f.Call != nil {
-		n.names[0].whole = len(inner.columns) == 1 && !sql.MakesRecords(f.Call)
-	}
-	n.table = &table{columns: inner.columns, window: inner.window, run: func(r request) error {
+	p := inOrder(t, own)
+	inner := p.table
+	p.needs = k.origins()
+	p.table = &table{columns: inner.columns, window: inner.window, run: func(r request) error {
 		if err := k.bind(l.row); err != nil {
 			return err
 		}
 		return inner.run(r)
 	}}
-	return n, nil
+	return p, nil
 }
 
-func (l *level) joinClause(j *sql.Join) (*node, error) {
-	before := l.visible
-	defer func() { l.visible = before }()
-	left, err := l.fromClause(j.Left)
+func (l *level) joinClause(j *logical.Join) (*node, error) {
+	parts, err := each(j.Sides[:], l.fromClause)
 	if err != nil {
 		return nil, err
 	}
-	l.visible = slices.Concat(before, left.names)
-	right, err := l.fromClause(j.Right)
-	if err != nil {
-		return nil, err
-	}
-	n := &node{at: j, has: left.has | right.has, parts: []*node{left, right}, typ: outerJoins[j.Type]}
+	left, right := parts[0], parts[1]
+	n := &node{at: j, has: left.has | right.has, parts: parts, typ: outerJoins[j.Type]}
 	if sql.MayLack(j.Type, 0) && right.needs&left.has != 0 {
-		return nil, sql.Errorf(j, wrongReference, "JOIN or LEFT JOIN", "the right side of this join can't read its left side")
+		return nil, sql.Errorf(j, sql.WrongReference, "JOIN or LEFT JOIN", "the right side of this join can't read its left side")
 	}
 	for i, part := range n.parts {
 		if sql.MayLack(j.Type, i) {
 			l.nullable |= part.has
 		}
 	}
-	on, err := l.nameColumns(n, j)
-	if err != nil {
-		return nil, err
-	}
-	l.visible = n.names
-	n.on, err = l.conditions(on, "ON")
+	n.on, err = l.conditions(j.On, "ON")
 	n.needs = (left.needs | right.needs) &^ n.has
 	for _, c := range n.on {
 		n.needs |= c.needs & outside
@@ -243,11 +241,11 @@ func (l *level) joinClause(j *sql.Join) (*node, error) {
 			l.equalities = append(l.equalities, e)
 		}
 	}
-	if j.AsOf && err == nil {
+	if j.Nearest && err == nil {
 		l.nearest |= right.has
 		n.nearest, err = l.nearestOf(n)
 	}
-	if j.Type == "right" {
+	if j.Type == logical.Right {
 		slices.Reverse(n.parts)
 	}
 	n.normalize()
@@ -269,66 +267,4 @@ func (n *node) normalize() {
 		}
 	}
 	n.parts = parts
-}
-
-// nameColumns gives a join its names, and returns its condition.
-func (l *level) nameColumns(n *node, j *sql.Join) (on sql.Expr, _ error) {
-	left, right := n.parts[0].names, n.parts[1].names
-	for _, relation := range slices.Compact(lists.Map(right, func(n name) string { return n.relation })) {
-		if relation != "" && under(left, relation) != nil {
-			return nil, sql.Errorf(j, duplicateAlias, "AS and another name after one of them", "FROM has %q twice", strict.Shorten(relation))
-		}
-	}
-	all := slices.Concat(left, right)
-	on = j.On
-	for place, column := range using(j, left, right) {
-		pair, err := each([][]name{left, right}, func(side []name) (name, error) { return pick(under(side, ""), column) })
-		if err != nil {
-			return nil, err
-		}
-		x, y := pair[0].expr, pair[1].expr
-		if x == nil || y == nil {
-			return nil, sql.Errorf(column, sql.UnknownColumn, "a column that both sides have", "column %q specified in USING clause does not exist", strict.Shorten(column.Text))
-		}
-		for i := range all {
-			all[i].merged = all[i].merged || all[i].expr == x || all[i].expr == y
-		}
-		n.names = append(n.names, name{column: pair[0].column, expr: l.merge(j, x, y)})
-		op := "="
-		if j.AsOf && place == len(j.Using)-1 {
-			op = ">="
-		}
-		on = sql.And(on, &sql.Binary{Pos: column.Pos, Op: op, X: placed(x, column), Y: placed(y, column)})
-		if err := l.meter.Check(); err != nil {
-			return nil, err
-		}
-	}
-	n.names = append(n.names, all...)
-	return on, nil
-}
-
-// using returns the columns of USING or NATURAL.
-func using(j *sql.Join, left, right []name) (columns []sql.Name) {
-	if !j.Natural {
-		return j.Using
-	}
-	others := columnsOf(listedUnder(right, ""))
-	for _, column := range columnsOf(listedUnder(left, "")) {
-		if slices.Contains(others, column) {
-			columns = append(columns, sql.Name{Pos: j.Pos, Text: column})
-		}
-	}
-	return columns
-}
-
-// merge returns the value of a column of USING. Where it can be one of the two, conditions on it narrow the scans.
-func (l *level) merge(j *sql.Join, x, y sql.Expr) sql.Expr {
-	if j.Type == "right" {
-		x, y = y, x
-	}
-	a, b := l.slotOf(x), l.slotOf(y)
-	if j.Type != "full" && a != nil && b != nil && a.Type.Base() == b.Type.Base() && a.Type.IsLocal() == b.Type.IsLocal() {
-		return x
-	}
-	return &sql.Call{Pos: j.Pos, Name: "coalesce", Args: []sql.Expr{x, y}}
 }

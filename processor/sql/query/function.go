@@ -7,6 +7,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/logical"
 	"github.com/watershed-db/watershed/processor/sql/pgcatalog"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
@@ -20,13 +21,13 @@ func (s scope) call(c *sql.Call) (x scalar.Expr, ok bool, err error) {
 	case isAggregate(c) || isGrouping(c):
 		err = sql.Errorf(c, sql.WrongGrouping, "aggregates in the select list and in HAVING, and not inside each other", "aggregate function %s is not allowed here", c.Name)
 	case windowFunctions[c.Name].usage != "":
-		err = sql.Errorf(c, wrongWindow, "OVER (ORDER BY ...) after it", "%s needs OVER", c.Name)
+		err = sql.Errorf(c, sql.WrongWindow, "OVER (ORDER BY ...) after it", "%s needs OVER", c.Name)
 	case isSeries(c):
 		x, err = s.sets.add(c)
-	case c.Name == "current_setting" && !slices.ContainsFunc(c.Args, func(e sql.Expr) bool { return has(e, isComputed) }):
+	case c.Name == "current_setting" && !slices.ContainsFunc(c.Args, func(e sql.Expr) bool { return logical.HasPart(e, isComputed) }):
 		x, err = s.setting(c)
-	case s.wholeRow(c) != nil:
-		x, err = s.rowInJSON(c, s.wholeRow(c))
+	case c.Name == logical.RowInJSON || c.Name == logical.RowInJSONB:
+		x, err = s.rowInJSON(c)
 	case c.Name == "set_config":
 		x, err = s.function(c, pgcatalog.Function{Takes: []sqltype.Type{textType, textType, boolType}, Gives: textType, Call: s.setConfig})
 	case c.Name == "pg_typeof" && len(c.Args) == 1:
@@ -48,7 +49,9 @@ func (s scope) call(c *sql.Call) (x scalar.Expr, ok bool, err error) {
 }
 
 // isComputed reports whether a node may need a row.
-func isComputed(e sql.Expr) bool { return isColumn(e) || is[*sql.Call](e) || is[*sql.Subquery](e) }
+func isComputed(e sql.Expr) bool {
+	return logical.IsColumn(e) || is[*sql.Call](e) || is[*sql.Subquery](e)
+}
 
 // argument translates an argument of a type, or of any for the zero Type. A float stands for every number.
 func (s scope) argument(c *sql.Call, e sql.Expr, want sqltype.Type) (*term, error) {

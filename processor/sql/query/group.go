@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"encoding/binary"
 	"slices"
 	"unsafe"
@@ -9,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/logical"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -34,18 +36,14 @@ func isGrouping(e sql.Expr) bool {
 	return ok && c.Name == "grouping"
 }
 
-// group translates GROUP BY. It returns nil if the query neither groups nor aggregates.
-func (p *selection) group() (*grouping, error) {
-	entries := slices.Concat(lists.Map(p.list, func(it item) sql.Expr { return it.expr }), sorted(p.OrderBy), p.DistinctOn, sql.Conjuncts(p.Qualify))
-	if p.GroupBy == nil && p.Sets == nil && p.Having == nil && !slices.ContainsFunc(entries, func(e sql.Expr) bool { return has(e, isAggregate) }) {
-		return nil, nil
-	}
+// group translates GROUP BY.
+func (p *selection) group(n *logical.Aggregate) (*grouping, error) {
 	g := &grouping{level: p.level}
-	if p.Select == p.sel {
-		g.alone = entries
+	if n == outermost(p.plan) {
+		g.alone = p.items
 	}
-	keys, err := each(p.GroupBy, func(e sql.Expr) (int, error) {
-		key, err := p.groupKey(e)
+	keys, err := each(n.Keys, func(e sql.Expr) (int, error) {
+		key, err := p.rows().result(e)
 		if err == nil {
 			key, err = p.asKey(key)
 		}
@@ -60,7 +58,7 @@ func (p *selection) group() (*grouping, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, set := range p.Sets {
+	for _, set := range n.Sets {
 		g.sets = append(g.sets, lists.Map(set, func(i int) int { return keys[i] }))
 	}
 	if g.sets == nil {
@@ -74,6 +72,20 @@ func (p *selection) group() (*grouping, error) {
 	return g, nil
 }
 
+// outermost returns the node that groups the rows of a plan's own SELECT, or nil.
+func outermost(plan logical.Node) *logical.Aggregate {
+	switch n := plan.(type) {
+	case *logical.Aggregate:
+		if !n.Distinct {
+			return n
+		}
+	case *logical.Sort, *logical.Project, *logical.Filter:
+	default:
+		return nil
+	}
+	return outermost(logical.Inputs(plan)[0])
+}
+
 // dependency says that rows which agree in some slots agree in others too, as with a primary key or the bounds of a window.
 type dependency struct{ from, to []*slot }
 
@@ -85,7 +97,7 @@ func (g *grouping) addDependents(d dependency) error {
 		}
 	}
 	for _, s := range d.to {
-		key, err := g.rows().result(&sql.Ref{Pos: g.sel.Pos, To: s})
+		key, err := g.rows().result(s.reader.At(g.sel))
 		if err != nil {
 			return err
 		}
@@ -102,31 +114,14 @@ func (g *grouping) addDependents(d dependency) error {
 
 // hasKey reports whether a set groups by a slot. window_time counts as its window_end.
 func (g *grouping) hasKey(set []int, s *slot) bool {
-	forms := []sql.Expr{&sql.Ref{To: s}}
+	forms := []sql.Expr{s.reader.At(g.sel)}
 	if s.Name == windowEnd {
-		forms = append(forms, lastMillisecond(forms[0]))
+		forms = append(forms, logical.LastMillisecond(forms[0]))
 	}
 	return slices.ContainsFunc(forms, func(e sql.Expr) bool {
 		x, err := g.rows().translate(e, sqltype.Type{})
 		return err == nil && slices.Contains(set, g.keyOf(x))
 	})
-}
-
-// groupKey translates an entry of GROUP BY. There a column goes before an item of the same name.
-func (p *selection) groupKey(e sql.Expr) (*term, error) {
-	if c, ok := e.(*sql.Column); ok {
-		if n, err := p.resolve(c); err != nil || n.expr != nil {
-			return p.rows().result(e)
-		}
-	}
-	i, err := p.itemOf(p.list, e, "GROUP BY")
-	if err != nil {
-		return nil, err
-	}
-	if i >= 0 {
-		return p.rows().withAliases(p.list[i].before).result(p.list[i].expr)
-	}
-	return p.rows().result(e)
 }
 
 // keyOf returns the index of a key, or -1. Translations are compared, so that t.a is a.
@@ -146,7 +141,7 @@ func (g *grouping) answer(e sql.Expr) (x scalar.Expr, ok bool, err error) {
 		x, err = g.leftOut(e.(*sql.Call))
 		return x, true, err
 	case slices.ContainsFunc(g.keys, func(key *term) bool { return key.at == e }) && (len(g.sets) > 1 || !isUntyped(e)):
-	case !has(e, isColumn) || has(e, isAggregate) || has(e, is[*sql.Subquery]):
+	case !logical.HasPart(e, logical.IsColumn) || logical.HasPart(e, isAggregate) || logical.HasPart(e, is[*sql.Subquery]):
 		return x, false, nil
 	}
 	x, err = g.rows().translate(e, sqltype.Type{}) // what fails here fails again in one of its parts, or is no key
@@ -156,10 +151,10 @@ func (g *grouping) answer(e sql.Expr) (x scalar.Expr, ok bool, err error) {
 		}
 		return g.field(ofGroup, i, x.Type, ofGroups), true, nil
 	}
-	if !is[*sql.Ref](e) {
+	if g.slotOf(e) == nil {
 		return x, false, nil
 	}
-	name := g.nameOf(e)
+	name := cmp.Or(logical.ColumnOf(e).Name.Text, g.slotOf(e).Name)
 	return x, true, sql.Errorf(e, sql.WrongGrouping, "GROUP BY "+name+", or an aggregate such as max("+name+")",
 		"column %q must appear in the GROUP BY clause or be used in an aggregate function", name)
 }

@@ -64,11 +64,10 @@ func TestAnOperandCountsEachTimeThatItIsTranslated(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	q := &Query{sel: statements[0].(*sql.Select)}
+	q := newQuery(nil, statements[0].(*sql.Select), nil)
 	p := q.planner(t.Context(), Session{})
-	defer p.memory.release()
 	p.parts = maxParts - 10_000 // a million would take a second
-	if _, err := p.query(q.sel, surroundings{}); codeOf(err) != sql.TooComplex || !strings.Contains(err.Error(), "the query is too large") {
+	if err := p.bind(); codeOf(err) != sql.TooComplex || !strings.Contains(err.Error(), "the query is too large") {
 		t.Error(err)
 	}
 }

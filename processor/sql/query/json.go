@@ -1,6 +1,7 @@
 package query
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -8,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/logical"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -76,30 +78,15 @@ func enclosing(open, end string) finisher {
 	}
 }
 
-// wholeRow returns the columns of t if a call is to_json(t) for a relation t, and else nil.
-func (l *level) wholeRow(c *sql.Call) []name {
-	if len(c.Args) != 1 || !slices.Contains([]string{"to_json", "to_jsonb", "row_to_json"}, c.Name) {
-		return nil
-	}
-	relation, ok := c.Args[0].(*sql.Column)
-	if !ok || len(relation.Path) != 1 || l.outer.knows(relation) {
-		return nil
-	}
-	if n, err := l.resolve(relation); err != nil || n.expr != nil {
-		return nil
-	}
-	return listedUnder(l.visible, relation.Path[0].Text)
-}
-
-func (s scope) rowInJSON(c *sql.Call, columns []name) (scalar.Expr, error) {
-	if s.slotOf(columns[0].expr).of&s.nullable != 0 {
-		return scalar.Expr{}, sql.Errorf(c, sql.Unsupported, "json_build_object('a', a)", "a whole row that an outer join may lack is not supported")
-	}
-	values, err := each(columns, func(n name) (*term, error) { return s.result(sql.Fill(c, inJSON, n.expr)) })
-	return s.apply("row", sqltype.Type{Kind: sqltype.JSON, Verbatim: c.Name != "to_jsonb"}, values, func(values []crdt.Value) (crdt.Value, error) {
+// rowInJSON translates a call of logical.RowInJSON or logical.RowInJSONB.
+func (s scope) rowInJSON(c *sql.Call) (scalar.Expr, error) {
+	members := slices.Collect(slices.Chunk(c.Args, 2))
+	values, err := each(members, func(member []sql.Expr) (*term, error) { return s.result(sql.Fill(c, inJSON, member[1])) })
+	names := lists.Map(members, func(member []sql.Expr) string { return member[0].(*sql.Literal).Text })
+	return s.apply(fmt.Sprintf("row %q", names), sqltype.Type{Kind: sqltype.JSON, Verbatim: c.Name == logical.RowInJSON}, values, func(values []crdt.Value) (crdt.Value, error) {
 		b := []byte{'{'}
 		for i, v := range values {
-			b = append(crdt.AppendQuoted(b, columns[i].column), ":"+v.Text()+","...)
+			b = append(crdt.AppendQuoted(b, names[i]), ":"+v.Text()+","...)
 		}
 		return crdt.Text(string(b[:len(b)-1]) + "}"), nil
 	}), err

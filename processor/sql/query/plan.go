@@ -1,85 +1,105 @@
 package query
 
 import (
+	"cmp"
 	"slices"
-	"strconv"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/logical"
 )
 
-// selection is a translated SELECT.
+// table translates a node of the plan. Its table has one column for each of the node's, in their order.
+func (p *planner) table(n logical.Node, around surroundings) (*table, error) {
+	switch n := n.(type) {
+	case *logical.Project, *logical.Aggregate:
+		return p.level(around).selection(n, nil)
+	case *logical.Sort:
+		return p.level(around).selection(n.Input, n)
+	case *logical.Union:
+		return p.compound(n, around)
+	case *logical.Values:
+		return p.level(around).valuesList(n.Rows)
+	case *logical.Series:
+		return p.level(around).tableFunction(n.From)
+	case *logical.With:
+		return p.withQueries(n, around)
+	case *logical.Recursion:
+		return p.recursion(n, around)
+	}
+	return nil, sql.Errorf(n, sql.Unsupported, "a materialized view that has it", "a query does not support this form")
+}
+
+// selection is a translated SELECT: a Project or an Aggregate, with the Sort above it and the Filter and the joins below.
 type selection struct {
-	*sql.Select
-	scope   // of the select list
-	from    *node
-	where   []*condition
-	having  *term // nil without
-	qualify *term // the same
-	list    []item
+	scope               // of the items
+	items    []sql.Expr // those that are shown
+	from     *node
+	where    []*condition
+	having   *term // nil without
+	distinct bool
 	// values are the items, then what only ORDER BY and DISTINCT ON need. They read the rows of groups if there are any, else the level's.
 	values        []*term
 	order         ordering
 	distinctOn    []int // indexes of values
 	offset, limit *term // nil without
+	withTies      bool
 
 	// These are made for the first run.
 	gate     []*condition // the part of WHERE that reads no row
 	producer producer
 }
 
-// query translates a query of any form.
-func (p *planner) query(s *sql.Select, around surroundings) (*table, error) {
-	p.selects++
-	if p.selects > maxSelects {
-		return nil, sql.Errorf(s, sql.TooComplex, "", "the query has more than %d SELECTs", maxSelects)
-	}
-	if s.With != nil {
-		return p.withQueries(s, around)
-	}
-	l := p.level(around)
-	if s.Compound == nil && s.Values == nil {
-		s, err := l.withWindowAfterFrom(s)
-		if err != nil {
-			return nil, err
-		}
-		l.written = s
-		from, err := l.fromClause(s.From)
-		if err != nil {
-			return nil, err
-		}
-		return l.selection(s, from)
-	}
-	body := func() (*table, error) {
-		if s.Values != nil {
-			return p.level(around).valuesList(s)
-		}
-		return p.compound(s.Compound, around)
-	}
-	if s.OrderBy == nil && !s.Limited() {
-		return body()
-	}
-	all := sql.AllOf(s)
-	from, err := l.leaf(all.From, body)
-	if err != nil {
-		return nil, err
-	}
-	return l.selection(&sql.Select{Pos: s.Pos, Items: all.Items, OrderBy: s.OrderBy, Limit: s.Limit, Offset: s.Offset, WithTies: s.WithTies}, from)
+// clauses are those of a selection, as the plan has them.
+type clauses struct {
+	from   logical.Node
+	where  sql.Expr           // nil without
+	groups *logical.Aggregate // the same
+	items  []logical.Item
 }
 
-func (l *level) selection(s *sql.Select, from *node) (*table, error) {
-	l.visible = from.names
-	p := &selection{Select: s, scope: l.rows(), from: from}
-	for _, clause := range []func() error{p.planRows, p.planValues, p.planOrder, p.planLimits} {
+func clausesOf(n logical.Node) (c clauses, distinct bool) {
+	switch n := n.(type) {
+	case *logical.Project:
+		c = clauses{from: n.Input, items: n.Items}
+	case *logical.Aggregate:
+		c, distinct = clauses{from: n.Input, items: n.Items}, n.Distinct
+		if !distinct {
+			c.groups = n
+		}
+	}
+	if f, ok := c.from.(*logical.Filter); ok {
+		c.from, c.where = f.Input, f.Where
+	}
+	return c, distinct
+}
+
+// selection translates a Project or an Aggregate. sort may be nil.
+func (l *level) selection(n logical.Node, sort *logical.Sort) (_ *table, err error) {
+	l.selects++
+	if l.selects > maxSelects {
+		return nil, sql.Errorf(n, sql.TooComplex, "", "the query has more than %d SELECTs", maxSelects)
+	}
+	p := &selection{scope: l.rows()}
+	l.clauses, p.distinct = clausesOf(n)
+	p.items = lists.Map(l.clauses.items, func(item logical.Item) sql.Expr { return item.Expr })
+	for _, clause := range []func() error{p.planRows, p.planValues} {
 		if err := clause(); err != nil {
 			return nil, err
 		}
 	}
+	if sort != nil {
+		p.items = p.items[:sort.Shown]
+		if err := cmp.Or(p.planOrder(sort), p.planLimits(sort)); err != nil {
+			return nil, err
+		}
+	}
 	t := &table{run: p.run, untyped: map[int]sql.Expr{}}
-	t.mixes = p.groups != nil || p.windows.calls != nil || p.sets.calls != nil
-	for i, it := range p.list {
-		t.columns = append(t.columns, Column{it.name, p.values[i].Type})
-		if isUntyped(it.expr) {
-			t.untyped[i] = it.expr
+	t.mixes = p.groups != nil || p.windows.calls != nil || p.sets.calls != nil || p.from.table != nil && p.from.table.mixes
+	for i, e := range p.items {
+		t.columns = append(t.columns, Column{l.clauses.items[i].Name.Text, p.values[i].Type})
+		if isUntyped(e) {
+			t.untyped[i] = e
 		}
 	}
 	t.inFrom = p.withBounds(t)
@@ -87,15 +107,17 @@ func (l *level) selection(s *sql.Select, from *node) (*table, error) {
 }
 
 func (p *selection) planRows() (err error) {
-	p.list, err = p.items(p.Select)
+	p.from, err = p.fromClause(p.clauses.from)
 	if err != nil {
 		return err
 	}
-	p.where, err = p.conditions(p.Where, "WHERE")
+	p.where, err = p.conditions(p.clauses.where, "WHERE")
 	if err != nil {
 		return err
 	}
-	p.groups, err = p.group()
+	if p.clauses.groups != nil {
+		p.groups, err = p.group(p.clauses.groups)
+	}
 	return err
 }
 
@@ -103,72 +125,33 @@ func (p *selection) planValues() (err error) {
 	grouped := p.scope
 	p.windows = &windowing{scope: grouped}
 	p.sets = &expansion{scope: p.scope}
-	p.values, err = each(p.list, func(it item) (*term, error) { return p.withAliases(it.before).result(it.expr) })
-	if err == nil && p.Distinct {
+	p.values, err = p.results(p.items)
+	if err == nil && p.distinct {
 		p.values, err = each(p.values, p.asKey)
 	}
-	if err != nil {
-		return err
-	}
-	p.having, err = grouped.withAliases(p.Items).condition(p.Having, "HAVING")
-	if err == nil && p.Qualify != nil {
-		windowed := p.withAliases(p.Items)
-		windowed.sets = nil
-		p.qualify, err = windowed.condition(withItems(p.Qualify, p.Items), "QUALIFY")
+	if err == nil && p.clauses.groups != nil {
+		p.having, err = grouped.condition(p.clauses.groups.Having, "HAVING")
 	}
 	return err
 }
 
-func (s scope) withAliases(items []sql.Item) scope {
-	s.aliases = items
-	return s
-}
-
-// withItems returns the condition of QUALIFY with the items that it names. An alias takes precedence over a column there, except in
-// the arguments of aggregates and window functions.
-func withItems(condition sql.Expr, items []sql.Item) sql.Expr {
-	return sql.Rewrite(condition, func(e sql.Expr) sql.Expr {
-		if c, ok := e.(*sql.Column); ok && aliased(c, items) >= 0 {
-			return items[aliased(c, items)].Expr
-		}
-		if sql.HasOver(e) || isAggregate(e) {
-			return e
-		}
-		return nil
+func (p *selection) planOrder(sort *logical.Sort) (err error) {
+	if sort.DistinctOn != nil {
+		p.distinctOn, err = each(sort.DistinctOn, p.comparedFor)
+	}
+	if err != nil || sort.Order == nil {
+		return err
+	}
+	p.order, err = each(sort.Order, func(o sql.Order) (sortKey, error) {
+		i, err := p.comparedFor(o.Expr)
+		return keyOf(o, i, p.values[i]), err
 	})
+	return err
 }
 
-func (p *selection) planOrder() error {
-	for _, e := range p.DistinctOn {
-		i, err := p.valueOf(e, "DISTINCT ON")
-		if err == nil {
-			i, err = p.comparedFor(i)
-		}
-		if err != nil {
-			return err
-		}
-		p.distinctOn = append(p.distinctOn, i)
-	}
-	unsorted := slices.Clone(p.distinctOn)
-	for _, o := range p.OrderBy {
-		i, err := p.valueOf(o.Expr, "ORDER BY")
-		if err == nil {
-			i, err = p.comparedFor(i)
-		}
-		if err != nil {
-			return err
-		}
-		if len(unsorted) > 0 && !slices.Contains(p.distinctOn, i) {
-			return sql.Errorf(o.Expr, wrongReference, "", "ORDER BY must begin with the expressions of DISTINCT ON")
-		}
-		unsorted = slices.DeleteFunc(unsorted, func(k int) bool { return k == i })
-		p.order = append(p.order, keyOf(o, i, p.values[i]))
-	}
-	return nil
-}
-
-// comparedFor returns the index of the value that is compared in place of value i, and adds it if it is new.
-func (p *selection) comparedFor(i int) (int, error) {
+// comparedFor returns the index of the value that is compared for the column of an item, and adds it if it is new.
+func (p *selection) comparedFor(column sql.Expr) (int, error) {
+	i := slices.IndexFunc(p.clauses.items, func(item logical.Item) bool { return item.Column == logical.ColumnOf(column) })
 	t, err := p.ordered(p.values[i])
 	if err != nil || t == p.values[i] {
 		return i, err
@@ -180,15 +163,13 @@ func (p *selection) comparedFor(i int) (int, error) {
 	return len(p.values) - 1, nil
 }
 
-func (p *selection) planLimits() (err error) {
-	if p.WithTies && p.order == nil {
-		return sql.Errorf(p.Limit, sql.Syntax, "ORDER BY before it", "WITH TIES cannot be specified without ORDER BY clause")
-	}
-	p.offset, err = p.number(p.Offset)
+func (p *selection) planLimits(sort *logical.Sort) (err error) {
+	p.withTies = sort.Ties
+	p.offset, err = p.number(sort.Offset)
 	if err != nil {
 		return err
 	}
-	p.limit, err = p.number(p.Limit)
+	p.limit, err = p.number(sort.Limit)
 	return err
 }
 
@@ -198,60 +179,4 @@ func (l *level) number(e sql.Expr) (*term, error) {
 		return nil, nil
 	}
 	return l.constants().term(castTo("bigint", e), intType)
-}
-
-// valueOf returns the index of an entry of a clause among the values, and adds it if it is none of them.
-func (p *selection) valueOf(e sql.Expr, clause string) (int, error) {
-	i, err := p.itemOf(p.list, e, clause)
-	var t *term
-	if i >= 0 {
-		t = p.values[i]
-	} else if err == nil {
-		t, err = p.result(e)
-	}
-	if err != nil {
-		return 0, err
-	}
-	if i := slices.IndexFunc(p.values, func(v *term) bool { return v.Equal(t.Expr) && sortAlike(v.Type, t.Type) }); i >= 0 {
-		return i, nil
-	}
-	if p.Distinct {
-		return 0, sql.Errorf(e, wrongReference, "", "with DISTINCT, ORDER BY takes only what is in the select list")
-	}
-	p.values = append(p.values, t)
-	return len(p.values) - 1, nil
-}
-
-// itemOf returns the index of the item that an expression names by its position or its name, or -1.
-func (p *selection) itemOf(items []item, e sql.Expr, clause string) (int, error) {
-	if l, ok := e.(*sql.Literal); ok {
-		n, err := strconv.Atoi(l.Text)
-		if l.Kind != sql.Number || err != nil {
-			return -1, sql.Errorf(e, sql.Syntax, "a column, an expression, or a position in the select list", "non-integer constant in %s", clause)
-		}
-		if n < 1 || n > len(items) {
-			return -1, sql.Errorf(e, wrongReference, "1 to "+strconv.Itoa(len(items)), "%s %d is not in the select list", clause, n)
-		}
-		return n - 1, nil
-	}
-	c, ok := e.(*sql.Column)
-	if !ok || len(c.Path) > 1 {
-		return -1, nil
-	}
-	found := -1
-	for i, it := range items {
-		switch {
-		case it.name != c.Path[0].Text:
-		case found < 0:
-			found = i
-		case !p.same(items[found].expr, it.expr):
-			return -1, sql.Errorf(e, ambiguousColumn, "a position in the select list", "%s %s is ambiguous", clause, it.name)
-		}
-	}
-	return found, nil
-}
-
-// same reports whether two items are one expression, or one column however it is written.
-func (l *level) same(a, b sql.Expr) bool {
-	return (sql.Equal(a, b) && !has(a, sql.HasOver)) || (l.slotOf(a) != nil && l.slotOf(a) == l.slotOf(b))
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
-// table is a translated query, or anything else that gives rows.
+// table is a translated node of the plan, or anything else that gives rows.
 type table struct {
 	columns []Column
 	// untyped has, by their columns, the constants that take their types from the other side of a UNION.
@@ -58,7 +58,7 @@ const maxParts = 1_000_000
 // ticksPerCheck is how many short steps of work go between two looks at the clock.
 const ticksPerCheck = 64
 
-// planner translates a query, either to describe it or to run it once.
+// planner translates a query's plan, either to describe it or to run it once.
 type planner struct {
 	*Query
 	ctx      context.Context
@@ -100,7 +100,7 @@ func (q *Query) planner(ctx context.Context, s Session) *planner {
 }
 
 // count is called for each node that is translated.
-func (p *planner) count(e sql.Expr) error {
+func (p *planner) count(e sql.Node) error {
 	p.parts++
 	if p.parts > maxParts {
 		return sql.Errorf(e, sql.TooComplex, "fewer expressions within each other", "the query is too large")
@@ -144,7 +144,7 @@ func (q *Query) run(ctx context.Context, s Session, args []crdt.Value, out sink)
 	p.running = true
 	p.args = args
 	defer p.memory.release()
-	t, err := p.query(q.sel, surroundings{})
+	t, err := p.table(q.plan, surroundings{})
 	if err != nil {
 		return err
 	}

@@ -10,25 +10,22 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/logical"
 )
 
 // The codes of errors that only a query has.
 const (
-	ambiguousColumn sql.Code = "42702"
-	duplicateAlias  sql.Code = "42712"
-	wrongRecursion  sql.Code = "42P19"
-	wrongWindow     sql.Code = "42P20"
-	manyRows        sql.Code = "21000"
-	wrongReference  sql.Code = "42P10"
-	unknownParam    sql.Code = "42P02"
-	noRows          sql.Code = "42809"
-	badData         sql.Code = "22000"
-	outOfRange      sql.Code = "22003"
-	divisionByZero  sql.Code = "22012"
-	negativeLimit   sql.Code = "2201W"
-	negativeOffset  sql.Code = "2201X"
-	outOfMemory     sql.Code = "53200"
-	tooLarge        sql.Code = "54000"
+	wrongRecursion sql.Code = "42P19"
+	manyRows       sql.Code = "21000"
+	unknownParam   sql.Code = "42P02"
+	noRows         sql.Code = "42809"
+	badData        sql.Code = "22000"
+	outOfRange     sql.Code = "22003"
+	divisionByZero sql.Code = "22012"
+	negativeLimit  sql.Code = "2201W"
+	negativeOffset sql.Code = "2201X"
+	outOfMemory    sql.Code = "53200"
+	tooLarge       sql.Code = "54000"
 )
 
 // codeOf returns the code of an *sql.Error, and "" for others.
@@ -65,7 +62,9 @@ type Query struct {
 	relations map[string]Relation            // by the names that the text has for them
 	functions map[string]*sql.CreateFunction // the same; nil for a name that none has
 
-	mixes bool // as its table
+	plan   logical.Node // no run changes it
+	tables map[*logical.Table]stored
+	mixes  bool // as its table
 }
 
 func newQuery(source Source, s *sql.Select, params []sqltype.Type) *Query {

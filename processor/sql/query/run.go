@@ -16,7 +16,7 @@ type step interface {
 }
 
 // run is that of the SELECT's table.
-func (p *selection) run(r request) error { return p.runWith(r, len(p.list)) }
+func (p *selection) run(r request) error { return p.runWith(r, len(p.items)) }
 
 // runWith is run for rows that have some number of the values.
 func (p *selection) runWith(r request, width int) error {
@@ -59,12 +59,12 @@ func (p *selection) steps(m *memory, last *page) step {
 	var s step = last
 	if p.order != nil {
 		most := last.skip + min(last.left, noLimit-last.skip)
-		if p.WithTies {
+		if p.withTies {
 			most = noLimit
 		}
 		s = &sorter{planner: p.planner, keys: p.order, most: most, memory: m, next: s}
 	}
-	if p.Distinct {
+	if p.distinct {
 		s = distinct{newTally(m).firsts(s.add), s}
 	}
 	if p.distinctOn != nil {
@@ -73,9 +73,6 @@ func (p *selection) steps(m *memory, last *page) step {
 	s = &projection{terms: p.values, row: make([]crdt.Value, len(p.values)), memory: m, step: s}
 	if p.sets.calls != nil {
 		s = expander{p.sets, s}
-	}
-	if p.qualify != nil {
-		s = filter{p.qualify, s}
 	}
 	if p.windows.calls != nil {
 		s = p.windows.step(m.part(), s)
@@ -218,7 +215,7 @@ func (p *page) add(row []crdt.Value) error {
 	}
 	p.left--
 	p.last = row
-	if p.left == 0 && !p.of.WithTies {
+	if p.left == 0 && !p.of.withTies {
 		return p.stop()
 	}
 	return nil

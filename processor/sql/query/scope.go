@@ -1,16 +1,16 @@
 package query
 
 import (
-	"slices"
-
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/logical"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
-// surroundings is what a query can name beside its own relations.
+// surroundings is what a query can read beside its own relations.
 type surroundings struct {
 	outer *link       // nil unless it stands in a subquery
 	with  *namedQuery // the last of a chain; nil without
@@ -20,10 +20,7 @@ type surroundings struct {
 type origins uint64
 
 // outside is among the origins of what may differ from one run of a subquery to the next.
-const outside origins = 1 << maxRelations
-
-// maxRelations bounds the relations of one FROM.
-const maxRelations = 63
+const outside origins = 1 << bind.MaxRelations
 
 func (o origins) within(all origins) bool { return o&^all == 0 }
 
@@ -32,7 +29,9 @@ type slot struct {
 	Column
 	index int
 	of    origins
-	used  bool // others stay null, and are not held
+	// reader stands for it in the expressions that the plan does not have.
+	reader *logical.Column
+	used   bool // others stay null, and are not held
 }
 
 // level is one SELECT. All its relations share one row, in which each fills its own slots. So an expression is translated once, wherever
@@ -43,15 +42,15 @@ type level struct {
 	slots []*slot
 	row   []crdt.Value // made for the first run
 
-	visible  []name // those that the clause at hand can use
-	resolved map[*sql.Column]name
-	fields   map[string]field  // by their names in translations
-	computed map[string]string // the names of computed fields, by what they compute
+	slotFor  map[*logical.Column]*slot
+	derived  map[*logical.Column]sql.Expr // the columns that have no slot, as expressions of those that have
+	fields   map[string]field             // by their names in translations
+	computed map[string]string            // the names of computed fields, by what they compute
 	answers  map[question]scalar.Expr
 
-	written      *sql.Select // nil for a level that is none of the text
-	groupWindow  *sql.Call   // TUMBLE, HOP or SESSION in its GROUP BY; nil without
-	inWindows    []*node     // the relations whose rows are in windows
+	onlyTypes    bool    // its expressions never run, and may have any column or aggregate
+	clauses      clauses // zero for a level that is no SELECT
+	inWindows    []*node // the relations whose rows are in windows
 	dependencies []dependency
 
 	leaves     int
@@ -69,14 +68,24 @@ type question struct {
 
 func (p *planner) level(around surroundings) *level {
 	return &level{planner: p, surroundings: around,
-		resolved: map[*sql.Column]name{}, fields: map[string]field{}, computed: map[string]string{}, answers: map[question]scalar.Expr{}}
+		slotFor: map[*logical.Column]*slot{}, derived: map[*logical.Column]sql.Expr{},
+		fields: map[string]field{}, computed: map[string]string{}, answers: map[question]scalar.Expr{}}
 }
 
-// addSlot returns the expression that reads a new slot.
-func (l *level) addSlot(at sql.Node, c Column, of origins) sql.Expr {
-	s := &slot{Column: c, index: len(l.slots), of: of}
-	l.slots = append(l.slots, s)
-	return &sql.Ref{Pos: at.Place(), To: s}
+// addSlot adds a slot, which a column of its own reads.
+func (l *level) addSlot(c Column, of origins) *slot {
+	s := &slot{Column: c, index: len(l.slots), of: of, reader: new(logical.Column)}
+	l.slots, l.slotFor[s.reader] = append(l.slots, s), s
+	return s
+}
+
+// slotOf returns the slot that an expression consists of, or nil.
+func (l *level) slotOf(e sql.Expr) *slot {
+	c := logical.ColumnOf(e)
+	if l.onlyTypes && c != nil && l.slotFor[c] == nil {
+		l.slotFor[c] = l.addSlot(Column{c.Name.Text, c.Type}, 1)
+	}
+	return l.slotFor[c]
 }
 
 // usedSlots returns the indexes of the slots that are read of some relations.
@@ -92,7 +101,7 @@ func (l *level) usedSlots(of origins) (indexes []int) {
 // over returns the scope of rows with values of some types, and the expressions that read those.
 func (p *planner) over(at sql.Node, types ...sqltype.Type) (scope, []sql.Expr) {
 	l := p.level(surroundings{})
-	return l.rows(), lists.Map(types, func(t sqltype.Type) sql.Expr { return l.addSlot(at, Column{Type: t}, 1) })
+	return l.rows(), lists.Map(types, func(t sqltype.Type) sql.Expr { return l.addSlot(Column{Type: t}, 1).reader.At(at) })
 }
 
 // scope is the place of an expression in a SELECT. What is nil can't stand there.
@@ -101,8 +110,7 @@ type scope struct {
 	groups   *grouping
 	windows  *windowing
 	sets     *expansion
-	constant bool       // nor can a column
-	aliases  []sql.Item // that a name may stand for, if no column has it
+	constant bool // nor can a column
 }
 
 func (l *level) rows() scope      { return scope{level: l} }
@@ -113,8 +121,12 @@ func (s scope) answer(e sql.Expr, want sqltype.Type) (x scalar.Expr, ok bool, er
 	if err := s.count(e); err != nil {
 		return x, true, err
 	}
-	if bound := s.groupBound(e); bound != nil {
-		x, err = s.translate(bound, want)
+	if other := s.derived[logical.ColumnOf(e)]; other != nil {
+		x, err = s.translate(other, want)
+		return x, true, err
+	}
+	if s.onlyTypes && (isAggregate(e) || isGrouping(e)) {
+		x, err = s.typeOfGroups(e.(*sql.Call))
 		return x, true, err
 	}
 	if s.groups != nil {
@@ -135,10 +147,8 @@ func (s scope) answer(e sql.Expr, want sqltype.Type) (x scalar.Expr, ok bool, er
 		return s.call(e)
 	case *sql.Param:
 		x, err = s.param(e, want)
-	case *sql.Column:
-		x, err = s.column(e)
 	case *sql.Ref:
-		x, err = s.slot(e)
+		x, err = s.column(e)
 	case *sql.Subquery:
 		x, err = s.once(e, func() (scalar.Expr, error) { return s.subquery(e) })
 	case *sql.Quantified:
@@ -161,46 +171,16 @@ func (s scope) once(e sql.Expr, translate func() (scalar.Expr, error)) (scalar.E
 	return x, err
 }
 
-func (s scope) slot(e *sql.Ref) (scalar.Expr, error) {
-	if s.constant {
-		return scalar.Expr{}, sql.Errorf(e, wrongReference, "a constant or a parameter", "argument must not contain variables")
+func (s scope) column(e *sql.Ref) (scalar.Expr, error) {
+	c := s.slotOf(e)
+	switch {
+	case c == nil:
+		return s.outerColumn(e)
+	case s.constant && !s.onlyTypes:
+		return scalar.Expr{}, sql.Errorf(e, sql.WrongReference, "a constant or a parameter", "argument must not contain variables")
 	}
-	c := e.To.(*slot)
 	c.used = true
 	return s.field(ofRelation, c.index, c.Type, c.of), nil
-}
-
-func (s scope) column(c *sql.Column) (scalar.Expr, error) {
-	n, err := s.resolve(c)
-	switch {
-	case err != nil:
-		return scalar.Expr{}, err
-	case n.expr != nil:
-		return s.translate(placed(n.expr, c), sqltype.Type{})
-	case s.outer.knows(c):
-		return s.outerColumn(c)
-	case len(c.Path) == 1 && c.Path[0].Text == "user":
-		return scalar.Quoted(s.session.User), nil
-	}
-	if i := aliased(c, s.aliases); i >= 0 {
-		e := s.aliases[i].Expr
-		s.aliases = s.aliases[:i]
-		return s.translate(e, sqltype.Type{})
-	}
-	return scalar.Expr{}, s.unknown(c)
-}
-
-// aliased returns the index of the item whose alias a name is, or -1.
-func aliased(c *sql.Column, items []sql.Item) int {
-	return slices.IndexFunc(items, func(item sql.Item) bool { return len(c.Path) == 1 && item.As.Text == c.Path[0].Text })
-}
-
-// placed returns what a name stands for, at the place where it is written.
-func placed(e sql.Expr, at sql.Node) sql.Expr {
-	if r, ok := e.(*sql.Ref); ok {
-		return &sql.Ref{Pos: at.Place(), To: r.To}
-	}
-	return e
 }
 
 func is[T sql.Expr](e sql.Expr) bool {
@@ -208,24 +188,10 @@ func is[T sql.Expr](e sql.Expr) bool {
 	return ok
 }
 
-func isColumn(e sql.Expr) bool { return is[*sql.Column](e) || is[*sql.Ref](e) }
-
 // isUntyped reports whether an expression takes its type from its context.
 func isUntyped(e sql.Expr) bool {
 	l, ok := e.(*sql.Literal)
 	return is[*sql.Param](e) || (ok && (l.Kind == sql.String || l.Kind == sql.Null))
-}
-
-// has reports whether any part of an expression matches. It looks into OVER, but not into subqueries.
-func has(e sql.Expr, match func(sql.Expr) bool) bool {
-	return sql.HasPart(e, func(part sql.Expr) bool {
-		if !sql.HasOver(part) {
-			return match(part)
-		}
-		o := part.(*sql.Call).Over
-		// It does not follow windows within OVER, since a named window may name itself there.
-		return match(part) || slices.ContainsFunc(slices.Concat(o.PartitionBy, sorted(o.OrderBy)), func(e sql.Expr) bool { return sql.HasPart(e, match) })
-	})
 }
 
 // sorted returns the expressions of ORDER BY.

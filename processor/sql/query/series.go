@@ -156,7 +156,7 @@ func (l *level) tableFunction(f *sql.From) (t *table, err error) {
 		}
 		t = &table{columns: s.columns, run: func(r request) error { return s.run(nil, r.row) }}
 	default:
-		if t, err = l.valuesList(&sql.Select{Pos: c.Pos, Values: [][]sql.Expr{{c}}}); err != nil {
+		if t, err = l.valuesList([][]sql.Expr{{c}}); err != nil {
 			return nil, err
 		}
 		t.columns[0].Name = cmp.Or(f.As.Text, c.Name)

@@ -3,7 +3,6 @@ package query
 import (
 	"cmp"
 	"slices"
-	"strconv"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
@@ -11,12 +10,12 @@ import (
 	"github.com/watershed-db/watershed/processor/sql/logical"
 )
 
-// around returns the SELECT that has nothing but f after FROM, or else an empty one.
-func (l *level) around(f *sql.From) *sql.Select {
-	if l.written != nil && l.written.From == f {
-		return l.written
+// around returns the clauses of the SELECT that has nothing but some windows after FROM, or else none.
+func (l *level) around(n *logical.Window) clauses {
+	if l.clauses.from == n {
+		return l.clauses
 	}
-	return new(sql.Select)
+	return clauses{}
 }
 
 // sessionizer forms the sessions of each key. It holds all rows.
@@ -28,42 +27,23 @@ type sessionizer struct {
 
 // sessions returns the run of a SESSION. As in a job, the GROUP BY of the SELECT around it gives the keys, and a row that its WHERE
 // rejects extends no session.
-func (c *cutter) sessions(around *sql.Select) (_ func(request) error, err error) {
-	keys := lists.Map(c.at.PartitionBy, func(n sql.Name) sql.Expr { return sql.Reference(n) })
-	if keys == nil && around.GroupBy == nil {
+func (c *cutter) sessions(around clauses) (_ func(request) error, err error) {
+	keys := c.at.Partition
+	if keys == nil && (around.groups == nil || around.groups.Keys == nil) {
 		return nil, sql.Errorf(c.at, sql.Unsupported, "SESSION(TABLE source PARTITION BY key, ...)", "SESSION has neither PARTITION BY nor a GROUP BY of its own")
 	}
-	isOfRow := func(e sql.Expr) bool { return !has(e, namesBound) }
+	isBound := func(e sql.Expr) bool { return slices.Contains(c.at.Bounds, logical.ColumnOf(e)) }
+	isOfRow := func(e sql.Expr) bool { return !logical.HasPart(e, isBound) }
 	if keys == nil {
-		keys = lists.Filter(lists.Map(around.GroupBy, func(e sql.Expr) sql.Expr { return c.itemOr(e, around.Items) }), isOfRow)
+		keys = lists.Filter(around.groups.Keys, isOfRow)
 	}
 	s := &sessionizer{cutter: c}
 	s.keys, err = c.rows().sortedBy(keys)
 	if err != nil {
 		return nil, err
 	}
-	s.where, err = each(lists.Filter(sql.Conjuncts(around.Where), isOfRow), func(e sql.Expr) (*condition, error) { return c.conjunct(e, "WHERE") })
+	s.where, err = each(lists.Filter(sql.Conjuncts(around.where), isOfRow), func(e sql.Expr) (*condition, error) { return c.conjunct(e, "WHERE") })
 	return s.run, err
-}
-
-func namesBound(e sql.Expr) bool {
-	c, ok := e.(*sql.Column)
-	return ok && slices.Contains(logical.BoundNames, c.Path[len(c.Path)-1].Text)
-}
-
-// itemOr returns the item that an entry of GROUP BY names by its position or its alias, or else the entry.
-func (l *level) itemOr(e sql.Expr, items []sql.Item) sql.Expr {
-	switch e := e.(type) {
-	case *sql.Literal:
-		if n, err := strconv.Atoi(e.Text); err == nil && n >= 1 && n <= len(items) {
-			return items[n-1].Expr
-		}
-	case *sql.Column:
-		if i := aliased(e, items); i >= 0 && l.slotOf(e) == nil {
-			return items[i].Expr
-		}
-	}
-	return e
 }
 
 func (s *sessionizer) run(r request) error {

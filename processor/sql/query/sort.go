@@ -24,11 +24,6 @@ func keyOf(o sql.Order, value int, t *term) sortKey {
 	return sortKey{value, o.Descending, o.NullsFirst, t.Type}
 }
 
-// sortAlike reports whether the same values have one order in two types.
-func sortAlike(a, b sqltype.Type) bool {
-	return a.IsInterval() == b.IsInterval() && a.HasJSON() == b.HasJSON() && (a.Kind == sqltype.Inet) == (b.Kind == sqltype.Inet)
-}
-
 func (k *sortKey) compare(a, b crdt.Value) int {
 	var c int
 	switch {

@@ -10,6 +10,8 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/logical"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -41,20 +43,15 @@ func (k *link) origins() origins {
 	return needsOf(k.args)
 }
 
-// knows reports whether a level further out has a column, or something to say of it. k may be nil.
-func (k *link) knows(c *sql.Column) bool {
-	if k == nil {
-		return false
-	}
-	n, err := k.scope.resolve(c)
-	return err != nil || n.expr != nil || k.scope.outer.knows(c)
-}
-
 // bind sets the arguments for a run.
 func (k *link) bind(row []crdt.Value) error { return evalAll(k.values, k.args, row) }
 
-func (l *level) outerColumn(c *sql.Column) (scalar.Expr, error) {
+// outerColumn translates a column that is none of the level's own.
+func (l *level) outerColumn(c *sql.Ref) (scalar.Expr, error) {
 	k := l.outer
+	if k == nil { // a bound of windows, where the rows don't have it
+		return scalar.Expr{}, bind.MisplacedBound(c, logical.ColumnOf(c).Name.Text)
+	}
 	t, err := k.scope.result(c)
 	if err != nil {
 		return scalar.Expr{}, err
@@ -100,7 +97,7 @@ func remembered[T any](k *link, run func(*memory) (T, error)) func(row []crdt.Va
 // subquery translates a query within an expression. It runs only when its value is asked for, so CASE can guard it.
 func (s scope) subquery(e *sql.Subquery) (scalar.Expr, error) {
 	k := &link{scope: s}
-	t, err := s.query(e.Query, k.inside())
+	t, err := s.subqueryTable(e.Plan.(logical.Node), k)
 	if err != nil {
 		return scalar.Expr{}, err
 	}
@@ -119,6 +116,14 @@ func (s scope) subquery(e *sql.Subquery) (scalar.Expr, error) {
 		gives, result = t.columns[0].Type, onlyValue
 	}
 	return s.compute("", gives, k.origins(), remembered(k, func(m *memory) (crdt.Value, error) { return result(e, rows, m) })), nil
+}
+
+// subqueryTable translates the plan of a subquery. For its type alone, the plan's own columns will do.
+func (l *level) subqueryTable(plan logical.Node, k *link) (*table, error) {
+	if l.onlyTypes {
+		return &table{columns: lists.Map(plan.Columns(), func(c *logical.Column) Column { return Column{c.Name.Text, c.Type} })}, nil
+	}
+	return l.table(plan, k.inside())
 }
 
 func exists(_ sql.Node, rows func(sink) error, _ *memory) (crdt.Value, error) {

@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/logical"
 	"github.com/watershed-db/watershed/proto/subscriber"
 )
 
@@ -89,12 +90,12 @@ func PrepareSubscription(ctx context.Context, source Source, s *sql.Subscribe, p
 	if q.mixes {
 		return nil, sql.Errorf(sel, sql.Unsupported, rowByRow, "SUBSCRIBE can't follow aggregates, OVER or functions that return several rows")
 	}
-	sub.query, sub.Params, sub.keys = q, q.Params, keysOf(sel.Items, changes)
+	sub.query, sub.Params, sub.keys = q, q.Params, keysOf(q.plan, changes.Key)
 	sub.Columns = append([]Column{{"_op", textType}}, q.Columns...)
 	for i, c := range changes.Columns[:changes.Key] {
 		if !slices.Contains(sub.keys, i) {
 			key := lists.Map(changes.Columns[:changes.Key], func(c Column) string { return c.Name })
-			return nil, sql.Errorf(sel, wrongReference, "all columns of the key: "+strings.Join(key, ", "), "the select list lacks %s, by which a subscriber tells rows apart", c.Name)
+			return nil, sql.Errorf(sel, sql.WrongReference, "all columns of the key: "+strings.Join(key, ", "), "the select list lacks %s, by which a subscriber tells rows apart", c.Name)
 		}
 	}
 	return sub, nil
@@ -112,29 +113,10 @@ func readsRowByRow(s *sql.Select) bool {
 	return len(sql.UsesOf(s).Relations) == 1
 }
 
-// keysOf returns for each column of a select list which one of the key it is, or -1.
-func keysOf(items []sql.Item, of *Changes) (keys []int) {
-	for _, it := range items {
-		switch e := it.Expr.(type) {
-		case *sql.Star:
-			keys = append(keys, upTo(len(of.Columns))...)
-		case *sql.Column:
-			_, written := split(e)
-			i := slices.IndexFunc(of.Columns, func(c Column) bool { return c.Name == written.Text })
-			if i < 0 {
-				i = slices.IndexFunc(of.Columns, func(c Column) bool { return strings.ToLower(c.Name) == written.Text })
-			}
-			keys = append(keys, i)
-		default:
-			keys = append(keys, -1)
-		}
-	}
-	for i, key := range keys {
-		if key >= of.Key {
-			keys[i] = -1
-		}
-	}
-	return keys
+// keysOf returns for each column of a plan which one of the key it is, or -1. The key has the first columns of its only relation.
+func keysOf(plan logical.Node, key int) []int {
+	c, _ := clausesOf(plan)
+	return lists.Map(c.items, func(item logical.Item) int { return slices.Index(c.from.Columns()[:key], logical.ColumnOf(item.Expr)) })
 }
 
 // Run calls out with each row, until that or the subscription fails, or ctx ends. Rows of OpProgress are among them, whether the statement

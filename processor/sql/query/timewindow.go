@@ -2,10 +2,11 @@ package query
 
 import (
 	"cmp"
+	"maps"
 	"slices"
-	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/sql"
@@ -52,66 +53,65 @@ func windowOf(call *sql.Window) (w keyspace.Window, _ error) {
 // cutter puts the rows of a relation into windows. Its level has only that relation, so its terms read the relation's own rows.
 type cutter struct {
 	*level
-	at     *sql.Window
+	at     *logical.Window
 	window keyspace.Window
 	input  *table
 	time   *term
-	kept   []int // the columns of the input that the new bounds don't replace
 }
 
-// windowed returns the rows of a relation with a window after FROM. A row comes once for each window that it is in.
-func (l *level) windowed(f *sql.From) (*table, error) {
-	w, err := windowOf(f.Window)
+// windowed returns the rows of a relation with a window after FROM. A row comes once for each window that it is in, with its bounds.
+func (l *level) windowed(n *logical.Window) (p placement, err error) {
+	c := &cutter{level: l.planner.level(l.surroundings), at: n}
+	c.window, err = windowOf(n.Call)
 	if err != nil {
-		return nil, err
+		return p, err
 	}
-	plain := *f
-	plain.Window, plain.Columns = nil, nil
-	c := &cutter{level: l.planner.level(l.surroundings), at: f.Window, window: w}
-	n, err := c.fromClause(&plain)
+	input, err := c.leaf(n.Input)
 	if err != nil {
-		return nil, err
+		return p, err
 	}
-	c.input, c.visible = n.table, n.names
-	c.time, err = c.rows().result(sql.Reference(f.Window.Time))
+	c.input = input.table
+	c.time, err = c.rows().result(n.Time)
 	if err != nil {
-		return nil, err
+		return p, err
 	}
 	if !c.time.Type.IsTime() {
-		return nil, sql.Errorf(f.Window.Time, sql.WrongType, "a TIMESTAMP, which a subquery can make of it", "time column %s must be timestamp, not %s", f.Window.Time.Written, c.time.Type)
+		return p, sql.Errorf(n.Call.Time, sql.WrongType, "a TIMESTAMP, which a subquery can make of it", "time column %s must be timestamp, not %s", n.Call.Time.Written, c.time.Type)
 	}
-	t := c.table()
-	t.run = c.run
-	if w.Kind == keyspace.Session {
-		t.run, err = c.sessions(l.around(f))
+	p = placement{table: c.table(), at: map[*logical.Column]int{}}
+	for column, s := range c.slotFor {
+		p.at[column] = s.index
 	}
-	return t, err
+	if c.window.Kind == keyspace.Session {
+		p.run, err = c.sessions(l.around(n))
+	}
+	return p, err
 }
 
-// table returns the columns of the rows in windows.
+// table returns the rows in windows. They have the columns of the input, and then the bounds.
 func (c *cutter) table() *table {
-	t, bound := new(table), timeType
+	n, bound := len(c.input.columns), timeType
 	if c.time.Type.IsLocal() {
 		bound = sqltype.Type{Kind: sqltype.Timestamp}
 	}
-	hasBounds := slices.ContainsFunc(c.input.columns, func(column Column) bool { return column.Name == windowEnd })
-	for i, column := range c.input.columns {
-		if column.Name != windowStart && column.Name != windowEnd && (column.Name != windowTime || !hasBounds) {
-			c.kept = append(c.kept, i)
-			t.columns = append(t.columns, column)
-		}
+	return &table{
+		columns:  slices.Concat(c.input.columns, []Column{{windowStart, bound}, {windowEnd, bound}}),
+		window:   &windowColumns{start: n, end: n + 1, byStart: c.window.Kind != keyspace.Cumulative, byEnd: true},
+		sessions: c.window.Kind == keyspace.Session,
+		run:      c.run,
 	}
-	for _, i := range listedOf(c.input.columns, c.input.own) {
-		if at := slices.Index(c.kept, i); at >= 0 {
-			t.own = append(t.own, at)
-		}
+}
+
+// addBound makes a column of the plan one of the bounds of a relation's windows.
+func (l *level) addBound(c *logical.Column, start, end *slot) {
+	switch c.Name.Text {
+	case windowStart:
+		l.slotFor[c] = start
+	case windowEnd:
+		l.slotFor[c] = end
+	case windowTime:
+		l.derived[c] = logical.LastMillisecond(end.reader.At(c.Name))
 	}
-	n := len(c.kept)
-	t.columns = append(t.columns, Column{windowStart, bound}, Column{windowEnd, bound})
-	t.own = append(t.own, n, n+1)
-	t.window = &windowColumns{start: n, end: n + 1, byStart: c.window.Kind != keyspace.Cumulative, byEnd: true}
-	t.sessions = c.window.Kind == keyspace.Session
-	return t
 }
 
 // timeOf returns a row's time in milliseconds. A row without one is in no window.
@@ -121,33 +121,27 @@ func (c *cutter) timeOf(row []crdt.Value) (ms int64, ok bool, _ error) {
 		return 0, false, err
 	}
 	if ms, ok = Millis(v); !ok {
-		err = sql.Errorf(c.at.Time, badData, "", "%s is in no window", show(v))
+		err = sql.Errorf(c.at.Call.Time, badData, "", "%s is in no window", show(v))
 	}
 	return ms, ok, err
 }
 
 // sinkOf returns what passes a row on in one window.
 func (c *cutter) sinkOf(next sink) func(row []crdt.Value, start, end int64) error {
-	out := make([]crdt.Value, len(c.kept)+2)
+	out := make([]crdt.Value, len(c.input.columns)+2)
 	return func(row []crdt.Value, start, end int64) error {
 		if !times.InRange(start) || !times.InRange(end) {
 			return sql.Errorf(c.at, outOfRange, "", "a window is not in the years 1 to 9999")
 		}
-		for i, at := range c.kept {
-			out[i] = row[at]
-		}
-		out[len(c.kept)], out[len(c.kept)+1] = Time(start), Time(end)
+		n := copy(out, row[:len(c.input.columns)])
+		out[n], out[n+1] = Time(start), Time(end)
 		return cmp.Or(c.spend(c.at), next(out))
 	}
 }
 
 func (c *cutter) run(r request) error {
-	bounds := map[int]Bound{}
-	for i, b := range r.bounds {
-		if i < len(c.kept) {
-			bounds[c.kept[i]] = b
-		}
-	}
+	bounds := maps.Clone(r.bounds)
+	maps.DeleteFunc(bounds, func(i int, _ Bound) bool { return i >= len(c.input.columns) })
 	pass := c.sinkOf(r.row)
 	return c.input.run(request{bounds: bounds, again: r.again, row: func(row []crdt.Value) error {
 		ms, ok, err := c.timeOf(row)
@@ -161,70 +155,25 @@ func (c *cutter) run(r request) error {
 	}})
 }
 
-// lastMillisecond returns window_time for a window_end.
-func lastMillisecond(end sql.Expr) sql.Expr {
-	return &sql.Binary{Pos: end.Place(), Op: "-", X: end, Y: &sql.Interval{Pos: end.Place(), Millis: 1}}
-}
-
-func isGroupWindow(e sql.Expr) bool {
-	return sql.IsCall(e, logical.Tumble, logical.Hop, logical.Session)
-}
-
-// withWindowAfterFrom returns a query that has TUMBLE, HOP or SESSION in GROUP BY as one that has it after FROM. Other queries stay.
-func (l *level) withWindowAfterFrom(s *sql.Select) (*sql.Select, error) {
-	i := slices.IndexFunc(s.GroupBy, isGroupWindow)
-	if i < 0 {
-		return s, nil
-	}
-	call := s.GroupBy[i].(*sql.Call)
-	if len(call.Args) < 2 || !is[*sql.Column](call.Args[0]) || s.From == nil || s.From.Join != nil || s.From.Window != nil || s.From.Lateral {
-		return nil, sql.Errorf(call, sql.Unsupported, "FROM "+strings.ToUpper(call.Name)+"((SELECT ...), ts, the same intervals) GROUP BY window_start, window_end",
-			"a window in GROUP BY must go by a column of the only relation")
-	}
-	_, time := split(call.Args[0].(*sql.Column))
-	from, moved := *s.From, *s
-	from.Window = &sql.Window{Pos: call.Pos, Kind: call.Name, Time: time, Args: call.Args[1:]}
-	moved.From, moved.GroupBy = &from, slices.Clone(s.GroupBy)
-	moved.GroupBy[i] = sql.Reference(sql.NameAt(call, windowEnd))
-	l.groupWindow = call
-	return &moved, nil
-}
-
-// groupBounds has the column for each ending of TUMBLE_START and its like.
-var groupBounds = map[string]string{"start": windowStart, "end": windowEnd, "rowtime": windowTime}
-
-// groupBound returns the column that such a call stands for, and nil for other expressions.
-func (l *level) groupBound(e sql.Expr) sql.Expr {
-	c, ok := e.(*sql.Call)
-	if !ok || l.groupWindow == nil || len(c.Args) == 0 {
-		return nil
-	}
-	kind, which, _ := strings.Cut(c.Name, "_")
-	if kind != l.groupWindow.Name || groupBounds[which] == "" || !slices.EqualFunc(c.Args[1:], l.groupWindow.Args[1:], sql.Equal) {
-		return nil
-	}
-	return sql.Reference(sql.NameAt(c, groupBounds[which]))
-}
-
 // withBounds returns the table of a SELECT as FROM reads it, or nil if that is t. If its rows are in windows, they have their bounds
 // even where the select list lacks them.
 func (p *selection) withBounds(t *table) *table {
-	if len(p.inWindows) != 1 || p.Distinct {
+	n, ok := lists.Find(p.inWindows, func(n *node) bool { return n.has&p.nullable == 0 })
+	if !ok || p.distinct {
 		return nil
 	}
-	n := p.inWindows[0]
-	wide := &table{columns: slices.Clone(t.columns), own: upTo(len(t.columns)), window: new(*n.table.window)}
+	wide := &table{columns: slices.Clone(t.columns), window: new(*n.table.window)}
 	if n.table.sessions { // those of different keys may share a bound
 		wide.window.byStart, wide.window.byEnd = false, false
 	}
 	var added []*term
 	for _, at := range []*int{&wide.window.start, &wide.window.end} {
 		s := p.slots[n.first+*at]
-		bound, err := p.result(&sql.Ref{Pos: p.Pos, To: s})
-		*at = slices.IndexFunc(t.columns, func(c Column) bool { return c.Name == s.Name })
-		if err != nil || (*at >= 0 && !p.values[*at].Equal(bound.Expr)) { // the groups span windows, or the name has another meaning
+		bound, err := p.result(s.reader.At(n.at))
+		if err != nil { // the groups span windows
 			return nil
 		}
+		*at = slices.IndexFunc(p.values[:len(p.items)], func(v *term) bool { return v.Equal(bound.Expr) && v.Type == bound.Type })
 		if *at < 0 {
 			*at = len(wide.columns)
 			wide.columns = append(wide.columns, s.Column)
@@ -237,7 +186,7 @@ func (p *selection) withBounds(t *table) *table {
 	wide.run = func(r request) error {
 		next := r.row
 		r.row = func(values []crdt.Value) error {
-			copy(out[copy(out, values[:len(p.list)]):], values[first:])
+			copy(out[copy(out, values[:len(p.items)]):], values[first:])
 			return next(out)
 		}
 		return p.runWith(r, len(p.values))

@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/logical"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -52,7 +53,7 @@ type windowCall struct {
 func (w *windowing) add(c *sql.Call) (scalar.Expr, error) {
 	switch {
 	case w == nil:
-		return scalar.Expr{}, sql.Errorf(c, wrongWindow, "it in the select list of a subquery", "window function %s is not allowed here", c.Name)
+		return scalar.Expr{}, sql.Errorf(c, sql.WrongWindow, "it in the select list of a subquery", "window function %s is not allowed here", c.Name)
 	case c.OrderBy != nil || (c.Distinct && c.Name != "count"):
 		return scalar.Expr{}, sql.Errorf(c, sql.Unsupported, "GROUP BY in a subquery", "DISTINCT, ORDER BY and WITHIN GROUP are not supported before OVER")
 	case c.Over.IgnoreNulls && c.Name != "first_value" && c.Name != "last_value":
@@ -117,7 +118,7 @@ func (s scope) window(o *sql.Over) (*window, error) {
 		return w, nil
 	}
 	if f.From.Side > f.To.Side || (f.From.Side > 0 && f.From.Distance == nil) || (f.To.Side < 0 && f.To.Distance == nil) {
-		return nil, sql.Errorf(f, wrongWindow, "", "the frame begins after its end")
+		return nil, sql.Errorf(f, sql.WrongWindow, "", "the frame begins after its end")
 	}
 	w.byRange = f.Range
 	w.byGroups = f.Groups
@@ -135,8 +136,8 @@ func (s scope) edge(o *sql.Over, b sql.Bound) (e edge, err error) {
 	case b.Distance == nil:
 	case !o.Frame.Range:
 		e.distance, err = s.number(b.Distance)
-	case len(o.OrderBy) != 1 || has(b.Distance, isColumn):
-		err = sql.Errorf(b, wrongWindow, "ROWS", "RANGE with a distance needs one expression after ORDER BY, and a constant")
+	case len(o.OrderBy) != 1 || logical.HasPart(b.Distance, logical.IsColumn):
+		err = sql.Errorf(b, sql.WrongWindow, "ROWS", "RANGE with a distance needs one expression after ORDER BY, and a constant")
 	default:
 		op := "+"
 		if (b.Side < 0) != o.OrderBy[0].Descending {

@@ -2,12 +2,12 @@ package query
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/logical"
 	"github.com/watershed-db/watershed/processor/sql/pgcatalog"
 )
 
@@ -17,18 +17,19 @@ type namedQuery struct {
 	*planner
 	surroundings // of its definition, which has the entries before it
 	name         sql.Name
+	query        logical.Node
 	table        *table
 	varies       bool // with the runs of the subquery that defines it
 	uses         int
 	held         *store // nil until then
 }
 
-// find returns the entry that FROM names, or nil. q may be nil.
-func (q *namedQuery) find(f *sql.From) *namedQuery {
-	if q == nil || (q.name.Text == f.Name.Text && f.Schema.Text == "") {
+// find returns the entry that has a query, or nil. q may be nil.
+func (q *namedQuery) find(query logical.Node) *namedQuery {
+	if q == nil || q.query == query {
 		return q
 	}
-	return q.with.find(f)
+	return q.with.find(query)
 }
 
 // use returns the entry's rows for a FROM, which stands in the subquery of k.
@@ -41,7 +42,7 @@ func (q *namedQuery) use(k *link) *table {
 		}
 		k.used++
 	}
-	return &table{columns: q.table.columns, own: q.table.own, window: q.table.window, run: q.run}
+	return &table{columns: q.table.columns, window: q.table.window, run: q.run}
 }
 
 func (q *namedQuery) run(r request) error {
@@ -78,27 +79,31 @@ func (q *namedQuery) drop() {
 }
 
 // withQueries translates a query that has WITH.
-func (p *planner) withQueries(s *sql.Select, around surroundings) (*table, error) {
+func (p *planner) withQueries(n *logical.With, around surroundings) (*table, error) {
 	var all []*namedQuery
-	for _, v := range s.With {
-		if slices.ContainsFunc(all, func(q *namedQuery) bool { return q.name.Text == v.Name.Text }) {
-			return nil, sql.Errorf(v.Name, duplicateAlias, "another name", "WITH has %q twice", strict.Shorten(v.Name.Text))
-		}
+	for i, query := range n.Queries {
 		before := around.outer.uses()
-		t, err := p.definition(v, s.Recursive, around)
+		t, err := p.table(query, around)
 		if err != nil {
 			return nil, err
 		}
-		around.with = &namedQuery{planner: p, surroundings: around, name: v.Name, table: t, varies: around.outer.uses() != before}
+		around.with = &namedQuery{planner: p, surroundings: around, name: n.Names[i], query: query, table: cmp.Or(t.inFrom, t), varies: around.outer.uses() != before}
 		all = append(all, around.with)
 	}
-	rest := *s
-	rest.With = nil
-	t, err := p.query(&rest, around)
+	t, err := p.table(n.Input, around)
 	if err != nil {
 		return nil, err
 	}
-	return &table{columns: t.columns, untyped: t.untyped, run: func(r request) error {
+	whole := droppingAfter(t, all)
+	if t.inFrom != nil {
+		whole.inFrom = droppingAfter(t.inFrom, all)
+	}
+	return whole, nil
+}
+
+// droppingAfter returns a table that frees the rows of some entries after each run, unless the next one has the same.
+func droppingAfter(t *table, all []*namedQuery) *table {
+	return &table{columns: t.columns, untyped: t.untyped, window: t.window, run: func(r request) error {
 		err := t.run(r)
 		for _, q := range all {
 			if q.varies || !r.again {
@@ -106,55 +111,29 @@ func (p *planner) withQueries(s *sql.Select, around surroundings) (*table, error
 			}
 		}
 		return err
-	}}, nil
+	}}
 }
 
-func (p *planner) definition(v *sql.CreateView, recursive bool, around surroundings) (t *table, err error) {
-	names := lists.Map(v.Columns, func(c sql.ColumnDef) sql.Name { return c.Name })
-	if s := v.Select; recursive && s.Compound != nil && s.Compound.Op == "UNION" && s.With == nil && s.OrderBy == nil && !s.Limited() {
-		t, err = p.recursion(v.Name, names, s.Compound, around)
-	} else {
-		t, err = p.query(s, around)
-	}
+// recursion translates a UNION whose right side reads the rows that its last round has made.
+func (p *planner) recursion(n *logical.Recursion, around surroundings) (*table, error) {
+	first, err := p.table(n.First, around)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := renamed(t.columns, names); err != nil {
-		return nil, err
-	}
-	t = cmp.Or(t.inFrom, t)
-	t.columns, err = renamed(t.columns, names)
-	return t, err
-}
-
-// recursion translates a UNION whose right side may read the rows that its last round has made.
-func (p *planner) recursion(name sql.Name, names []sql.Name, c *sql.Compound, around surroundings) (*table, error) {
-	first, err := p.query(c.Left, around)
-	if err != nil {
-		return nil, err
-	}
-	columns, err := renamed(first.columns, names)
-	if err != nil {
-		return nil, err
-	}
-	for i := range columns {
-		columns[i].Type = columns[i].Type.Widened()
-	}
+	columns := lists.Map(first.columns, func(c Column) Column { return Column{c.Name, c.Type.Widened()} })
 	k := &link{scope: p.level(around).rows()}
-	last := &namedQuery{planner: p, surroundings: k.inside(), name: name, table: &table{columns: columns}, varies: true}
-	right, err := p.query(c.Right, surroundings{outer: k, with: last})
+	last := &namedQuery{planner: p, surroundings: k.inside(), name: n.Name, query: n.Last, table: &table{columns: columns}, varies: true}
+	right, err := p.table(n.Next, surroundings{outer: k, with: last})
 	if err != nil {
 		return nil, err
 	}
+	c := &logical.Union{Pos: n.Pos, Op: "UNION", All: n.All}
 	round := &table{columns: right.columns, untyped: right.untyped, run: func(r request) error {
 		if err := k.bind(nil); err != nil {
 			return err
 		}
 		return right.run(r)
 	}}
-	if last.uses == 0 {
-		return p.combined(c, first, round)
-	}
 	sides, err := p.unified(c, &table{columns: columns, run: first.run}, round)
 	if err != nil {
 		return nil, err
@@ -165,7 +144,7 @@ func (p *planner) recursion(name sql.Name, names []sql.Name, c *sql.Compound, ar
 		}
 	}
 	if last.uses > 1 {
-		return nil, sql.Errorf(name, wrongRecursion, "", "%s reads itself more than once", strict.Shorten(name.Text))
+		return nil, sql.Errorf(n.Name, wrongRecursion, "", "%s reads itself more than once", strict.Shorten(n.Name.Text))
 	}
 	return &table{columns: columns, run: func(r request) error { return last.recur(sides[0], sides[1], c.All, r) }}, nil
 }

@@ -101,7 +101,7 @@ func (s Session) checkDeclaration(ctx context.Context, c *project.Catalog, d *sq
 	case *sql.CreateView:
 		// A plain view need not be a job by itself, as a ranking without its filter is not.
 		_, err := draftOf(c, project.ReaderJob, d, project.ReaderOf(what)).translate(ctx, s.API, sqljob.Deployment{})
-		certain := []sql.Code{sql.UnknownTable, sql.UnknownColumn, sql.UnknownFunction, sql.WrongType, sql.WrongGrouping}
+		certain := []sql.Code{sql.UnknownTable, sql.UnknownColumn, sql.AmbiguousColumn, sql.UnknownFunction, sql.WrongType, sql.WrongGrouping}
 		if e, ok := errors.AsType[*sql.Error](err); ok && !slices.Contains(certain, e.Code) {
 			return nil
 		}
