@@ -1,6 +1,10 @@
 package job
 
-import "github.com/watershed-db/watershed/processor/plan"
+import (
+	"fmt"
+
+	"github.com/watershed-db/watershed/processor/plan"
+)
 
 // LoadJob reads and checks a job file. filename is only used to prefix messages. The error is a strict.ErrorList: everything that is
 // wrong, each with its line and column. The plan keeps src.
@@ -20,13 +24,29 @@ func LoadEither(filename string, src []byte) (*plan.Plan, error) {
 
 // Load reads the file of a job or a pipe that has begun with some pins, or a file that is to take its place.
 func Load(filename string, src []byte, pins []Pinned) (*plan.Plan, error) {
-	return load(filename, src, termsOf(pins), eitherForm)
+	p, err := load(filename, src, termsOf(pins), eitherForm)
+	if err == nil && appendsVirtualRows(p) {
+		return nil, fmt.Errorf("%s: a sink appends each row once, which needs the job to store its result, and it computes that from its tables", filename)
+	}
+	return p, err
+}
+
+// appendsVirtualRows reports whether a sink appends each row of a virtual stage once. It must tell a new row from a correction after any
+// restart, and only the slots of a stored stage allow that.
+func appendsVirtualRows(p *plan.Plan) bool {
+	return p.Last().Virtual != nil && p.AnyDelivery(func(d plan.Delivery) bool { return d.Once })
 }
 
 // Begin is LoadEither for a generation that begins with some of plan.Stored. SourceOrder and FixedEpoch follow from its sinks, or from
-// those that it may still get.
+// those that it may still get. Its stages are virtual where they can be.
 func Begin(filename string, src []byte, stored plan.Stored) (*plan.Plan, error) {
-	return load(filename, src, terms{stored: stored, deployed: true}, eitherForm)
+	stored.Lookups, stored.VirtualResult = true, true
+	p, err := load(filename, src, terms{stored: stored, deployed: true}, eitherForm)
+	if err == nil && appendsVirtualRows(p) {
+		stored.VirtualResult = false
+		return load(filename, src, terms{stored: stored, deployed: true}, eitherForm)
+	}
+	return p, err
 }
 
 // LoadAs reads the file of a generation that has begun again, as if it had another plan.Stored.

@@ -19,10 +19,13 @@ type Computed struct {
 	Vanishes bool
 }
 
-// Source returns the stage whose slots give the rows of this one.
+// Source returns the stage whose slots give the rows of this one. For a virtual stage that is the one that drives it.
 func (s *Stage) Source() *Stage {
-	if s.Computed != nil {
+	switch {
+	case s.Computed != nil:
 		return s.Plan.First()
+	case s.Virtual != nil:
+		return s.Virtual.Driver
 	}
 	return s
 }

@@ -125,6 +125,7 @@ func (p *Plan) deliveryOf(outlet string) Delivery {
 	d.Holds = d.ByRow && last.WaitsForRowTime
 	d.ByRow = d.ByRow || p.Freezes() // such an outbox records the watermark of its last batch, which expiry waits for
 	d.Compared = d.Holds || (d.Once && !(last.Immutable && (d.ByRow || global))) || has(func(t sinks.Traits) bool { return t.SkipsUnchanged })
+	d.Compared = d.Compared || last.Virtual != nil // its marks also name rows that have not changed
 	d.SkipsAbsent = d.Once && d.ByRow && p.byArrival
 	d.Prompt = kind.TakesEachChange
 	if d.Prompt && last.EachChange {

@@ -45,6 +45,11 @@ func (p *Plan) planFlows() {
 		p.flows[i].Tick = p.tickOf(feedsWindows[e.To] && !to.WaitsForWindow)
 	}
 	p.planPreviews(reachesGlobal)
+	for _, s := range p.helpers {
+		if s.IsIndex() { // answers are as prompt as the subscriptions
+			p.flows = append(p.flows, p.FlowOf(s.Edges[0].Number))
+		}
+	}
 	p.tick = 0
 	for _, s := range p.TopicStages() {
 		p.tick = max(p.tick, p.tickOf(feedsWindows[s.Number] && !s.WaitsForWindow))

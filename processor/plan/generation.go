@@ -19,6 +19,8 @@ type Stored struct {
 	// FixedEpoch says that no owner has ever written the job's topics, so the epoch in those does not follow the owners of its shards.
 	// A job never gains it, and loses it once an owner emits its rows or those of a replay, since no later row could outrank those.
 	FixedEpoch bool
+	// Lookups says that stages are virtual where they can be. The last one is only with VirtualResult.
+	Lookups, VirtualResult bool
 
 	// Only the state that an earlier release has begun has these.
 
@@ -45,6 +47,7 @@ type Stored struct {
 func (s *Stored) byName() map[string]*bool {
 	return map[string]*bool{
 		"source_order": &s.SourceOrder, "unique_rows": &s.UniqueRows, "keeps_deletes": &s.KeepsDeletes, FixedEpochPin: &s.FixedEpoch,
+		"lookups": &s.Lookups, "virtual_result": &s.VirtualResult,
 		"partition_times": &s.PartitionTimes, "whole_rows": &s.WholeRows, "untagged_rows": &s.UntaggedRows, "unranked_topics": &s.UnrankedTopics,
 		"unranked_upserts": &s.UnrankedUpserts, "unordered_upserts": &s.UnorderedUpserts, "short_rankings": &s.ShortRankings,
 		"untyped_connect": &s.UntypedConnect, "float_decimals": &s.FloatDecimals, "untyped_numbers": &s.UntypedNumbers,

@@ -9,6 +9,9 @@ import (
 // Isolates reports whether the job's other rows stay right if an edge lacks a row. They do as long as each later stage only lacks the
 // rows that are made of it. A sum would be too small instead, and an outer join would give a row without a partner.
 func (p *Plan) Isolates(e Edge) bool {
+	if to := p.StageAt(e.To); to.IsIndex() {
+		e = to.Helps.DrivingEdge()
+	}
 	spreads := func(next Edge) bool { return next.From == e.To && !p.Isolates(next) }
 	return p.keepsApart(e) && !slices.ContainsFunc(p.AllEdges(), spreads)
 }

@@ -42,6 +42,7 @@ func New(p Plan) *Plan {
 	p.planOutward()
 	p.placeAggregates()
 	p.placeTally()
+	p.planVirtual()
 	p.planDelivery()
 	p.Autoscales = p.Autoscales && !p.StartsOnOneShard()
 	return &p
@@ -53,6 +54,7 @@ func (s *Stage) given() Stage {
 	c.Properties, c.prepared = Properties{}, prepared{}
 	c.TellsDue, c.TellsTime, c.Opaque = false, false, false
 	c.peak, c.placed = nil, 0
+	c.Virtual, c.madeOf, c.awaits = nil, nil, nil
 	return c
 }
 

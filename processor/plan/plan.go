@@ -62,6 +62,7 @@ type Plan struct {
 	needs   Needs
 
 	previews []*Stage
+	helpers  []*Stage // of the lookups
 
 	neverExpires, capsWatermark bool
 	clockLife                   int64
@@ -150,9 +151,14 @@ type Stage struct {
 	// TellsDue says that the stage's rows have a Due, and TellsTime that they have a Time although the stage is global.
 	TellsDue, TellsTime bool
 	Opaque              bool   // sinks and readers get an id in the key's RowMember; see Public
-	original            *Stage // nil unless it is a preview
+	original            *Stage // nil unless it is a preview or a helper
 	peak                *PeakFilter
 	placed              Members // as in Keys
+	// Virtual is nil unless the stage's rows are computed from those of another, and Helps unless it is a helper stage of a lookup.
+	Virtual *Virtual
+	Helps   *KeyLookup
+	madeOf  []*Stage
+	awaits  []int
 	prepared
 }
 

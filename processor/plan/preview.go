@@ -78,17 +78,20 @@ func (p *Plan) PreviewOf(stage int) *Stage {
 	return nil
 }
 
-// StageAt returns a stage or a preview by its number.
+// StageAt returns a stage, a preview or a helper by its number.
 func (p *Plan) StageAt(number int) *Stage {
-	if number < len(p.Stages) {
+	switch {
+	case number < len(p.Stages):
 		return p.Stages[number]
+	case p.helpers != nil:
+		return p.helpers[number-len(p.Stages)]
 	}
 	return p.previews[number-len(p.Stages)]
 }
 
-// AllEdges returns the Edges, followed by those into previews.
+// AllEdges returns the Edges as shards have them, followed by those into previews or helpers.
 func (p *Plan) AllEdges() []Edge {
-	all := p.Edges()
+	all := p.withHelpers(p.Edges())
 	for _, s := range p.previews {
 		all = append(all, s.Edges...)
 	}
@@ -109,7 +112,7 @@ func (p *Plan) WorksForQueries() bool {
 }
 
 // IsPreview reports whether only queries read the stage.
-func (s *Stage) IsPreview() bool { return s.original != nil }
+func (s *Stage) IsPreview() bool { return s.original != nil && s.Helps == nil }
 
-// Original returns the stage that this one is the preview of, or else itself.
+// Original returns the stage that this one is the preview or a helper of, or else itself.
 func (s *Stage) Original() *Stage { return cmp.Or(s.original, s) }

@@ -68,6 +68,11 @@ type Relay struct {
 	holdsKey  bool       // see plan.Stage.NamesHoldKeys
 	projector *Projector // if set, it takes what is evaluated, and no slot is made
 
+	// These serve lookups (lookup.go, chain.go). divert is nil, or takes each row that is evaluated.
+	divert           func(row *rows.Row, withdraw bool)
+	indexes, answers bool
+	counted          batch.Contribution
+
 	added, withdrawn batches
 	old              oldRows
 	rowPeak          rowPeak
@@ -122,6 +127,12 @@ const (
 // New returns the Relay of an edge, on one of that many shards.
 func New(p *plan.Plan, e plan.Edge, fromShard keyspace.ShardID, shards int) *Relay {
 	from, to, source := p.StageAt(e.From), p.StageAt(e.To), relayed
+	switch {
+	case to.IsIndex():
+		return newIndexRelay(to.Helps, fromShard, shards)
+	case to.Helps != nil:
+		return newCopiesRelay(to.Helps, fromShard, shards)
+	}
 	source.Input = uint16(e.Input)
 	k, err := evaluator.New(to, source, decode.Layout{})
 	if err != nil {
@@ -208,6 +219,10 @@ func (r *Relay) Drain(shard keyspace.ShardID) []crdt.Delta { return r.added.drai
 
 // relay evaluates a row, or each item of its list.
 func (r *Relay) relay(row *rows.Row, withdraw bool) {
+	if r.answers {
+		r.answer(row, withdraw)
+		return
+	}
 	if r.gap > 0 && r.MaxSession > 0 && row.End-row.Start-r.gap > r.MaxSession {
 		r.leaveOut(row, withdraw, "the session is longer than max_session")
 		return
@@ -315,6 +330,9 @@ func (r *Relay) relayOne(row *rows.Row, rank int, withdraw bool) {
 	case r.projector != nil:
 		r.projector.give(row, rank)
 		return
+	case r.divert != nil:
+		r.divert(row, withdraw)
+		return
 	case r.input.Sort != nil:
 		r.findPosition(row, withdraw)
 	}
@@ -323,11 +341,16 @@ func (r *Relay) relayOne(row *rows.Row, rank int, withdraw bool) {
 		return
 	}
 	r.order(row, rank)
+	r.give(shard, r.identity, withdraw)
+}
+
+// give withdraws or adds what is given to a shard.
+func (r *Relay) give(shard keyspace.ShardID, identity []byte, withdraw bool) {
 	switch {
 	case withdraw:
-		r.old.add(shard, &r.given, r.identity)
-	case !r.old.cancel(shard, &r.given, r.identity):
-		r.gather(&r.added, shard, r.identity)
+		r.old.add(shard, &r.given, identity)
+	case !r.old.cancel(shard, &r.given, identity):
+		r.gather(&r.added, shard, identity)
 	}
 }
 
@@ -367,6 +390,10 @@ func (r *Relay) weigh() (why string) {
 
 // gather adds what is given to a shard's batch.
 func (r *Relay) gather(into *batches, shard keyspace.ShardID, identity []byte) {
+	if r.indexes {
+		r.gatherIndexed(into, identity)
+		return
+	}
 	b, c := into.at(shard), &r.given
 	before := b.Size()
 	if k := r.keeper; k != nil {

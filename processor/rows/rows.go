@@ -109,6 +109,16 @@ type Row struct {
 	Events []Event
 	// Sweep is set only in a sweep, which a sink gets: the window end after which it voids rows, up to End.
 	Sweep int64
+	// Driver is set only in the row of a plan.KeyLookup: the key of the row that drives it.
+	Driver []byte
+}
+
+// DrivingKey returns the key by which a lookup finds the stored row that gives this one.
+func (r *Row) DrivingKey() []byte {
+	if r.Driver != nil {
+		return r.Driver
+	}
+	return r.Key
 }
 
 // IntactIn reports whether Intact has the bit of a place.
@@ -133,7 +143,7 @@ func (r *Row) Global() bool { return r.End == crdt.MaxTime }
 // Clone returns a deep copy of the row.
 func (r *Row) Clone() *Row {
 	c := *r
-	c.Key = bytes.Clone(r.Key)
+	c.Key, c.Driver = bytes.Clone(r.Key), bytes.Clone(r.Driver)
 	c.Events = slices.Clone(r.Events)
 	c.KeyValues, c.Values = cloneValues(r.KeyValues), cloneValues(r.Values)
 	return &c

@@ -185,6 +185,10 @@ func (a *applier) touch(g *Generation, stage int, deltas []crdt.Delta) {
 
 // mark is touch for one outbox.
 func (a *applier) mark(g *Generation, stage int, box *outbox.Step, deltas []crdt.Delta) {
+	if box.Stage.Awaits() != nil {
+		markVirtual(g, box, stage, deltas)
+		return
+	}
 	if box.Stage.Window.Kind == keyspace.Session {
 		box.Stretches = a.Stretches(g.Stage(stage))
 	}

@@ -91,10 +91,13 @@ func (x *arrivals) add(id stageID, next arrival) {
 // Arrived returns when the oldest record arrived that a stage has had news of since an index of the log, up to the snapshot. It returns 0
 // if no such record is known.
 func (s *Snapshot) Arrived(g *StageView, after uint64) int64 {
-	x, stage := &s.machine.arrivals, g.Source()
-	ids := []stageID{{g.ID, stage.Number()}}
-	if stage.Spec.ReadsTopics() {
-		ids = append(ids, stageID{g.ID, topicStages})
+	x := &s.machine.arrivals
+	var ids []stageID
+	for _, stage := range g.Spec.MadeOf() {
+		ids = append(ids, stageID{g.ID, stage.Number})
+		if stage.ReadsTopics() {
+			ids = append(ids, stageID{g.ID, topicStages})
+		}
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()

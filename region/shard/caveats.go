@@ -64,9 +64,13 @@ func (l link) fed(c Caveats) Caveats {
 
 // Inherited returns the caveats that the stage has from all stages that its rows are made of.
 func (g *StageView) Inherited() Caveats {
-	of := make([]Caveats, g.Stages()+len(g.Plan.Previews()))
+	of := make([]Caveats, g.Plan.CountAllStages())
 	for _, e := range g.edges {
-		of[e.To] = of[e.To].With(e.link.fed(of[e.From].With(e.caveats)))
+		to := e.To
+		if index := g.Plan.StageAt(to); index.IsIndex() { // it gets the rows in place of its join
+			to = index.Helps.Join.Number
+		}
+		of[to] = of[to].With(e.link.fed(of[e.From].With(e.caveats)))
 	}
 	return of[g.Number()]
 }

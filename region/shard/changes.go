@@ -22,6 +22,9 @@ var errEnough = errors.New("scan stopped early: the reader needs no more rows (n
 
 // ChangeMarks calls each with pages of what has changed since an outlet's last batch, in the windows up to an end; see outbox.Pages.
 func (s *Snapshot) ChangeMarks(g *OutletView, upTo int64, each func([]rows.ChangeMark) error) error {
+	if g.looksUp() {
+		return s.virtualMarks(g, upTo, each)
+	}
 	var swept iter.Seq[[]byte]
 	var failed error
 	pages := s.pagesOf(g.StageView, upTo, each)
@@ -92,6 +95,9 @@ func (g *StageView) at(points []crdt.SourcePoint) *StageView {
 // Changes tells how the rows of a page of marks differ from those of the past. That must be exact, unless the stage is a Source.
 func (s *Snapshot) Changes(past Past, g *StageView, marks []rows.ChangeMark, to rows.Changes) error {
 	past.Stage.Carried = g.Carried
+	if g.Spec.Virtual != nil {
+		return s.virtualChanges(past, g, marks, to)
+	}
 	if g.Spec.Needs().Pairs {
 		return s.joinChanges(past, g, marks, to)
 	}

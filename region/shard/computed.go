@@ -16,12 +16,12 @@ import (
 // comparedPlaces is about how many rows of rankings are held, to be compared with their next versions.
 const comparedPlaces = 1024
 
-// Source returns the stage whose slots give the rows of this one; see plan.Computed.
+// Source returns the stage whose slots give the rows of this one; see plan.Computed and plan.Virtual.
 func (g *StageView) Source() *StageView {
-	if g.Spec.Computed == nil {
+	if g.Spec.Source() == g.Spec {
 		return g
 	}
-	source := g.First()
+	source := g.Stage(g.Spec.Source().Number)
 	source.upTo, source.Working, source.Withholds, source.Carried = g.upTo, g.Working, g.Withholds, g.Carried
 	return source
 }

@@ -19,7 +19,7 @@ func (g *StageView) Cut() cut.ID {
 		return 0
 	}
 	var at []cut.ID
-	if g.Spec.ReadsTopics() {
+	if g.Spec.ReadsTopics() || g.looksUp() {
 		at = append(at, g.steps.at())
 	}
 	for _, e := range g.edgesInto(g.Number()) {

@@ -107,11 +107,11 @@ func (g *OutletView) Tells(to int64) (watermark, partial int64) {
 
 // openEagerly ends a command that has changed some slots of a stage of an edited generation; see outbox.Step.OpenEagerly.
 func (a *applier) openEagerly(g *Generation, stage int, deltas []crdt.Delta) {
-	if len(deltas) == 0 || !g.Stage(stage).Fed() || g.Plan.Consistent { // its plans wait for a cut
+	if len(deltas) == 0 || g.Plan.Consistent { // its plans wait for a cut
 		return
 	}
 	for i := range g.outboxes {
-		if box := &g.outboxes[i]; box.Eager && g.readBy(box) == stage && !g.FeedsInline(box.Feeds) {
+		if box := &g.outboxes[i]; box.Eager && g.follows(box, stage) && !g.FeedsInline(box.Feeds) && g.Stage(g.readBy(box)).Fed() {
 			a.outbox(g, box).OpenEagerly(deltas)
 		}
 	}

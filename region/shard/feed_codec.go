@@ -275,7 +275,8 @@ func (c *Config) validateFeed(s *State, f *Feed) error {
 		ofRows := make([]crdt.Delta, len(deltas))
 		for i, d := range deltas {
 			key, from, ok := keyspace.CutPart(d.Slot.Key)
-			if !ok || from != f.From || len(d.Slot.Key) > keyspace.MaxUserKey || g.Shards.Of(keys.ShardKey(d.Slot.Key)) != c.Shard {
+			if !ok || from != f.From || len(d.Slot.Key) > keyspace.MaxUserKey || !g.Shards.Has(c.Shard) ||
+				!g.Spec.Belongs(keys, d.Slot.Key, g.Shards.Index(c.Shard), g.Shards.Count) {
 				return fmt.Errorf("%w: internal error: entry %d of a batch between two stages of a job has an invalid key: it is malformed, or does not belong in a batch from shard %d to shard %d", ErrInvalid, i, f.From, c.Shard)
 			}
 			if first, last := g.Spec.Window.Windows(d.Slot.Time, d.Slot.Class); first > last {

@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 var (
@@ -59,7 +60,10 @@ func (a *applier) editSlots(g *StageView, c *Feed, horizon int64) (replaced, add
 	e := slotEdit{from: c.From, deltas: above(c.Deltas, horizon), subtract: above(c.Subtract, horizon), room: cmp.Or(a.cfg.Replaced, maxReplaced)}
 	e.grace = e.room
 	if len(c.Replace) == 0 && g.edges[c.Edge-1].link.from.Kind == keyspace.Global && g.Spec.Sorts {
-		e.exchangeRanked(g.Spec.Schema())
+		e.exchangeSingles(func(slot crdt.Slot) bool { return namesItsRow(g.Spec.Schema(), slot) })
+	}
+	if len(c.Replace) == 0 && g.Spec.IsIndex() {
+		e.exchangeSingles(plan.IsEntry)
 	}
 	if len(c.Replace) == 0 && len(e.subtract) == 0 {
 		return e.replaced, e.deltas, nil
@@ -100,9 +104,9 @@ func exchangeRows(deltas, subtract []crdt.Delta) []crdt.Delta {
 	return append(replaced, deltas...)
 }
 
-// exchangeRanked takes those changes of a global stage's rows out of the edit that need no read. A sorted slot of an aggregate that
-// goes by the order of rows is made of one row, so subtracting deletes it. A cell that is subtracted and added again changes nothing.
-func (e *slotEdit) exchangeRanked(schema *crdt.Schema) {
+// exchangeSingles takes those changes of a global stage's rows out of the edit that need no read. Subtracting deletes a slot that is
+// made of a single row. A cell that is subtracted and added again changes nothing.
+func (e *slotEdit) exchangeSingles(isSingle func(crdt.Slot) bool) {
 	if len(e.subtract) == 0 {
 		return
 	}
@@ -116,7 +120,7 @@ func (e *slotEdit) exchangeRanked(schema *crdt.Schema) {
 		switch {
 		case returns && bytes.Equal(e.deltas[0].Cell, old.Cell):
 			e.deltas = e.deltas[1:]
-		case !returns && namesItsRow(schema, old.Slot):
+		case !returns && isSingle(old.Slot):
 			e.replaced = append(e.replaced, crdt.Delta{Slot: old.Slot})
 		default:
 			subtract = append(subtract, old)

@@ -21,7 +21,7 @@ func TestOnlyValuesThatRowsMayShareAreReadToBeSubtracted(t *testing.T) {
 		subtract: []crdt.Delta{own, sorted(0, "old"), sorted(1, "old")},
 		deltas:   []crdt.Delta{own, sorted(0, "new"), sorted(1, "new")},
 	}
-	got.exchangeRanked(schema)
+	got.exchangeSingles(func(slot crdt.Slot) bool { return namesItsRow(schema, slot) })
 
 	want := slotEdit{
 		replaced: []crdt.Delta{{Slot: sorted(0, "old").Slot}},

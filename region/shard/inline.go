@@ -38,8 +38,10 @@ var errNotInline = errors.New("a change is left to the stage's feeder (not a fai
 func feedsInline(p *plan.Plan, e plan.Edge, shards int) bool {
 	from, to := p.StageAt(e.From), p.StageAt(e.To)
 	switch {
-	case p.Consistent || p.Expires() || p.HoldsRows() || e.To >= len(p.Stages) || p.FlowOf(e.Number).Every > 0:
+	case p.Consistent || p.Expires() || p.HoldsRows() || to.IsPreview() || p.FlowOf(e.Number).Every > 0:
 		return false
+	case p.Detours(e): // most changes leave the other shards' subscriptions alone
+		return to.IsIndex() && from.Virtual == nil && changecache.Suits(from)
 	case !changecache.Suits(from) || to.Window.Kind != keyspace.Global || to.Computed != nil || to.PeakFilterOf(e.Input) != nil:
 		return false
 	case from.Needs().Pairs && (from.Join().On != nil || from.Join().Range != nil) && (from.Bundles(0) || from.Bundles(1)):

@@ -13,7 +13,7 @@ func (s *State) GivesInput(c Command, g *OutletView) bool {
 	case *Advance:
 		return c.Generation == g.ID && !g.Plan.Consistent && s.reaches(g, (*plan.Stage).ReadsTopics, len(c.Deltas))
 	case *Step:
-		return c.Generation == g.ID && g.Spec.Source().ReadsTopics()
+		return c.Generation == g.ID && slices.ContainsFunc(g.Spec.MadeOf(), (*plan.Stage).ReadsTopics)
 	case *Feed:
 		isFed := func(stage *plan.Stage) bool {
 			return slices.ContainsFunc(stage.Edges, func(e plan.Edge) bool { return e.Number == c.Edge })
@@ -27,18 +27,18 @@ func (s *State) GivesInput(c Command, g *OutletView) bool {
 
 // reaches reports whether a change of so many slots in some stages is one of the stage that an outlet reads.
 func (s *State) reaches(g *OutletView, changes func(*plan.Stage) bool, slots int) bool {
-	source, now := g.Spec.Source(), s.Generation(g.ID)
-	if changes(source) || now == nil || slots == 0 || slots > MaxInlineSlots {
-		return changes(source)
+	sources, now := g.Spec.MadeOf(), s.Generation(g.ID)
+	if direct := slices.ContainsFunc(sources, changes); direct || now == nil || slots == 0 || slots > MaxInlineSlots {
+		return direct
 	}
-	fed := make([]bool, now.Stages()+len(now.Plan.Previews()))
+	fed := make([]bool, now.Plan.CountAllStages())
 	for _, e := range now.edges {
 		if now.FeedsInline(e.Number) && (fed[e.From] || changes(now.Plan.StageAt(e.From))) {
 			box := now.outboxes.Find(FeederOutlet(e.Number))
 			fed[e.To] = fed[e.To] || (box != nil && box.Open == nil)
 		}
 	}
-	return fed[source.Number]
+	return slices.ContainsFunc(sources, func(source *plan.Stage) bool { return fed[source.Number] })
 }
 
 // HasNewInput reports whether an outlet may have work beyond the batch that was open in an earlier view of it.

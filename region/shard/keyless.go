@@ -24,9 +24,9 @@ func (g *Generation) impliedProgress(number int) progress {
 // impliedFloor returns the highest horizon that the later stages would allow, if their sinks had all rows.
 func (s *Snapshot) impliedFloor(g *Generation) int64 {
 	floors, least := slices.Repeat([]int64{crdt.MaxTime}, g.Stages()), int64(crdt.MaxTime)
-	for _, e := range slices.Backward(g.edges[:len(g.Plan.Edges())]) {
+	for _, e := range slices.Backward(g.Plan.Edges()) {
 		needed := min(floors[e.To], s.laterFloor(s.cfg, g.Stage(e.To)))
-		floors[e.From] = min(floors[e.From], e.link.up(needed))
+		floors[e.From] = min(floors[e.From], g.edges[e.Number-1].link.up(needed))
 	}
 	for _, stage := range g.Plan.TopicStages() {
 		least = min(least, floors[stage.Number])

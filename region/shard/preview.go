@@ -26,7 +26,16 @@ func (g *StageView) ForQueries() *StageView {
 }
 
 // inUse reports whether an edge has feeders.
-func (g *Generation) inUse(e plan.Edge) bool { return e.To < g.Stages() || g.Queried() }
+func (g *Generation) inUse(e plan.Edge) bool {
+	switch to := g.Plan.StageAt(e.To); {
+	case to.IsPreview():
+		return g.Queried()
+	case to.Helps != nil:
+		return to.IsIndex() || g.Shards.Count > 1
+	default:
+		return to.Virtual == nil || to.Join() != nil
+	}
+}
 
 // withPreviews adds to some stages those of their previews that are fed.
 func (g *Generation) withPreviews(stages []*plan.Stage) []*plan.Stage {

@@ -142,7 +142,7 @@ func (g *Generation) hasFeeder(test func(*OutletView) bool) bool {
 // owesFeed reports whether a feeder has rows to pass on, or the stage that it feeds has yet to get its watermark here.
 func (g *OutletView) owesFeed() bool {
 	o, fed := &g.Outbox, g.Edge(g.Outbox.Feeds).To
-	if fed >= g.Stages() { // no sink reads a preview
+	if g.Plan.StageAt(fed).IsPreview() { // no sink reads a preview
 		return false
 	}
 	upTo := outbox.LastEnd(g.Spec, g.Partial)

@@ -24,6 +24,9 @@ func (s *Snapshot) Rows(g *StageView, span rows.Span, each func(*rows.Row) error
 	if g.Spec.Computed != nil {
 		return s.computedRows(g, nil, span, each)
 	}
+	if g.looksUp() {
+		return s.virtualRows(g, nil, span, each)
+	}
 	if g.Spec.Needs().Pairs {
 		return s.withReader(g, nil, span, func(r rows.Reader, span rows.Span) error { return r.Rows(span, g.setComplete(each)) })
 	}
@@ -61,6 +64,9 @@ func (s *Snapshot) RowsOfKeys(g *StageView, keys [][]byte, span rows.Span, each 
 	}
 	if g.Spec.Computed != nil && len(keys) > 0 {
 		return s.computedRows(g, keys, span, each)
+	}
+	if g.looksUp() {
+		return s.virtualRowsOf(g, keys, span, each)
 	}
 	if rows.NewMaker(g.Spec).KeepsTotals() && len(keys) > 0 {
 		return s.totalsOf(g, span, true).rowsOf(keys, each)

@@ -125,8 +125,11 @@ func rowsIn(deltas []crdt.Delta, sorts bool) (rows uint64) {
 	return rows
 }
 
-// edgesInto returns those by which a stage is fed.
+// edgesInto returns those by which a stage is fed. For a virtual stage these feed the stages that it is computed from.
 func (g *Generation) edgesInto(stage int) []edge {
+	if awaited := g.Plan.StageAt(stage).Awaits(); awaited != nil {
+		return g.edgesInUse(awaited)
+	}
 	into := g.Plan.StageAt(stage).Edges
 	if len(into) == 0 || g.Plan.StageAt(stage).Computed != nil {
 		return nil
@@ -192,7 +195,7 @@ func (g *Generation) WatermarkOf(number int, sources int64) int64 {
 
 // atTopics returns a time for each stage: t if it reads topics.
 func (g *Generation) atTopics(t, otherwise int64) []int64 {
-	return lists.Map(slices.Concat(g.Plan.Stages, g.Plan.Previews()), func(s *plan.Stage) int64 {
+	return lists.Map(g.Plan.AllStages(), func(s *plan.Stage) int64 {
 		if s.ReadsTopics() {
 			return t
 		}
@@ -253,7 +256,7 @@ func (g *Generation) readBy(box *outbox.State) int {
 // follows reports whether the rows of an outbox are a stage's, or are computed from it.
 func (g *Generation) follows(box *outbox.State, stage int) bool {
 	read := g.Plan.StageAt(g.readBy(box))
-	return read.Number == stage || read.Source().Number == stage
+	return read.Number == stage || read.IsMadeOf(stage)
 }
 
 // copies names the copies that hold the stage's slots: one for each origin if it reads topics, and one for each edge.
@@ -265,7 +268,9 @@ func (g *StageView) copies() []keyspace.Copy {
 		}
 	}
 	for _, e := range g.Spec.Edges {
-		list = append(list, g.FedBy(e.Number))
+		if g.Edge(e.Number).To == e.To { // else it leads to a lookup's index
+			list = append(list, g.FedBy(e.Number))
+		}
 	}
 	return list
 }
@@ -294,6 +299,9 @@ func (a *applier) dropFedOf(g *Generation) {
 	}
 	g = a.edit(g.ID)
 	a.emptyLaterStages(g)
+	if g.Plan.HasVirtualStages() { // after a split, the lookups of a job on one shard need subscriptions
+		a.fitOutlets(g)
+	}
 	for box := range a.outboxes(g) {
 		if box.Feeds > 0 {
 			box.Restart()

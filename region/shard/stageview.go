@@ -23,6 +23,8 @@ type StageView struct {
 	Withholds func(rows.Withheld)
 	// Carried is nil, or has the slots of changed keys; see Snapshot.UseChangeCache.
 	Carried *changecache.Pass
+	// HeldBack is nil, or serves the sink of a virtual stage. A walk over all rows notes there that the sink lacks the pending ones.
+	HeldBack *HeldBack
 
 	withheld bool         // see For
 	unnoted  bool         // only Withholds is told
@@ -36,16 +38,16 @@ type OutletView struct {
 	Outbox outbox.State
 }
 
-// Stage returns the view of a stage or a preview. It is nil if g is, or the job has no such stage.
+// Stage returns the view of a stage, a preview or a helper. It is nil if g is, or the job has no such stage.
 func (g *Generation) Stage(number int) *StageView {
-	if g == nil || number < 0 || number >= g.Stages()+len(g.Plan.Previews()) {
+	if g == nil || number < 0 || number >= g.Plan.CountAllStages() {
 		return nil
 	}
 	spec, sum := g.Plan.StageAt(number), g.fedTo(number)
 	if g.Keyless {
 		sum = g.impliedProgress(number)
 	}
-	if spec.ReadsTopics() {
+	if spec.ReadsTopics() || spec.Awaits() != nil {
 		sum = sum.least(progress{watermark: g.Watermark, partial: g.Partial, horizon: g.horizonOf(spec)})
 	}
 	return &StageView{Generation: g, Spec: spec, Horizon: sum.horizon, Watermark: sum.watermark, Partial: sum.partial}

@@ -80,7 +80,13 @@ func (m *Machine) missTaps() (err error) {
 // note takes a command, before the store has it. m.mu is held.
 func (t *Tap) note(v *invalidation) (err error) {
 	g, id := v.before.Generation(t.generation), stageID{t.generation, 0}
-	if !t.missed && g != nil {
+	switch {
+	case t.missed || g == nil:
+	case g.Plan.Last().Virtual != nil:
+		if !t.noteVirtual(g, v) {
+			return t.miss()
+		}
+	default:
 		if v.of(id).rewound {
 			return t.miss()
 		}
@@ -112,10 +118,39 @@ func (t *Tap) fits() bool {
 	return len(pinned) == len(views) && t.memory.Resize(max(pinned[len(views)-1]+int64(t.marks.Size())-sliceStep, 0))
 }
 
+// noteVirtual marks what a command changes of a virtual last stage, and reports whether marks can tell that.
+func (t *Tap) noteVirtual(g *Generation, v *invalidation) bool {
+	last := g.Plan.Last()
+	for _, of := range last.MadeOf() {
+		id := stageID{g.ID, of.Number}
+		if v.of(id).rewound {
+			return false
+		}
+		for deltas := range v.changes(id) {
+			if hasSweep(deltas) {
+				return false
+			}
+			for mark := range marksOf(last, of, deltas) {
+				t.marks.AddKey(mark)
+			}
+		}
+	}
+	return t.marks.Size() <= tapBytes
+}
+
+// awaitsCut reports whether the job is consistent, and between two cuts. m.mu is held.
+func (t *Tap) awaitsCut() bool {
+	g := t.m.State().Generation(t.generation)
+	return g != nil && g.Plan.Consistent && g.ShownCut() == 0
+}
+
 // Moved reports whether Look has anything to tell.
 func (t *Tap) Moved() bool {
 	t.m.mu.Lock()
 	defer t.m.mu.Unlock()
+	if t.awaitsCut() {
+		return false
+	}
 	return t.missed || t.before != nil || lastShown(t.m.State().Generation(t.generation).Result()) > t.shown
 }
 
@@ -125,10 +160,13 @@ type News struct {
 	of Tap
 }
 
-// Look returns the news since the last call. It fails with ErrClosed.
+// Look returns the news since the last call, or nil while a consistent job is between two cuts. It fails with ErrClosed.
 func (t *Tap) Look() (*News, error) {
 	t.m.mu.Lock()
 	defer t.m.mu.Unlock()
+	if t.awaitsCut() {
+		return nil, nil
+	}
 	now, err := t.m.snapshot()
 	if err != nil {
 		return nil, err
@@ -150,6 +188,9 @@ func (n *News) Changed(g *StageView, watermark int64, each func(*rows.Row) error
 	}
 	if t.before != nil {
 		past := Past{Snapshot: t.before, Stage: t.before.Generation(g.ID).Result(), Exact: true}
+		if g.Spec.Virtual != nil {
+			return n.tappedChanges(past, g, &t.marks, each)
+		}
 		pages := n.pagesOf(g, t.shown, func(marks []rows.ChangeMark) error {
 			return n.Corrections(past, g, marks, func(row *rows.Row) error {
 				if !row.Hidden && !row.Global() && row.End > watermark && row.Complete { // it comes with its window

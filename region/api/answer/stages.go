@@ -29,7 +29,7 @@ func stageStates(st *shard.State, g *shard.Generation) (all []*watershedv1.Stage
 			rows, watermark := g.Passed(e.Number)
 			in.From = uint32(e.From)
 			in.WatermarkMs = watermark
-			if s.Spec.Computed != nil { // no rows pass until they are read
+			if s.Spec.Computed != nil || (s.Spec.Virtual != nil && s.Spec.IsLast()) { // no rows pass until they are read
 				in.WatermarkMs = s.Watermark
 			} else {
 				in.Rows = &rows

@@ -159,7 +159,7 @@ type ends struct{ from, to int64 }
 
 func newBroadcast(s *Server, w *watch, r followed, describe describer) *broadcast {
 	f := &broadcast{replica: r, describe: describe, generation: w.segment.generation, window: w.segment.spec.Window, wake: make(chan struct{}, 1),
-		spec: w.segment.spec, slots: w.segment.spec.Keys(), pace: &s.broadcasts.pace, index: w.since, stage: w.segment.stage, computed: w.segment.spec.Computed != nil}
+		spec: w.segment.spec, slots: w.segment.spec.Keys(), pace: &s.broadcasts.pace, index: w.since, stage: w.segment.stage, computed: w.segment.spec.Source() != w.segment.spec}
 	f.needsCut = w.segment.needsCut()
 	f.queued, f.taken = s.queued, make(chan struct{}, 1)
 	f.mu.dirty, f.mu.emptied = map[string]ends{}, map[sentKey]struct{}{}

@@ -117,6 +117,8 @@ var forms = []form{
 	{name: "semi join", query: "SELECT v AS x FROM clicks a WHERE EXISTS (SELECT 1 FROM visits b WHERE a.k = b.k)"},
 	{name: "anti join", query: "SELECT v AS x FROM users a WHERE NOT EXISTS (SELECT 1 FROM orders b WHERE a.k = b.k)"},
 	{name: "join of tables", query: "SELECT a.v + b.v AS x FROM orders a JOIN users b USING (k)"},
+	{name: "join of tables by the first key", query: "SELECT a.id AS x, a.v + b.v AS v FROM orders a LEFT JOIN users b USING (k)"},
+	{name: "copy of a table", query: "SELECT id AS x, v FROM orders"},
 	{name: "join with a maximum", query: "SELECT id AS x FROM orders WHERE v = (SELECT max(v) FROM orders)"},
 	{name: "join without an equality", query: "SELECT a.v + b.v AS x FROM clicks a JOIN (SELECT * FROM users WHERE k = 0) b ON a.v <> b.v"},
 	{name: "range join", options: sortedJoins, query: "SELECT a.v + b.v AS x FROM clicks a JOIN visits b ON a.k = b.k AND a.id BETWEEN b.id - 1 AND b.id + 1"},

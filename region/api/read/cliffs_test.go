@@ -14,6 +14,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sqljob"
 	"github.com/watershed-db/watershed/region/base/backlog"
@@ -148,7 +149,7 @@ func compile(t *testing.T, f form, o output, h history) *plan.Plan {
 	if err != nil {
 		t.Fatal(err)
 	}
-	j, err := file.Plan()
+	j, err := job.Begin(file.Name, file.Text, plan.Stored{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -224,6 +225,7 @@ func TestTheFormsHaveEveryOperatorAndKindOfWindow(t *testing.T) {
 			note("over", join != nil && !pairs)
 			note("a stored select", s.Selection() != nil && join == nil && s.Computed == nil)
 			note("a computed select", s.Computed != nil)
+			note("a virtual join", s.KeyLookup() != nil)
 			note("sorted slots", s.Sorts)
 			note("unique", plan.HasUnique(s.Inputs))
 			note("a ttl", s.TTL > 0)

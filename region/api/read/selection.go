@@ -161,7 +161,7 @@ func (s *selection) enumerate(allowed [][]crdt.Value) [][]byte {
 
 // shards lists the shards that may have matching rows.
 func (s *selection) shards(of keyspace.ShardRange) []keyspace.ShardID {
-	if s.keys == nil || (s.spec.GroupsRows() && len(s.spec.Key) > 1) {
+	if s.keys == nil || s.spec.KeyLookup() != nil || (s.spec.GroupsRows() && len(s.spec.Key) > 1) {
 		return of.IDs()
 	}
 	out := lists.Map(s.keys, func(k []byte) keyspace.ShardID { return of.Of(s.homeOf(k)) })

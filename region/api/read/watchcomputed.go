@@ -45,6 +45,9 @@ func (f *broadcast) tappedRows(ctx context.Context) (t *changes, err error) {
 		f.tap = nil
 		return nil, errMissedRetractions
 	}
+	if news == nil { // its changes wait for the end of the step
+		return nil, nil
+	}
 	defer func() { err = errors.Join(err, news.Close()) }()
 	g := news.Generation(f.generation).Stage(f.stage)
 	if f.endOutdated(news.State, g); g == nil {
@@ -61,7 +64,7 @@ func (f *broadcast) tappedRows(ctx context.Context) (t *changes, err error) {
 	f.watermark = g.Watermark
 	missed := errors.Is(err, shard.ErrMissed)
 	switch {
-	case missed && (g.Spec.Computed.Vanishes || news.MetSeal(g.Generation)):
+	case missed && (g.Spec.Virtual != nil || g.Spec.Computed.Vanishes || news.MetSeal(g.Generation)):
 		return nil, errMissedRetractions
 	case missed:
 		f.each(func(w *watch) { w.rescanAll() })

@@ -142,7 +142,7 @@ func (s barrierService) passStages(ctx context.Context, b *mirrorv1.Barrier, ver
 			Deployment: s.o.Deployment, Shard: uint32(shard), Generation: id[:], Sources: b.Sources, Progress: b.Shards[g.Shards.Index(shard)], Stage: b.Stage, Verify: verify,
 		}
 	}
-	for ; int(b.Stage) < g.Stages(); b.Stage++ {
+	for ; int(b.Stage) < g.Plan.Turns(); b.Stage++ {
 		if time.Now().After(until) {
 			return "the job's next stage", nil
 		}

@@ -30,7 +30,7 @@ func Note(st *shard.State, sink *shard.OutletView) *mirrorv1.NoteResponse {
 		}
 	}
 	for outlet, box := range g.Feeders() {
-		if g.Edge(box.Feeds).To < g.Stages() { // no sink reads a preview
+		if !g.Plan.StageAt(g.Edge(box.Feeds).To).IsPreview() { // no sink reads a preview
 			out.Progress.Cursors = append(out.Progress.Cursors, feederCursor(g.For(outlet)))
 		}
 	}
@@ -60,7 +60,7 @@ func expired(g *shard.Generation) int64 {
 
 func newCursor(g *shard.OutletView) *mirrorv1.Cursor {
 	return &mirrorv1.Cursor{
-		Outlet: g.Outbox.Outlet, Stage: uint32(g.Number()),
+		Outlet: g.Outbox.Outlet, Stage: uint32(g.Plan.Turn(g.Spec)),
 		Full: crdt.MinTime, Partial: g.Outbox.MayHaveShown(), Final: crdt.MinTime, Shown: crdt.MinTime,
 	}
 }

@@ -84,7 +84,7 @@ func (w *writer) sendAfter(snap *shard.Snapshot, doubts bool) (err error) {
 
 // compare sets the Change of the gathered rows, and drops those that no sink is to get.
 func (w *writer) compare() error {
-	if w.past == nil || (len(w.rows) == 1 && emit.IsSweep(&w.rows[0])) {
+	if w.past == nil || (w.origin == fromMarks && w.comparesMarks()) || (len(w.rows) == 1 && emit.IsSweep(&w.rows[0])) {
 		return nil
 	}
 	kept := 0

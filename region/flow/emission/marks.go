@@ -20,6 +20,8 @@ func (w *writer) correctAll(snap *shard.Snapshot, from, full int64) error {
 	case err != nil:
 	case w.g.Spec.Computed != nil:
 		err = w.correctComputed(snap, from)
+	case w.comparesMarks():
+		err = w.correctVirtual(snap, from)
 	case w.cursor.Staged:
 		err = w.correctStaged(snap, from, full)
 	default:

@@ -92,6 +92,7 @@ type memory struct {
 	extentLags bool
 
 	calendar calendar
+	heldBack heldBack
 
 	// throttledUntil is when the node's quota of transactions allows the next batch.
 	throttledUntil time.Time
@@ -170,6 +171,7 @@ func (e *Emission) newRunner(n outletID, job string) *runner {
 	r.beat = beat.Pace{Pacer: e.c.Pacer, Job: income.Job(n.id)}
 	r.hold = e.c.Gate.For(backpressure.Input{Generation: n.id, Shard: e.c.Replica.State().Shard}, n.sink)
 	r.calendar.memory = budget.In(e.c.CalendarMemory)
+	r.heldBack.HeldBack = shard.NewHeldBack(e.c.SinkMemory)
 	r.held = budget.In(e.c.SinkMemory)
 	r.report.Store(&noReport)
 	return r
@@ -204,6 +206,7 @@ func (e *Emission) start(ctx context.Context, n outletID) (*runner, func()) {
 
 func (r *runner) run(ctx context.Context) {
 	defer r.calendar.reset()
+	defer r.heldBack.Clear()
 	defer r.held.Release()
 	defer r.hold.Release()
 	backoff := clock.Backoff{First: firstPause, Last: maxPause}

@@ -85,7 +85,7 @@ func (r *runner) batch(ctx context.Context) error {
 		if !g.Reached(r.own.at) || r.own.terms != termsOf(snap.State, g) {
 			r.own.end, r.own.at = crdt.MinTime, nil
 		}
-		w := &writer{ctx: ctx, outlet: &r.outlet, g: g, cursor: r.cursor, retracted: r.retracted, settled: g.Settled(r.own.end, r.own.at)}
+		w := &writer{ctx: ctx, outlet: &r.outlet, g: g, cursor: r.cursor, retracted: r.retracted, heldBack: &r.heldBack, settled: g.Settled(r.own.end, r.own.at)}
 		w.cursor.Beginning = r.beginning(g)
 		if clocked(snap.State, g) {
 			w.cursor.Base = r.tick(snap.State) - g.Outbox.Open.Index
@@ -216,6 +216,7 @@ type writer struct {
 	present  *shard.Snapshot
 	origin   origin // of the gathered rows
 	calendar *calendar
+	heldBack *heldBack
 	rebuilds bool // the calendar lacks rows that the batch releases
 	// New rows of the doubtful windows are looked up in appended. vanishing has the rows that the batch finds gone.
 	doubtful  windowsUpTo

@@ -23,6 +23,9 @@ func (w *writer) staged(snap *shard.Snapshot, full int64) error {
 		w.cursor.Index = o.Open.Index
 	}
 	from := begin(w.g, o.Open.Partial)
+	if w.g.Spec.Virtual != nil {
+		w.useHeldBack(from < o.Open.To)
+	}
 	marksFirst := w.g.Delivery.ByRow // so that the rows of a key come in the order of their times
 	if marksFirst {
 		if err := w.correctAll(snap, from, full); err != nil {
@@ -75,6 +78,10 @@ func (w *writer) correct(snap *shard.Snapshot, end int64, keys [][]byte, scanned
 	if w.g.Spec.Window.Kind == keyspace.Global {
 		gone.End = crdt.MaxTime
 	}
+	keys, err := snap.Answered(w.g.StageView, keys)
+	if err != nil {
+		return err
+	}
 	left := keys
 	retractBefore := func(row *rows.Row) (err error) {
 		for ; len(left) > 0 && (row == nil || bytes.Compare(left[0], row.Key) < 0) && err == nil; left = left[1:] {
@@ -86,7 +93,7 @@ func (w *writer) correct(snap *shard.Snapshot, end int64, keys [][]byte, scanned
 		}
 		return err
 	}
-	err := snap.RowsOfKeys(w.g.StageView, keys, outbox.SpanOf(end-1, end), func(row *rows.Row) error {
+	err = snap.RowsOfKeys(w.g.StageView, keys, outbox.SpanOf(end-1, end), func(row *rows.Row) error {
 		if err := retractBefore(row); err != nil {
 			return err
 		}

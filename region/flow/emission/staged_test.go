@@ -104,7 +104,12 @@ type stagedBench struct {
 }
 
 func newStagedBench(t *testing.T, file string) *stagedBench {
-	b := benchOf(newMachineOf(t, file))
+	return stagedBenchOf(newMachineOf(t, file))
+}
+
+// stagedBenchOf is benchOf for a runner that makes its sink diffs at once.
+func stagedBenchOf(m *machine) *stagedBench {
+	b := benchOf(m)
 	b.runner.e.beside = func(ctx context.Context, diff func(context.Context)) func() {
 		diff(context.WithoutCancel(ctx))
 		return func() {}

@@ -26,6 +26,11 @@ type link struct {
 func newLink(p *plan.Plan, e plan.Edge) link {
 	from, to := p.StageAt(e.From), p.StageAt(e.To)
 	l, reads, next := link{from: from.Window, to: to.Window, records: to.Keys().Named}, from, to
+	if p.Detours(e) {
+		l.moves = to.Inputs[e.Input].Sort != nil
+		l.keyless = len(to.Inputs[e.Input].Key) == 0 && to.Needs().Pairs
+		return l
+	}
 	if reads.Keys().Named && !next.Inherits { // a row may have the time of its record
 		l.lag = from.Window.Period() + e.Lag
 	}

@@ -73,6 +73,7 @@ type region struct {
 	metrics       *Metrics
 	gate          *backpressure.Gate
 	restarts      int
+	deployed      bool // its job begins as in a deployment
 	views, totals memory
 	reads         memory
 	worker        *batcher.Batcher
@@ -129,6 +130,9 @@ func (r *region) start(name, file string) *region {
 	r.logs = map[string][]log.Record{}
 	var err error
 	r.job, err = job.LoadJob("job.yaml", []byte(file))
+	if r.deployed {
+		r.job, err = job.Begin("job.yaml", []byte(file), plan.Stored{})
+	}
 	if inForce < format.Newest {
 		r.job, err = job.Load("job.yaml", []byte(file), migratetest.PinsAt(inForce))
 	}

@@ -24,7 +24,7 @@ func (s *subject) comparableStages(in *watershedv1.AuditRequest, out *report) (l
 		}
 		switch {
 		case in.GetOrigin() != "": // a later stage has none
-		case stage.Computed != nil: // it has no slots
+		case stage.Computed != nil, stage.Virtual != nil && stage.IsLast(): // it has no slots
 		case later.cells.Window.Kind == keyspace.Global:
 			out.gap(&watershedv1.AuditGap{Generation: later.name, Reason: "a later stage is compared where its windows are final, and the global window never is"})
 		case stage.TTL > 0:

@@ -22,7 +22,7 @@ import (
 
 // Suits reports whether a stage's rows can be made of groups alone, until one of its tables is truncated.
 func Suits(stage *plan.Stage) bool {
-	if stage.Window.Kind != keyspace.Global || stage.Over() != nil || rows.ReadsJobSweeps(stage.Inputs) {
+	if stage.Window.Kind != keyspace.Global || stage.Over() != nil || stage.Helps != nil || rows.ReadsJobSweeps(stage.Inputs) {
 		return false
 	}
 	if stage.Needs().Pairs {

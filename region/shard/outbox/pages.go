@@ -95,12 +95,14 @@ type MarkList struct {
 	size int
 }
 
+// markOverhead is about what a mark takes in a list, besides its key.
+const markOverhead = 64
+
 // Size returns about how many bytes the list takes.
 func (l *MarkList) Size() int { return l.size }
 
 // Add marks what deltas change in the windows up to an end.
 func (l *MarkList) Add(stage *plan.Stage, deltas []crdt.Delta, upTo int64) {
-	const overhead = 64
 	keys := stage.Keys()
 	for _, d := range deltas {
 		if first, _ := windowsOf(stage, nil, d.Slot); first > upTo {
@@ -114,8 +116,14 @@ func (l *MarkList) Add(stage *plan.Stage, deltas []crdt.Delta, upTo int64) {
 			k = window{GlobalEnd, string(keys.UserKey(d.Slot.Key))}
 		}
 		l.list = append(l.list, stored{end: k.end, key: []byte(k.key), slot: marksSlots(stage)})
-		l.size += len(k.key) + overhead
+		l.size += len(k.key) + markOverhead
 	}
+}
+
+// AddKey marks a key of a global window.
+func (l *MarkList) AddKey(key []byte) {
+	l.list = append(l.list, stored{end: GlobalEnd, key: bytes.Clone(key)})
+	l.size += len(key) + markOverhead
 }
 
 // ReadList is Read for a list.

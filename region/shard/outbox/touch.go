@@ -2,6 +2,7 @@ package outbox
 
 import (
 	"encoding/binary"
+	"iter"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
@@ -220,3 +221,16 @@ func (s *Step) touchKey(key []byte, deltas []*crdt.Delta, stored keyspace.Lookup
 	}
 	return after.Err
 }
+
+// TouchKeys is Touch for a global stage whose marks the caller names.
+func (s *Step) TouchKeys(keys iter.Seq[[]byte]) {
+	if s.Planned() < GlobalEnd {
+		return
+	}
+	for key := range keys {
+		s.markDirty(window{GlobalEnd, string(key)})
+	}
+}
+
+// TouchAll notes that any row of such a stage may have changed; see State.SweptAfter.
+func (s *Step) TouchAll() { s.touchSweep(crdt.Slot{}) }

@@ -1,0 +1,49 @@
+package emission
+
+import (
+	"errors"
+	"slices"
+	"testing"
+
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
+)
+
+// keyedLookup has two tables of one topic. A row of the first refers to the second by v, and a record of another side deletes it.
+const keyedLookup = `stages: {
+	x: {sources: [{` + sided + `, table: true, envelope: upsert, where: "side != 2"}], select: {v: v}},
+	y: {sources: [{as: a, stage: x, where: "k < 100", key: {k: v}}, {as: b, ` + sided + `, table: true, envelope: upsert, where: "side == 1"}],
+		join: {type: inner}, window: {global: true}, select: {id: a.k, n: b.v}}},
+	sources: [{stage: y, key: {k: id}, aggregates: {n: last(n)}}], window: {global: true}`
+
+func TestASinkOfALookupGetsEachChangeOnce(t *testing.T) {
+	file := computedFile(keyedLookup)
+	begun, err := job.Begin("counts", []byte(file), plan.Stored{})
+	if err != nil || begun.Last().Virtual == nil {
+		t.Fatalf("the result is stored, or: %v", err)
+	}
+	b := stagedBenchOf(newMachinePinned(t, file, job.PinsOf(begun)))
+	next := newWorker(t, b.id, b.j, "a")
+	b.feed(b.id)
+	var got []string
+	put := func(side, k, v int) {
+		b.must(next(int64(len(got)), side, k, v))
+		got = append(got, b.values())
+	}
+	put(1, 100, 5) // a partner
+	put(0, 1, 100) // and its rows
+	put(0, 2, 100)
+	put(0, 3, 101) // one that has none
+	put(0, 2, 100) // the same again
+	put(1, 100, 6)
+	put(0, 2, 101)
+	b.fail = errors.New("the sink is down")
+	put(1, 101, 7)
+	b.fail = nil
+	b.forget()
+	put(2, 1, 0)
+	want := []string{"", "5", "5", "", "", "6 6", "gone", "7 7", "gone 7 7 gone"}
+	if !slices.Equal(got, want) {
+		t.Errorf("the sink gets %q, want %q", got, want)
+	}
+}
