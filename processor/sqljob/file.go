@@ -171,6 +171,7 @@ func (r result) read() (*script, *dialect.Translation, error) {
 	s.imported = imported{parts: sourcemap.PartsOf(r.text), running: r.runningPlan}
 	s.several = s.several || s.imported.parts != nil
 	s.unfused, s.sorting, s.running = r.unfused, r.sorting, r.running
+	s.asksForFinalRows = s.wantsFinalRows()
 	s.setDefaults(r.defaults, r.stored)
 	if r.key != nil {
 		s.becomeKeyJob(r.key)

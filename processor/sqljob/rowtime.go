@@ -1,6 +1,7 @@
 package sqljob
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
@@ -51,6 +52,22 @@ func (s *script) keeping() logical.Keeping {
 		return logical.KeepAlways
 	}
 	return logical.KeepWhereNeeded
+}
+
+// timeOptions are those of a view that go by the event time of its records.
+var timeOptions = []string{"ttl", "allowed_lateness", "start", "window.every", eventTimeOption}
+
+// asksForEventTime reports whether OVER shall make its column the event time of a source without a watermark, even if that may be null.
+// Otherwise it sorts its rows, as a query does. A running job keeps its choice, since its state and its rows' keys depend on that.
+func (s *script) asksForEventTime() bool {
+	goesByTime := func(stage *plan.Stage) bool {
+		return stage.Join() != nil && stage.Join().Over != nil && !stage.Join().Over.Sorted()
+	}
+	expires := func(options []sql.Option) bool { return cmp.Or(textAt(options, "retention"), "forever") != "forever" }
+	if running := s.imported.running; s.view == nil || (running != nil && slices.ContainsFunc(running.Stages, goesByTime)) {
+		return true
+	}
+	return s.asksForFinalRows || slices.ContainsFunc(timeOptions, s.anyViewHas) || slices.ContainsFunc(s.optionsOfAll(), expires)
 }
 
 // retimeSources has each source declare the time that the plan's timing has chosen for it. A column then has no watermark; see viewOptions.

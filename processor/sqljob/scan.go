@@ -37,7 +37,7 @@ func (s *script) tableOf(c *sql.CreateSource) (*bind.Source, error) {
 		return nil, err
 	}
 	in.names = nil // the binder knows what may stand before a column
-	table := &logical.Table{Declaration: c, Updating: in.table, Explodes: in.explodes, EventTime: in.time}
+	table := &logical.Table{Declaration: c, Updating: in.table, Explodes: in.explodes, EventTime: in.time, KeepsUntimed: !s.asksForEventTime()}
 	fields := map[*column]*logical.Field{}
 	fieldOf := func(c *column, path []sql.Name) *logical.Field {
 		if fields[c] == nil {

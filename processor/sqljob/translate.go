@@ -40,8 +40,9 @@ type script struct {
 	running    *runningOrder // as in result
 	orderNotes []dialect.Note
 
-	appendsOnce []*sql.CreateSink // the sinks that reject corrections, once they are written
-	formless    []*sql.CreateSink // those that leave their form to its default
+	asksForFinalRows bool              // it wantsFinalRows without its defaults
+	appendsOnce      []*sql.CreateSink // the sinks that reject corrections, once they are written
+	formless         []*sql.CreateSink // those that leave their form to its default
 
 	declared   *sql.CreateView // the view before chooseKey
 	derivedKey []sql.Name      // see deriveKey

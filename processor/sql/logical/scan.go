@@ -19,6 +19,9 @@ type Table struct {
 	Explodes bool
 	// EventTime is the Origin of the fields that have the event time.
 	EventTime string
+	// KeepsUntimed says that a record must count although it lacks the time by which OVER is ordered. A record without an event time is
+	// invalid, so the table then goes by that field only if it is never null.
+	KeepsUntimed bool
 }
 
 // Field is a column of a table, a member of such a column, or metadata of its records.

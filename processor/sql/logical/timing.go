@@ -114,11 +114,15 @@ func (c *chooser) remedies(d *Deriver, n need) (list []Timing) {
 	}
 	rows := d.Of(n.input)
 	time := n.time
+	needsNulls := n.level == preferred             // OVER has the rows that lack their time, while they are in no window
 	if w := rows.Fact(time).computedBy; w != nil { // with an event time those windows would give their rows one
-		rows, time = d.Of(w.Input), w.Time
+		rows, time, needsNulls = d.Of(w.Input), w.Time, false
 	}
 	f := rows.Fact(time).Field
 	if f == nil || !f.mayBeEventTime() || d.EventTimes[f.Table].Field != nil || (rows.Records == nil && n.level != required) {
+		return list
+	}
+	if needsNulls && f.Table.KeepsUntimed && !f.NotNull && f.Origin != LogTime {
 		return list
 	}
 	times := map[*Table]EventTime{f.Table: {f, time.Place()}}
