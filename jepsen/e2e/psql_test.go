@@ -204,6 +204,8 @@ func TestPsqlBuildsAProjectThatLastsAndCanBeExported(t *testing.T) {
 	for _, name := range []string{"enriched_orders", "daily_revenue", "best_sellers", "wallets", "total"} {
 		contains(t, s.run("EXPLAIN MATERIALIZED VIEW "+name), strings.TrimSpace(jobFileOf(t, other, name)))
 	}
+	contains(t, s.run("EXPLAIN SELECT count(*) AS n FROM wallets"), "as a query:", "Scan wallets", "as a materialized view:", "name: query")
+	contains(t, s.run("EXPLAIN SELECT * FROM wallets LIMIT 1"), "Sort LIMIT 1", "as a materialized view: rejected: LIMIT or OFFSET without ORDER BY")
 	off := other.session(east)
 	off.fails("CREATE SOURCE a (n INT) WITH (format = 'json')", "25006", "sql.ddl")
 	off.fails("SHOW SOURCES", "0A000", "sql.ddl")

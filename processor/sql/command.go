@@ -121,12 +121,15 @@ type DropObjects struct {
 	IfExists, Cascade bool
 }
 
-// Explain is EXPLAIN of a statement that would make a job, or of a running job.
+// Explain is EXPLAIN of a query, of a statement that would make a job, or of a running job.
 type Explain struct {
 	Pos
-	Of      *Define // nil with Running
+	Of      *Define // nil with Running, and with NoView
 	IsQuery bool    // Of is a materialized view that the parser has put around a SELECT
 	Running Name
+
+	Query  *Select // that SELECT as a query; nil if only a view can have its syntax
+	NoView error   // says which syntax of the Query no view can have; else nil
 }
 
 // ShowObjects is SHOW of all objects of a kind, or SHOW CREATE of one.
@@ -228,22 +231,41 @@ func (p *parser) dropObjects(at Pos) *DropObjects {
 
 func (p *parser) explain(at Pos) *Explain {
 	e := &Explain{Pos: at}
-	switch first := p.at; {
+	switch {
 	case p.sees("create"):
 		e.Of = p.define()
 	case p.take("materialized", "view"):
 		e.Running = p.objectName(KindMaterializedView)
 	case p.beginsQuery(0):
-		p.reading = false
-		view := &CreateView{Pos: at, Materialized: true, Name: Name{at, "query", "query"}, Select: p.query()}
-		e.Of, e.IsQuery = &Define{Pos: at, What: view}, true
-		p.quoteInto(e.Of, "CREATE MATERIALIZED VIEW query AS ", first)
+		p.explainQuery(e)
 	case p.seesAny("analyze", "analyse", "verbose", "("):
 		refuse(p.next(), "an option of EXPLAIN", "EXPLAIN alone; `watershed job show` has the costs of a running job")
 	default:
 		p.unexpected("SELECT, CREATE MATERIALIZED VIEW, CREATE SINK, or MATERIALIZED VIEW and its name")
 	}
 	return e
+}
+
+// explainQuery reads a SELECT twice: as a query, and as a view. It fails if it is neither.
+func (p *parser) explainQuery(e *Explain) {
+	first, asQuery := p.at, *p
+	asQuery.reading = true
+	var noQuery error
+	e.Query, noQuery = catch(asQuery.query)
+	p.reading, e.IsQuery = false, true
+	e.Of, e.NoView = catch(func() *Define {
+		view := &CreateView{Pos: e.Pos, Materialized: true, Name: Name{e.Pos, "query", "query"}, Select: p.query()}
+		d := &Define{Pos: e.Pos, What: view}
+		p.quoteInto(d, "CREATE MATERIALIZED VIEW query AS ", first)
+		return d
+	})
+	switch {
+	case e.NoView == nil:
+	case noQuery != nil:
+		panic(noQuery)
+	default:
+		*p = asQuery
+	}
 }
 
 // showObjects returns nil for a SHOW that is about jobs or settings alone.

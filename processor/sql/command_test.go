@@ -90,3 +90,15 @@ func TestADefinitionKeepsItsPlacesWithOneMoreOption(t *testing.T) {
 		}
 	}
 }
+
+func TestExplainReadsASelectAsAQueryAndAsAView(t *testing.T) {
+	for text, isView := range map[string]bool{"SELECT n FROM s": true, "WITH RECURSIVE r AS (SELECT 1) SELECT * FROM r": false} {
+		statements, err := ParseCommands("EXPLAIN " + text + "; SELECT 1")
+		if err != nil || len(statements) != 2 {
+			t.Fatalf("%s: %d statements, %v", text, len(statements), err)
+		}
+		if e := statements[0].(*Explain); e.Query == nil || (e.Of != nil) != isView || (e.NoView == nil) != isView {
+			t.Errorf("%s: %+v", text, e)
+		}
+	}
+}

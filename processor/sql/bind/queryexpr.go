@@ -30,15 +30,18 @@ func (sc *scope) callInQuery(c *sql.Call) sql.Expr {
 		name, ok := arg.(*sql.Column)
 		return ok && !sc.knows(name)
 	}
-	switch {
+	switch last := len(c.Args) - 1; {
 	case sc.groupBound(c) != nil:
 		return sc.expr(sc.groupBound(c))
+	case last == 0 && sql.IsCall(c, "to_json", "to_jsonb", "row_to_json") && sc.wholeRow(c.Args[last]) != nil:
+		return rowInJSON(c, sc.wholeRow(c.Args[last]))
+	case last >= 0 && sql.IsCall(c, "json_agg", "jsonb_agg", "json_object_agg", "jsonb_object_agg") && sc.wholeRow(c.Args[last]) != nil:
+		ofJSON := *c
+		ofJSON.Args = append(c.Args[:last:last], rowInJSON(c, sc.wholeRow(c.Args[last])))
+		return sc.expr(&ofJSON)
 	case c.Over != nil:
 		return sc.keptWindowCall(c)
-	case !slices.ContainsFunc(c.Args, isUnknown):
-	case sc.wholeRow(c) != nil:
-		return rowInJSON(c, sc.wholeRow(c))
-	case scalar.RefuseUnknown(c) != nil: // its arguments may be no columns, as in datediff(DAY, a, b)
+	case slices.ContainsFunc(c.Args, isUnknown) && scalar.RefuseUnknown(c) != nil: // its arguments may be no columns, as in datediff(DAY, a, b)
 		nulls := *c
 		nulls.Args, nulls.Filter, nulls.OrderBy = lists.Map(c.Args, func(arg sql.Expr) sql.Expr { return &sql.Literal{Pos: arg.Place()} }), nil, nil
 		_, err := sc.catalog.TypeOf(&nulls, sqltype.Type{})
@@ -63,18 +66,15 @@ func (sc *scope) keptWindowCall(call *sql.Call) sql.Expr {
 	return bound
 }
 
-// wholeRow returns the relation t if a call is to_json(t), and else nil.
-func (sc *scope) wholeRow(c *sql.Call) *relation {
-	if len(c.Args) != 1 || !sql.IsCall(c, "to_json", "to_jsonb", "row_to_json") {
-		return nil
-	}
-	if name := c.Args[0].(*sql.Column); len(name.Path) == 1 && sc.names.named(name.Path[0].Text) != nil {
+// wholeRow returns the relation that an expression names where no column has that name, and else nil.
+func (sc *scope) wholeRow(e sql.Expr) *relation {
+	if name, ok := e.(*sql.Column); ok && len(name.Path) == 1 && !sc.knows(name) && sc.names.named(name.Path[0].Text) != nil {
 		return sc.names.named(name.Path[0].Text)[0]
 	}
 	return nil
 }
 
-// rowInJSON returns such a call as one of logical.RowInJSON or logical.RowInJSONB.
+// rowInJSON returns the argument of a call that is a whole row, as a call of logical.RowInJSON or logical.RowInJSONB.
 func rowInJSON(c *sql.Call, r *relation) sql.Expr {
 	if r.mayLack {
 		refuse(c, "json_build_object('a', a)", "a whole row that an outer join may lack is not supported")

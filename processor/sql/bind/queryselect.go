@@ -34,13 +34,13 @@ func (b *binder) selectAsWritten(q *sql.Select, env environment) logical.Node {
 	if q.Where != nil {
 		rows = &logical.Filter{Pos: q.Where.Place(), Input: rows, Where: s.condition(q.Where)}
 	}
-	rows = s.over(rows)
+	rows = s.result(rows)
 	b.checkSharedBounds(o.node)
 	return rows
 }
 
-// over returns the plan of all that follows WHERE in a query.
-func (s *selectList) over(input logical.Node) logical.Node {
+// result returns the plan of all that follows WHERE in a query.
+func (s *selectList) result(input logical.Node) logical.Node {
 	q := s.query
 	list := &resultList{selectList: s, items: s.bind()}
 	list.shown = len(list.items)
@@ -48,19 +48,12 @@ func (s *selectList) over(input logical.Node) logical.Node {
 	having := s.aliasing(len(q.Items)).condition(q.Having)
 	on := lists.Map(q.DistinctOn, func(e sql.Expr) int { return list.sortKey(e, "DISTINCT ON") })
 	order := lists.Map(q.OrderBy, func(o sql.Order) int { return list.sortKey(o.Expr, "ORDER BY") })
-	if q.Qualify != nil {
-		list.add(list.qualify())
-	}
+	qualify := list.qualify()
 
-	var rows logical.Node = &logical.Project{Pos: q.Pos, Input: input, Items: list.items}
-	if q.GroupBy != nil || q.Sets != nil || having != nil || slices.ContainsFunc(list.items, s.isAggregated) {
-		rows = &logical.Aggregate{Pos: q.Pos, Input: input, Keys: keys, Sets: q.Sets, Items: list.items, Having: having}
-	}
-	if q.Qualify != nil {
-		columns := rows.Columns()
-		last := len(columns) - 1
-		kept := &logical.Filter{Pos: q.Qualify.Place(), Input: rows, Where: columns[last].At(q.Qualify)}
-		rows = &logical.Project{Pos: q.Pos, Input: kept, Items: s.copies(q, columns[:last])}
+	var rows logical.Node = &logical.Project{Pos: q.Pos, Input: input, Items: list.items, Qualify: qualify}
+	isAggregated := func(item logical.Item) bool { return logical.HasPart(item.Expr, s.catalog.Aggregates) }
+	if q.GroupBy != nil || q.Sets != nil || having != nil || slices.ContainsFunc(list.items, isAggregated) || logical.HasPart(qualify, s.catalog.Aggregates) {
+		rows = &logical.Aggregate{Pos: q.Pos, Input: input, Keys: keys, Sets: q.Sets, Items: list.items, Having: having, Qualify: qualify}
 	}
 	if q.Distinct {
 		rows = s.distinctOf(rows)
@@ -71,16 +64,11 @@ func (s *selectList) over(input logical.Node) logical.Node {
 	return list.sorted(rows, on, order)
 }
 
-// isAggregated reports whether an item has an aggregate, also within OVER.
-func (b *binder) isAggregated(item logical.Item) bool {
-	return logical.HasPart(item.Expr, b.catalog.Aggregates)
-}
-
 // distinctOf returns the different rows of a Project or an Aggregate.
 func (b *binder) distinctOf(rows logical.Node) logical.Node {
 	n := &logical.Aggregate{Pos: rows.Place(), Input: rows, Distinct: true}
 	if p, ok := rows.(*logical.Project); ok {
-		n.Input, n.Items = p.Input, p.Items
+		n.Input, n.Items, n.Qualify = p.Input, p.Items, p.Qualify
 	} else {
 		n.Items = b.copies(rows, rows.Columns())
 	}
@@ -97,17 +85,11 @@ func (s *selectList) aliased(name *sql.Column, items int) sql.Expr {
 	return s.item(i)
 }
 
-// resultList has the items of a query's SELECT, and after the shown ones what only its other clauses need.
+// resultList has the items of a query's SELECT, and after the shown ones what only ORDER BY and DISTINCT ON need.
 type resultList struct {
 	*selectList
 	items []logical.Item
 	shown int
-}
-
-// add adds an item that is not shown, and returns its position.
-func (l *resultList) add(e sql.Expr) int {
-	l.items = append(l.items, l.newItem(sql.Name{Pos: e.Place()}, e))
-	return len(l.items) - 1
 }
 
 // position returns that of the shown item which an entry of a clause names by its number or its name, or -1.
@@ -165,10 +147,11 @@ func (l *resultList) sortKey(e sql.Expr, clause string) int {
 	if l.query.Distinct {
 		fail(notSelected(e))
 	}
-	return l.add(bound)
+	l.items = append(l.items, l.newItem(sql.Name{Pos: e.Place()}, bound))
+	return len(l.items) - 1
 }
 
-// qualify binds the condition of QUALIFY. An alias takes precedence over a column there, except in the arguments of aggregates and
+// qualify binds the condition of QUALIFY, or returns nil. An alias takes precedence over a column there, except in the arguments of aggregates and
 // window functions.
 func (l *resultList) qualify() sql.Expr {
 	all := len(l.query.Items)

@@ -28,7 +28,7 @@ func (b *binder) window(r *relation, call *sql.Window) {
 		b.countTimed(call)
 	}
 	time := b.typeOf(w.Time)
-	if !time.IsTime() && time.Kind != sqltype.Any {
+	if !time.IsTime() && time.Kind != sqltype.Any && !b.inQuery() { // a query has other advice
 		fail(sql.Errorf(call.Time, sql.WrongType, "a TIMESTAMP, which a computed column can make of it", "time column %s must be timestamp, not %s", call.Time.Written, time))
 	}
 	w.Partition = lists.Map(call.PartitionBy, column)

@@ -19,6 +19,8 @@ type Aggregate struct {
 	// Items and Having are over the keys, and over calls of aggregates.
 	Items  []Item
 	Having sql.Expr // nil without
+	// Qualify is as that of a Project.
+	Qualify sql.Expr
 	// Distinct says that the keys are the items.
 	Distinct bool
 }
@@ -27,7 +29,9 @@ type Aggregate struct {
 func (a *Aggregate) Columns() []*Column { return columnsOf(a.Items) }
 
 // Exprs implements Node.
-func (a *Aggregate) Exprs() []sql.Expr { return append(slices.Clip(a.Keys), a.Having) }
+func (a *Aggregate) Exprs() []sql.Expr {
+	return slices.Concat(a.Keys, []sql.Expr{a.Having}, sql.Conjuncts(a.Qualify))
+}
 
 func (a *Aggregate) inputs() []*Node { return []*Node{&a.Input} }
 
@@ -105,7 +109,7 @@ func (a *Aggregate) takesWindows(d *Deriver) bool {
 
 func (a *Aggregate) describe(*Deriver) string {
 	if a.Distinct {
-		return "Distinct " + formatItems(a.Items)
+		return "Distinct " + formatItems(a.Items) + clause("QUALIFY", a.Qualify)
 	}
 	groups := clause("GROUP BY", a.Keys...)
 	if a.Sets != nil {
@@ -114,7 +118,7 @@ func (a *Aggregate) describe(*Deriver) string {
 		})
 		groups = " GROUP BY GROUPING SETS (" + strings.Join(sets, ", ") + ")"
 	}
-	return "Aggregate " + formatItems(a.Items) + groups + clause("HAVING", a.Having)
+	return "Aggregate " + formatItems(a.Items) + groups + clause("HAVING", a.Having) + clause("QUALIFY", a.Qualify)
 }
 
 // Maker returns the node that makes the rows of another. Those between them only filter and project, and don't read the clock.

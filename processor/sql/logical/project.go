@@ -13,6 +13,8 @@ type Project struct {
 	Items []Item
 	// Extends says that the rows also keep the columns of the Input.
 	Extends bool
+	// Qualify is the condition of QUALIFY in a query, or nil. It is tested after the window functions, and before the items are computed.
+	Qualify sql.Expr
 }
 
 // Columns implements Node.
@@ -24,7 +26,7 @@ func (p *Project) Columns() []*Column {
 }
 
 // Exprs implements Node.
-func (p *Project) Exprs() []sql.Expr { return nil }
+func (p *Project) Exprs() []sql.Expr { return sql.Conjuncts(p.Qualify) }
 
 func (p *Project) inputs() []*Node { return []*Node{&p.Input} }
 
@@ -54,5 +56,5 @@ func (p *Project) describe(*Deriver) string {
 	if p.Extends {
 		return "Project *, " + formatItems(p.Items)
 	}
-	return "Project " + formatItems(p.Items)
+	return "Project " + formatItems(p.Items) + clause("QUALIFY", p.Qualify)
 }

@@ -3,8 +3,10 @@ package query
 import (
 	"iter"
 	"slices"
+	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
@@ -21,7 +23,8 @@ func valueTooLarge(at sql.Node) error {
 	return sql.Errorf(at, tooLarge, "", "a value has more than %d MiB, or is more than %d arrays deep", maxValueBytes>>20, maxValueDepth)
 }
 
-func listOf(at sql.Node, items []crdt.Value) (crdt.Value, error) {
+// listOf returns the array of some values of a type.
+func listOf(at sql.Node, items []crdt.Value, element sqltype.Type) (crdt.Value, error) {
 	size := 0
 	for _, v := range items {
 		size += 8 + len(v.Text())
@@ -29,7 +32,20 @@ func listOf(at sql.Node, items []crdt.Value) (crdt.Value, error) {
 			return crdt.Null(), valueTooLarge(at)
 		}
 	}
-	return crdt.ListOf(items...), nil
+	return arrayOf(items, element), nil
+}
+
+// arrayOf is listOf without its bounds. An array holds a date as its text, while a Column holds it as a time.
+func arrayOf(items []crdt.Value, element sqltype.Type) crdt.Value {
+	if element.IsDate() {
+		items = lists.Map(items, func(v crdt.Value) crdt.Value {
+			if date, _, ok := strings.Cut(v.Text(), "T"); ok {
+				return crdt.Text(date)
+			}
+			return v
+		})
+	}
+	return crdt.ListOf(items...)
 }
 
 // elements yields the items of an array of a type, as a Column holds them. Null has none.
@@ -45,6 +61,9 @@ func elements(array crdt.Value, t sqltype.Type) iter.Seq[crdt.Value] {
 
 // list returns a constant array.
 func (l *level) list(v crdt.Value, t sqltype.Type) scalar.Expr {
+	if t.Element().IsDate() {
+		v = arrayOf(slices.Collect(v.Items()), t.Element())
+	}
 	return l.compute("list "+v.Text(), t, 0, func([]crdt.Value) (crdt.Value, error) { return v, nil })
 }
 
@@ -90,6 +109,6 @@ func (s scope) castArray(e *sql.Cast) (scalar.Expr, error) {
 		if err != nil {
 			return crdt.Null(), err
 		}
-		return listOf(e, items)
+		return listOf(e, items, cast.Type)
 	}), nil
 }

@@ -201,7 +201,7 @@ func concatenate(a *aggregation, rows []numbered) (crdt.Value, error) {
 }
 
 func collect(a *aggregation, rows []numbered) (crdt.Value, error) {
-	return listOf(a.at, lists.Map(rows, func(r numbered) crdt.Value { return r.row[0] }))
+	return listOf(a.at, lists.Map(rows, func(r numbered) crdt.Value { return r.row[0] }), a.gives.Element())
 }
 
 // mode returns the first of the most frequent values.
@@ -272,7 +272,7 @@ func percentiles(at func(rows []numbered, fraction float64) crdt.Value) finisher
 		if err != nil {
 			return crdt.Null(), err
 		}
-		return listOf(a.at, all)
+		return listOf(a.at, all, a.gives.Element())
 	}
 }
 

@@ -79,7 +79,7 @@ func outermost(plan logical.Node) *logical.Aggregate {
 		if !n.Distinct {
 			return n
 		}
-	case *logical.Sort, *logical.Project, *logical.Filter:
+	case *logical.Sort:
 	default:
 		return nil
 	}

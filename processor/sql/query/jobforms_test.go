@@ -50,6 +50,8 @@ func TestAQueryHasTheFormsOfJobs(t *testing.T) {
 		with + `SELECT k, rank() OVER (ORDER BY sum(n)) AS k2 FROM e GROUP BY k QUALIFY k2 = 2`:                                "a,2",
 		with + `SELECT -n AS n FROM e QUALIFY n < 0 AND row_number() OVER (PARTITION BY k ORDER BY n) <= 2 ORDER BY 1 LIMIT 1`: "-15",
 
+		with + `SELECT 90 / n FROM e QUALIFY n > 0 AND rank() OVER (ORDER BY n) < 3`: "10",
+
 		with + `SELECT a.n, b.n FROM e a ASOF JOIN e b ON a.k = b.k AND b.n < a.n WHERE b.n = 0`:                             "9,0",
 		with + `SELECT a.n, b.n FROM e a ASOF LEFT JOIN e b ON a.n < b.n AND b.n < a.n + 7 WHERE a.k = 'a' ORDER BY 1`:       "0,null; 9,15; 19,null; 70,null",
 		with + `SELECT n, b.n FROM (VALUES ('a', 18), ('b', 3)) a (k, n) ASOF JOIN e b USING (k, n)`:                         "18,9",

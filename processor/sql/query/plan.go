@@ -37,6 +37,7 @@ type selection struct {
 	from     *node
 	where    []*condition
 	having   *term // nil without
+	qualify  *term // the same
 	distinct bool
 	// values are the items, then what only ORDER BY and DISTINCT ON need. They read the rows of groups if there are any, else the level's.
 	values        []*term
@@ -52,18 +53,19 @@ type selection struct {
 
 // clauses are those of a selection, as the plan has them.
 type clauses struct {
-	from   logical.Node
-	where  sql.Expr           // nil without
-	groups *logical.Aggregate // the same
-	items  []logical.Item
+	from    logical.Node
+	where   sql.Expr           // nil without
+	groups  *logical.Aggregate // the same
+	qualify sql.Expr           // the same
+	items   []logical.Item
 }
 
 func clausesOf(n logical.Node) (c clauses, distinct bool) {
 	switch n := n.(type) {
 	case *logical.Project:
-		c = clauses{from: n.Input, items: n.Items}
+		c = clauses{from: n.Input, qualify: n.Qualify, items: n.Items}
 	case *logical.Aggregate:
-		c, distinct = clauses{from: n.Input, items: n.Items}, n.Distinct
+		c, distinct = clauses{from: n.Input, qualify: n.Qualify, items: n.Items}, n.Distinct
 		if !distinct {
 			c.groups = n
 		}
@@ -95,7 +97,7 @@ func (l *level) selection(n logical.Node, sort *logical.Sort) (_ *table, err err
 		}
 	}
 	t := &table{run: p.run, untyped: map[int]sql.Expr{}}
-	t.mixes = p.groups != nil || p.windows.calls != nil || p.sets.calls != nil || p.from.table != nil && p.from.table.mixes
+	t.mixes = p.groups != nil || p.windows.calls != nil || p.sets.calls != nil
 	for i, e := range p.items {
 		t.columns = append(t.columns, Column{l.clauses.items[i].Name.Text, p.values[i].Type})
 		if isUntyped(e) {
@@ -131,6 +133,11 @@ func (p *selection) planValues() (err error) {
 	}
 	if err == nil && p.clauses.groups != nil {
 		p.having, err = grouped.condition(p.clauses.groups.Having, "HAVING")
+	}
+	if err == nil {
+		windowed := p.scope
+		windowed.sets = nil
+		p.qualify, err = windowed.condition(p.clauses.qualify, "QUALIFY")
 	}
 	return err
 }

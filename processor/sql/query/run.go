@@ -74,6 +74,9 @@ func (p *selection) steps(m *memory, last *page) step {
 	if p.sets.calls != nil {
 		s = expander{p.sets, s}
 	}
+	if p.qualify != nil {
+		s = filter{p.qualify, s}
+	}
 	if p.windows.calls != nil {
 		s = p.windows.step(m.part(), s)
 	}

@@ -177,10 +177,14 @@ func (s scope) column(e *sql.Ref) (scalar.Expr, error) {
 	case c == nil:
 		return s.outerColumn(e)
 	case s.constant && !s.onlyTypes:
-		return scalar.Expr{}, sql.Errorf(e, sql.WrongReference, "a constant or a parameter", "argument must not contain variables")
+		return scalar.Expr{}, notConstant(e)
 	}
 	c.used = true
 	return s.field(ofRelation, c.index, c.Type, c.of), nil
+}
+
+func notConstant(at sql.Node) error {
+	return sql.Errorf(at, sql.WrongReference, "a constant or a parameter", "argument must not contain variables")
 }
 
 func is[T sql.Expr](e sql.Expr) bool {

@@ -49,8 +49,12 @@ func (k *link) bind(row []crdt.Value) error { return evalAll(k.values, k.args, r
 // outerColumn translates a column that is none of the level's own.
 func (l *level) outerColumn(c *sql.Ref) (scalar.Expr, error) {
 	k := l.outer
-	if k == nil { // a bound of windows, where the rows don't have it
-		return scalar.Expr{}, bind.MisplacedBound(c, logical.ColumnOf(c).Name.Text)
+	switch name := logical.ColumnOf(c).Name.Text; {
+	case k != nil:
+	case slices.Contains(logical.BoundNames, name): // the rows don't have their windows here
+		return scalar.Expr{}, bind.MisplacedBound(c, name)
+	default: // DISTINCT has left it out, and LIMIT names it
+		return scalar.Expr{}, notConstant(c)
 	}
 	t, err := k.scope.result(c)
 	if err != nil {
@@ -111,7 +115,10 @@ func (s scope) subquery(e *sql.Subquery) (scalar.Expr, error) {
 	case len(t.columns) != 1:
 		return scalar.Expr{}, sql.Errorf(e, sql.Syntax, "one column", "subquery has the wrong number of columns: %d", len(t.columns))
 	case e.Array:
-		gives, result = sqltype.ArrayOf(t.columns[0].Type), allValues
+		gives = sqltype.ArrayOf(t.columns[0].Type)
+		result = func(at sql.Node, rows func(sink) error, m *memory) (crdt.Value, error) {
+			return allValues(at, rows, m, t.columns[0].Type)
+		}
 	default:
 		gives, result = t.columns[0].Type, onlyValue
 	}
@@ -147,7 +154,7 @@ func onlyValue(at sql.Node, rows func(sink) error, m *memory) (v crdt.Value, _ e
 	return v, err
 }
 
-func allValues(at sql.Node, rows func(sink) error, m *memory) (crdt.Value, error) {
+func allValues(at sql.Node, rows func(sink) error, m *memory, of sqltype.Type) (crdt.Value, error) {
 	var items []crdt.Value
 	err := rows(func(row []crdt.Value) error {
 		items = append(items, row[0].Clone())
@@ -156,7 +163,7 @@ func allValues(at sql.Node, rows func(sink) error, m *memory) (crdt.Value, error
 	if err != nil {
 		return crdt.Null(), err
 	}
-	return listOf(at, items)
+	return listOf(at, items, of)
 }
 
 // inSubquery translates x IN (SELECT ...), and the same for (x, y).

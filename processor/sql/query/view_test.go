@@ -69,9 +69,6 @@ func (d *topics) view(text string, columns int, zone string) (*plan.Plan, error)
 	return f.Plan()
 }
 
-// errNoEventTime says that OVER has made a column with nulls the event time; see docs/reference/sql-limits.md.
-var errNoEventTime = errors.New("a record lacks its event time")
-
 // rowsOf returns the types and the rows of a job, as a query of it would.
 func (d *topics) rowsOf(t *testing.T, p *plan.Plan) (types []sqltype.Type, all [][]crdt.Value, _ error) {
 	config := bounded.Config{Job: p, RecordTime: session.Now.UnixMilli()}
@@ -86,12 +83,8 @@ func (d *topics) rowsOf(t *testing.T, p *plan.Plan) (types []sqltype.Type, all [
 		return nil, nil, err
 	}
 	defer run.Close()
-	stats, err := run.Read(t.Context())
-	if err != nil {
+	if _, err := run.Read(t.Context()); err != nil {
 		return nil, nil, err
-	}
-	if stats.Invalid > 0 && !slices.ContainsFunc(run.LeftOut(), func(l bounded.LeftOut) bool { return !strings.Contains(l.Reason, "time") }) {
-		return nil, nil, errNoEventTime
 	}
 	members := lists.Map(slices.Concat(p.Last().KeyColumns(), p.Last().ValueColumns()), func(c plan.RowColumn) string { return c.Name })
 	types = lists.Map(p.OwnColumns(), func(name string) sqltype.Type { return p.ColumnTypes()[name] })
@@ -141,9 +134,7 @@ func (d *topics) compare(t *testing.T, text, zoneName string) bool {
 		t.Fatalf("%s: %v", text, err)
 	}
 	types, got, err := d.rowsOf(t, p)
-	if errors.Is(err, errNoEventTime) {
-		return false
-	} else if err != nil {
+	if err != nil {
 		t.Errorf("%s\nfails as a view: %v", text, err)
 		return true
 	}

@@ -170,7 +170,15 @@ func orZero(t *translator, c *sql.Call, args []Expr) Expr {
 
 // uncut makes an array of a list that an aggregate has collected.
 func uncut(_ *translator, _ *sql.Call, args []Expr) Expr {
-	return Call("uncut", arrayOfItems(args[0].Type), args...)
+	return withDates(Call("uncut", arrayOfItems(args[0].Type), args...))
+}
+
+// withDates returns an aggregate's array as one of dates, if it has collected those. Its list has them as times, and an array as their texts.
+func withDates(array Expr) Expr {
+	if n := array.Type.Inner; n == nil || n.Form != ArrayForm || !n.Parts[0].IsDate() {
+		return array
+	}
+	return eachItem(array, func(date Expr) Expr { return date })
 }
 
 // collected returns the type of the list that an aggregate makes of values of a type.

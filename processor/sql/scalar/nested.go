@@ -146,8 +146,6 @@ func (t *translator) castNested(e *sql.Cast) Expr {
 		return t.castItems(e, x)
 	case holds(to, x.Type) && keepsTextuals(to, x.Type):
 		return x.As(to)
-	case to.Is(ArrayForm) && isFlatArray(x) && collected.Element().IsDate(): // an aggregate's list has dates as times, and an array as their texts
-		return t.castItems(e, x)
 	case x.Type.Is(ArrayForm) && x.Type.Inner != nil && holds(to, collected) && keepsTextuals(to, collected):
 		return x.As(to)
 	case to.Is(ArrayForm) && to.Element().Base() == Text && !to.Element().IsTextual() && isSplit(x):

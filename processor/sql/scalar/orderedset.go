@@ -79,9 +79,9 @@ func valuesOfList(t *translator, _ *sql.Call, args []Expr) Expr {
 	typ := arrayOfItems(args[0].Type)
 	values := Call("pluck", typ, args[0], Whole(2))
 	if len(args) == 1 {
-		return values
+		return withDates(values)
 	}
-	return Call("deduplicate", typ, Call("chain", typ, Key(args[1]), values))
+	return withDates(Call("deduplicate", typ, Call("chain", typ, Key(args[1]), values)))
 }
 
 func (t *translator) distinctList(c *sql.Call) Aggregate {

@@ -140,18 +140,18 @@ func (c *session) planDescription(ctx context.Context, s sql.Statement) (*plan, 
 		tag = "SHOW"
 	}
 	switch {
-	case c.server.o.DDL:
+	case c.server.o.DDL, explainsQuery(s):
 	case isShow && show.OfJobs != nil:
 		return c.planSelect(ctx, show.OfJobs, nil)
 	case isShow:
 		return nil, errorf(sql.Unsupported, turnOnDDL, "this port shows no %s, because sql.ddl is off", show.Kind)
 	default:
-		return nil, errorf(sql.Unsupported, turnOnDDL+"; or `watershed sql --explain FILE`", "EXPLAIN is not supported, because sql.ddl is off")
+		return nil, errorf(sql.Unsupported, turnOnDDL+"; or `watershed sql --explain FILE`", "EXPLAIN of a job is not supported, because sql.ddl is off")
 	}
 	columns := lists.Map(ddl.Columns(s), func(name string) query.Column { return query.Column{Name: name, Type: text} })
 	return &plan{tag: tag, columns: columns, rows: func(ctx context.Context, _ []crdt.Value) rows {
 		return func(yield func([]crdt.Value, error) bool) {
-			all, err := c.ddlSession().Rows(ctx, s)
+			all, err := c.describeObjects(ctx, s)
 			if err != nil {
 				yield(nil, placeFor(s, err))
 				return

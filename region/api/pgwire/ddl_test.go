@@ -11,7 +11,7 @@ func TestWithoutTheSettingEachStatementNamesIt(t *testing.T) {
 	c := &session{server: &Server{}}
 	for text, code := range map[string]sql.Code{
 		"CREATE SOURCE s (n INT) WITH (format = 'json')": sql.ReadOnly, "CREATE INDEX i": sql.ReadOnly, "DROP SINK s": sql.ReadOnly,
-		"EXPLAIN SELECT n FROM s": sql.Unsupported, "SHOW SINKS": sql.Unsupported, "SHOW CREATE SOURCE s": sql.Unsupported,
+		"EXPLAIN MATERIALIZED VIEW v": sql.Unsupported, "SHOW SINKS": sql.Unsupported, "SHOW CREATE SOURCE s": sql.Unsupported,
 	} {
 		commands, err := c.read(text)
 		if err == nil {

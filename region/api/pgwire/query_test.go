@@ -99,6 +99,18 @@ func TestAnErrorHasItsPlaceAndAHint(t *testing.T) {
 	}
 }
 
+func TestExplainOfAQueryNeedsNoSetting(t *testing.T) {
+	conn, err := serve(t).pgx("")
+	if err != nil {
+		t.Fatal(err)
+	}
+	rows, _ := conn.Query(t.Context(), "EXPLAIN SELECT n FROM numbers WHERE n > 1")
+	lines, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	if got := strings.Join(lines, "\n"); err != nil || got != "Columns n#2 bigint\nProject n#1 AS n#2\n  Filter n#1 > 1\n    Scan numbers" {
+		t.Errorf("got %q, %v", got, err)
+	}
+}
+
 func TestStartupSettingsAreTakenAndReported(t *testing.T) {
 	conn, err := serve(t).pgx("application_name=a timezone=Europe/Berlin options='-c statement_timeout=5min'")
 	if err != nil {

@@ -137,3 +137,23 @@ SELECT country FROM sales GROUP BY ROLLUP (country) ORDER BY sum(total) DESC, co
 SELECT sum(DISTINCT "shopId") FROM sales GROUP BY window_start ORDER BY count(*), max(window_start) LIMIT 2
 SELECT DISTINCT max(total), s.complete FROM sales s GROUP BY country, complete ORDER BY max(total) DESC, complete LIMIT 4
 SELECT country, total = ALL (SELECT total FROM refunds r WHERE r.country = p.country), total <> ANY (SELECT total FROM refunds WHERE total > 1) FROM plans p ORDER BY 1, 2, 3
+
+-- Arrays of dates, and OVER by a time that may be null
+SELECT country, array_agg(window_start::date ORDER BY window_start) FROM sales GROUP BY country ORDER BY 1
+SELECT array_agg(DISTINCT window_start::date ORDER BY window_start::date), (array_agg(window_start::date ORDER BY window_start))[1] + 1 FROM sales
+SELECT array_to_string(array_agg(window_start::date ORDER BY window_start), ' '), DATE '2026-03-05' = ANY (array_agg(window_start::date)) FROM plans
+SELECT array_agg(window_start::date ORDER BY window_start)::timestamptz[], array_agg(window_start::date ORDER BY window_start)::date[] FROM refunds
+SELECT array_to_string(ARRAY(SELECT window_start::date FROM refunds ORDER BY 1), ' '), '{2026-03-05}'::date[] = ARRAY[DATE '2026-03-05'], array_agg(DISTINCT window_start::date) @> '{2026-03-05}' FROM plans
+SELECT d, count(*) FROM (SELECT array_agg(window_start::date) AS days FROM sales) a, unnest(days) AS d GROUP BY d ORDER BY 1
+SELECT window_start, count(*) OVER (ORDER BY window_start), sum(total) OVER (PARTITION BY country ORDER BY window_start) FROM sales ORDER BY 1, 2, 3
+SELECT window_start, sum(total) OVER (ORDER BY window_start RANGE INTERVAL '1 hour' PRECEDING) FROM sales ORDER BY 1, 2
+
+-- Names
+SELECT s.* FROM refunds s, refunds r WHERE s.total = r.total ORDER BY window_start, country, "shopId", total, share, complete
+SELECT * FROM (SELECT sum(total) OVER (), sum(total) OVER (PARTITION BY country) FROM refunds) t ORDER BY 1, 2
+SELECT DISTINCT sum(total) OVER (PARTITION BY country) FROM sales ORDER BY sum(total) OVER (PARTITION BY country)
+SELECT "shopId", (SELECT count(*) FROM plans p WHERE p."shopId" = s."shopId") BETWEEN 1 AND 2 FROM sales s GROUP BY 1 ORDER BY 1
+SELECT * FROM (SELECT 1 AS n) a JOIN (SELECT 1.0 AS n, 2 AS m) b USING (n) JOIN (VALUES (2)) c (m) USING (m)
+/* wrong */ SELECT DISTINCT sum(total) OVER (PARTITION BY country) FROM sales ORDER BY sum(total) OVER ()
+/* wrong */ SELECT n FROM (SELECT 1 AS n, 1 AS n) t
+/* wrong */ SELECT 1 FROM (SELECT 1) t (a, b)
