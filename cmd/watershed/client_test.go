@@ -261,7 +261,8 @@ func TestWrongUsageIsRefusedWithWhatIsWrong(t *testing.T) {
 		{"completion", "takes 1 argument"},
 		{"dev --data /dev/null/x --shards 0", "--shards 0"},
 		{"dev --data /dev/null/x --partitions 0", "--partitions 0"},
-		{"node add n4 --raft h:1", `watershed node add: required flag(s) "grpc", "http" not set`},
+		{"node add n4 --raft h:1", `watershed: node add: required flag(s) "grpc", "http" not set`},
+		{"demo --wrong", "watershed: demo: unknown flag: --wrong"},
 		{"completion tcsh", "tcsh"},
 		{"inspect surge", `"inspect"`},
 	}

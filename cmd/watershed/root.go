@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -89,7 +90,9 @@ func execute(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	}
 	switch {
 	case cli.IsUsage(err), errors.As(err, new(*rowquery.Mistake)):
-		fmt.Fprintf(stderr, "watershed: %s; usage: %s (see --help)\n", cli.OneLine(err), cmd.UseLine())
+		// Many such messages begin with the command's path, and the prefix has its first word already.
+		what := strings.TrimPrefix(strings.TrimPrefix(cli.OneLine(err), "watershed: "), "watershed ")
+		fmt.Fprintf(stderr, "watershed: %s; usage: %s (see --help)\n", what, cmd.UseLine())
 		return cli.StatusUsage
 	case errors.Is(err, context.Canceled) && ctx.Err() != nil:
 		fmt.Fprintln(stderr, "watershed: interrupted")
