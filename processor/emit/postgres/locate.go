@@ -41,11 +41,26 @@ func (t *table) locate(ctx context.Context, tx session) error {
 	return err
 }
 
-// adoptNames gives a flat table its columns, under the names that the database has for them.
+// adoptNames gives the table its columns, under the names that the database has for them.
 func (t *table) adoptNames(has []databaseColumn) {
 	if t.sink.Flat != nil {
 		t.flatten(spelledAsIn(has, t.sink.Flat))
+		return
 	}
+	for i := t.identity; i < t.identity+t.values; i++ {
+		c := &t.columns[i]
+		c.name = columnOfValue(has, c.name, c.written)
+		c.inTable = c.name
+	}
+}
+
+// columnOfValue returns the column of a value in a table that is not flat. Rows have a value that is written as key under another
+// name, since their JSON needs that one. A table does not, but it may have the other name from an earlier release.
+func columnOfValue(has []databaseColumn, member, written string) string {
+	if written == "key" && !slices.ContainsFunc(has, func(c databaseColumn) bool { return c.Name == member }) {
+		return written
+	}
+	return member
 }
 
 // spelledAsIn returns flat columns under the names that a table has for them. One that it lacks may be there in lower case, as

@@ -132,7 +132,8 @@ func count(k string, n int64) rows.Row { return emittest.Typed(0, 1, crdt.Text(k
 func TestTheSinkCopesWithOddRowsWrongTablesAndServerRefusals(t *testing.T) {
 	s := server.Serve(t)
 	for name, test := range map[string]func(*database){
-		"names and values": namesAndValues, "null keys": nullKeys, "wrong shape": wrongShape, "rows that do not fit": misfits,
+		"a value named key": valueNamedKey,
+		"names and values":  namesAndValues, "null keys": nullKeys, "wrong shape": wrongShape, "rows that do not fit": misfits,
 		"errors that are not a row's": holds, "rights and passwords": rights, "TLS": encrypted, "a job applied again": appliedAgain,
 		"all shards at once": allAtOnce, "sessions": sessions, "read-only for a while": readOnlyForAWhile,
 		"many tables, and a locked one": manyTables, "compared in the table's types": comparedInTheTablesTypes,
@@ -429,4 +430,14 @@ func TestAJobMayNameOnlyListedSecrets(t *testing.T) {
 			t.Errorf("%+v: %v, want %q", sink, err, want)
 		}
 	}
+}
+
+func valueNamedKey(d *database) {
+	spec := emittest.Spec(d, "key: [k], aggregates: {key: count()}", out)
+	d.must(d.send(spec, count("a", 1)))
+	d.want("SELECT k, key FROM out", "a|1")
+
+	d.query("ALTER TABLE out RENAME key TO the_key") // as an earlier release has created it
+	d.must(d.send(spec, count("b", 2)))
+	d.want("SELECT k, the_key FROM out ORDER BY k", "a|1\nb|2")
 }

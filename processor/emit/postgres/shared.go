@@ -75,7 +75,7 @@ func (t *table) unfitForSharing(f databaseColumn, others []*plan.Stage) string {
 	for _, other := range others {
 		for _, was := range slices.Concat(other.KeyColumns(), other.ValueColumns()) {
 			newlyRounded := was.Type != c.gives && c.isRoundedTo(f.Type)
-			if was.Name == c.name && (newlyRounded || outgrows(c.gives, was.Type, f.Type)) {
+			if (was.Name == c.name || other.NameOf(was) == c.name) && (newlyRounded || outgrows(c.gives, was.Type, f.Type)) {
 				return fmt.Sprintf("%s, and its values change from %s to %s: make it %s", f.Type, was.Type, c.gives, c.create)
 			}
 		}
@@ -169,5 +169,5 @@ func (t *table) filledBy(other *plan.Stage, has []databaseColumn) []string {
 			return namesOf(spelledAsIn(has, flat).Columns)
 		}
 	}
-	return lists.Map(other.ValueColumns(), func(c plan.RowColumn) string { return c.Name })
+	return lists.Map(other.ValueColumns(), func(c plan.RowColumn) string { return columnOfValue(has, c.Name, other.NameOf(c)) })
 }

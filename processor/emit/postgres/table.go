@@ -71,6 +71,7 @@ func typesOf(c plan.RowColumn, key bool) columnTypes {
 // column is a column that the outlet writes.
 type column struct {
 	name    string
+	written string // of a value: the name that the job's author gave it
 	inTable string // the same, unless the table is flat: then its name there, or ""
 	columnTypes
 	unique bool             // is part of the unique index
@@ -158,6 +159,7 @@ func newTable(spec emit.Spec, sink sinks.PostgresSink) *table {
 		if slices.ContainsFunc(stage.Documents(), func(d sinks.FlatColumn) bool { return d.From == c.Name && d.JSON }) {
 			value.create = "jsonb"
 		}
+		value.written = stage.NameOf(c)
 		t.columns = append(t.columns, value)
 	}
 	t.values = len(t.columns) - t.identity
