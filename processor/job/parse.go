@@ -40,13 +40,9 @@ func (p *parser) parse(src []byte, f form) error {
 	if root := p.Root(src, MaxFileBytes, f.what, f.members); root != nil {
 		if t := p.job.terms; t.migrates() {
 			migrate.Job(root, t.pins)
-			if p.sourceMap != nil {
-				migrate.Script(root, p.sourceMap.Dialect, p.sourceMap.SQL)
-			}
+			migrate.KeepScriptsDelivery(root, p.sourceMap)
 		}
-		if p.sourceMap != nil {
-			migrate.ParseTexts(root, p.sourceMap)
-		}
+		p.noted = migrate.FromSourceMap(root, p.sourceMap)
 		p.checkEdition(root)
 		f.read(p, root)
 	}
@@ -75,6 +71,7 @@ type parser struct {
 
 	expressions expr.Checker
 	sourceMap   *sourcemap.Map // nil unless the file was translated from SQL
+	noted       migrate.Noted
 
 	stageTypes map[string]map[string]sqltype.Type // see plan.Types
 
@@ -94,7 +91,7 @@ func newParser(filename string, src []byte, t terms) *parser {
 
 var rootMembers = []string{"name", "sources", "window", "allowed_lateness", "retention", "ttl", "max_session", "start", "derive", "having", "show", "emit",
 	"side_outputs", "schemas", "scope", "regions", "edition", "parallelism", "fold", "nulls", "stages", "join", "over", "select", "freeze", plan.KeepOrder,
-	"consistent", transactionsMember, transactionsFromMember, typesMember, readsMember, viewMember}
+	"consistent", transactionsMember, transactionsFromMember, typesMember, readsMember, copyViewsMember, viewMember}
 
 func (p *parser) root(root *yaml.Node) {
 	m := p.Fields(root, "the job", slices.Concat(rootMembers, outwardMembers)...)

@@ -9,7 +9,6 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/expr"
-	"github.com/watershed-db/watershed/processor/migrate"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -64,9 +63,6 @@ func (p *parser) pipe(root *yaml.Node) {
 	j.Body, j.Window.Kind = j.Plan.Pipe, keyspace.Global
 	p.name(root, m, "the pipe")
 	p.regionScope(m)
-	if p.sourceMap != nil {
-		_, j.Plan.Reads = migrate.Types(p.sourceMap.Former)
-	}
 	p.reads(m[readsMember])
 	p.stage.selects = m["select"].Given()
 	if !p.stage.selects && !m["copy"].Given() {

@@ -123,6 +123,12 @@ func TestOnlyAScriptsStoredJobIsTakenToExistForItsSink(t *testing.T) {
 		{sourcemap.Map{SQL: "-- watershed dialect: flink\nINSERT INTO"}, toTopic, 3600_000},
 		{sourcemap.Map{Dialect: "read as a RisingWave script because of line 1"}, "", plan.Forever},
 		{sourcemap.Map{SQL: "CREATE MATERIALIZED VIEW"}, toTopic, plan.Forever},
+		// Releases 0.5.0 and 0.6.0 detected scripts, and left no note.
+		{sourcemap.Map{SQL: "CREATE TABLE t (a INT) -- it's (a) topic\nWITH ('topic' = 'a,(b)', 'connector' = 'kafka')"}, toTopic, 3600_000},
+		{sourcemap.Map{SQL: "create source t (a int) with (connector='kafka') format plain encode json"}, toTopic, 3600_000},
+		{sourcemap.Map{SQL: "-- It had WITH ('connector' = 'kafka').\nCREATE SOURCE /* WITH (connector = 1) */"}, toTopic, plan.Forever},
+		{sourcemap.Map{SQL: "SELECT 'with (connector = 1)' FROM t WHERE (connector = 'usb')"}, toTopic, plan.Forever},
+		{sourcemap.Map{SQL: "-- watershed dialect: flink\n-- watershed dialect: watershed\n"}, toTopic, plan.Forever},
 	} {
 		c.source.Marks = make([]sourcemap.Mapping, 1)
 		if p := loadStored(t, c.source.Attach([]byte(loneSelect+c.sink), MaxFileBytes)); p.Retention != c.want {

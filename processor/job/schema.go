@@ -21,6 +21,9 @@ import (
 // Bundle returns a job file with the schema files that it names added under `schemas`, so that it means the same wherever it is read. Its lines
 // keep their numbers. read gets paths with slashes, from the job file's folder. Bundle reports nothing: the parser finds what is wrong or missing.
 func Bundle(src []byte, read func(name string) ([]byte, error)) []byte {
+	if !bytes.Contains(src, []byte("schema")) {
+		return src
+	}
 	p := newParser("", src, terms{})
 	p.schemas.read = read
 	root := p.Root(src, MaxFileBytes, "job", "")
@@ -31,14 +34,13 @@ func Bundle(src []byte, read func(name string) ([]byte, error)) []byte {
 	if len(p.schemas.added) == 0 {
 		return src
 	}
-	out := fmt.Appendf(bytes.Clone(src), "\n%*sschemas:\n", root.Column-1, "")
+	out := p.schemas.appendTo(src, root.Column-1)
 	members := p.schemas.node
 	if members == nil {
 		members = &yaml.Node{Kind: yaml.MappingNode}
 		root.Content = append(root.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: "schemas"}, members)
 	}
 	for _, f := range p.schemas.added {
-		out = fmt.Appendf(out, "%*s%s: %s\n", root.Column+1, "", strconv.QuoteToASCII(f.Name), strconv.QuoteToASCII(f.Text))
 		members.Content = append(members.Content, &yaml.Node{Kind: yaml.ScalarNode, Style: yaml.DoubleQuotedStyle, Value: f.Name},
 			&yaml.Node{Kind: yaml.ScalarNode, Style: yaml.DoubleQuotedStyle, Value: f.Text})
 	}
@@ -53,11 +55,40 @@ func Bundle(src []byte, read func(name string) ([]byte, error)) []byte {
 	return src
 }
 
+// SchemaName is the file that a source names as its schema.
+type SchemaName struct {
+	File   string
+	Format schema.Format
+}
+
+// BundleNamed is Bundle for a program that has written a file without `schemas`, and so knows the names in it.
+func BundleNamed(src []byte, names []SchemaName, read func(name string) ([]byte, error)) []byte {
+	s := schemaFiles{texts: make(map[string]string), read: read}
+	for _, name := range names {
+		if f, ok := s.file(name.File); ok && name.Format == schema.Protobuf {
+			s.withImports(nil, f, make(map[string]bool))
+		}
+	}
+	if s.added == nil {
+		return src
+	}
+	return s.appendTo(src, 0)
+}
+
+// appendTo returns a copy of a job file whose members have some indent, with the files that were added as its last lines.
+func (s *schemaFiles) appendTo(src []byte, indent int) []byte {
+	out := fmt.Appendf(bytes.Clone(src), "\n%*sschemas:\n", indent, "")
+	for _, f := range s.added {
+		out = fmt.Appendf(out, "%*s%s: %s\n", indent+2, "", strconv.QuoteToASCII(f.Name), strconv.QuoteToASCII(f.Text))
+	}
+	return out
+}
+
 // schemaFiles are the files that a job's sources can name.
 type schemaFiles struct {
 	node  *yaml.Node // the job's member `schemas`
 	texts map[string]string
-	read  func(name string) ([]byte, error) // nil but in Bundle
+	read  func(name string) ([]byte, error) // nil unless the file is being bundled
 	added []schema.File                     // by read
 }
 

@@ -8,7 +8,6 @@ import (
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/expr"
-	"github.com/watershed-db/watershed/processor/migrate"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -16,18 +15,17 @@ import (
 
 // The members of a file that say so.
 const (
-	typesMember = "types"
-	readsMember = "reads"
-	viewMember  = "view"
+	typesMember     = "types"
+	readsMember     = "reads"
+	copyViewsMember = "copy_views"
+	viewMember      = "view"
 )
 
 // columnTypes reads the types of the job's rows, and the views that it reads. It follows the last stage.
 func (p *parser) columnTypes(m map[string]strict.Pair) {
 	j := p.job
-	switch {
-	case !m[typesMember].Given() && p.sourceMap != nil:
-		j.Plan.Types, j.Plan.Reads = migrate.Types(p.sourceMap.Former)
-	case m[typesMember].Given() && len(p.Errs) == 0:
+	j.Plan.Types = p.noted.Types
+	if m[typesMember].Given() && len(p.Errs) == 0 {
 		bounds := []plan.RowColumn{{Name: plan.WindowStart, Type: plan.RowTime}, {Name: plan.WindowEnd, Type: plan.RowTime}}
 		values := lists.Map(j.ValueColumns(), func(c plan.RowColumn) plan.RowColumn {
 			c.Name = j.Plan.Outward.Written.NameOf(c.Name)
@@ -46,6 +44,11 @@ func (p *parser) columnTypes(m map[string]strict.Pair) {
 		}
 	}
 	p.reads(m[readsMember])
+	copies := m[copyViewsMember]
+	j.Plan.CopiesViews = p.flag(copies, copyViewsMember) || p.noted.CopiesViews
+	if copies.Given() && j.Plan.Reads == nil && len(p.Errs) == 0 {
+		p.Fail(copies.Key, readsMember+" beside it", "%s is given, but the job reads no view", copyViewsMember)
+	}
 }
 
 // packedTypes reads the types of an entry of `stages`, which has just been read. Its integers may stand for times.
@@ -87,10 +90,10 @@ func (p *parser) types(m strict.Pair, what string, columns []plan.RowColumn) (na
 // reads reads the names of the jobs whose definitions the file has.
 func (p *parser) reads(m strict.Pair) {
 	if !m.Given() {
+		p.job.Plan.Reads = p.noted.Reads
 		return
 	}
 	const expected = "a list of the names of jobs"
-	p.job.Plan.Reads = nil
 	for _, item := range p.Items(m.Value, readsMember, expected) {
 		if name, ok := p.Text(item, "a part of "+readsMember, expected); ok {
 			p.job.Plan.Reads = append(p.job.Plan.Reads, name)

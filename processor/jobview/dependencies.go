@@ -16,7 +16,7 @@ func newDependency(d *watershedv1.Dependency) Dependency { return Dependency{d.G
 
 // ReadNote says what has become of a view that the job reads, or is "".
 func (d Dependency) ReadNote() string {
-	if d.State == "current" {
+	if d.State == "current" || d.State == "unknown" {
 		return ""
 	}
 	return d.State + " since"
@@ -24,7 +24,7 @@ func (d Dependency) ReadNote() string {
 
 // ReaderNote is ReadNote for a job that reads this one.
 func (d Dependency) ReaderNote() string {
-	if d.State == "current" {
+	if d.State == "current" || d.State == "unknown" {
 		return ""
 	}
 	return "has an earlier definition"

@@ -1,7 +1,6 @@
 package migrate
 
 import (
-	"regexp"
 	"slices"
 
 	"go.yaml.in/yaml/v3"
@@ -79,15 +78,3 @@ func isBoundedRange(frame *yaml.Node) bool {
 func all(nodes []*yaml.Node, test func(*yaml.Node) bool) bool {
 	return !slices.ContainsFunc(nodes, func(n *yaml.Node) bool { return !test(n) })
 }
-
-var namesEngine = regexp.MustCompile(`(?im)^\x{feff}?[ \t]*-- watershed dialect: *(flink|risingwave)`)
-
-// Script is the part of Job that needs the SQL which the file was translated from, and the note that says as which engine's script that
-// was read. A script's job with a sink and no retention exists for that sink, and would fill the disks if it kept all rows.
-func Script(root *yaml.Node, note, sql string) {
-	if isScript(note, sql) && valueOf(valueOf(root, "emit"), "sinks") != nil && valueOf(root, "ttl") == nil {
-		writeOut(root, "retention", "delivery")
-	}
-}
-
-func isScript(note, sql string) bool { return note != "" || namesEngine.MatchString(sql) }

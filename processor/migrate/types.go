@@ -10,22 +10,30 @@ import (
 	"github.com/watershed-db/watershed/processor/sourcemap"
 )
 
-// ParseTexts writes out what the PostgreSQL sinks of a file without `types` did if its source map had a script.
-func ParseTexts(root *yaml.Node, source *sourcemap.Map) {
-	if valueOf(root, "types") != nil {
-		return
-	}
-	for _, sink := range itemsOf(valueOf(valueOf(root, "emit"), "sinks")) {
-		if table := valueOf(sink, "postgres"); table != nil && isScript(source.Dialect, source.SQL) {
-			writeOut(table, "parse_texts", "true")
-		}
-	}
+// Noted is what earlier releases have noted in a file's source map, and a file now says itself.
+type Noted struct {
+	Types       plan.Types
+	Reads       []string
+	CopiesViews bool
 }
 
-// Types returns what a file without `types` and `reads` has of them in its source map, as earlier releases have written it. Those
-// did not note which times have no zone, so all stay instants.
-func Types(noted sourcemap.Former) (types plan.Types, reads []string) {
-	types = plan.Types{Columns: noted.Columns, Rows: map[string]sqltype.Type{}, Stages: map[string]map[string]sqltype.Type{}, Partial: true}
+// FromSourceMap returns what a file without `types` has in its source map, which may be nil, and writes out the options that follow from
+// that. For any other file it returns nothing.
+func FromSourceMap(root *yaml.Node, source *sourcemap.Map) Noted {
+	if source == nil || valueOf(root, "types") != nil {
+		return Noted{}
+	}
+	keepParsingTexts(root, source)
+	return Noted{Types: typesOf(source.Former), Reads: source.Reads, CopiesViews: source.Reads != nil && source.Parts != nil}
+}
+
+// documentsInKeys is the first version of the translation whose sinks took the JSON in keys as documents.
+const documentsInKeys = "8"
+
+// typesOf returns the types that a release has noted. None noted which times have no zone, so all stay instants.
+func typesOf(noted sourcemap.Former) plan.Types {
+	types := plan.Types{Columns: noted.Columns, Rows: map[string]sqltype.Type{}, Stages: map[string]map[string]sqltype.Type{}, Partial: true}
+	types.TextKeys = noted.Version < documentsInKeys
 	for _, name := range noted.Dates {
 		types.Rows[name] = sqltype.Of(sqltype.Date)
 	}
@@ -39,5 +47,5 @@ func Types(noted sourcemap.Former) (types plan.Types, reads []string) {
 		}
 		types.Stages[stage][value] = sqltype.Type{Kind: sqltype.Timestamptz, Micros: places > 3}
 	}
-	return types, noted.Reads
+	return types
 }

@@ -46,6 +46,8 @@ type Plan struct {
 	Types   Types
 	// Reads has the jobs of the materialized views whose definitions this one has, also through others.
 	Reads []string
+	// CopiesViews says that the job begins with a copy of the state of one of those, also where its topics have all that it needs.
+	CopiesViews bool
 
 	Stored Stored
 	Review Review

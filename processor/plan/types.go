@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/keyspace"
 )
@@ -20,6 +21,8 @@ type Types struct {
 	Stages map[string]map[string]sqltype.Type
 	// Partial says that the file is of a release which has noted only dates and JSON.
 	Partial bool
+	// TextKeys says that its sinks have begun to write the JSON in keys as texts. They go on, or a table would have each row under two keys.
+	TextKeys bool
 }
 
 // Holds reports whether a column of rows may have the values of a type.
@@ -78,4 +81,24 @@ func (p *Plan) OwnColumns() (names []string) {
 	}
 	names = append(names, lists.Filter(last.members(), func(name string) bool { return !slices.Contains(p.Outward.Hidden, name) })...)
 	return append(names, lists.Map(last.ValueColumns(), last.NameOf)...)
+}
+
+// JSONMembers returns the members of the job's rows that hold JSON, given the types of its columns. With texts, all texts may be JSON;
+// see sinks.PostgresSink.ParsesTexts.
+func (p *Plan) JSONMembers(types map[string]sqltype.Type, texts bool) (members []sinks.FlatColumn) {
+	last := p.Last()
+	columns := last.ValueColumns()
+	if !p.Types.TextKeys {
+		columns = slices.Concat(last.KeyColumns(), columns)
+	}
+	for _, c := range columns {
+		member := sinks.DocumentsIn(c.Name, types[last.NameOf(c)])
+		if texts && c.Type == RowText && !member.JSON {
+			member.Kind, member.JSON = sqltype.Text, true
+		}
+		if member.HasJSON() {
+			members = append(members, member)
+		}
+	}
+	return members
 }

@@ -42,9 +42,6 @@ type Former struct {
 	Version   string         `json:"version,omitempty"`   // of the translation
 }
 
-// HasDocumentsInKeys reports whether the job's sinks take the JSON in its keys as documents, and not as texts.
-func (f Former) HasDocumentsInKeys() bool { return f.Version >= "8" }
-
 // WithSQLOf returns the map of the same job file for an edited text, which has its own map. A mark goes to where the member with its
 // path is from there, or else follows the mark before it.
 func (m Map) WithSQLOf(edited *Map) Map {
@@ -148,9 +145,6 @@ func (m *Map) Text() string {
 	}
 	return m.SQL
 }
-
-// Linked reports whether the SQL is from a project, or reads a deployed view by its name.
-func (m *Map) Linked() bool { return m != nil && m.Parts != nil }
 
 // SourceName returns what the SQL calls the source of a topic, or else the topic.
 func (m *Map) SourceName(topic string) string {

@@ -28,7 +28,8 @@ var (
 		"table": "PRIMARY KEY", "as": "a name after the source in FROM", "stage": "CREATE VIEW", "select": "the list of the SELECT",
 	}
 	ViewSays = map[string]string{
-		"name": "the view's name", "sources": "CREATE SOURCE", "schemas": "schema = 'FILE' among the source's options",
+		"name": "the view's name", "copy_views": "a file of its own for the view that it reads",
+		"sources": "CREATE SOURCE", "schemas": "schema = 'FILE' among the source's options",
 		"derive": "expressions in the SELECT", "show": "the list of the SELECT", "having": "HAVING", "emit.sinks": "CREATE SINK",
 		"nulls": "none: null is always as in SQL", "fold": "a job file in YAML",
 		"window.tumbling": "TUMBLE after FROM", "window.hopping": "HOP after FROM", "window.cumulative": "CUMULATE after FROM",

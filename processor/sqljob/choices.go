@@ -33,6 +33,9 @@ func (s *script) bind() (err error) {
 	} else {
 		job.Query, job.NamesColumns = s.view.Select, s.view.Columns != nil
 	}
+	if s.view != nil && s.mayTakeStateTTL() && (s.defaults == nil || s.defaults.joinTTL) { // the plan then holds with the option and without
+		job.Options = s.optionsWithJoinTTL()
+	}
 	if s.pipe != nil && job.Query.OrderBy != nil {
 		return sql.Errorf(job.Query.OrderBy[0].Expr, sql.Unsupported, sourcemap.ViewAndSink, "a pipe keeps the order of its records")
 	}
@@ -68,8 +71,12 @@ func (s *script) checkUnread() error {
 
 // choose makes the choices for a view that is bound.
 func (s *script) choose() error {
+	s.chooseDefaults()
 	if err := s.chooseKey(); err != nil {
 		return err
+	}
+	if s.mayReorder && !s.keepsOrderOf(s.imported.running) {
+		s.running = nil
 	}
 	if err := s.checkEventTimeOption(); err != nil {
 		return err

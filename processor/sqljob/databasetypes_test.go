@@ -79,29 +79,6 @@ func TestADocumentOfTenThousandLevelsIsCopied(t *testing.T) {
 	}
 }
 
-func TestARunningJobsDocumentsAreKnownFromItsSQL(t *testing.T) {
-	const text = `CREATE SOURCE s (k JSONB, doc JSONB, note TEXT, docs JSONB[]) WITH (format = 'json');
-		CREATE MATERIALIZED VIEW v (PRIMARY KEY (k)) AS SELECT k, doc, note, docs, jsonb_build_object('a', note) AS built FROM s;
-		CREATE SINK FROM v WITH (postgres.target = 'db', postgres.table = 'v');`
-	for v, want := range map[string][]string{"7": {"built", "doc", "docs"}, "8": {"built", "doc", "docs", "k"}} {
-		f, err := Open("x.sql", []byte(text), nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		source := sourcemap.Of(f.Text)
-		source.Version = v
-		f.Text = source.Attach(withoutTypes(f.Translation()), job.MaxFileBytes)
-		p, err := f.Plan()
-		if err != nil {
-			t.Fatal(err)
-		}
-		got := lists.Map(Documents(t.Context(), p, false), func(c sinks.FlatColumn) string { return c.From })
-		if slices.Sort(got); !slices.Equal(got, want) {
-			t.Errorf("version %s has the documents %q", v, got)
-		}
-	}
-}
-
 func TestAScriptTellsItsDatabaseOfZoneBytesAndDocuments(t *testing.T) {
 	f, j := mustParse(t, "x.sql", `SET 'table.local-time-zone' = 'Asia/Shanghai';
 		CREATE TABLE s (id INT, ms BIGINT, hash BYTES) WITH ('connector' = 'kafka', 'topic' = 's', 'format' = 'json');
@@ -120,7 +97,7 @@ func TestAScriptTellsItsDatabaseOfZoneBytesAndDocuments(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := Documents(t.Context(), p, p.Emit.Sinks[0].(sinks.PostgresSink).ParsesTexts)
+		got := p.JSONMembers(p.Types.Rows, p.Emit.Sinks[0].(sinks.PostgresSink).ParsesTexts)
 		if !slices.ContainsFunc(got, func(c sinks.FlatColumn) bool { return c.From == "doc" }) {
 			t.Errorf("the documents are %+v in\n%s", got, file)
 		}

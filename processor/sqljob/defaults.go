@@ -1,8 +1,8 @@
 package sqljob
 
 import (
+	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
@@ -20,28 +20,28 @@ type defaults struct {
 	joinTTL           bool   // it is the view's state TTL
 }
 
-// open returns the translation, with the first defaults that suit it.
+// open returns the translation of a result. It has the first of the possibleDefaults. Only if the job's parser rejects that, or the stages
+// don't suit it, is the result translated again, with the next.
 func (r result) open() (*File, error) {
-	for _, r.defaults = range r.possibleDefaults() {
-		if f, tried, err := r.openWithDefaults(); err == nil && tried.suits(r.defaults, f) {
-			return r.withKeptJoins(f, tried), nil
+	f, s, err := r.translateOrFallBack()
+	if s == nil || s.view == nil {
+		return f, err
+	}
+	for others := s.otherDefaults; len(others) > 0 && (err != nil || !s.suits(f)); others = others[1:] {
+		r.defaults = &others[0]
+		if f, s, err = r.translateOrFallBack(); s == nil { // its context has ended
+			return nil, err
 		}
 	}
-	r.defaults = defaults{}
-	plain, s, err := r.openWithDefaults()
-	if s == nil || s.view == nil {
-		return plain, err
-	}
 	if err == nil && s.inherited != nil {
-		_, err = plain.Plan()
-	}
-	if err != nil && s.inherited != nil && plain != nil {
-		err = withCauses(err, s.inherited)
+		if _, err = f.Plan(); err != nil {
+			err = withCauses(err, s.inherited)
+		}
 	}
 	if err != nil {
 		return nil, err
 	}
-	return r.withKeptJoins(plain, s), nil
+	return r.withKeptJoins(f, s), nil
 }
 
 // viewOption returns the text of one of the view's options, or "".
@@ -49,17 +49,25 @@ func (s *script) viewOption(path string) string {
 	return textAt(s.view.Options, path)
 }
 
-// possibleDefaults returns those of the result's view. It is nil for a pipe, and for a text with a mistake, which its translation reports.
-func (r result) possibleDefaults() []defaults {
-	s, _, err := r.read()
-	if err != nil || s.view == nil || (s.sinks == nil && !s.mayTakeStateTTL()) || s.bind() != nil || s.chooseKey() != nil {
-		return nil
+// chooseDefaults gives a view that is bound its defaults, unless they are chosen already.
+func (s *script) chooseDefaults() {
+	if s.defaults == nil {
+		// Which sinks and which key the view has depends on their forms, so these are found on a copy.
+		keyed := *s
+		keyed.view = new(*s.view)
+		var possible []defaults
+		if keyed.chooseKey() == nil { // else the script itself finds the mistake
+			possible = keyed.possibleDefaults()
+		}
+		possible = append(possible, defaults{})
+		s.defaults, s.otherDefaults = &possible[0], possible[1:]
 	}
-	return s.possibleDefaults(r.stored)
+	s.setDefaults(*s.defaults)
 }
 
-// possibleDefaults returns the combinations of values that are worth a translation, in the order of preference.
-func (s *script) possibleDefaults(running storedSinks) (list []defaults) {
+// possibleDefaults returns the combinations of values that may suit the logical plan, in the order of preference.
+func (s *script) possibleDefaults() (list []defaults) {
+	running := s.stored
 	values := func(needed bool, preferred ...string) []string {
 		if !needed {
 			return []string{""}
@@ -76,17 +84,20 @@ func (s *script) possibleDefaults(running storedSinks) (list []defaults) {
 	for _, form := range values(global && slices.ContainsFunc(s.sinks, lacksForm), forms...) {
 		for _, corrections := range values(form == "append" || slices.ContainsFunc(s.sinks, lacksCorrections), "reject", "append") {
 			d := defaults{form: form, corrections: corrections, from: from}
+			rejects := corrections == "reject" && (form == "append" || slices.ContainsFunc(s.sinks, s.takesCorrections))
 			switch {
 			case d == defaults{}:
 			case form == "upsert" && s.emitsOnClose() && s.view.Key == nil: // it asks for each row once
-			case form == "upsert" && s.view.Key == nil && !logical.IsGrouped(s.bound.Root) && lacksAllForms(s.sinks, running): // no key names its rows
+			case form == "upsert" && s.view.Key == nil && lacksAllForms(s.sinks, running) && !s.mayHaveKey():
 			case form == "append" && corrections != "reject": // consumers could not tell versions from rows
+			case (form == "upsert" || rejects) && cmp.Or(s.topicsFrom(), s.viewOption("emit.from")) == "owner": // both need every region
+			case rejects && s.isUpdating():
 			default:
 				list = append(list, d)
 			}
 		}
 	}
-	if !s.mayTakeStateTTL() {
+	if !s.mayTakeStateTTL() || !s.mayExpireJoins() {
 		return list
 	}
 	expiring := make([]defaults, max(len(list), 1))
@@ -95,6 +106,47 @@ func (s *script) possibleDefaults(running storedSinks) (list []defaults) {
 		expiring[i].joinTTL = true
 	}
 	return append(expiring, list...)
+}
+
+// mayHaveKey reports whether the last stage of a view without a primary key may have a key that is among the view's columns.
+func (s *script) mayHaveKey() bool {
+	root := s.bound.Root
+	if !logical.IsGrouped(root) {
+		return false
+	}
+	if slices.ContainsFunc(s.sinks, func(c *sql.CreateSink) bool { return c.Key() != nil || c.Upserts() }) { // that gives the view one
+		return true
+	}
+	if ranking, ok := logical.Maker(root).(*logical.TopN); ok && (ranking.N > 1 || ranking.Ties) { // its rows are the places of a list
+		return false
+	}
+	return !s.isTotal() && s.rows().IsUnique(root.Columns()...)
+}
+
+// isTotal reports whether the query groups or ranks all its rows together.
+func (s *script) isTotal() bool {
+	switch n := logical.Maker(s.bound.Root).(type) {
+	case *logical.Aggregate:
+		return len(n.Keys) == 0 && s.rows().Window == nil
+	case *logical.TopN:
+		return len(n.Partition) == 0 && s.rows().Window == nil
+	}
+	return false
+}
+
+// isUpdating reports whether the query's rows change under any timing, and whatever a TTL makes of its joins and deduplications.
+func (s *script) isUpdating() bool {
+	root := s.bound.Root
+	mayBecomeFinal := func(n logical.Node) bool {
+		switch n.(type) {
+		case *logical.Join:
+			return s.anyViewHas(joinTTLOption) || s.anyViewHas(stateTTLOption)
+		case *logical.TopN:
+			return s.anyViewHas(deduplicationTTLOption) || s.anyViewHas("ttl")
+		}
+		return false
+	}
+	return !slices.ContainsFunc(logical.Nodes(root), mayBecomeFinal) && logical.ChooseTiming(root, logical.KeepAlways).Of(root).Updating
 }
 
 func isTopic(c *sql.CreateSink) bool { return optionAt(c.Options, "kafka.topic") != nil }
@@ -113,46 +165,64 @@ func lacksCorrections(c *sql.CreateSink) bool {
 	return isTopic(c) && c.Option("form").Text == "append" && c.Option("corrections").Text == ""
 }
 
+// takesCorrections reports whether a sink appends, and gets the default of its corrections.
+func (s *script) takesCorrections(c *sql.CreateSink) bool {
+	return lacksCorrections(c) && !s.stored.hasTopic(c)
+}
+
 // choosesWriter reports whether a sink says which regions write the view's topics, or needs all of them to.
 func choosesWriter(c *sql.CreateSink) bool {
 	return isTopic(c) && (c.Option("from").Text != "" || c.Upserts() || c.Option("corrections").Text == "reject")
 }
 
-// setDefaults adds the options that the script's view and sinks leave out. The sinks of a running job keep those that they have.
-func (s *script) setDefaults(d defaults, running storedSinks) {
-	if d.joinTTL {
-		ttl := optionAt(s.view.Options, stateTTLOption)
-		s.view.Options = append(slices.Clip(s.view.Options), sql.Option{Pos: ttl.Pos, Path: strings.Split(joinTTLOption, "."), Value: ttl})
-	}
+// keepStoredForms gives the topics of a running job the forms that they have, unless they name others.
+func (s *script) keepStoredForms() {
 	for _, c := range s.sinks {
-		set := func(name, value string) {
-			if value != "" && len(c.Options) > 0 && c.Option(name).Text == "" {
-				literal := &sql.Literal{Pos: c.Pos, Kind: sql.String, Text: value}
-				c.Options = append(slices.Clip(c.Options), sql.Option{Pos: c.Pos, Path: []string{c.Options[0].Path[0], name}, Value: literal})
-			}
-		}
-		own := d
-		if kept, ok := running.find(c); ok {
-			own.form, own.corrections = kept.Form, kept.Corrections
-			if kept.From == "" && running.From == "every-region" {
-				own.from = ""
-			}
-		}
 		if lacksForm(c) {
-			set("form", own.form)
 			s.formless = append(s.formless, c)
 		}
-		if lacksCorrections(c) {
-			set("corrections", own.corrections)
-		}
-		if !isTopic(c) {
-			set("from", own.from)
+		if kept, ok := s.stored.find(c); ok {
+			setForm(c, kept.Form, kept.Corrections)
 		}
 	}
 }
 
+// setDefaults adds the options that the script's view and sinks leave out.
+func (s *script) setDefaults(d defaults) {
+	if d.joinTTL {
+		s.view.Options = s.optionsWithJoinTTL()
+	}
+	for _, c := range s.sinks {
+		kept, runs := s.stored.find(c)
+		if !runs {
+			setForm(c, d.form, d.corrections)
+		}
+		if followsJob := runs && kept.From == "" && s.stored.From == "every-region"; !isTopic(c) && !followsJob {
+			setSinkOption(c, "from", d.from)
+		}
+	}
+}
+
+func setForm(c *sql.CreateSink, form, corrections string) {
+	if lacksForm(c) {
+		setSinkOption(c, "form", form)
+	}
+	if lacksCorrections(c) {
+		setSinkOption(c, "corrections", corrections)
+	}
+}
+
+// setSinkOption gives a sink an option that it lacks, unless the value is "".
+func setSinkOption(c *sql.CreateSink, name, value string) {
+	if value != "" && len(c.Options) > 0 && c.Option(name).Text == "" {
+		literal := &sql.Literal{Pos: c.Pos, Kind: sql.String, Text: value}
+		c.Options = append(slices.Clip(c.Options), sql.Option{Pos: c.Pos, Path: []string{c.Options[0].Path[0], name}, Value: literal})
+	}
+}
+
 // suits reports whether the script's translation is valid, and its defaults keep no rows from a sink, as another sink's key would.
-func (s *script) suits(d defaults, f *File) bool {
+func (s *script) suits(f *File) bool {
+	d := s.defaults
 	if d.joinTTL && !s.suitsStateTTL() {
 		return false
 	}

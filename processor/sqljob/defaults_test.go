@@ -1,6 +1,7 @@
 package sqljob
 
 import (
+	"bytes"
 	"fmt"
 	"strings"
 	"testing"
@@ -87,6 +88,48 @@ func TestTheTopicsOfARunningJobKeepTheirForms(t *testing.T) {
 		}
 		if !strings.Contains(got, c.want) {
 			t.Errorf("%s: %s, want %s", name, got, c.want)
+		}
+	}
+}
+
+// Each translation reads the source's schema once, and so the reads count them.
+func TestAJobIsTranslatedAndParsedOnce(t *testing.T) {
+	const (
+		source = "CREATE SOURCE e (k TEXT, n INT) WITH (format = 'avro', schema = 'e.avsc');"
+		schema = `{"type": "record", "name": "e", "fields": [{"name": "k", "type": "string"}, {"name": "n", "type": "int"}]}`
+		sink   = "; CREATE SINK FROM v WITH (kafka.topic = 'out')"
+	)
+	for view, form := range map[string]string{
+		"AS SELECT k, n FROM e":                      "append",
+		"AS SELECT k, sum(n) AS n FROM e GROUP BY k": "upsert",
+		"AS SELECT sum(n) AS n FROM e":               "rows",
+		"AS SELECT sum(n) AS n FROM e GROUP BY k":    "rows",
+		"AS SELECT k, n FROM e QUALIFY row_number() OVER (PARTITION BY k ORDER BY n) < 3": "rows",
+		"AS SELECT a.k, b.n FROM e a LEFT JOIN e b ON a.k = b.k":                          "rows",
+		"WITH (emit.from = 'owner') AS SELECT k, sum(n) AS n FROM e GROUP BY k":           "rows",
+		"WITH (state_ttl = '1h') AS SELECT k, sum(n) AS n FROM e GROUP BY k":              "upsert",
+		"WITH (state_ttl = '1h') AS SELECT a.k, b.n FROM e a JOIN e b ON a.k = b.k":       "append",
+	} {
+		var stored []byte
+		for _, step := range []string{"a new job", "a running one"} {
+			translations := 0
+			read := func(string) ([]byte, error) {
+				translations++
+				return []byte(schema), nil
+			}
+			d := Deployment{Running: func(string, bool) ([]byte, error) { return stored, nil }}
+			f, err := only(OpenAt(t.Context(), d, "x.sql", []byte(source+"CREATE MATERIALIZED VIEW v "+view+sink), read))
+			if err != nil {
+				t.Fatalf("%s: %v", view, err)
+			}
+			if translations != 1 || !bytes.Contains(f.Text, []byte("form: "+form)) {
+				t.Errorf("for %s, %s is translated %d times, into\n%s", step, view, translations, f.Translation())
+			}
+			checked := f.loaded.plan
+			if p, err := f.Plan(); err != nil || p != checked {
+				t.Errorf("for %s, %s is parsed again, with the error %v", step, view, err)
+			}
+			stored = f.Text
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package sqljob
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -62,26 +63,32 @@ func checkTargets(files []*File) error {
 
 // open returns the file of one result.
 func (d Deployment) open(r result) (*File, error) {
-	f, err := r.open()
-	if err != nil || d.Running == nil {
-		return f, err
+	if d.Running == nil {
+		return r.open()
 	}
-	stored, err := d.Running(f.Job, f.Pipe)
-	if err != nil || stored == nil {
-		return f, err
+	stored, unknown := d.Running(r.jobName(), r.pipe)
+	if unknown != nil || stored == nil {
+		f, err := r.open()
+		return f, cmp.Or(err, unknown)
 	}
-	r = d.like(r, f, stored)
-	suitsNewJob := isValid(f)
-	if f, err = r.open(); err == nil && suitsNewJob {
+	changed := d.like(r, stored)
+	f, err := changed.open()
+	if err == nil {
 		_, err = f.Plan()
 	}
-	switch {
-	case err != nil:
-		return nil, asRunning(err)
-	case d.Replay:
+	if err != nil { // a new job's translation tells whether the mistake is the text's own
+		anew, mistake := r.open()
+		switch {
+		case mistake != nil:
+			return nil, mistake
+		case f == nil || isValid(anew):
+			return nil, asRunning(err)
+		}
+	}
+	if d.Replay {
 		return f, nil
 	}
-	return d.orStored(r, f, stored)
+	return d.orStored(changed, f, stored)
 }
 
 // asRunning adds to the mistakes of SQL that would be right for a new job what the running one has to do with them.
@@ -95,28 +102,15 @@ func asRunning(err error) error {
 	return mistakes
 }
 
-// translateLike returns the translation of a result for the job that runs with a stored file.
-func (d Deployment) translateLike(r result, stored []byte) (*File, error) {
-	f, err := r.open()
-	if err != nil {
-		return nil, err
-	}
-	return d.like(r, f, stored).open()
-}
-
-// like is result.like for a stored file. f is the translation that a new job would get.
-func (d Deployment) like(r result, f *File, stored []byte) result {
+// like is result.like for a stored file.
+func (d Deployment) like(r result, stored []byte) result {
 	r.stored = headOf(stored).Emit
-	p, invalid := f.Plan()
 	running, unreadable := job.LoadEither(r.name, stored)
-	if invalid != nil || unreadable != nil {
+	if unreadable != nil {
 		return r
 	}
 	r = r.like(running)
 	// A stateless job has the order of its source. Another takes the order that a new sink needs, as it would with that sink from the start.
-	mayGainOrder := running.Last().Order == nil && !running.Last().Stateless
-	if (d.Replay || mayGainOrder) && !bindsReplay(running, p) {
-		r.running = nil
-	}
+	r.mayReorder = d.Replay || (running.Last().Order == nil && !running.Last().Stateless)
 	return r
 }

@@ -55,8 +55,8 @@ func (s *source) watermark(w *sql.Watermark) error {
 		if err := logical.CheckLength(minus.Y); err != nil {
 			return err
 		}
-		if set := s.node.part("out_of_orderness"); set != nil {
-			return sql.Errorf(set.nameAt, sql.WrongValue, "one setting", "out_of_orderness is set already, by the WATERMARK")
+		if set := optionsUnder(s.create.Options, "out_of_orderness"); len(set) > 0 {
+			return sql.Errorf(set[0], sql.WrongValue, "one setting", "out_of_orderness is set already, by the WATERMARK")
 		}
 		s.setDelay(minus.Y, formatLength(minus.Y.(*sql.Interval)))
 		e = minus.X

@@ -5,6 +5,7 @@
 package sqljob
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -47,6 +48,7 @@ type File struct {
 	keyJobs []sinkKey
 	report  []dialect.Note // of the whole text, and of its own plan
 
+	loaded      *loaded
 	logicalPlan func() string
 	unfuse      func() (*File, *script, error) // translates it without fuseDistinct; nil if that has done nothing
 }
@@ -74,16 +76,31 @@ type result struct {
 	ctx              context.Context
 	file, text, name string
 	beside           func(name string) ([]byte, error)
-	kept             string  // the text without its passwords
-	dialect          string  // its dialectNote
-	key              sinkKey // nil, unless it is a key job of the view with that name
+	kept             string // the text without its passwords
+	dialect          string // its dialectNote
+	pipe             bool
+	key              sinkKey      // nil, unless it is a key job of the view with that name
+	unused           *unusedTrees // of the text; it may be nil
 
 	stored      storedSinks // those of the running job
-	defaults    defaults    // those that open is trying
+	defaults    *defaults   // nil lets the script choose them
 	unfused     bool        // see like
 	sorting     sorting
 	running     *runningOrder // nil for a new job
 	runningPlan *plan.Plan    // likewise
+	mayReorder  bool          // its order holds only for the sinks that it has
+}
+
+// unusedTrees has the statements of a text, until the first translation takes them. That changes them, so each other one parses the text.
+type unusedTrees struct{ translation *dialect.Translation }
+
+// parse returns statements that are the caller's own.
+func (r result) parse() (t *dialect.Translation, _ error) {
+	if r.unused == nil || r.unused.translation == nil {
+		return dialect.TranslateContext(r.ctx, r.text)
+	}
+	t, r.unused.translation = r.unused.translation, nil
+	return t, nil
 }
 
 // openEach returns what open makes of each result, or the first mistake of each.
@@ -92,15 +109,15 @@ func openEach(ctx context.Context, name string, written []byte, beside func(name
 		return []*File{{Name: name, Text: job.Bundle(written, beside)}}, nil
 	}
 	text := Decode(written)
-	results, err := resultsIn(ctx, text)
+	t, results, err := resultsIn(ctx, text)
 	if err != nil {
 		return nil, cmp.Or(ctx.Err(), inFile(name, text, err))
 	}
 	kept, note := dialect.Redact(text), dialectNote(name, text)
-	names := slices.Clone(results)
+	names, unused := lists.Map(results, func(r resultName) string { return r.name }), &unusedTrees{t}
 	var mistakes strict.ErrorList
 	for _, own := range results {
-		r := result{ctx: ctx, file: name, text: text, name: own, beside: beside, kept: kept, dialect: note}
+		r := result{ctx: ctx, file: name, text: text, name: own.name, pipe: own.pipe, beside: beside, kept: kept, dialect: note, unused: unused}
 		opened, err := r.openWithKeyJobs(open, &names)
 		if ctx.Err() != nil { // an interrupted translation may have been taken for a refused one
 			return nil, ctx.Err()
@@ -119,13 +136,14 @@ func openEach(ctx context.Context, name string, written []byte, beside func(name
 	return files, nil
 }
 
-// resultsIn returns the names of a text's jobs and pipes.
-func resultsIn(ctx context.Context, text string) ([]string, error) {
+// resultsIn returns a text's statements, and the names of its jobs and pipes.
+func resultsIn(ctx context.Context, text string) (*dialect.Translation, []resultName, error) {
 	t, err := dialect.TranslateContext(ctx, text)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return resultsOf(t.Statements, sourcemap.PartsOf(text))
+	names, err := resultsOf(t.Statements, sourcemap.PartsOf(text))
+	return t, names, err
 }
 
 // mergedReport returns the report of all jobs of a script, with each line once.
@@ -139,11 +157,11 @@ func mergedReport(text string, files []*File) []string {
 	return reportOf(files[0].Name, text, dialect.InOrder(notes))
 }
 
-// openWithDefaults is open with one choice of defaults. It also returns the script, if the text has been read.
+// translateOrFallBack is translate with a fallback.
 //
 // Sorting a join's sides takes further stages, and fusing gives a join other sources. An optimization must not reject a query, nor change
 // its error. So a job that is rejected with them is translated once more without.
-func (r result) openWithDefaults() (*File, *script, error) {
+func (r result) translateOrFallBack() (*File, *script, error) {
 	f, s, err := r.translate()
 	if s == nil || (!s.sorting.used && s.fused == nil) || (err == nil && isValid(f)) {
 		return f, s, err
@@ -160,7 +178,7 @@ func isValid(f *File) bool {
 
 // read returns the script of the result, and the translation of the text that it is part of.
 func (r result) read() (*script, *dialect.Translation, error) {
-	t, err := dialect.TranslateContext(r.ctx, r.text)
+	t, err := r.parse()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -170,9 +188,11 @@ func (r result) read() (*script, *dialect.Translation, error) {
 	}
 	s.imported = imported{parts: sourcemap.PartsOf(r.text), running: r.runningPlan}
 	s.several = s.several || s.imported.parts != nil
-	s.unfused, s.sorting, s.running = r.unfused, r.sorting, r.running
+	s.unfused, s.sorting = r.unfused, r.sorting
+	s.running, s.mayReorder = r.running, r.mayReorder
+	s.stored, s.defaults = r.stored, r.defaults
 	s.asksForFinalRows = s.wantsFinalRows()
-	s.setDefaults(r.defaults, r.stored)
+	s.keepStoredForms()
 	if r.key != nil {
 		s.becomeKeyJob(r.key)
 	}
@@ -195,16 +215,16 @@ func (r result) translate() (*File, *script, error) {
 	source.Sources = sourceNames(s.stages)
 	f := &File{Name: r.file, Job: r.jobName(), Pipe: source.Pipe, keyJobs: s.keyJobs, OnlyOrder: t.OnlyOrder}
 	f.report = slices.Concat(t.Report, s.fallbackNotes(dialect.IsScript(r.text)), s.sortNotes(), root.notes(), s.orderNotes, s.ttlNotes)
-	if r.defaults.joinTTL {
+	if s.defaults != nil && s.defaults.joinTTL {
 		f.report = append(f.report, s.stateTTLNote())
 	}
 	f.Reads = s.reads
 	f.logicalPlan = func() string { return s.derived.Explain(s.bound.Root) }
 	f.Several = s.several || s.keyJobs != nil || r.key != nil
-	f.Text = source.Attach(job.Bundle(text, r.beside), job.MaxFileBytes)
+	f.Text = source.Attach(job.BundleNamed(text, s.schemaNames(), r.beside), job.MaxFileBytes)
 	if s.fused != nil {
 		plain := r
-		plain.unfused = true
+		plain.unfused, plain.defaults = true, s.defaults
 		f.unfuse = plain.translate
 	}
 	if declares(s.view) {
@@ -306,8 +326,22 @@ func (f *File) LogicalPlan() (lines []string) {
 	return lines
 }
 
-// Plan returns what the job or pipe means.
-func (f *File) Plan() (*plan.Plan, error) { return job.LoadEither(f.Name, f.Text) }
+// loaded is what the job's parser has made of a File.
+type loaded struct {
+	name string
+	text []byte
+	plan *plan.Plan
+	err  error
+}
+
+// Plan returns what the job or pipe means. It parses the file only if that has changed since the last call, and is not safe for concurrent use.
+func (f *File) Plan() (*plan.Plan, error) {
+	if l := f.loaded; l == nil || l.name != f.Name || !bytes.Equal(l.text, f.Text) {
+		p, err := job.LoadEither(f.Name, f.Text)
+		f.loaded = &loaded{f.Name, f.Text, p, err}
+	}
+	return f.loaded.plan, f.loaded.err
+}
 
 // Decode returns a file's text. Windows saves UTF-16 with a byte order mark, and other line ends, also within quotes.
 func Decode(b []byte) string {

@@ -26,14 +26,22 @@ func appendsFiles(c *sql.CreateSink) bool {
 	return form != nil && form.Text == "append"
 }
 
-// settleCorrections replaces autoCorrections in a sink's fields, since a job file has no such value.
-func (s *script) settleCorrections(fields *node, c *sql.CreateSink) {
-	if option := fields.part("corrections"); option != nil && option.value == autoCorrections {
-		option.value = "append"
-		if s.rejectsCorrections(c) {
-			option.value = "reject"
-		}
+// settledOptions returns a sink's options without autoCorrections, since a job file has no such value.
+func (s *script) settledOptions(c *sql.CreateSink) []sql.Option {
+	corrections := c.Option("corrections")
+	if corrections.Text != autoCorrections {
+		return c.Options
 	}
+	settled := &sql.Literal{Pos: corrections.Pos, Kind: sql.String, Text: "append"}
+	if s.rejectsCorrections(c) {
+		settled.Text = "reject"
+	}
+	return lists.Map(c.Options, func(o sql.Option) sql.Option {
+		if o.Value == corrections {
+			o.Value = settled
+		}
+		return o
+	})
 }
 
 // chooseVersions reports whether the view's rows are updating, and all sinks that would reject corrections leave that open. They then get
@@ -74,16 +82,15 @@ func (s *script) showsAppendOnly() bool {
 	return s.wantsFinalRows() || s.derived.KeepsEventTime || s.hasForm("append")
 }
 
-// sendOnClose gives the sinks of a view with EMIT ON WINDOW CLOSE the options that it stands for.
-func (s *script) sendOnClose(root *node) error {
+// sendOnClose gives the sinks of a view with EMIT ON WINDOW CLOSE the options that it stands for. sinks has the fields of each.
+func (s *script) sendOnClose(sinks []*node) error {
 	if !s.emitsOnClose() {
 		return nil
 	}
 	at := s.view.OnClose
 	global := globalStages(s.stages)[s.stages[len(s.stages)-1]]
 	for i, c := range s.sinks {
-		emit := root.part("emit")
-		fields := emit.part("sinks").parts[i].parts[0]
+		fields := sinks[i]
 		switch early := c.Option("early"); {
 		case early.Text == "true":
 			return sql.Errorf(early, sql.WrongValue, "only one of the two", "the sink asks for early results, and its view has EMIT ON WINDOW CLOSE")
@@ -91,7 +98,7 @@ func (s *script) sendOnClose(root *node) error {
 			fields.add(bare(at, "early", "false"))
 		}
 		appends := fields.name == "kafka" && c.Option("form").Text == "append"
-		if appends && fields.part("corrections") == nil && cmp.Or(s.topicsFrom(), s.viewOption("emit.from"), "every-region") == "every-region" {
+		if appends && c.Option("corrections").Text == "" && cmp.Or(s.topicsFrom(), s.viewOption("emit.from"), "every-region") == "every-region" {
 			fields.add(text(at, "corrections", "reject"))
 			s.appendsOnce = append(s.appendsOnce, c)
 		}

@@ -58,8 +58,8 @@ func (s *script) flatten(fields *node, c *sql.CreateSink) error {
 	if form.Text != "append" && form.Text != "upsert" {
 		return nil
 	}
-	if own := fields.part("columns"); own != nil {
-		return sql.Errorf(own.nameAt, sql.Unsupported, "a list of columns after the view's name", "%s.columns is no option", fields.name)
+	if own := optionsUnder(c.Options, fields.name, "columns"); len(own) > 0 {
+		return sql.Errorf(own[0], sql.Unsupported, "a list of columns after the view's name", "%s.columns is no option", fields.name)
 	}
 	key := c.Key()
 	if key == nil && form.Text == "upsert" {
@@ -69,7 +69,7 @@ func (s *script) flatten(fields *node, c *sql.CreateSink) error {
 		return sql.Errorf(format, sql.Unsupported, "INT or BIGINT", "a raw key of less than 32 bits is not supported")
 	}
 	if key != nil {
-		fields.parts = lists.Filter(fields.parts, func(n *node) bool { return n.name != "key" })
+		fields.drop("key")
 		fields.add(list(key[0], "key", lists.Map(key, s.spelled)...))
 	}
 	documents := takesDocuments(fields)
@@ -94,16 +94,14 @@ func (s *script) output(name sql.Name) output {
 }
 
 // sendEverywhere gives each region its own whole topic, if the job has a flat one and does not say otherwise.
-func (s *script) sendEverywhere(root *node) {
-	if s.topicsFrom() != "" {
-		return
-	}
-	for _, c := range s.sinks {
+func (s *script) sendEverywhere(emit *node) {
+	flat, ok := lists.Find(s.sinks, func(c *sql.CreateSink) bool {
 		form := optionAt(c.Options, "kafka.form")
-		if emit := root.part("emit"); form != nil && form.Text != sinks.RowsForm && emit.part("from") == nil {
-			emit.add(text(c, "from", "every-region"))
-			emit.order("from", "*")
-		}
+		return form != nil && form.Text != sinks.RowsForm
+	})
+	if ok && s.topicsFrom() == "" && !hasOption(s.options, "emit", "from") {
+		emit.add(text(flat, "from", "every-region"))
+		emit.order("from", "*")
 	}
 }
 

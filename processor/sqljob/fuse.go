@@ -15,30 +15,25 @@ import (
 // stages, by `distinct_stage`.
 
 // fuseDistinct merges such stages into their joins.
-func (s *script) fuseDistinct(root *node) {
-	if s.unfused || root.part("ttl") != nil {
+func (s *script) fuseDistinct() {
+	if s.unfused || hasOption(s.options, "ttl") {
 		return
 	}
 	for _, joined := range slices.Clone(s.stages) {
 		if !s.canFuse(joined) {
 			continue
 		}
-		entries := root.part("stages")
 		joined.node.add(joined.join.sides[0].in.before.windows.node)
 		for _, side := range joined.join.sides {
 			grouped := side.in.before
-			side.readDistinct(grouped.node.name, grouped.in.node)
-			entries.remove(grouped.node)
+			side.readDistinct(grouped.node.name, grouped.in)
 			s.fused = append(s.fused, grouped)
-		}
-		if len(entries.parts) == 0 {
-			root.remove(entries)
 		}
 	}
 }
 
 func (s *script) canFuse(joined *stage) bool {
-	if joined.join == nil || joined.join.lookup || joined.windows == nil || joined.node.part("window") != nil {
+	if joined.join == nil || joined.join.lookup || joined.windows == nil || joined.namesWindow() {
 		return false
 	}
 	var windows [2][]byte
@@ -72,8 +67,7 @@ func (s *stage) onlyDropsDuplicates() bool {
 			return false
 		}
 	}
-	shown := s.node.part("show")
-	return len(s.groups) > 0 && shown != nil && len(shown.parts) == 0 && s.in.node.part("key").kind == listKind
+	return len(s.groups) > 0 && s.showsNoValues && s.in.keyedByFields
 }
 
 // readsOnlyGroups reports whether the side takes all rows of its stage, and only what those are grouped by.
@@ -84,13 +78,13 @@ func (s *side) readsOnlyGroups() bool {
 }
 
 // readDistinct gives the side the source of its stage, whose key becomes the list of distinct fields.
-func (s *side) readDistinct(stage string, source *node) {
-	source.part("key").name = "distinct"
-	source.remove(source.part("aggregates"))
-	source.add(text(source, "distinct_stage", stage))
+func (s *side) readDistinct(stage string, topic *source) {
+	topic.keyNode.name = "distinct"
+	topic.node.drop("aggregates")
+	topic.node.add(text(topic.node, "distinct_stage", stage))
 	own := s.in.node
-	own.Pos = source.Pos
-	own.parts = slices.Concat([]*node{own.part("as")}, source.parts, []*node{own.part("key")})
+	own.Pos = topic.node.Pos
+	own.parts = slices.Concat([]*node{own.part("as")}, topic.node.parts, []*node{own.part("key")})
 }
 
 // PlanWithAllStages is Plan for a job in which no stage is merged into a join, so that each can be run by itself.

@@ -18,6 +18,15 @@ type imported struct {
 	running *plan.Plan // nil for a new job. Another keeps the stages that it has
 }
 
+// copiesViews is plan.Plan.CopiesViews for a job that reads views. A single file has the whole query, so it needs no copy. That concerns
+// only how a job begins, so a running one stays as it is.
+func (im *imported) copiesViews() bool {
+	if im.running != nil {
+		return im.running.CopiesViews
+	}
+	return im.parts != nil
+}
+
 // keepStage returns the rows of a view, after a stage that stores what the view's own job does, if it needs one.
 func (im *imported) keepStage(v *sql.CreateView, s *stage) (*stage, error) {
 	computes := func(item sql.Item) bool { return columnOf(item.Expr) == nil && !isConstant(item.Expr) }

@@ -4,11 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
+	"github.com/watershed-db/watershed/processor/sql/logical"
 )
 
 // This file lets the state of regular joins expire while their rows stay in sinks. Such a join is planned as an interval join, so
@@ -145,6 +147,27 @@ func (s *script) mayTakeStateTTL() bool {
 	return s.viewOption(stateTTLOption) != "" && s.viewOption(joinTTLOption) == ""
 }
 
+// optionsWithJoinTTL returns the view's options, with its state TTL as joinTTLOption.
+func (s *script) optionsWithJoinTTL() []sql.Option {
+	ttl := optionAt(s.view.Options, stateTTLOption)
+	return append(slices.Clip(s.view.Options), sql.Option{Pos: ttl.Pos, Path: strings.Split(joinTTLOption, "."), Value: ttl})
+}
+
+// mayExpireJoins reports whether the logical plan has a join, and nothing that rules joinTTLOption out for its default.
+func (s *script) mayExpireJoins() bool {
+	joins, keeps := false, false
+	for _, n := range logical.Nodes(s.bound.Root) {
+		switch n.(type) {
+		case *logical.Join:
+			joins = true
+		case *logical.Aggregate, *logical.Over:
+			keeps = true
+		}
+	}
+	mayFreeze := s.view.Key != nil || slices.ContainsFunc(s.sinks, func(c *sql.CreateSink) bool { return c.Key() != nil })
+	return joins && (mayFreeze || !keeps)
+}
+
 // suitsStateTTL reports whether the ttl changes only which records match. Other interval joins than inner ones would hold rows back until it has
 // passed, and windows and intervals have their own rules for late records.
 func (s *script) suitsStateTTL() bool {
@@ -169,7 +192,7 @@ func (r result) withKeptJoins(f *File, s *script) *File {
 	if p, err := f.Plan(); err != nil || p.TTL > 0 || p.ExpiresByClock() {
 		return f
 	}
-	text := fmt.Sprintf("ignored: the state TTL in this join, so %s keeps its state forever. %s", s.result, r.whyKept())
+	text := fmt.Sprintf("ignored: the state TTL in this join, so %s keeps its state forever. %s", s.result, r.whyKept(*s.defaults))
 	for _, own := range kept {
 		f.report = append(f.report, dialect.Note{Pos: own.join.Pos, Text: text})
 	}
@@ -177,9 +200,10 @@ func (r result) withKeptJoins(f *File, s *script) *File {
 }
 
 // whyKept says why the state TTL has not become joinTTLOption, and names the nearest form that works.
-func (r result) whyKept() string {
-	r.defaults.joinTTL = true
-	f, _, err := r.openWithDefaults()
+func (r result) whyKept(d defaults) string {
+	d.joinTTL = true
+	r.defaults = &d
+	f, _, err := r.translateOrFallBack()
 	if err == nil {
 		_, err = f.Plan()
 	}

@@ -28,7 +28,7 @@ func (d Deployment) orStored(r result, f *File, stored []byte) (*File, error) {
 		return f, nil
 	}
 	before := r
-	before.text = source.SQL
+	before.text, before.unused = source.SQL, nil
 	before.beside = schemasOf(stored)
 	if unedited, err := before.open(); err != nil || !sourcemap.Same(unedited.Text, f.Text) {
 		return f, nil
@@ -67,15 +67,15 @@ func (d Deployment) unedited(ctx context.Context, name, text string, beside func
 		head := headOf(stored)
 		files = append(files, &File{Name: name, Text: stored, Job: head.Name, Pipe: source.Pipe, Reads: slices.Concat(head.Reads, source.Former.Reads), Kept: true})
 	}
-	results, _ := resultsIn(ctx, text)
-	runs := func(result string) bool {
-		return slices.ContainsFunc(files, func(f *File) bool { return f.Job == result })
+	_, results, _ := resultsIn(ctx, text)
+	runs := func(result resultName) bool {
+		return slices.ContainsFunc(files, func(f *File) bool { return f.Job == result.name })
 	}
 	if files == nil || !lists.All(results, runs) {
 		return nil
 	}
 	for _, f := range files {
-		f.Several = len(files) > 1 || sourcemap.Of(f.Text).Linked()
+		f.Several = len(files) > 1 || sourcemap.Of(f.Text).Parts != nil
 	}
 	files[0].Warnings = []string{refusedAnew(refusal)}
 	pipes := lists.Filter(files, func(f *File) bool { return f.Pipe })
@@ -99,7 +99,7 @@ func retranslate(ctx context.Context, running *plan.Plan, d Deployment) (*File, 
 	files, err := openEach(ctx, source.File, []byte(source.SQL), schemasOf(running.File), func(r result) (*File, error) {
 		switch {
 		case r.jobName() == running.Name:
-			return d.translateLike(r, running.File)
+			return d.like(r, running.File).open()
 		case r.key == nil && IsKeyJob(running.Name, r.name):
 			return r.open()
 		}

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
@@ -54,16 +53,13 @@ func (o *runningOrder) holdsFor(last *stage) bool {
 	return o != nil && (!o.stateless || last.isStateless())
 }
 
-// bindsReplay reports whether the order of a running job holds for its replay too. That is so if both append to one topic. The ids of
+// keepsOrderOf reports whether the order of a running job holds for the script's job too. That is so if both append to one topic. The ids of
 // aggregates don't tell their shards, so for those it is so with any sink that both have.
-func bindsReplay(running, replay *plan.Plan) bool {
-	return slices.ContainsFunc(running.Emit.Sinks, func(s sinks.Sink) bool {
-		t := sinks.TraitsOf(s)
-		if t.Topic == "" {
-			return running.Last().Selection() == nil && replay.Emit.SinksOf(sinks.OutletOf(s)) != nil
-		}
-		appends := t.Flat != nil && !t.Flat.Upsert
-		return (appends || running.Last().Selection() == nil) && slices.Contains(replay.Emit.Topics(), t.Topic)
+func (s *script) keepsOrderOf(running *plan.Plan) bool {
+	aggregates := running.Last().Selection() == nil
+	return slices.ContainsFunc(s.sinks, func(c *sql.CreateSink) bool {
+		_, shared := s.stored.find(c)
+		return shared && (aggregates || (isTopic(c) && slices.Contains(running.Emit.AppendTopics(), c.Option("topic").Text)))
 	})
 }
 
@@ -351,7 +347,7 @@ func (s *script) whyUnordered(last *stage, asWanted bool) string {
 	case s.order.sink == nil || maker.joinsStreams():
 	case maker.countsBranches():
 		return "The rows of a set operation have no time: in place of UNION, write SELECT DISTINCT over UNION ALL"
-	case !asWanted && last.grouped && len(s.sinks) > 1: // see bindsReplay
+	case !asWanted && last.grouped && len(s.sinks) > 1: // see keepsOrderOf
 		return "It keeps the shards that the job began with: give this sink a view of its own"
 	case !asWanted, misplaced && s.running.holdsFor(last) && !s.running.keeps:
 		return anew

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -65,7 +64,8 @@ func (s *source) castColumn(c *column, to sql.Type) (*column, error) {
 
 // takeFromKey has a field read from the record's key, unless it is already.
 func (s *source) takeFromKey(field sql.Name, from string) {
-	if n := s.node.part("key_fields"); n == nil || n.part(field.Written) == nil {
+	if !slices.Contains(s.fromKey, field.Written) {
+		s.fromKey = append(s.fromKey, field.Written)
 		s.appendTo(mapping(field, "key_fields"), text(field, field.Written, from))
 	}
 }
@@ -73,15 +73,15 @@ func (s *source) takeFromKey(field sql.Name, from string) {
 // settleKeyFields has the primary key of upserts read as other columns of the key are, if there are any, or if the key has no fields.
 // It drops a key_format that nothing needs.
 func (s *source) settleKeyFields() error {
-	format := cmp.Or(s.node.part("key_format"), new(node))
-	whole := format.value == "text" || format.value == "int"
+	format := cmp.Or(optionAt(s.create.Options, "key_format"), new(sql.Literal))
+	whole := format.Text == "text" || format.Text == "int"
 	switch upserts := s.envelope == "upsert"; {
-	case s.format == "csv" && format.value != "text": // the job's parser reports it
-	case !upserts && s.node.part("key_fields") == nil:
-		s.node.parts = lists.Filter(s.node.parts, func(n *node) bool { return n != format })
+	case s.format == "csv" && format.Text != "text": // the job's parser reports it
+	case !upserts && s.fromKey == nil:
+		s.node.drop("key_format")
 	case upserts && whole && len(s.key) > 1:
-		return sql.Errorf(format, sql.WrongValue, "a PRIMARY KEY of one column", "a key of the format %s has no fields", format.value)
-	case upserts && (whole || s.node.part("key_fields") != nil):
+		return sql.Errorf(format, sql.WrongValue, "a PRIMARY KEY of one column", "a key of the format %s has no fields", format.Text)
+	case upserts && (whole || s.fromKey != nil):
 		for i, c := range s.key {
 			from := c.field
 			if from == "" {

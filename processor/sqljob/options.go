@@ -37,9 +37,10 @@ func (s *script) setViewOptions() error {
 	if err != nil {
 		return err
 	}
+	s.options = options
 	root := s.stages[len(s.stages)-1]
-	if len(s.stages) == 1 && root.node.part("window") != nil && s.below == nil || len(options) > maxOptions {
-		return setOptions(root.node, options, sourcemap.ViewSays)
+	if len(s.stages) == 1 && root.namesWindow() && s.below == nil || len(options) > maxOptions {
+		return root.setOptions(options...)
 	}
 	for _, v := range s.below {
 		for _, o := range v.Options {
@@ -70,10 +71,10 @@ func (s *script) setViewOption(root *stage, o sql.Option) error {
 		return errChangesRows(o, s.view, path, takers[0])
 	case path == "window.every" && owner != nil && s.endsWithFrames(owner) && optionAt(owner.Options, path) == nil: // no record would be late
 		return errChangesRows(o, s.view, path, owner)
-	case o.Path[0] == "window" && path != "window.zone" && root.node.part("window") == nil && root.windows == nil:
+	case o.Path[0] == "window" && path != "window.zone" && !root.namesWindow() && root.windows == nil:
 		root.node.add(globalWindow(o))
 	}
-	return setInStages([]*stage{root}, o)
+	return root.setOptions(o)
 }
 
 // stagesFor returns those stages of a view that take an option, which is none for an option of the whole job. v is nil for the result.
@@ -99,12 +100,21 @@ func (s *script) stagesFor(o sql.Option, v *sql.CreateView) []*stage {
 
 func setInStages(stages []*stage, o sql.Option) error {
 	for _, s := range stages {
-		if err := setOptions(s.node, []sql.Option{o}, sourcemap.ViewSays); err != nil {
+		if err := s.setOptions(o); err != nil {
 			return err
 		}
 	}
 	return nil
 }
+
+// setOptions adds options of a view to the stage's node.
+func (s *stage) setOptions(options ...sql.Option) error {
+	s.options = append(slices.Clip(s.options), options...)
+	return setOptions(s.node, options, sourcemap.ViewSays)
+}
+
+// namesWindow reports whether the stage has a window in the job file, and does not leave that to its sources.
+func (s *stage) namesWindow() bool { return s.cuts() || s.global || hasOption(s.options, "window") }
 
 func setOption(parent *node, o sql.Option, says map[string]string) error {
 	for i, name := range o.Path {

@@ -11,22 +11,19 @@ import (
 
 // declareForReader tells the reader of the option read_as, if there is one, the type of a column that a record's value or key has.
 func (s *source) declareForReader(def sql.ColumnDef) {
-	as := s.node.part("read_as")
-	if as == nil || (as.part("value") == nil && as.part("key") == nil && as.part("missing") == nil) || def.As != nil {
+	has := func(name string) bool { return hasOption(s.create.Options, "read_as", name) }
+	if !(has("value") || has("key") || has("missing")) || def.As != nil {
 		return
 	}
 	if def.Metadata != nil && !strings.HasPrefix(def.Metadata.Text, "key.") {
 		return
 	}
-	if as.part("types") == nil {
-		as.add(mapping(def.Name, "types"))
-	}
 	n := s.foreignType(def.Name.Written, def.Type)
 	// Flink's job fails where an event time is null, so no other form of it can give other rows.
-	if reader := as.part("value"); def.Name.Text == s.watermarked && reader != nil && recordformat.Reader(reader.value).IsFlink() {
+	if def.Name.Text == s.watermarked && recordformat.Reader(textAt(s.create.Options, "read_as.value")).IsFlink() {
 		n = text(def.Type, def.Name.Written, string(recordformat.Any))
 	}
-	as.part("types").add(n)
+	s.node.member(mapping(def.Name, "read_as")).member(mapping(def.Name, "types")).add(n)
 }
 
 // foreignType returns a type as read_as has it. Times and decimals stay as they are if the source says how they are written.

@@ -18,9 +18,15 @@ const MaxResults = 100
 // MaxDepth bounds the views and subqueries that a job reads within each other.
 const MaxDepth = bind.MaxDepth
 
+// resultName names a job or a pipe.
+type resultName struct {
+	name string
+	pipe bool
+}
+
 // resultsOf returns the names of the jobs and pipes in a text. Pipes come first: a job that does not know of the pipe before it would
 // take its topic for idle. An error is an *sql.Error.
-func resultsOf(statements []sql.Statement, parts sourcemap.Parts) ([]string, error) {
+func resultsOf(statements []sql.Statement, parts sourcemap.Parts) ([]resultName, error) {
 	var pipes, views []sql.Name
 	var sinks []*sql.CreateSink
 	for _, statement := range statements {
@@ -38,15 +44,16 @@ func resultsOf(statements []sql.Statement, parts sourcemap.Parts) ([]string, err
 			sinks = append(sinks, s)
 		}
 	}
-	var names []string
+	var names []resultName
 	for i, n := range slices.Concat(pipes, views) {
+		name := strict.JobName(n.Text)
 		switch {
 		case i == MaxResults:
 			return nil, sql.Errorf(n, sql.TooComplex, "a second file", "more than %d jobs and pipes", MaxResults)
-		case slices.Contains(names, strict.JobName(n.Text)):
+		case slices.ContainsFunc(names, func(other resultName) bool { return other.name == name }):
 			return nil, sql.Errorf(n, sql.WrongValue, "another name", "relation %q already exists", n.Text)
 		}
-		names = append(names, strict.JobName(n.Text))
+		names = append(names, resultName{name, i < len(pipes)})
 	}
 	if names == nil {
 		return nil, sql.Errorf(sql.Pos{Line: 1, Column: 1}, sql.Syntax, viewExample, "the file has no materialized view")
@@ -86,4 +93,14 @@ func scriptOf(ctx context.Context, statements []sql.Statement, result string) (*
 func optionAt(options []sql.Option, path string) *sql.Literal {
 	o, _ := lists.Find(options, func(o sql.Option) bool { return strings.Join(o.Path, ".") == path })
 	return o.Value
+}
+
+// optionsUnder returns the options whose paths begin with some names.
+func optionsUnder(options []sql.Option, names ...string) []sql.Option {
+	return lists.Filter(options, func(o sql.Option) bool { return len(o.Path) >= len(names) && slices.Equal(o.Path[:len(names)], names) })
+}
+
+// hasOption reports whether there is an option of a path, or one below it.
+func hasOption(options []sql.Option, path ...string) bool {
+	return len(optionsUnder(options, path...)) > 0
 }

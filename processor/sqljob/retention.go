@@ -16,7 +16,7 @@ func (s *script) takeDelivery() (restore func(root *node)) {
 	s.view, s.delivers = new(*s.view), true
 	s.view.Options = lists.Filter(s.view.Options, func(o sql.Option) bool { return o.Value != kept })
 	return func(root *node) {
-		if root.part("retention") == nil && root.part("ttl") == nil {
+		if !hasOption(s.options, "retention") && !hasOption(s.options, "ttl") {
 			root.add(text(kept, "retention", plan.ForDelivery))
 		}
 	}

@@ -250,7 +250,8 @@ func (r *row) write() error {
 		}
 	}
 	if r.union == nil {
-		r.in.node.add(r.in.keyNode(r.stage, nodesOf(r.keys)), tall(mapping(r.stage, "aggregates", nodesOf(r.aggregates)...)))
+		r.in.writeKey(r.stage, nodesOf(r.keys))
+		r.in.node.add(tall(mapping(r.stage, "aggregates", nodesOf(r.aggregates)...)))
 	} else if err := r.writeCounts(); err != nil {
 		return err
 	}
@@ -261,6 +262,7 @@ func (r *row) write() error {
 	shown := lists.Filter(r.names, func(name string) bool { return slices.Contains(all, name) })
 	if !slices.Equal(all, shown) {
 		r.node.add(list(r.stage, "show", lists.Map(shown, func(name string) *node { return text(r.stage, "", name) })...))
+		r.showsNoValues = len(shown) == 0
 	}
 	return nil
 }
@@ -275,10 +277,12 @@ func (r *row) looksLikeRanking() bool {
 	return lists.All(r.ops, func(op crdt.Op) bool { return op == r.ops[0] }) && (spec.Picks != aggregate.NoRecord || spec.Takes.Ranks())
 }
 
-// keyNode returns a source's key. It is a list if each member is a field under its own name. A field of CSV may lose its type in a list.
-func (s *source) keyNode(at sql.Node, members []*node) *node {
-	if slices.ContainsFunc(members, func(m *node) bool { return !m.expr.Equal(s.reference(m.name)) || s.format == "csv" }) {
-		return mapping(at, "key", members...)
+// writeKey adds a source's key. It is a list if each member is a field under its own name. A field of CSV may lose its type in a list.
+func (s *source) writeKey(at sql.Node, members []*node) {
+	s.keyNode = mapping(at, "key", members...)
+	s.keyedByFields = lists.All(members, func(m *node) bool { return m.expr.Equal(s.reference(m.name)) && s.format != "csv" })
+	if s.keyedByFields {
+		s.keyNode = list(at, "key", lists.Map(members, func(m *node) *node { return text(m, "", m.name) })...)
 	}
-	return list(at, "key", lists.Map(members, func(m *node) *node { return text(m, "", m.name) })...)
+	s.node.add(s.keyNode)
 }

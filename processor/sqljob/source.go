@@ -25,6 +25,9 @@ type source struct {
 	node    *node
 	columns []*column
 
+	keyNode       *node // once it is written
+	keyedByFields bool  // each member of that key is a field under its own name
+
 	before    *stage    // nil for a topic
 	explosion *node     // as for setExplode; else nil
 	copies    []*column // of a fork, in place of columns
@@ -35,7 +38,6 @@ type source struct {
 	metadata map[string]*column // and what is derived, as far as it was named
 	key      []*column          // the primary key
 	table    bool
-	format   string
 	clock    *node  // the options that say how times are written
 	time     string // the field of the event time
 	// watermarked is the name of the column that has the WATERMARK.
@@ -103,14 +105,12 @@ func newSource(c *sql.CreateSource, inPipe bool, prefix ...string) (*source, err
 	if err := setOptions(s.node, c.Options, sourcemap.SourceOptionSays); err != nil {
 		return nil, err
 	}
-	if s.node.part("topic") == nil {
+	if !hasOption(c.Options, "topic") {
 		s.node.add(text(c.Name, "topic", c.Name.Written))
 	}
-	format := s.node.part("format")
-	if format == nil {
+	if !hasOption(c.Options, "format") {
 		return nil, sql.Errorf(c, sql.WrongValue, "WITH (format = 'json'), or csv, avro or protobuf", "the source has no format")
 	}
-	s.format = format.value
 	if c.Watermark != nil && !inPipe {
 		s.watermarked = c.Watermark.Column.Text
 	}
@@ -128,14 +128,14 @@ func newSource(c *sql.CreateSource, inPipe bool, prefix ...string) (*source, err
 
 // declareGiven makes columns of the fields that the source's function returns.
 func (s *source) declareGiven() {
-	process := s.node.part("process")
-	if process == nil || process.part("gives") == nil {
-		return
-	}
-	for _, n := range process.part("gives").parts {
-		c := &column{Expr: s.path(n.name), name: n.name, source: s, field: n.name, given: true}
+	for _, o := range optionsUnder(s.create.Options, "process", "gives") {
+		if len(o.Path) == 2 { // the job's parser reports it
+			continue
+		}
+		field := o.Path[2]
+		c := &column{Expr: s.path(field), name: field, source: s, field: field, given: true}
 		for kind, name := range typeNames {
-			if name == n.value {
+			if name == o.Value.Text {
 				c.Type.Kind = kind
 			}
 		}
@@ -241,12 +241,7 @@ func (s *source) stored(def sql.ColumnDef) (*column, error) {
 }
 
 // appendTo adds a part to one of the source's fields, which begins as empty.
-func (s *source) appendTo(empty, part *node) {
-	if s.node.part(empty.name) == nil {
-		s.node.add(empty)
-	}
-	s.node.part(empty.name).add(part)
-}
+func (s *source) appendTo(empty, part *node) { s.node.member(empty).add(part) }
 
 // reference returns the expression that reads a field of the records' values.
 func (s *source) reference(field string) scalar.Expr {
@@ -385,18 +380,18 @@ func (s *source) setKey(names []sql.Name) error {
 
 // setUnique translates the option unique, which names columns in SQL.
 func (s *source) setUnique() error {
-	n := s.node.part("unique")
-	if n == nil || n.kind != textKind {
+	set := optionAt(s.create.Options, "unique")
+	if set == nil || set.Kind != sql.String {
 		return nil
 	}
 	var x scalar.Expr
-	e, err := sql.ParseExpr("(" + n.value + ")")
+	e, err := sql.ParseExpr("(" + set.Text + ")")
 	if err == nil {
 		x, err = scalar.Translate(e, sqltype.Type{}, s.scope)
 	}
 	if wrong, ok := errors.AsType[*sql.Error](err); ok {
-		return sql.Errorf(n, wrong.Code, "the columns of a record's id: 'order_id', or 'shop, number'", "unique: %s", wrong.What)
+		return sql.Errorf(set, wrong.Code, "the columns of a record's id: 'order_id', or 'shop, number'", "unique: %s", wrong.What)
 	}
-	n.value = scalar.Key(x).String() // no formula: its places are within the option's value
+	s.node.part("unique").value = scalar.Key(x).String() // no formula: its places are within the option's value
 	return err
 }

@@ -2,7 +2,6 @@ package sqljob
 
 import (
 	"cmp"
-	"slices"
 	"strconv"
 
 	"github.com/watershed-db/watershed/processor/sql"
@@ -12,6 +11,8 @@ import (
 // the methods below, which write the source's entry too. The rows of a stage have none.
 type traits struct {
 	topic    string
+	format   string
+	schema   string // the name of its file, or ""
 	envelope string // "" without
 	mistyped string // what becomes of a value of another type; "" for the default
 	foreign  bool   // it is read as another engine would
@@ -20,6 +21,7 @@ type traits struct {
 	explodes bool   // a list or a function makes several rows of a record, whose order only the engine's first and last know
 	arrival  arrival
 	times    timeForm
+	fromKey  []string // the fields that come from the records' keys
 }
 
 // arrival says whether a source has processing time.
@@ -39,13 +41,15 @@ func (f timeForm) isLocal() bool { return f.zone != "" && f.zone != "UTC" }
 
 func traitsOf(c *sql.CreateSource) traits {
 	text := func(path string) string { return textAt(c.Options, path) }
-	has := func(name string) bool {
-		return slices.ContainsFunc(c.Options, func(o sql.Option) bool { return o.Path[0] == name })
-	}
+	has := func(name string) bool { return hasOption(c.Options, name) }
 	t := traits{
-		topic: cmp.Or(text("topic"), c.Name.Written), envelope: text("envelope"), mistyped: text("mistyped"), foreign: has("read_as"),
+		topic: cmp.Or(text("topic"), c.Name.Written), format: text("format"), schema: text("schema"),
+		envelope: text("envelope"), mistyped: text("mistyped"), foreign: has("read_as"),
 		unique: has("unique"), delayed: has("out_of_orderness"), explodes: has("explode") || has("process"),
 		times: timeForm{unit: text("time.unit"), layout: text("time.layout"), zone: text("time.zone")},
+	}
+	for _, o := range optionsUnder(c.Options, "key_fields") {
+		t.fromKey = append(t.fromKey, o.Path[len(o.Path)-1])
 	}
 	if text(processingTime) == "true" {
 		t.arrival = byArrival

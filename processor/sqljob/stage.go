@@ -39,12 +39,16 @@ type stage struct {
 	exploded bool       // its readers get a row for each element of a list
 	// inOrder says that a later stage goes by the order of events.
 	inOrder         bool
-	global          bool     // its file says so; see markGlobal
-	showsAppendOnly bool     // its aggregates shall show the plan that its rows never change, if that is so
-	prompt          bool     // it selects records, and they shall wait for no watermark
-	eventTime       sql.Expr // of the rows that it reads, if its aggregates go by that; see followEvents
-	expire          *node    // nil unless the clock deletes its records
-	node            *node    // once it is written
+	global          bool         // its file says so; see markGlobal
+	showsAppendOnly bool         // its aggregates shall show the plan that its rows never change, if that is so
+	prompt          bool         // it selects records, and they shall wait for no watermark
+	eventTime       sql.Expr     // of the rows that it reads, if its aggregates go by that; see followEvents
+	expire          *node        // nil unless the clock deletes its records
+	node            *node        // once it is written
+	selected        *node        // its select; in a union, that of the last branch
+	options         []sql.Option // of views, as far as they are written into the node
+	showsNoValues   bool         // its rows have only their keys
+	judgesLate      bool         // its own slices say which records are late, and not the windows of a reader
 
 	keyed       []string                // the names of its key's members
 	unselected  []string                // those of them that no item has

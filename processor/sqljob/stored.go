@@ -1,6 +1,11 @@
 package sqljob
 
-import "maps"
+import (
+	"maps"
+
+	"github.com/watershed-db/watershed/internal/schema"
+	"github.com/watershed-db/watershed/processor/job"
+)
 
 // sourceNames returns sourcemap.Map.Sources. Sources that share a topic go by its name, since one could be taken for another.
 func sourceNames(stages []*stage) map[string]string {
@@ -19,5 +24,18 @@ func sourceNames(stages []*stage) map[string]string {
 		}
 	}
 	maps.DeleteFunc(names, func(topic, name string) bool { return name == topic })
+	return names
+}
+
+// schemaNames returns the schema files that the job's topics name, in the order of its stages.
+func (s *script) schemaNames() (names []job.SchemaName) {
+	formats := map[string]schema.Format{"avro": schema.Avro, "protobuf": schema.Protobuf}
+	for _, own := range s.stages {
+		for _, input := range own.inputs() {
+			if format, hasSchemas := formats[input.in.format]; hasSchemas && input.in.schema != "" {
+				names = append(names, job.SchemaName{File: input.in.schema, Format: format})
+			}
+		}
+	}
 	return names
 }

@@ -3,6 +3,7 @@ package sqljob
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
@@ -38,8 +39,14 @@ type script struct {
 
 	order      keyOrder      // once the view is planned
 	running    *runningOrder // as in result
+	mayReorder bool          // likewise
 	orderNotes []dialect.Note
 
+	stored        storedSinks // as in result
+	defaults      *defaults   // nil until they are chosen
+	otherDefaults []defaults  // to fall back on, if the script has chosen them. The last are none
+
+	options          []sql.Option      // those of the whole job, once they are written
 	asksForFinalRows bool              // it wantsFinalRows without its defaults
 	appendsOnce      []*sql.CreateSink // the sinks that reject corrections, once they are written
 	formless         []*sql.CreateSink // those that leave their form to its default
@@ -124,10 +131,11 @@ func (s *script) jobFile() (*node, error) {
 	root := last.node
 	root.Pos = s.view.Pos
 	root.add(name, text(s.view, "nulls", "sql"))
-	if len(stages) > 1 {
-		root.add(tall(mapping(s.view, "stages", lists.Map(stages[:len(stages)-1], func(s *stage) *node { return s.node })...)))
+	emit, sinks, err := s.writeSinks()
+	if emit != nil {
+		root.add(emit)
 	}
-	if err := cmp.Or(s.addSinks(root), s.setViewOptions()); err != nil {
+	if err := cmp.Or(err, s.setViewOptions()); err != nil {
 		return nil, err
 	}
 	restoreDelivery(root)
@@ -135,20 +143,19 @@ func (s *script) jobFile() (*node, error) {
 	s.writeOutward(root, last)
 	s.writeTypes(root, last)
 	s.writeReads(root)
-	s.sendEverywhere(root)
-	if err := s.sendOnClose(root); err != nil {
+	s.sendEverywhere(emit)
+	if err := s.sendOnClose(sinks); err != nil {
 		return nil, err
 	}
-	s.sendInBatches(root)
-	// The job file has this default only where there are stages or a select.
-	if w := root.part("window"); len(stages) == 1 && last.grouped && last.windows == nil && len(w.parts) == 1 && s.sinks != nil {
-		w.add(text(s.view, "every", "change"))
-	}
+	s.writeTrigger(last)
 	s.followZones()
-	s.fuseDistinct(root)
+	s.fuseDistinct()
+	if earlier := lists.Filter(stages[:len(stages)-1], func(own *stage) bool { return !slices.Contains(s.fused, own) }); len(earlier) > 0 {
+		root.add(tall(mapping(s.view, "stages", lists.Map(earlier, func(s *stage) *node { return s.node })...)))
+	}
 	for _, s := range stages {
 		s.placeByStart()
-		s.node.order("name", "view", "nulls", "reads", "stages", "sources", "join", "over", "window", "select", plan.KeepOrder, "*", "derive", "having", "show", "hide", "types", "emit", "side_outputs")
+		s.node.order("name", "view", "nulls", "reads", "copy_views", "stages", "sources", "join", "over", "window", "select", plan.KeepOrder, "*", "derive", "having", "show", "hide", "types", "emit", "side_outputs")
 	}
 	return root, nil
 }
@@ -165,42 +172,41 @@ func (s *script) pipeFile() (*node, error) {
 	only := stages[0]
 	from := only.in.node
 	from.name, from.parts = "from", lists.Filter(from.parts, func(n *node) bool { return n.name != "time" && n.name != "out_of_orderness" })
-	root := mapping(s.pipe, "", name, text(s.pipe, "nulls", "sql"), from, only.node.part("select"))
+	root := mapping(s.pipe, "", name, text(s.pipe, "nulls", "sql"), from, only.selected)
 	if err := setOptions(root, withOption(s.pipe.Options, s.pipe, TimeZoneOption, nil), sourcemap.PipeSays); err != nil {
 		return nil, err
 	}
-	to := root.part("kafka")
-	if to == nil {
+	if !hasOption(s.pipe.Options, "kafka") {
 		return nil, sql.Errorf(s.pipe, sql.WrongValue, "WITH (kafka.topic = 'NAME') after its name", "the sink has no topic")
 	}
-	to.name = "to"
+	root.part("kafka").name = "to"
 	s.writeReads(root)
 	return root, nil
 }
 
-func (s *script) addSinks(root *node) error {
+// writeSinks returns the job's emit, or nil, and in it the fields of each sink.
+func (s *script) writeSinks() (emit *node, fields []*node, _ error) {
 	if s.sinks == nil {
-		return nil
+		return nil, nil, nil
 	}
 	sinks := tall(list(s.sinks[0], "sinks"))
 	for _, c := range s.sinks {
 		sink := tall(mapping(c, ""))
-		if err := setOptions(sink, c.Options, nil); err != nil {
-			return err
+		if err := setOptions(sink, s.settledOptions(c), nil); err != nil {
+			return nil, nil, err
 		}
 		if len(sink.parts) != 1 || sink.parts[0].kind != mappingKind {
-			return sql.Errorf(c, sql.WrongValue, "options that all begin with one of files, kafka, mysql, postgres, pulsar, valkey and webhook: WITH (kafka.topic = 'out')",
+			return nil, nil, sql.Errorf(c, sql.WrongValue, "options that all begin with one of files, kafka, mysql, postgres, pulsar, valkey and webhook: WITH (kafka.topic = 'out')",
 				"the sink's options don't say what kind it is")
 		}
 		if err := s.flatten(sink.parts[0], c); err != nil {
-			return err
+			return nil, nil, err
 		}
-		s.settleCorrections(sink.parts[0], c)
 		if s.rejectsCorrections(c) {
 			s.appendsOnce = append(s.appendsOnce, c)
 		}
 		sinks.add(sink)
+		fields = append(fields, sink.parts[0])
 	}
-	root.add(tall(mapping(sinks, "emit", sinks)))
-	return nil
+	return tall(mapping(sinks, "emit", sinks)), fields, nil
 }

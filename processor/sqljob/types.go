@@ -45,9 +45,7 @@ func (s *stage) typeOfBound(name string) sqltype.Type {
 func (s *stage) packedTypes() *node {
 	types := mapping(s, "types")
 	for _, c := range s.packedTimes {
-		if types.part(c.name) == nil { // each branch of a union has noted it
-			types.add(text(s, c.name, c.Type.Notation()))
-		}
+		types.member(text(s, c.name, c.Type.Notation())) // each branch of a union has noted it
 	}
 	return types
 }
@@ -56,6 +54,9 @@ func (s *stage) packedTypes() *node {
 func (s *script) writeReads(root *node) {
 	if s.reads != nil {
 		root.add(list(s.job(), "reads", lists.Map(s.reads, func(name string) *node { return text(s.job(), "", name) })...))
+	}
+	if s.reads != nil && s.view != nil && s.imported.copiesViews() {
+		root.add(bare(s.view, "copy_views", "true"))
 	}
 }
 

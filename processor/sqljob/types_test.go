@@ -1,6 +1,7 @@
 package sqljob
 
 import (
+	"bytes"
 	"maps"
 	"regexp"
 	"slices"
@@ -84,5 +85,30 @@ func TestAFileOfAnEarlierReleaseHasItsTypesInItsSourceMap(t *testing.T) {
 		if !types["day"].IsDate() || !types["doc"].IsJSON() || len(types) != 2 || !slices.Equal(p.OwnColumns(), source.Columns) || !slices.Equal(p.Reads, source.Reads) {
 			t.Errorf("after %q the job has types for %q, the columns %q, and reads %q", comment, slices.Collect(maps.Keys(types)), p.OwnColumns(), p.Reads)
 		}
+	}
+}
+
+func TestWhetherAJobCopiesItsViewsIsInItsFile(t *testing.T) {
+	const view, reader = viewSources + "CREATE MATERIALIZED VIEW a AS SELECT k, n FROM e;\n", "CREATE MATERIALIZED VIEW v AS SELECT k FROM a"
+	heading := func(kind sourcemap.Kind) string { return sourcemap.Part{File: "a", From: 1, Kind: kind}.Heading() }
+	linked := heading(sourcemap.Deployed) + view + heading(sourcemap.Own) + reader
+	copying, single := translated(t, result{}, linked), translated(t, result{}, view+reader)
+	source := sourcemap.Of(copying)
+	source.Reads = []string{"a"}
+	earlier := source.Attach(bytes.Replace(withoutTypes(sourcemap.Strip(copying)), []byte("copy_views: true\n"), nil, 1), job.MaxFileBytes)
+	for name, c := range map[string]struct {
+		file   []byte
+		copies bool
+	}{
+		"over a deployed view":    {sourcemap.Strip(copying), true},
+		"in one file":             {single, false},
+		"from an earlier release": {earlier, true},
+	} {
+		if p, err := job.LoadJob("x.sql", c.file); err != nil || p.CopiesViews != c.copies {
+			t.Errorf("a job %s gives the error %v, or does not begin as it should:\n%s", name, err, c.file)
+		}
+	}
+	if files, err := OpenAt(t.Context(), runs(single), "x.sql", []byte(linked), nil); err != nil || !sourcemap.Same(files[0].Text, single) {
+		t.Errorf("a running job changes when its SQL moves to a file of its own, or gives the error %v", err)
 	}
 }

@@ -1,8 +1,6 @@
 package sqljob
 
 import (
-	"slices"
-
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
@@ -61,12 +59,12 @@ func (s *stage) envelopeOfVersions() string {
 // asTable returns the rows of a stage that has an envelopeOfVersions as those of such a table.
 func (s *stage) asTable(envelope string) (*stage, error) {
 	in, r := s.in, s.ranking
-	if startup := in.node.part("startup"); startup != nil {
-		return nil, sql.Errorf(startup, sql.Unsupported, "the earliest offset", "a topic that FOR SYSTEM_TIME looks up is read from its first record")
+	if startup := optionsUnder(in.create.Options, "startup"); len(startup) > 0 {
+		return nil, sql.Errorf(startup[0], sql.Unsupported, "the earliest offset", "a topic that FOR SYSTEM_TIME looks up is read from its first record")
 	}
 	in.table, in.envelope, in.arrival = true, envelope, arrivalByDefault
 	in.key = lists.Map(s.groups, columnOf)
-	in.node.parts = slices.DeleteFunc(in.node.parts, func(n *node) bool { return n.name == processingTime })
+	in.node.drop(processingTime)
 	in.node.add(text(r.call, "envelope", envelope), bare(r.call, "table", "true"))
 	ofRecord := func(e sql.Expr) sql.Expr {
 		switch c := columnOf(e); {

@@ -189,7 +189,7 @@ func (s *script) placeStart(all []events, options []sql.Option) ([]sql.Option, e
 		if own == optionAt(e.views[len(e.views)-1].Options, "start") { // only that view's windows must be whole
 			field = "start"
 		}
-		if startKeeps(own) < startKeeps(job) && e.node.part(field) == nil {
+		if startKeeps(own) < startKeeps(job) && !hasOption(e.create.Options, field) {
 			e.node.add(text(s.view.Name, field, own.Text))
 			s.noteInherited("start", own)
 		}
@@ -262,7 +262,8 @@ func (s *script) placeLateness(all []events, job *sql.Literal) {
 			e.node.add(text(s.view.Name, "allowed_lateness", own))
 		}
 		// The windows that count the rows of a join say which of its records are late. Those of a reader must not.
-		if regroups && e.stage != last && e.stage.node.part("late") == nil && !s.hasWindows(e.keeper) {
+		if regroups && e.stage != last && !e.stage.judgesLate && !s.hasWindows(e.keeper) {
+			e.stage.judgesLate = true
 			e.stage.node.add(text(s.view.Name, "late", "by-own-slices"))
 		}
 	}

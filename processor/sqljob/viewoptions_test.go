@@ -246,3 +246,23 @@ func TestADeduplicationForgetsAKeyAfterItsTTL(t *testing.T) {
 		}
 	}
 }
+
+func TestRetentionHoldsOnlyForAViewsOwnJob(t *testing.T) {
+	reader := func(options, query string) *plan.Plan {
+		files, err := OpenAll("x.sql", []byte(viewSources+"CREATE MATERIALIZED VIEW v "+options+
+			" AS SELECT window_end, k, count(*) AS n FROM TUMBLE(e, ts, INTERVAL '1' HOUR) GROUP BY 1, 2; CREATE MATERIALIZED VIEW r AS "+query), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		p, err := files[1].Plan()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return p
+	}
+	for _, query := range []string{"SELECT * FROM v", "SELECT k, sum(n) AS n FROM v GROUP BY k"} {
+		if p := reader("WITH (retention = '1d')", query); p.Retention != plan.Forever || p.Meaning() != reader("", query).Meaning() {
+			t.Errorf("%s loses rows to the retention of its view:\n%s", query, p.File)
+		}
+	}
+}

@@ -37,8 +37,9 @@ type windowing struct {
 	// partition has the columns of a session's PARTITION BY.
 	partition []sql.Expr
 	// ofStarts has the windows whose window_start these go by, or is nil.
-	ofStarts *windowing
-	time     sql.Expr // of the rows that are cut
+	ofStarts    *windowing
+	time        sql.Expr // of the rows that are cut
+	followsZone bool     // followZone has given them an offset
 }
 
 // newWindowing returns the windows of a call. Their bounds have only a type, since no expression of their own stage can read them.
@@ -127,8 +128,8 @@ func (s *stage) placeByStart() {
 		return
 	}
 	inner := w.ofStarts.call.Args[0].(*sql.Interval).Millis
-	zoned := w.node.part("zone") != nil && inner%day != 0 && bind.ZoneStep%inner != 0 // windows of days have the zone too
-	shifted := w.node.part("offset") != nil && len(w.call.Args) < len(windowFields[w.call.Kind])
+	zoned := s.windowZone() != nil && inner%day != 0 && bind.ZoneStep%inner != 0 // windows of days have the zone too
+	shifted := w.followsZone || hasOption(s.options, "window", "offset")
 	if zoned || shifted {
 		s.in.node.add(text(w.call, "time", windowStart))
 	}

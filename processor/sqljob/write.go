@@ -116,7 +116,7 @@ func (s *source) addKey(names []sql.Name, key []sql.Expr) error {
 			return err
 		}
 	}
-	s.node.add(s.keyNode(s.node, nodesOf(members)))
+	s.writeKey(s.node, nodesOf(members))
 	return nil
 }
 
@@ -136,6 +136,7 @@ func (s *stage) writeSelect(to *node, items []sql.Item, scope scalar.Scope) erro
 			}
 		}
 	}
-	to.add(tall(mapping(s, "select", nodesOf(values)...)))
+	s.selected = tall(mapping(s, "select", nodesOf(values)...))
+	to.add(s.selected)
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -67,16 +68,26 @@ func tall(n *node) *node {
 
 func (n *node) add(parts ...*node) { n.parts = append(n.parts, parts...) }
 
-func (n *node) remove(part *node) {
-	n.parts = slices.DeleteFunc(n.parts, func(p *node) bool { return p == part })
-}
-
-// part returns the part of a name, or nil.
+// part returns the part of a name, or nil. It is for editing. What a choice depends on is in the types of stages and sources.
 func (n *node) part(name string) *node {
 	if i := slices.IndexFunc(n.parts, func(p *node) bool { return p.name == name }); i >= 0 {
 		return n.parts[i]
 	}
 	return nil
+}
+
+// member returns the part that is named like another node, which it adds if there is none.
+func (n *node) member(first *node) *node {
+	if p := n.part(first.name); p != nil {
+		return p
+	}
+	n.add(first)
+	return first
+}
+
+// drop removes the parts of a name.
+func (n *node) drop(name string) {
+	n.parts = lists.Filter(n.parts, func(p *node) bool { return p.name != name })
 }
 
 // order sorts the parts by a list of names, in which * stands for all others.

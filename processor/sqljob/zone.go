@@ -20,17 +20,17 @@ func (s *script) followZones() {
 // followZone shifts a view's windows that are shorter than a day, so that they end with its local days: an hour of UTC would lie in two days
 // of Kathmandu. All windows of one length move alike, since joins compare them. One that the SQL has shifted itself stays.
 func followZone(stages []*stage) {
-	days, ok := lists.Find(stages, func(s *stage) bool { return s.cuts() && s.windows.node.part("zone") != nil })
+	days, ok := lists.Find(stages, func(s *stage) bool { return s.cuts() && s.windowZone() != nil })
 	if !ok {
 		return
 	}
-	name := days.windows.node.part("zone")
-	place, err := zone.Load(name.value)
+	name := days.windowZone()
+	place, err := zone.Load(name.Text)
 	if err != nil { // the job's parser reports it
 		return
 	}
 	shorter := lists.Filter(stages, func(s *stage) bool {
-		return s.cuts() && s.windows.call.Kind == "tumble" && !s.windows.ofDays() && s.windows.node.part("offset") == nil
+		return s.cuts() && s.windows.call.Kind == "tumble" && !s.windows.ofDays() && !s.hasOffset()
 	})
 	shifts := lists.Map(shorter, func(s *stage) int64 { return shiftIn(place, s.windows.call.Args[0].(*sql.Interval).Millis) })
 	if slices.Contains(shifts, noShift) { // the others would no longer lie within those
@@ -39,8 +39,18 @@ func followZone(stages []*stage) {
 	for i, s := range shorter {
 		if shifts[i] != 0 {
 			s.windows.node.add(text(name, "offset", strict.FormatDuration(shifts[i])))
+			s.windows.followsZone = true
 		}
 	}
+}
+
+// windowZone returns the zone that a view gives the stage's windows, or nil.
+func (s *stage) windowZone() *sql.Literal { return optionAt(s.options, "window.zone") }
+
+// hasOffset reports whether the SQL shifts the windows that the stage cuts, in their call or by an option.
+func (s *stage) hasOffset() bool {
+	call := s.windows.call
+	return slices.Contains(windowFields[call.Kind][:len(call.Args)], "offset") || hasOption(s.options, "window", "offset")
 }
 
 const noShift = -1

@@ -87,7 +87,7 @@ func (s *site) checkExport() Export {
 		s.t.Fatalf("the export gives %s: %v\n%s", namesOf(files), err, slices.Collect(maps.Values(texts)))
 	}
 	for _, f := range files {
-		if !sourcemap.Same(f.Text, s.jobs[f.Job].Text) {
+		if !isLinked(f, s.jobs[f.Job]) {
 			s.t.Errorf("%s becomes\n%s\nand was\n%s", f.Job, f.Translation(), s.jobs[f.Job].Translation())
 		}
 	}

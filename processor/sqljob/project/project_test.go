@@ -68,6 +68,13 @@ func namesOf(files []*sqljob.File) string {
 	return strings.Join(lists.Map(files, func(f *sqljob.File) string { return f.Job }), " ")
 }
 
+// isLinked reports whether a job of a project is another one, except that it begins with a copy of the views that it reads.
+func isLinked(f, other *sqljob.File) bool {
+	const member = "copy_views: true\n"
+	before, after, copies := strings.Cut(string(f.Translation()), member)
+	return copies == (f.Reads != nil && !f.Pipe) && before+after == strings.Replace(string(other.Translation()), member, "", 1)
+}
+
 func TestFilesGiveTheJobsOfOneFileInOrder(t *testing.T) {
 	const pipe = "CREATE SINK copied WITH (kafka.topic = 'copied') AS SELECT shop FROM cleaned" // without a semicolon
 	whole := mustOpen(t, of(false, "all.sql", orders+cleaned+sales+large+out+pipe))
@@ -81,7 +88,7 @@ func TestFilesGiveTheJobsOfOneFileInOrder(t *testing.T) {
 			t.Fatalf("the jobs are %s", got)
 		}
 		for i, f := range files {
-			if !f.InProject || !sourcemap.Same(f.Text, whole[i].Text) {
+			if !f.InProject || !isLinked(f, whole[i]) {
 				t.Errorf("%s is\n%s\nand in one file\n%s", f.Job, f.Translation(), whole[i].Translation())
 			}
 		}
@@ -208,7 +215,7 @@ func TestAViewReadsADeployedOne(t *testing.T) {
 		p.Deployed = running
 		files := mustOpen(t, p)
 		stored := sourcemap.Of(files[0].Text)
-		if len(files) != 1 || !sourcemap.Same(files[0].Text, want.Text) || strings.Contains(stored.SQL, "unread") || !slices.Equal(files[0].Reads, []string{"sales"}) {
+		if len(files) != 1 || !isLinked(files[0], want) || strings.Contains(stored.SQL, "unread") || !slices.Equal(files[0].Reads, []string{"sales"}) {
 			t.Errorf("the jobs are %s, and the first has\n%s", namesOf(files), stored.SQL)
 		}
 	}

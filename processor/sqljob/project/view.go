@@ -12,7 +12,7 @@ import (
 // View is the SQL that a deployed job has stored.
 type View struct{ file *file }
 
-// ViewOf parses a job's SQL. A job without any reads nothing.
+// ViewOf parses a job's SQL, which may be "".
 func ViewOf(job, text string) *View {
 	f, _ := parseDeployed(job, text) // a script that is no longer accepted has no statements
 	return &View{f}
@@ -45,6 +45,9 @@ func (v *View) statementsOf(name string) []*statement {
 		return (s.kind == job || s.kind == pipe) && strict.JobName(s.name.Text) == name
 	})
 }
+
+// IsDefined reports whether there is SQL that can be read.
+func (v *View) IsDefined() bool { return len(v.file.statements) > 0 }
 
 // Reads returns the jobs of the materialized views that the job reads itself, or through plain views.
 func (v *View) Reads() (names []string) {

@@ -941,7 +941,7 @@ func (x *Job) GetCut() *Cut {
 type Dependency struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
-	State         string                 `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"` // current | changed | deleted: what has become of the view. The reader keeps the definition that it was applied with
+	State         string                 `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"` // current | changed | deleted | unknown: what has become of the view. The reader keeps the definition that it was applied with
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

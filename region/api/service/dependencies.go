@@ -29,7 +29,7 @@ func addDependencies(out *watershedv1.Job, st *shard.State, l catalog.Lineage) {
 	}
 	own := lifecycle.ViewOf(st, l.Job)
 	for _, other := range readers {
-		if reader := lifecycle.ViewOf(st, other.Job); slices.Contains(reader.Reads(), l.Job) {
+		if reader := lifecycle.ViewOf(st, other.Job); slices.Contains(viewsRead(st, other, reader), l.Job) {
 			out.ReadBy = append(out.ReadBy, &watershedv1.Dependency{Job: other.Job, State: dependencyState(reader, own)})
 		}
 	}
@@ -41,15 +41,25 @@ func readsOf(st *shard.State, l catalog.Lineage) []*watershedv1.Dependency {
 		return nil
 	}
 	own := lifecycle.ViewOf(st, l.Job)
-	return lists.Map(own.Reads(), func(name string) *watershedv1.Dependency {
+	return lists.Map(viewsRead(st, l, own), func(name string) *watershedv1.Dependency {
 		return &watershedv1.Dependency{Job: name, State: dependencyState(own, lifecycle.ViewOf(st, name))}
 	})
+}
+
+// viewsRead returns the views that a job reads itself. Without its SQL, these are all that its file lists.
+func viewsRead(st *shard.State, l catalog.Lineage, own *project.View) []string {
+	if own.IsDefined() {
+		return own.Reads()
+	}
+	return st.Generation(l.Serving().ID).Plan.Reads
 }
 
 func dependencyState(reader, upstream *project.View) string {
 	switch {
 	case upstream == nil:
 		return "deleted"
+	case !reader.IsDefined() || !upstream.IsDefined():
+		return "unknown"
 	case reader.HasDefinitionOf(upstream):
 		return "current"
 	}

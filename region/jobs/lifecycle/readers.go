@@ -31,8 +31,8 @@ func leftBehind(st *shard.State, to *plan.Plan, together []string) (jobs []strin
 	if readers == nil {
 		return nil
 	}
-	next := project.ViewOf(to.Name, to.SourceMap().Text())
-	if serving := ViewOf(st, to.Name); serving != nil && serving.HasDefinitionOf(next) {
+	hasDefinition := definitionOf(to)
+	if e, runs := st.Catalog().Serving(to.Name); runs && st.Generation(e.Generation) != nil && hasDefinition(st.Generation(e.Generation).Plan) {
 		return nil
 	}
 	for _, l := range readers {
@@ -41,7 +41,7 @@ func leftBehind(st *shard.State, to *plan.Plan, together []string) (jobs []strin
 			if g == nil {
 				return false
 			}
-			return !slices.Contains(g.Plan.Reads, to.Name) || project.ViewOf(l.Job, g.Plan.SourceMap().Text()).HasDefinitionOf(next)
+			return !slices.Contains(g.Plan.Reads, to.Name) || hasDefinition(g.Plan)
 		}
 		replay, replays := l.Replay()
 		if !slices.Contains(together, l.Job) && !follows(l.Serving()) && !(replays && follows(replay)) {
@@ -49,6 +49,19 @@ func leftBehind(st *shard.State, to *plan.Plan, together []string) (jobs []strin
 		}
 	}
 	return jobs
+}
+
+// definitionOf returns what reports whether a job, which is a view's own or reads it, has the view as a plan defines it. Only their SQL can
+// show that of a reader. So where either has none, a reader is taken to be behind once the view's meaning changes.
+func definitionOf(view *plan.Plan) func(job *plan.Plan) bool {
+	text := view.SourceMap().Text()
+	defined := project.ViewOf(view.Name, text)
+	return func(job *plan.Plan) bool {
+		if text == "" || job.SourceMap().Text() == "" {
+			return job.Name == view.Name && job.Meaning() == view.Meaning()
+		}
+		return project.ViewOf(job.Name, job.SourceMap().Text()).HasDefinitionOf(defined)
+	}
 }
 
 // checkReaders refuses a switch to a file that would leave readers behind.

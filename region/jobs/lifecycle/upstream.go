@@ -80,7 +80,7 @@ func (c Call) begin(ctx context.Context, j *plan.Plan, found *findings) error {
 	change := backfill.Change{State: c.o.Router.State(0), Job: j, Start: j.FirstWindow(j.Start.Resolve(time.Now().UnixMilli()))}
 	change.Starts, change.Silent = c.logStarts(ctx, j, nil)
 	b, err := c.bestBeginning(ctx, change, upstreams)
-	if err != nil && j.SourceMap().Linked() {
+	if err != nil && j.CopiesViews {
 		return err
 	} else if err != nil { // a single file has the whole query, so it needs no copy
 		b = beginning{warnings: []string{"it reads its topics, since no copy of a running view could be planned: " + status.Convert(err).Message()}}
@@ -174,7 +174,7 @@ func (c Call) waysFrom(ctx context.Context, change *backfill.Change, l catalog.L
 		return inputs, nil
 	}
 	switch cleared := c.o.Guard.ReadsRecords(ctx, l.Job); {
-	case !cleared && change.Job.SourceMap().Linked():
+	case !cleared && change.Job.CopiesViews:
 		return nil, status.Errorf(codes.PermissionDenied, "job %s reads the state of job %s, which needs the role reader on that job and on all its topics", change.Job.Name, l.Job)
 	case !cleared:
 		return choose("a copy needs the role reader on job " + l.Job + " and on all its topics")
@@ -182,7 +182,7 @@ func (c Call) waysFrom(ctx context.Context, change *backfill.Change, l catalog.L
 		return choose(change.WhyNoCopy())
 	}
 	// A copy decides the job's shards. A single file, and a job that asks for others, keep theirs if Kafka has all that they need.
-	if !change.Job.SourceMap().Linked() || c.asksForOtherShards(*change) {
+	if !change.Job.CopiesViews || c.asksForOtherShards(*change) {
 		if inputs, err := choose("its topics have all records"); err == nil && !slices.ContainsFunc(inputs, isRejected) {
 			return inputs, nil
 		}

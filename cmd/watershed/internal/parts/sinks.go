@@ -15,7 +15,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit/pulsar"
 	"github.com/watershed-db/watershed/processor/emit/valkey"
 	"github.com/watershed-db/watershed/processor/emit/webhook"
-	"github.com/watershed-db/watershed/processor/sqljob"
+	"github.com/watershed-db/watershed/processor/migrate/retyped"
 	"github.com/watershed-db/watershed/region/base/config"
 )
 
@@ -57,7 +57,8 @@ func (o openers) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 // withDocuments tells the driver of PostgreSQL which texts are JSON. That of MySQL has the server parse any text.
 func withDocuments(ctx context.Context, spec emit.Spec) emit.Spec {
 	if sink, ok := spec.Sinks[0].(sinks.PostgresSink); ok {
-		spec.Documents = sqljob.Documents(context.WithoutCancel(ctx), spec.Stage.Plan, sink.ParsesTexts) // half an answer would change rows
+		types := retyped.Columns(context.WithoutCancel(ctx), spec.Stage.Plan) // half an answer would change rows
+		spec.Documents = spec.Stage.Plan.JSONMembers(types, sink.ParsesTexts)
 	}
 	return spec
 }

@@ -559,7 +559,7 @@ class Dependency(_message.Message):
     STATE_FIELD_NUMBER: _builtins.int
     job: _builtins.str
     state: _builtins.str
-    """current | changed | deleted: what has become of the view. The reader keeps the definition that it was applied with"""
+    """current | changed | deleted | unknown: what has become of the view. The reader keeps the definition that it was applied with"""
     def __init__(
         self,
         *,
