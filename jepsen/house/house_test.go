@@ -124,7 +124,7 @@ var may = map[string][]string{
 	"region/api/border":        {"proto"},
 	"region/api/redact":        {"proto"},
 	"region/shard/cut":         {"processor/plan", "crdt", "crdt/wire", "region/shard/catalog"},
-	"region/flow/consistency":  {"processor/plan", "crdt", "keyspace", "region/base/stall", "region/shard/cut", "region/base/supervisor", "region/shard"},
+	"region/flow/consistency":  {"processor/flush", "region/shard/catalog", "processor/plan", "crdt", "keyspace", "region/base/stall", "region/shard/cut", "region/base/supervisor", "region/shard"},
 	"region/base/backlog":      {},
 	"region/base/backpressure": {"crdt", "keyspace", "region/base/backlog", "region/base/limit"},
 	"region/base/overload":     {},

@@ -21,6 +21,37 @@ func (c *Client) Ends(ctx context.Context, partitions ...log.Partition) (map[log
 	return c.listEnds(ctx, topicsOf(partitions)).of(partitions)
 }
 
+// WrittenEnds returns the log.End.Written of every partition of some topics, also of one that was added a moment ago. It leaves out topics
+// that do not exist, and fails unless all other partitions answer.
+func (c *Client) WrittenEnds(ctx context.Context, topics ...string) (map[log.Partition]int64, error) {
+	ends := map[log.Partition]int64{}
+	if len(topics) == 0 {
+		return ends, nil
+	}
+	described, err := c.lookUp(kadm.WithAuthorizedOps(ctx), topics...) // that option bypasses the client's cache
+	if err != nil || len(described) == 0 {
+		return ends, err
+	}
+	listed, err := c.adm.ListEndOffsets(ctx, described.Names()...)
+	if err != nil {
+		return nil, fmt.Errorf("list ends: %w", err)
+	}
+	for topic, d := range described {
+		if d.Err != nil {
+			return nil, fmt.Errorf("describe topic %s: %w", topic, d.Err)
+		}
+		for index := range d.Partitions {
+			p := log.Partition{Topic: topic, Index: index}
+			end, ok := offsetOf(listed, p)
+			if !ok {
+				return nil, fmt.Errorf("partition %s is new, or its leader does not answer", p)
+			}
+			ends[p] = end
+		}
+	}
+	return ends, nil
+}
+
 func topicsOf(partitions []log.Partition) (topics []string) {
 	for _, p := range partitions {
 		topics = append(topics, p.Topic)

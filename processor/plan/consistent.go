@@ -4,11 +4,27 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 )
 
 // commitDisorder is by how many ms a database's commit times may go back in its log. It reads the clock before it writes a commit.
 const commitDisorder = 100
+
+// CutsAtEnds reports whether the cuts of a consistent job are where its logs end, and wait for no time. Otherwise only times tell which
+// records belong together: those of a database's commits, event times in several topics, or the timestamps of records that were copied.
+func (p *Plan) CutsAtEnds() bool {
+	sources := p.Sources()
+	if slices.ContainsFunc(sources, func(in Input) bool { return in.ByCommit || in.Envelope == Debezium || in.CopyOf != "" }) {
+		return false
+	}
+	return p.GoesByTimestamps() || lists.All(sources, func(in Input) bool { return in.Topic == sources[0].Topic })
+}
+
+// GoesByTimestamps reports whether the times of all the job's records are their logs' timestamps, without a watermark delay.
+func (p *Plan) GoesByTimestamps() bool {
+	return lists.All(p.Sources(), func(in Input) bool { return TimedByLog(&in) && in.Bound == 0 })
+}
 
 // CutDelay returns how far behind its watermark a record of the input may still come in time for its cut.
 func (in *Input) CutDelay() int64 {

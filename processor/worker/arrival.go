@@ -155,5 +155,8 @@ func alignedPause(j *plan.Plan, clock time.Time, pause time.Duration) time.Durat
 
 // awaitsIdleness reports whether the job's rows are final as soon as its sources are known to be read to their ends.
 func (f *feeder) awaitsIdleness() bool {
-	return f.job.Consistent || (f.job.ByArrival() && (f.job.HoldsRows() || f.job.FollowsClock()))
+	if f.job.Consistent { // a cut at the ends asks the logs itself, unless a pipe writes them
+		return !f.job.CutsAtEnds() || len(f.upstream()) > 0
+	}
+	return f.job.ByArrival() && (f.job.HoldsRows() || f.job.FollowsClock())
 }

@@ -99,9 +99,10 @@ func (w *Worker) due(b flush.Batch) (time.Time, flush.Waiter) {
 // batchOf describes a shard's batch to the rule, but for what concerns the whole task.
 func (t *task) batchOf(to *target, now time.Time) flush.Batch {
 	live, replicated := t.live(to), t.f.w.config.Replicated
+	holdsCut := t.f.job.Consistent && !to.keyless // a cut has only the records that all shards have heard of
 	return flush.Batch{
 		Job:     income.Job(t.f.id),
-		Flushed: to.flushed, Ranges: to.ranges, Live: live, News: t.feed.BatchLen(to.shard) > 0 || to.passes || to.idles,
+		Flushed: to.flushed, Ranges: to.ranges, Live: live, News: t.feed.BatchLen(to.shard) > 0 || to.passes || to.idles || holdsCut,
 		Pressing: t.ending != nil || (to.closes && live),
 		Read:     to.read, Watched: t.acts || to.idles || now.Before(to.watched),
 		Followed: to.passes || replicated && (t.writes || now.Before(to.followed)), Replicated: replicated,

@@ -48,6 +48,20 @@ func (g *Generation) BetweenCuts() bool {
 	return g.Plan.Consistent && (g.Result().Cut() == 0 || g.steps.follows != crdt.GenerationID{})
 }
 
+// HasRows reports whether a consistent job has computed a cut that covers its copied state, and so could answer.
+func (g *Generation) HasRows() bool { return g.steps.at() != 0 && g.Result().Fed() }
+
+// CutHas reports whether the first stages of a consistent job have merged the records before some points, but for excused regions.
+func (g *Generation) CutHas(at crdt.Frontier) bool {
+	for s, p := range at {
+		inCut := g.steps.merged && g.steps.cut.Has(s, p.Offset-1, g.newestAt(s, p))
+		if !inCut && g.mayHaveParked(s, p) && !g.Excuses(s.Region) {
+			return false
+		}
+	}
+	return true
+}
+
 // CutTimes returns the times of the shard's last Step.
 func (g *Generation) CutTimes() cut.Times { return g.steps.cut.Times }
 
@@ -131,8 +145,13 @@ func (s *Snapshot) Standing(c *Config, g *Generation) (*cut.Standing, error) {
 	return x, err
 }
 
+// Excuses reports whether the cuts of a consistent job go on without a region, since all or some of its sources are absent.
+func (g *Generation) Excuses(region crdt.RegionID) bool {
+	return g.SendsPartial() && (g.Without(region) || g.AbsentSources(region) > 0)
+}
+
 func (g *Generation) reachedBy(region crdt.RegionID) cut.Origin {
-	o := cut.Origin{Holder: crdt.Source{Region: region}, Reached: crdt.MinTime, Excused: g.Plan.Emit.Partial && g.Without(region)}
+	o := cut.Origin{Holder: crdt.Source{Region: region}, Reached: crdt.MinTime, Excused: g.Excuses(region)}
 	if !g.Declared(region) {
 		return o
 	}

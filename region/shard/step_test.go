@@ -246,3 +246,19 @@ func TestASinksBatchIsPlannedOnlyAtACut(t *testing.T) {
 	x.finish(step)
 	x.do(Applied, plan)
 }
+
+func TestRecordsAreInTheCutOnceTheyAreMergedAlsoBesideLaterOnesOfTheirTime(t *testing.T) {
+	x := newSteppedShard(t)
+	x.arrive("a", timedKey{"k", 10}, timedKey{"k", 10})
+	at := x.generation().Points()
+	x.arrive("a", timedKey{"k", 10})
+	if x.generation().HasRows() {
+		t.Error("it has rows before its first step")
+	}
+	for _, offset := range []int64{1, 2} {
+		x.finish(x.stepAt(offset, 0, 10))
+		if g := x.generation(); g.CutHas(at) != (offset == 2) || !g.HasRows() {
+			t.Errorf("at offset %d: %t, %t", offset, g.CutHas(at), g.HasRows())
+		}
+	}
+}

@@ -16,12 +16,19 @@ const (
 	repeat                  // the step: some shard has yet to merge all of it
 	release                 // the step, which splits no transaction
 	takeStep                // to another cut
+	ask                     // where the logs end
+	chase                   // the ends, which some shard has yet to reach
 )
 
-func (v verdict) proposes() bool { return v != rest && v != await }
+func (v verdict) proposes() bool { return v == repeat || v == release || v == takeStep }
 
-// goal limits a stepper's choice while its job is rescaled, and after a switch.
+// goal is what a stepper knows beside a survey.
 type goal struct {
+	atEnds     bool      // see cutsAtEnds
+	timestamps bool      // see plan.Plan.GoesByTimestamps
+	ends       *cut.Ends // nil, or those for the next cut
+	now        int64     // the clock after the survey
+
 	pauses bool // the Stop is being found: no new cut may pass it
 	stops  bool // at is the last cut
 	at     cut.Cut
@@ -37,7 +44,14 @@ func decide(v cut.Survey, g goal) (verdict, cut.Cut) {
 	open, held := v.Held()
 	switch {
 	case g.follows != crdt.GenerationID{}:
-		if next, ok := v.Latest(); ok && v.Passes(next, g.shown) {
+		if at, ok := v.At(cut.Cut{}); g.atEnds && agreed && ok && v.Passes(at, g.shown) { // the ends may be far
+			return takeStep, at
+		}
+		found, next := g.next(v)
+		switch {
+		case found != takeStep:
+			return found, step
+		case v.Passes(next, g.shown):
 			return takeStep, next
 		}
 		return await, step
@@ -50,15 +64,42 @@ func decide(v cut.Survey, g goal) (verdict, cut.Cut) {
 	case g.stops && agreed && step.Covers(g.at), g.pauses && agreed:
 		return rest, step
 	}
-	next, ok := v.Latest()
-	if g.stops || g.pauses {
-		next, ok = v.At(g.at)
-	}
-	switch {
-	case !ok:
+	switch at, ok := v.At(g.at); {
+	case (g.stops || g.pauses) && !ok:
 		return await, step
-	case agreed && !g.stops && !v.Gains(next, step):
+	case g.stops || g.pauses:
+		return takeStep, at
+	case g.atEnds && !agreed && ok && (v[0].Serves || v[0].Stepping): // the ends may be far, and queries are answered meanwhile
+		return takeStep, at
+	case g.atEnds && agreed && g.ends == nil && !v.HasNews(step):
 		return rest, step
+	}
+	switch found, next := g.next(v); {
+	case found != takeStep:
+		return found, step
+	case agreed && !v.Gains(next, step):
+		return rest, step
+	default:
+		return takeStep, next
+	}
+}
+
+// next returns takeStep and the greatest cut that may be shown, or what has to happen first.
+func (g goal) next(v cut.Survey) (verdict, cut.Cut) {
+	next, ok := v.Latest()
+	switch {
+	case !g.atEnds:
+	case g.ends == nil:
+		return ask, next
+	case !v.Told(*g.ends): // a region's records may still come from a mirror, and then their times say how far they are
+		ok = ok && v.Holder().Reached >= v.Least().Times.Latest()
+	case len(v.Lacks(*g.ends)) > 0:
+		return chase, next
+	default:
+		next, ok = v.AtEnds(*g.ends, g.timestamps, g.now)
+	}
+	if !ok {
+		return await, next
 	}
 	return takeStep, next
 }

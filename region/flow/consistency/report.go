@@ -34,6 +34,7 @@ func (s *Steppers) Due() (list []stall.Observation) {
 		for _, in := range g.Plan.Sources() {
 			o.Pace = max(o.Pace, time.Duration(in.Bound)*time.Millisecond+min(time.Duration(in.IdleAfter)*time.Millisecond, usualIdle))
 		}
+		o.Steps = r.reached
 		o.Cause, o.Fails = r.cause()
 		list = append(list, o)
 	}
@@ -44,6 +45,9 @@ func (s *Steppers) Due() (list []stall.Observation) {
 func (r *report) cause() (cause string, fails bool) {
 	if r.err != nil {
 		return r.err.Error(), true
+	}
+	if len(r.lacking) > 0 {
+		return fmt.Sprintf("it waits for the records of the partition %s up to offset %d", r.lacking[0].Log, r.lacking[0].Offset), false
 	}
 	if open := OpenTransactions(r.survey); open != "" {
 		return "it waits for " + open + ". " + Remedy(r.survey), false

@@ -11,12 +11,14 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/shard/catalog"
 	"github.com/watershed-db/watershed/region/shard/cut"
 )
 
 const (
-	// stepEvery is the least time between the beginnings of two steps. A step costs each edge a round between all shards, however few records it has.
-	stepEvery = 100 * time.Millisecond
+	// stepEvery is the least time between the beginnings of two steps, and stepAloneEvery that of a job on one shard. A step costs each edge
+	// a round between all shards, however few records it has.
+	stepEvery, stepAloneEvery = 100 * time.Millisecond, 50 * time.Millisecond
 	// showFor is for how long all shards show a cut at least, so that watchers get to read it.
 	showFor = 25 * time.Millisecond
 	// The pauses between surveys that find nothing to do.
@@ -36,7 +38,8 @@ type stepper struct {
 	began time.Time // the last step
 	shown time.Time // when a survey first found it shown; zero before
 
-	following goal // after a switch, until all shards have reached it
+	following goal      // after a switch, until all shards have reached it
+	question  *question // nil, unless the next cut is at the ends that it has found
 
 	steps  atomic.Int64 // proposals of steps that all shards have taken
 	report atomic.Pointer[report]
@@ -46,6 +49,8 @@ type stepper struct {
 type report struct {
 	survey  cut.Survey // nil if it has failed
 	verdict verdict
+	lacking catalog.Offsets // the ends that the next cut waits for
+	reached int64           // see cut.Survey.Toward
 	err     error
 }
 
@@ -64,16 +69,18 @@ func (s *stepper) run(ctx context.Context) {
 		case r.err != nil:
 			s.Logger.Debug("no step", "job", s.job, "error", r.err)
 			backoff.Sleep(ctx)
-		case r.verdict.proposes():
+		case r.verdict.proposes(), r.verdict == ask:
 			backoff.Reset()
 		case r.verdict == await:
 			s.awaitOwnShard(ctx)
 			backoff.Sleep(ctx)
-		case isIdle(r.survey) && !st.Stopped(g):
-			s.awaitNews(ctx, r.survey[0])
+		case st.Stopped(g):
+			backoff.Sleep(ctx)
+		case r.verdict == rest && isIdle(r.survey):
+			s.awaitNews(ctx, idleSurveyEvery, r.survey[0])
 			backoff.Reset()
 		default:
-			backoff.Sleep(ctx)
+			s.awaitNews(ctx, backoff.Next(), r.survey[0])
 		}
 	}
 }
@@ -90,23 +97,64 @@ func (s *stepper) try(ctx context.Context, st *shard.State, g *shard.Generation)
 	if err != nil {
 		return report{err: err}
 	}
+	aim.atEnds, aim.timestamps, aim.now = cutsAtEnds(g.Plan, s.Shards.State(0)), g.Plan.GoesByTimestamps(), time.Now().UnixMilli()
+	if s.question != nil {
+		aim.ends = &s.question.Ends
+	}
 	var step cut.Cut
 	r.survey = survey
 	r.verdict, step = decide(survey, aim)
 	if survey.Shown() && s.shown.IsZero() {
 		s.shown = time.Now()
 	}
-	if early := max(time.Until(s.began.Add(stepEvery)), time.Until(s.shown.Add(showFor))); r.verdict == takeStep && early > 0 {
+	if early := s.tooEarly(g, r.verdict); early > 0 {
 		clock.Sleep(ctx, early) // the next survey finds a later cut
-		return r
+		if r.verdict == takeStep {
+			return r
+		}
 	}
+	if r.verdict == ask || (r.verdict == takeStep && s.question == nil) {
+		s.began = time.Now()
+	}
+	switch {
+	case r.verdict == ask:
+		r.err = s.ask(ctx, st, g, survey)
+		return r
+	case r.verdict == chase:
+		r.lacking, r.reached = survey.Lacks(*aim.ends), survey.Toward(*aim.ends)
+		r.err = s.chase(ctx, st, g, survey)
+		return r
+	case r.verdict == takeStep && !aim.atEnds && !aim.stops && !aim.pauses:
+		// No time waits for a partition that the shards don't know. One that is added after this question has no record for this cut.
+		ends, err := s.askEnds(ctx, st, survey)
+		r.lacking, r.err = survey.Unknown(ends), err
+		if err != nil || len(r.lacking) > 0 {
+			r.verdict = await
+		}
+	}
+	s.question = nil
 	if r.verdict == takeStep {
-		s.began, s.shown = time.Now(), time.Time{}
+		s.shown = time.Time{}
 	}
 	if r.verdict.proposes() {
 		r.err = s.propose(ctx, g, survey, &shard.Step{Generation: s.generation, Cut: step, Whole: r.verdict == release, Follows: aim.follows})
 	}
 	return r
+}
+
+// tooEarly returns how long a verdict has to wait. The question about its ends is the beginning of a step.
+func (s *stepper) tooEarly(g *shard.Generation, v verdict) time.Duration {
+	next := s.began.Add(stepEvery)
+	if g.Shards.Count == 1 {
+		next = s.began.Add(stepAloneEvery)
+	}
+	if v != ask && v != takeStep {
+		return 0
+	}
+	if v == takeStep && s.question != nil {
+		next = time.Time{}
+	}
+	return max(time.Until(next), time.Until(s.shown.Add(showFor)))
 }
 
 func (s *stepper) goalOf(ctx context.Context, st *shard.State, g *shard.Generation, v cut.Survey) (x goal, err error) {
@@ -177,9 +225,9 @@ func (s *stepper) awaitOwnShard(ctx context.Context) {
 	s.awaitChange(ctx, lastPause, func(_ *shard.State, g *shard.Generation) bool { return g.ShownCut() != 0 })
 }
 
-// awaitNews waits until the shard has more to offer than in a survey.
-func (s *stepper) awaitNews(ctx context.Context, surveyed *cut.Standing) {
-	s.awaitChange(ctx, idleSurveyEvery, func(st *shard.State, g *shard.Generation) bool {
+// awaitNews waits until the shard has more to offer than in a survey, or for some time.
+func (s *stepper) awaitNews(ctx context.Context, most time.Duration, surveyed *cut.Standing) {
+	s.awaitChange(ctx, most, func(st *shard.State, g *shard.Generation) bool {
 		own := st.Standing(s.Replica.Config(), g)
 		return st.Stopped(g) || own.Shown != surveyed.Shown || own.Serves != surveyed.Serves || offered(own) != offered(surveyed)
 	})

@@ -13,6 +13,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/flush"
 	"github.com/watershed-db/watershed/region/base/supervisor"
 	"github.com/watershed-db/watershed/region/shard"
 	"github.com/watershed-db/watershed/region/shard/cut"
@@ -28,6 +29,7 @@ type Replica interface {
 
 // Shards reaches the leaders of the region's shards; *router.Router is one.
 type Shards interface {
+	State(id keyspace.ShardID) *shard.State
 	Propose(ctx context.Context, id keyspace.ShardID, c shard.Command) (shard.Result, error)
 	// Standing returns nil while the shard lacks the generation, or waits for a copy of its state.
 	Standing(ctx context.Context, id keyspace.ShardID, generation crdt.GenerationID) (*cut.Standing, error)
@@ -37,6 +39,10 @@ type Shards interface {
 type Config struct {
 	Replica Replica
 	Shards  Shards
+	// Ends asks a region where its logs in some topics end, as coordinator.Coordinator.Ends does.
+	Ends func(ctx context.Context, region crdt.RegionID, topics []string) (map[crdt.Source]int64, error)
+	// Demand passes one on to the region's workers.
+	Demand  func(context.Context, flush.Demand)
 	Logger  hclog.Logger
 	Metrics *Metrics // nil: nothing is shown
 }

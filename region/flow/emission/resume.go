@@ -159,6 +159,9 @@ func (r *runner) resumeRepairing(ctx context.Context, st *shard.State, g *shard.
 	if ask.Causes.Has(outbox.OldState) && last != nil && r.replay.goesOn(recordsRead(g), last.Read, feedGrace(g), r.e.now()) {
 		return errReplaying
 	}
+	if ask.Causes.Has(outbox.OldState) && last != nil && r.replay.awaitsCut(g.Generation) {
+		return errReplaying
+	}
 	if read := recordsRead(g); e.unsure(g) && read < e.legacy.read() && r.replay.goesOn(read, e.legacy.read(), 0, r.e.now()) {
 		return errReplaying
 	}
@@ -272,7 +275,19 @@ func feedGrace(g *shard.OutletView) time.Duration {
 type replay struct {
 	read         uint64
 	began, moved time.Time
-	reached      time.Time // the goal; zero before
+	reached      time.Time     // the goal; zero before
+	points       crdt.Frontier // of a consistent job, when it had read the records again; nil before
+}
+
+// awaitsCut follows goesOn. It reports whether records that were read again still wait for a cut.
+func (p *replay) awaitsCut(g *shard.Generation) bool {
+	if !g.Plan.Consistent {
+		return false
+	}
+	if p.points == nil {
+		p.points = g.Points()
+	}
+	return !g.CutHas(p.points)
 }
 
 // goesOn takes the records that the shard has read and those that the sink reflects, and reports whether to wait.

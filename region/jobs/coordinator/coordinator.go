@@ -81,6 +81,7 @@ const proposeWithin = 3 * time.Second
 type Coordinator struct {
 	o        Options
 	topics   topics
+	tails    tails
 	warnings warningLog
 	ticker   ticker
 	remote   remoteSet  // used by Run only

@@ -6,35 +6,61 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
-// Ends asks where the region's logs in some topics end now. A source has all records of its log once its point has reached that
-// offset. A topic that does not exist has no logs, and a log that has stopped is left out. Any node can ask.
+// Ends asks where the region's logs in some topics end now, with their open transactions. A source has all records of its log once its
+// point has reached that offset. If markers follow the last record, only a later answer has an offset that a point can reach.
+// A topic that does not exist has no logs, and a log that has stopped is left out. Any node can ask.
 func (c *Coordinator) Ends(ctx context.Context, topics []string) (map[crdt.Source]int64, error) {
+	written, err := c.writtenEnds(ctx, topics)
+	if err != nil {
+		return nil, fmt.Errorf("fetch the end offsets of %s: %w", strings.Join(topics, ", "), err)
+	}
 	reg, empty := c.catalog(), emptyRanges(c.o.Shards.State(0))
 	ends := map[crdt.Source]int64{}
-	for _, topic := range topics {
-		spans, err := c.ends(ctx, topic)
-		if err != nil && !errors.Is(err, log.ErrUnknownTopic) {
-			return nil, fmt.Errorf("fetch the end offsets of topic %s: %w", topic, err)
-		}
-		for p, span := range spans {
-			own := crdt.Source{Region: c.o.Region, Topic: topic, Partition: p.Index}
-			for reg.Seal(own) != nil {
-				own.Incarnation++
-			}
-			ends[own] = span.End
-			if i, ok := slices.BinarySearchFunc(empty, own, compareEmptyRange); ok && empty[i].to >= span.End {
-				ends[own] = min(span.End, empty[i].from) // no point goes past the markers after the last record
-			}
+	for p, end := range c.beforeMarkers(ctx, written) {
+		own := c.currentLog(p)
+		ends[own] = end
+		if i, ok := slices.BinarySearchFunc(empty, own, compareEmptyRange); ok && empty[i].to >= written[p] {
+			ends[own] = min(end, empty[i].from)
 		}
 	}
 	for stopped := range stoppedLogs(reg) {
 		delete(ends, stopped)
+	}
+	return ends, nil
+}
+
+// currentLog returns the incarnation of a partition that is not sealed.
+func (c *Coordinator) currentLog(p log.Partition) crdt.Source {
+	own := crdt.Source{Region: c.o.Region, Topic: p.Topic, Partition: p.Index}
+	for c.catalog().Seal(own) != nil {
+		own.Incarnation++
+	}
+	return own
+}
+
+// writtenEnds is Growing.WrittenEnds for any log.
+func (c *Coordinator) writtenEnds(ctx context.Context, topics []string) (map[log.Partition]int64, error) {
+	if logs, ok := c.o.Logs.(Growing); ok {
+		if ends, err := logs.WrittenEnds(ctx, topics...); !errors.Is(err, errors.ErrUnsupported) {
+			return ends, err
+		}
+	}
+	ends := map[log.Partition]int64{}
+	for _, topic := range topics {
+		spans, err := c.ends(ctx, topic)
+		if err != nil && !errors.Is(err, log.ErrUnknownTopic) {
+			return nil, err
+		}
+		for p, span := range spans {
+			ends[p] = span.End
+		}
 	}
 	return ends, nil
 }

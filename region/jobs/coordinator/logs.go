@@ -30,6 +30,13 @@ type Archived interface {
 	Archives(ctx context.Context, topic string) bool
 }
 
+// Growing is what Logs offer that can tell the ends of several topics at once.
+type Growing interface {
+	// WrittenEnds returns the log.End.Written of every partition that the topics have at this moment. It leaves out topics that do not
+	// exist, and may fail with errors.ErrUnsupported.
+	WrittenEnds(ctx context.Context, topics ...string) (map[log.Partition]int64, error)
+}
+
 // ReadOnly is what Logs offer that may take no records from jobs.
 type ReadOnly interface {
 	// ReadOnly returns the name of the region's log if it takes none, and otherwise "".

@@ -93,14 +93,20 @@ func withInherited(regions []string, id crdt.GenerationID, states []*shard.State
 }
 
 // stagesFollow reports whether a generation's last stage, in this node's replicas, has closed the windows that the serving one had closed
-// in earlier states, as far as its first stage allows.
+// in earlier states, as far as its first stage allows. A consistent generation must have computed a cut, or the job would stop answering.
 func stagesFollow(id, serving crdt.GenerationID, now, earlier []*shard.State) bool {
 	for i, st := range now {
 		if st == nil || earlier[i] == nil {
 			continue
 		}
 		g, served := st.Generation(id), earlier[i].Generation(serving).Result()
-		if g == nil || served == nil || g.Stages() == 1 || g.Keyless {
+		if g == nil || served == nil || g.Keyless {
+			continue
+		}
+		if g.Plan.Consistent && !g.HasRows() {
+			return false
+		}
+		if g.Plan.Consistent || g.Stages() == 1 { // the watermarks of a consistent job mean nothing
 			continue
 		}
 		if g.Queried() && !g.Result().ForQueries().Fed() {

@@ -196,8 +196,11 @@ func (v Survey) Latest() (latest Cut, ok bool) {
 		latest.Times = latest.Times.Max(s.Step.Times) // a record that comes after its time joins the next cut
 	}
 	common := min(v.Holder().Reached, v.newest())
+	latest.Times = v.timesAt(common, latest.Times)
 	for _, o := range v.origins() {
-		latest.Times = latest.Times.Max(Times{{o.Holder.Region, min(o.Reached, common)}})
+		if region := o.Holder.Region; o.Excused { // its time may never reach a copy of its records
+			latest.Times = latest.Times.Max(Times{{region, v.Least().Times.Of(region)}})
+		}
 	}
 	latest.Offsets = v.offsets()
 	return latest, v.fits(latest)

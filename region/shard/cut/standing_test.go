@@ -80,3 +80,21 @@ func FuzzDecodeStanding(f *testing.F) {
 		}
 	})
 }
+
+func TestACopyOfAnExcusedRegionIsShownAlthoughItsTimeStays(t *testing.T) {
+	s := standing(offsets(9, 4), times(90, 50))
+	s.Needs, s.Origins[1].Excused = Cut{offsets(8, 4), times(80, 70)}, true
+	if got, ok := (Survey{s}).Latest(); !ok || !reflect.DeepEqual(got.Times, times(90, 70)) {
+		t.Errorf("by time: %+v, %t", got, ok)
+	}
+	ends := Ends{Offsets: offsets(9, 0)[:1], Asked: 2000, Answered: 2000}
+	if got, ok := (Survey{s}).AtEnds(ends, true, 2000); !ok || !(Survey{s}).Told(ends) || !reflect.DeepEqual(got, Cut{offsets(9, 4), times(1000, 70)}) {
+		t.Errorf("at the ends: %+v, %t", got, ok)
+	}
+}
+
+func TestARegionThatTellsNoEndsIsWaitedFor(t *testing.T) {
+	if (Survey{standing(offsets(9, 4), times(90, 50))}).Told(Ends{Offsets: offsets(9, 0)[:1]}) {
+		t.Error("the west is left out")
+	}
+}

@@ -302,6 +302,18 @@ func (k *cluster) Ends(ctx context.Context, partitions ...log.Partition) (map[lo
 	return own.Ends(ctx, partitions...)
 }
 
+// WrittenEnds implements coordinator.Growing.
+func (k *cluster) WrittenEnds(ctx context.Context, topics ...string) (map[log.Partition]int64, error) {
+	if k.pulsar != nil {
+		return nil, errors.ErrUnsupported
+	}
+	client, err := k.asKafka()
+	if err != nil {
+		return nil, err
+	}
+	return client.WrittenEnds(ctx, topics...)
+}
+
 // UnarchivedSpans implements coordinator.Archived.
 func (k *cluster) UnarchivedSpans(ctx context.Context, topic string) (map[log.Partition]log.Span, error) {
 	client, err := k.now()

@@ -1,0 +1,139 @@
+package consistency
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/flush"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/cut"
+)
+
+// The pauses between the questions about ends that the shards don't reach.
+const firstRecheck, lastRecheck = 30 * time.Millisecond, time.Second
+
+// question is the one whose answer the next cut is made of.
+type question struct {
+	cut.Ends
+	recheckAt time.Time
+	recheck   clock.Backoff
+}
+
+// cutsAtEnds is plan.Plan.CutsAtEnds for a job in a deployment. A pipe writes its partitions at different paces, so only the
+// timestamps tell the order of its records. first is the state of shard 0.
+func cutsAtEnds(p *plan.Plan, first *shard.State) bool {
+	return p.CutsAtEnds() && !slices.ContainsFunc(first.Generations(), func(g *shard.Generation) bool {
+		return !g.Plan.Needs().Shards && slices.ContainsFunc(p.Sources(), func(in plan.Input) bool {
+			return slices.ContainsFunc(g.Plan.Outputs, func(o plan.Output) bool { return o.Topic == in.Topic })
+		})
+	})
+}
+
+// askEnds asks the regions that a cut waits for where their logs end. It leaves out those that are known to be unreachable.
+func (s *stepper) askEnds(ctx context.Context, st *shard.State, v cut.Survey) (cut.Ends, error) {
+	topics := v.Topics()
+	maps.DeleteFunc(topics, func(region crdt.RegionID, _ []string) bool { return slices.Contains(st.Unreachable, region) })
+
+	// A region that has died does not answer, and must hold the cut no longer than it takes to excuse it.
+	ctx, cancel := context.WithCancel(ctx)
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer cancel()
+	watching.Go(func() {
+		defer cancel()
+		s.awaitChange(ctx, callWithin, func(st *shard.State, g *shard.Generation) bool {
+			return slices.ContainsFunc(lists.SortedKeys(topics), func(region crdt.RegionID) bool {
+				return g.Excuses(region) || slices.Contains(st.Unreachable, region)
+			})
+		})
+	})
+
+	ends := cut.Ends{Least: v.Least(), Asked: time.Now().UnixMilli()}
+	var mu sync.Mutex
+	var asking errgroup.Group
+	for region, names := range topics {
+		asking.Go(func() error {
+			told, err := s.Ends(ctx, region, names)
+			if err != nil {
+				return fmt.Errorf("region %s does not say where its partitions end: %w", region, err)
+			}
+			var offsets catalog.Offsets
+			for log, offset := range told {
+				offsets = append(offsets, catalog.LogOffset{Log: log, Offset: offset})
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			ends.Offsets = ends.Offsets.Max(offsets)
+			return nil
+		})
+	}
+	err := asking.Wait()
+	ends.Answered = time.Now().UnixMilli()
+	return ends, err
+}
+
+// ask finds the ends for the next cut.
+func (s *stepper) ask(ctx context.Context, st *shard.State, g *shard.Generation, v cut.Survey) error {
+	s.question = nil
+	if _, agreed := v.Agreed(); !agreed && st.Paused(g) { // it reaches no end, so only times can give its copied state a cut
+		s.question = &question{}
+		return nil
+	}
+	ends, err := s.askEnds(ctx, st, v)
+	if err != nil {
+		return err
+	}
+	q := &question{Ends: ends, recheck: clock.Backoff{First: firstRecheck, Last: lastRecheck}}
+	q.recheckAt = time.Now().Add(q.recheck.Next())
+	s.question = q
+	s.demand(ctx, g, v)
+	return nil
+}
+
+// chase helps the shards to the ends that they lack. No point passes the markers after a log's last record, and a region finds those
+// only when it is asked again.
+func (s *stepper) chase(ctx context.Context, st *shard.State, g *shard.Generation, v cut.Survey) error {
+	q := s.question
+	if time.Now().Before(q.recheckAt) {
+		return nil
+	}
+	s.demand(ctx, g, v)
+	later, err := s.askEnds(ctx, st, v)
+	q.recheckAt = time.Now().Add(q.recheck.Next())
+	if err != nil {
+		return err
+	}
+	q.Ends = q.Lower(later.Offsets)
+	if !v.Told(later) { // a log has stopped, was sealed, or can't be reached
+		s.question = nil
+	}
+	return nil
+}
+
+// demand has this region's workers flush the records before the ends at once.
+func (s *stepper) demand(ctx context.Context, g *shard.Generation, v cut.Survey) {
+	lacking := v.Lacks(s.question.Ends)
+	for i, id := range g.Shards.IDs() {
+		below := flush.Offsets{}
+		for st := range g.Sources(s.Replica.Config().Self) {
+			has, _ := v[i].Offsets.Of(st.Source)
+			if end, ok := lacking.Of(st.Source); ok && has < end {
+				below[st.Source] = end
+			}
+		}
+		if len(below) > 0 {
+			s.Demand(ctx, flush.Demand{Generation: s.generation, Shard: int(id), Below: below})
+		}
+	}
+}

@@ -1,0 +1,153 @@
+package cut
+
+import (
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+)
+
+// Ends is where a job's logs have ended at one moment. A record that was sent after another one was acknowledged is not before its end
+// unless that one is too, whatever their timestamps say. So the ends are a cut.
+type Ends struct {
+	// Offsets are those of the regions that were asked. They include partitions that the shards don't know yet.
+	Offsets catalog.Offsets
+	// Asked and Answered are the asker's clock before and after the question.
+	Asked, Answered int64
+	// Least is what the shards had merged before the question. Only a log that was truncated ends below it.
+	Least Cut
+}
+
+// Lower returns the ends as a later answer corrects them. A log that ended with an open transaction may now be known to have no record there.
+func (e Ends) Lower(later catalog.Offsets) Ends {
+	e.Offsets = lists.Map(e.Offsets, func(at catalog.LogOffset) catalog.LogOffset {
+		if offset, ok := later.Of(at.Log); ok {
+			at.Offset = min(at.Offset, offset)
+		}
+		return at
+	})
+	return e
+}
+
+// Topics returns those that the next cut has to ask each region about. It leaves out the excused ones.
+func (v Survey) Topics() map[crdt.RegionID][]string {
+	topics := map[crdt.RegionID][]string{}
+	for _, at := range v[0].Offsets {
+		if region := at.Log.Region; v.awaits(region) && !slices.Contains(topics[region], at.Log.Topic) {
+			topics[region] = append(topics[region], at.Log.Topic)
+		}
+	}
+	return topics
+}
+
+// awaits reports whether a cut must have what a region's logs have.
+func (v Survey) awaits(region crdt.RegionID) bool {
+	return slices.ContainsFunc(v[0].Origins, func(o Origin) bool { return o.Holder.Region == region && !o.Excused && o.Reached != crdt.MaxTime })
+}
+
+// Least returns what every later cut must cover.
+func (v Survey) Least() (least Cut) {
+	for _, s := range v {
+		least = least.Max(s.Step).Max(s.Needs)
+	}
+	return least
+}
+
+// HasNews reports whether a cut at the ends could differ from a step.
+func (v Survey) HasNews(step Cut) bool {
+	for _, s := range v {
+		if slices.ContainsFunc(s.Oldest, func(x Time) bool { return v.awaits(x.Origin) }) {
+			return true
+		}
+	}
+	return v.Gains(Cut{v.offsets(), v.timesAt(v.newest(), step.Times)}, step)
+}
+
+// Told reports whether the ends are those of all logs that a cut waits for. A region tells none of a log that has stopped or is gone.
+func (v Survey) Told(e Ends) bool {
+	for _, o := range v.origins() {
+		if o.Holder.Topic == "" && v.awaits(o.Holder.Region) { // it has yet to declare its sources
+			return false
+		}
+	}
+	return lists.All(v[0].Offsets, func(at catalog.LogOffset) bool {
+		next := at.Log
+		next.Incarnation++
+		_, superseded := v[0].Offsets.Of(next)
+		_, told := e.Offsets.Of(at.Log)
+		return told || superseded || !v.awaits(at.Log.Region)
+	})
+}
+
+// written returns the ends of the logs that a cut waits for, if they have any records.
+func (v Survey) written(e Ends) catalog.Offsets {
+	return lists.Filter(e.Offsets, func(end catalog.LogOffset) bool { return end.Offset > 0 && v.awaits(end.Log.Region) })
+}
+
+// Unknown returns the ends of the partitions that have records, and that some shard has not heard of.
+func (v Survey) Unknown(e Ends) catalog.Offsets {
+	common := v.offsets()
+	return lists.Filter(v.written(e), func(end catalog.LogOffset) bool {
+		_, known := common.Of(end.Log)
+		return !known
+	})
+}
+
+// Lacks returns the ends that some shard has to reach before they are a cut. Every prefix of a single log is one.
+func (v Survey) Lacks(e Ends) catalog.Offsets {
+	written, common := v.written(e), v.offsets()
+	if len(written) == 1 {
+		return v.Unknown(e)
+	}
+	return lists.Filter(written, func(end catalog.LogOffset) bool {
+		offset, known := common.Of(end.Log)
+		return !known || offset < end.Offset
+	})
+}
+
+// Toward returns a number that rises while the shards read a backlog before some ends.
+func (v Survey) Toward(e Ends) (sum int64) {
+	for _, has := range v.offsets() {
+		end, _ := e.Offsets.Of(has.Log)
+		sum += min(has.Offset, end)
+	}
+	return sum
+}
+
+// AtEnds returns the cut at some ends, of which the survey Lacks none. It is not ok if a shard has merged more since the question.
+//
+// Brokers don't answer at the same instant. If the records' times are timestamps, those order the records that were written during the
+// question: the cut leaves out the ones that were sent after it began. now is the clock after the survey.
+func (v Survey) AtEnds(e Ends, timestamps bool, now int64) (at Cut, ok bool) {
+	latestRight := e.Answered // a timestamp that a record of the shards can have
+	for _, has := range v.offsets() {
+		if end, told := e.Offsets.Of(has.Log); told && v.awaits(has.Log.Region) {
+			least, _ := e.Least.Offsets.Of(has.Log)
+			has.Offset = min(has.Offset, max(end, least))
+		}
+		at.Offsets = append(at.Offsets, has)
+	}
+	if slices.ContainsFunc(v, func(s *Standing) bool { return !at.Covers(Cut{Offsets: s.Offsets}) }) {
+		latestRight = now
+	}
+	least := v.Least().Times
+	time := max(v.newest(), least.Latest())
+	if timestamps && time <= latestRight && len(v.written(e)) > 1 {
+		time = min(time, e.Asked-1)
+	}
+	at.Times = v.timesAt(time, least)
+	return at, least.Latest() <= time && v.fits(at)
+}
+
+// timesAt gives all origins one time, and no earlier ones than least. An excused origin goes only as far as all its partitions have come.
+func (v Survey) timesAt(time int64, least Times) Times {
+	for _, o := range v.origins() {
+		at := time
+		if o.Excused {
+			at = min(at, o.Reached)
+		}
+		least = least.Max(Times{{o.Holder.Region, at}})
+	}
+	return least
+}
