@@ -87,7 +87,7 @@ steps:
     paths: [processor/inherit, region/jobs/backfill, processor/sqljob/project, processor/topicscan, region/api/ddl, examples/marketplace, processor/job, processor/plan, processor/worker, region/jobs/coordinator, region/jobs/switching, region/flow/feeding, region/wan/upkeep]
   - name: e2e-sinks
     seconds: 200
-    e2e: [chained, compaction, cutover, flat, future, health, jointtl, once, openwindows, outage, restated, selected, sharedsinks, sinktargets, sinkwriters, stagedsinks, targets, valkey]
+    e2e: [appends, chained, compaction, cutover, flat, future, health, jointtl, once, openwindows, outage, restated, selected, sharedsinks, sinktargets, sinkwriters, stagedsinks, targets, valkey]
     paths: [internal/sinks, processor/emit, processor/encode, region/flow/emission, region/flow/repair, region/wan/absence, region/wan/stepdown, region/wan/autoflip, region/wan/freshness]
   - name: e2e-mysql
     seconds: 120

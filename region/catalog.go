@@ -2,6 +2,9 @@ package region
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"strings"
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
@@ -58,17 +61,20 @@ func (n *Node) compareCatalogAtStart(ctx context.Context) {
 }
 
 // compareCatalog waits until this node has the catalog changes of the regions that respond, and says so if that is slow or fails.
-func (n *Node) compareCatalog(ctx context.Context) {
+// It returns the regions that may have further changes.
+func (n *Node) compareCatalog(ctx context.Context) (unknown []string) {
 	waiting, cancel := context.WithTimeout(ctx, recentWithin)
 	defer cancel()
 	slow := time.AfterFunc(timing.Unreachable, func() {
 		n.o.Logger.Info("rows wait until this region has the changes of the catalog that other regions have", "at most", recentWithin)
 	})
 	defer slow.Stop()
-	if ahead := n.server.Workflows.AwaitRecentCatalog(waiting); len(ahead) > 0 && ctx.Err() == nil {
+	ahead, silent := n.server.Workflows.AwaitRecentCatalog(waiting)
+	if len(ahead) > 0 && ctx.Err() == nil {
 		n.o.Logger.Warn("changes of the catalog do not reach this region, so rows are written by its own catalog. "+
 			"Check the connections from the region that owns shard 0", "regions that have them", ahead)
 	}
+	return append(ahead, silent...)
 }
 
 // awaitRecentCatalog returns when the comparison at the start has ended, and a shard follows its result. It returns false if ctx ends first.
@@ -81,19 +87,27 @@ func (n *Node) awaitRecentCatalog(ctx context.Context, r *replica.Replica) bool 
 }
 
 // compareCatalogAgain implements emission.Config.AwaitCatalog. The other regions may have been silent at the start.
-func (n *Node) compareCatalogAgain(ctx context.Context, r *replica.Replica) {
-	n.compareCatalog(ctx)
-	n.awaitTold(ctx, r, time.Now().Add(toldWithin))
+func (n *Node) compareCatalogAgain(ctx context.Context, r *replica.Replica) error {
+	unknown := n.compareCatalog(ctx)
+	told := n.awaitTold(ctx, r, time.Now().Add(toldWithin))
+	switch {
+	case len(unknown) > 0:
+		return fmt.Errorf("it has yet to get the catalog of %s. If a region is lost for good, run `watershed region remove`", strings.Join(unknown, ", "))
+	case !told:
+		return errors.New("the shard has yet to be told of the catalog's changes")
+	}
+	return nil
 }
 
-// awaitTold waits until a shard follows this node's catalog, but not beyond a time.
-func (n *Node) awaitTold(ctx context.Context, r *replica.Replica, until time.Time) {
+// awaitTold waits until a shard follows this node's catalog, but not beyond a time. It reports whether the shard does.
+func (n *Node) awaitTold(ctx context.Context, r *replica.Replica, until time.Time) bool {
 	ctx, cancel := context.WithDeadline(ctx, until)
 	defer cancel()
 	for range clock.Rounds(ctx, 10*time.Millisecond) {
 		reg := n.env.Router.State(0).Catalog()
 		if coordinator.Settled(reg, []*shard.State{r.State()}) == reg.Position() {
-			return
+			return true
 		}
 	}
+	return false
 }

@@ -39,7 +39,7 @@ func (n *Node) newEmission(r *replica.Replica, p *peer.Shard) *emission.Emission
 		AllJobs:  func() *shard.State { return n.env.Router.State(0) },
 		AskOwner: n.server.AskOwner, Beginning: n.beginning, Pacer: n.env.Pacer, Gate: n.gate, Transactions: n.transactions,
 		BatchMemory: n.batchMemory, CalendarMemory: n.caches,
-		AwaitCatalog: func(ctx context.Context) { n.compareCatalogAgain(ctx, r) },
+		AwaitCatalog: func(ctx context.Context) error { return n.compareCatalogAgain(ctx, r) },
 		AwaitRegion:  n.server.AwaitRegion, SinkMemory: n.bufferMemory, Logger: n.o.Logger, Metrics: n.emissionMetrics, Meter: n.env.Meter})
 }
 

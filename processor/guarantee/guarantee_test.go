@@ -73,7 +73,7 @@ func TestEachSinkIsCoveredOrToldWhyNot(t *testing.T) {
 		"appends beside upserts":     {windows, "", appends + ";" + topic, "covered;wait", "from another view"},
 		"a topic of the owner":       {totals, owner, topic + ";" + table, "from form;covered", "kafka.from = 'every-region'"},
 		"appended corrections":       {windows, "", appends + ", kafka.corrections = 'append';" + table, "corrections;covered", "reject"},
-		"partial appends":            {windows, partial, appends, "corrections partial", "kafka.unreachable = 'wait'"},
+		"partial appends":            {windows, partial, appends, "partial", "kafka.unreachable = 'wait'"},
 		"partial appends as advised": {windows, partial, appends + ", kafka.unreachable = 'wait'", "covered", ""},
 		"appended totals":            {totals, "", appends, "form", "kafka.form = 'upsert'"},
 		"the form rows":              {filter, "", topic + ", kafka.form = 'rows'", "form", "kafka.form = 'append'"},

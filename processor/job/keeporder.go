@@ -23,11 +23,7 @@ func (p *parser) keepOrder(m strict.Pair) {
 		p.Fail(m.Key, "a last stage that selects these rows", "%s can't move the records of a table, or of a source with unique", plan.KeepOrder)
 		return
 	}
-	members := j.Key
-	if j.selects != nil {
-		members = members[:len(members)-1]
-	}
-	names := slices.Concat(lists.Map(j.valueNames(), j.Plan.Outward.Written.NameOf), members)
+	names := j.columnNames()
 	readsTopics := slices.ContainsFunc(j.Inputs, func(in plan.Input) bool { return !in.Staged })
 	expected := "a list of selected values: " + strings.Join(names, ", ")
 	j.Order = new(plan.KeptOrder)
@@ -35,7 +31,7 @@ func (p *parser) keepOrder(m strict.Pair) {
 		name, ok := p.Text(item, plan.KeepOrder, expected)
 		switch i := slices.Index(names, name); {
 		case !ok:
-		case j.selects != nil && len(members) > 0 && readsTopics:
+		case j.selects != nil && len(j.Key) > 1 && readsTopics:
 			p.Fail(item, "[], or rows without a key", "%s names a column, and the key of a topic's rows determines their shards", plan.KeepOrder)
 		case i < 0:
 			p.Fail(item, expected, "%s: unknown name %q%s", plan.KeepOrder, strict.Shorten(name), strict.DidYouMean(name, names))
@@ -43,4 +39,13 @@ func (p *parser) keepOrder(m strict.Pair) {
 			j.Order.By = append(j.Order.By, i)
 		}
 	}
+}
+
+// columnNames returns the names of the stage's values, followed by those of its key's members.
+func (j *draft) columnNames() []string {
+	members := j.Key
+	if j.selects != nil {
+		members = members[:len(members)-1]
+	}
+	return slices.Concat(lists.Map(j.valueNames(), j.Plan.Outward.Written.NameOf), members)
 }

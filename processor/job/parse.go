@@ -91,7 +91,7 @@ func newParser(filename string, src []byte, t terms) *parser {
 
 var rootMembers = []string{"name", "sources", "window", "allowed_lateness", "retention", "ttl", "max_session", "start", "derive", "having", "show", "emit",
 	"side_outputs", "schemas", "scope", "regions", "edition", "parallelism", "fold", "nulls", "stages", "join", "over", "select", "freeze", plan.KeepOrder,
-	"consistent", transactionsMember, transactionsFromMember, typesMember, readsMember, copyViewsMember, viewMember}
+	plan.IdentityMember, "consistent", transactionsMember, transactionsFromMember, typesMember, readsMember, copyViewsMember, viewMember}
 
 func (p *parser) root(root *yaml.Node) {
 	m := p.Fields(root, "the job", slices.Concat(rootMembers, outwardMembers)...)

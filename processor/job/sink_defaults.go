@@ -50,7 +50,10 @@ func (p *parser) withCorrections(item sinkItem) sinkItem {
 	}
 	rows := p.job.Properties
 	early := item.early.Given() && isTrue(item.early.Value)
-	once := !early && rows.SentOnce(p.job.Plan.Emit.Partial && !item.unreachable.Given())
+	once := !early && !rows.Updating
+	if p.job.terms.migrates() && p.job.Plan.Emit.Partial && !item.unreachable.Given() {
+		once = once && rows.Immutable // the release that stored the job has appended the corrections of partial rows
+	}
 	for _, value := range []string{"reject", "append"} {
 		if chosen := item.with("corrections", value); (once || value != "reject") && p.accepts(chosen) {
 			return chosen

@@ -61,7 +61,6 @@ func TestAStoredJobKeepsTheDefaultsThatItBeganWith(t *testing.T) {
 		{minuteJob, "", ", form: upsert" + table, "[every-region upsert][]", "[every-region upsert][]"},
 		{minuteJob, "", ", form: append" + table, "[append wait][wait]", "[append every-region reject wait][]"},
 		{minuteJob, "", ", form: append, early: true", "[append wait]", "[append every-region wait]"},
-		{minuteJob, "unreachable: {partial: 1s},", ", form: append", "[append]", "[append every-region]"},
 		{totalsJob, "", ", form: append", "[append wait]", "[append every-region wait]"},
 		{filterJob, "", "", "[]", "[append every-region reject wait]"},
 		{changeJob, "", "", "[]", "[every-region]"},
@@ -74,6 +73,14 @@ func TestAStoredJobKeepsTheDefaultsThatItBeganWith(t *testing.T) {
 		if earlier.Meaning() != storedAt(t, file, ofEdition).Meaning() || earlier.Autoscales != strings.Contains(file, "edition") || !current.Autoscales {
 			t.Errorf("%s\nhas another meaning or parallelism", file)
 		}
+	}
+}
+
+func TestPartialRowsAreAppendedOnceUnlessAStoredJobHasAppendedTheirCorrections(t *testing.T) {
+	const file = minuteJob + "emit: {unreachable: {partial: 1s}, sinks: [{kafka: {topic: out, form: append}}]}"
+	got := rulesOf(storedAt(t, file, ofFormat19)) + rulesOf(storedAt(t, file, ofEdition)) + rulesOf(storedAt(t, file, nil))
+	if want := "[append][append every-region][append every-region reject]"; got != want {
+		t.Errorf("the stored jobs and a new one have %s, want %s", got, want)
 	}
 }
 

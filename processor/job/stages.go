@@ -63,6 +63,7 @@ func (p *parser) stages(root *yaml.Node, m map[string]strict.Pair) {
 	if len(p.Errs) == 0 {
 		p.job.Properties = plan.PropertiesOf(p.job.Plan.Stages)[p.job.Number]
 	}
+	p.identity(m[plan.IdentityMember])
 	p.settleExpiries(root)
 	if p.job.Plan.Fold == nil {
 		p.horizons(m)

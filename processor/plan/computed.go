@@ -56,7 +56,7 @@ func (s *Stage) computable() *Computed {
 		return nil
 	}
 	first := p.First()
-	if s.Over() != nil || first.Over() != nil || p.TTL > 0 || p.Consistent || s.GroupsRows() {
+	if s.Over() != nil || first.Over() != nil || p.TTL > 0 || p.Consistent || s.Identity != nil || s.GroupsRows() {
 		return nil
 	}
 	if first.Join() != nil {

@@ -73,6 +73,12 @@ func (p *Plan) NeedsWatermark(outlet string) bool {
 // ByArrival reports whether all the job's events are timed by their arrival.
 func (p *Plan) ByArrival() bool { return p.byArrival }
 
+// DatesGlobalRows reports whether the job's rows are append-only, lie in a global window, and each have a time or a Due.
+func (p *Plan) DatesGlobalRows() bool {
+	last := p.Last()
+	return last.Window.Kind == keyspace.Global && !last.Updating && !last.Immutable && (last.TellsDue || last.TellsTime)
+}
+
 // HoldsRows reports whether an outlet waits for the watermark to pass the times of single rows.
 func (p *Plan) HoldsRows() bool { return p.holdsRows }
 

@@ -50,6 +50,7 @@ func (p *Plan) describe() description {
 	p.Scope.describe(&d)
 	p.describeExpiry(&d)
 	p.describeOrder(&d)
+	p.describeIdentity(&d)
 	p.describeOutward(&d)
 	if p.Last().Body.Needs().Shards {
 		d.inPlace("retention", "%d", p.Retention)

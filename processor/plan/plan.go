@@ -142,6 +142,8 @@ type Stage struct {
 	BySource bool
 	// Order is nil unless the stage is the last one, and its file has keep_order.
 	Order *KeptOrder
+	// Identity is nil unless the stage is the last one, and its file has that member.
+	Identity *Identity
 
 	// What every kind of Body has.
 	Window   keyspace.Window

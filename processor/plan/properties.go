@@ -34,9 +34,6 @@ type Properties struct {
 	CopiesWindows bool
 }
 
-// SentOnce reports whether only a late record can change a row that a sink has got. partial says that the sink gets partial rows.
-func (p Properties) SentOnce(partial bool) bool { return p.Immutable || !(p.Updating || partial) }
-
 // PropertiesOf derives the Properties of each of a job's stages.
 func PropertiesOf(stages []*Stage) []Properties {
 	byArrival := goesByArrival(stages)

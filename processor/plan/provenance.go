@@ -22,7 +22,7 @@ const maxRoutes = 1 << 10
 
 func (s *Stage) provenance() Provenance {
 	join := s.Join()
-	if s.Selection() == nil || s.Window.Kind == keyspace.Global || HasUnique(s.Inputs) || (join != nil && join.Kind != Lookup) {
+	if s.Selection() == nil || s.Identity != nil || s.Window.Kind == keyspace.Global || HasUnique(s.Inputs) || (join != nil && join.Kind != Lookup) {
 		return nil
 	}
 	all := Provenance{}

@@ -14,7 +14,11 @@ func (r *Relay) place(row *rows.Row, rank int) keyspace.ShardID {
 	key, at := r.evaluation.Key, row.Time
 	shardKey := len(key)
 	if r.keeper != nil {
-		key = record.AppendRank(r.appendName(record.Open(key), row), rank)
+		key = record.Open(key)
+		if id := r.keeper.identity; id != nil {
+			key = record.AppendIdentity(key, r.keeper.columnsOf(key[:shardKey], r.evaluation.Args), id.By)
+		}
+		key = record.AppendRank(r.appendName(key, row), rank)
 		if r.keys.ByGroup {
 			key = record.AppendGroup(key, r.keeper.columnsOf(key[:shardKey], r.evaluation.Args), r.keeper.order.By)
 		}

@@ -93,6 +93,7 @@ type Relay struct {
 // rowKeeper is a Relay's extra state if the rows are kept whole.
 type rowKeeper struct {
 	order        *plan.KeptOrder
+	identity     *plan.Identity
 	values, cell []byte       // scratch
 	columns      []crdt.Value // the same
 }
@@ -143,7 +144,7 @@ func New(p *plan.Plan, e plan.Edge, fromShard keyspace.ShardID, shards int) *Rel
 	r := &Relay{evaluator: k, input: in, window: cells.Window.Placer(0), inherits: to.Inherits, from: fromShard, named: to.TakesNames(from, e.Input),
 		added: newBatches(cells.Schema, shards), withdrawn: newBatches(cells.Schema, shards), evaluation: evaluator.Result{Args: make([]crdt.Value, k.Width())}}
 	if k.Keeps() {
-		r.keeper = &rowKeeper{order: to.Order}
+		r.keeper = &rowKeeper{order: to.Order, identity: to.Identity}
 	}
 	r.peak = to.PeakFilterOf(e.Input)
 	r.timed = to.Over() != nil || in.ByEventTime

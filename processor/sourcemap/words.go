@@ -37,7 +37,7 @@ var (
 		"stages": "CREATE VIEW, or WITH before SELECT", "select": "the list of the SELECT", "join.type": "LEFT JOIN or FULL JOIN",
 		"join.on": "ON", "join.range": "a comparison in the join's ON", "join.between": "BETWEEN in the join's ON", "join.lookup": "FOR SYSTEM_TIME AS OF",
 		"over.values": "OVER", "over.order": "ORDER BY after OVER", "over.micros": "TIMESTAMP(6)", "keep_order": "kafka.key among a sink's options",
-		"hide": "the list of the SELECT", "types": "the list of the SELECT", "reads": "FROM", "view": "the name after VIEW",
+		"identity": "ROW_NUMBER() = 1", "hide": "the list of the SELECT", "types": "the list of the SELECT", "reads": "FROM", "view": "the name after VIEW",
 	}
 	PipeSays = map[string]string{
 		"name": "the sink's name", "from": "CREATE SOURCE", "select": "the list of the SELECT", "keep": "the list of the SELECT",
@@ -50,7 +50,7 @@ var (
 var clauses = map[string]string{
 	"where": "WHERE", "having": "HAVING", "join": "JOIN", "join.type": "JOIN", "join.on": "ON", "join.between": "ON",
 	"join.lookup": "FOR SYSTEM_TIME", "out_of_orderness": "WATERMARK", "not_null": "NOT NULL", "table": "PRIMARY KEY",
-	"over.values": "OVER", "over.order": "ORDER BY", "over.micros": "ORDER BY", "keep_order": "kafka.key",
+	"over.values": "OVER", "over.order": "ORDER BY", "over.micros": "ORDER BY", "keep_order": "kafka.key", "identity": "the deduplication",
 	"stage": "FROM", "as": "FROM", "emit.sinks": "CREATE SINK", "to.topic": "kafka.topic", "window.inherited": "window",
 	"$fields": "the source's columns", "key": "the key", "columns": "the source's columns", "select": selectList, "show": selectList,
 	"the order of aggregates": selectList, "the order of derive": selectList, "the order of select": selectList,

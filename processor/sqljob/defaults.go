@@ -230,5 +230,5 @@ func (s *script) suits(f *File) bool {
 	if err != nil || (d.form != "" && !lists.All(s.formless, func(c *sql.CreateSink) bool { return slices.Contains(s.sinks, c) })) {
 		return false
 	}
-	return d.corrections != "reject" || s.emitsOnClose() || p.Last().SentOnce(p.Emit.Partial && !p.DeliveryOf(sinks.KafkaKind).Waits)
+	return d.corrections != "reject" || s.emitsOnClose() || !p.Last().Updating
 }

@@ -36,12 +36,13 @@ func (o fileOrder) equal(other fileOrder) bool {
 // sink could not be changed in place, and a topic would get its rows again after a correction.
 type runningOrder struct {
 	fileOrder
-	stateless bool
+	stateless  bool
+	identified bool // it has a plan.Identity, which is part of those ids too
 }
 
 func orderOf(running *plan.Plan) *runningOrder {
 	last := running.Last()
-	o := &runningOrder{fileOrder{keeps: last.Order != nil, keyed: len(last.Inputs[0].Key) > 0}, last.Stateless}
+	o := &runningOrder{fileOrder{keeps: last.Order != nil, keyed: len(last.Inputs[0].Key) > 0}, last.Stateless, last.Identity != nil}
 	if o.keeps {
 		o.columns = last.OrderedBy()
 	}

@@ -147,6 +147,7 @@ func (s *script) jobFile() (*node, error) {
 	if err := s.sendOnClose(sinks); err != nil {
 		return nil, err
 	}
+	s.writeIdentity(root, last)
 	s.writeTrigger(last)
 	s.followZones()
 	s.fuseDistinct()
@@ -155,7 +156,7 @@ func (s *script) jobFile() (*node, error) {
 	}
 	for _, s := range stages {
 		s.placeByStart()
-		s.node.order("name", "view", "nulls", "reads", "copy_views", "stages", "sources", "join", "over", "window", "select", plan.KeepOrder, "*", "derive", "having", "show", "hide", "types", "emit", "side_outputs")
+		s.node.order("name", "view", "nulls", "reads", "copy_views", "stages", "sources", "join", "over", "window", "select", plan.KeepOrder, plan.IdentityMember, "*", "derive", "having", "show", "hide", "types", "emit", "side_outputs")
 	}
 	return root, nil
 }

@@ -127,6 +127,12 @@ func (a *applier) followTimelines(before *State) {
 			if x.was.Share.ByOffset() || x.share.ByOffset() {
 				e.After = x.firstGain(common)
 			}
+			if x.was.Share.ByTime() || x.share.ByTime() { // one that only loses rows keeps its cursors, since it has others in the window
+				e.After = crdt.MaxTime
+				if x.share.GainsOver(x.was.Share, x.id) {
+					e.After = crdt.MinTime
+				}
+			}
 			if x.fresh() { // the shard may have followed the switch to it before it had the generation
 				e.After = min(e.After, x.share.Skip(crdt.MinTime))
 			}

@@ -64,6 +64,7 @@ func (r *runner) loadAppended(ctx context.Context, g *shard.OutletView) error {
 			}
 			return e.Kind == repair.Version
 		},
+		alias:   func(e *repair.Entry) *repair.Entry { return aliasEntry(g.Spec, e) },
 		warning: "a topic can't be read, so it may get rows twice",
 	})
 	c := r.cursor
@@ -89,7 +90,7 @@ func (w *writer) skipAppended() error {
 		case emit.IsSweep(row):
 		case row.Hidden && row.Change == rows.Corrected:
 			w.cursor.Vanished = max(w.cursor.Vanished, endingBy(row.End))
-			w.vanishing.add(nameOf(row))
+			w.vanishing.add(identityOf(w.g.Spec, row))
 		case !row.Hidden && row.Change == rows.Added && w.doubtful.has(row.End):
 			if err := w.lookUp(row); err != nil {
 				return err
@@ -102,14 +103,14 @@ func (w *writer) skipAppended() error {
 
 // lookUp makes a row that seems new a correction if the topics have it with other values, and else keeps it from those that have it.
 func (w *writer) lookUp(row *rows.Row) error {
-	a, name := w.appended, nameOf(row)
+	a, name := w.appended, identityOf(w.g.Spec, row)
 	if !a.loaded {
 		return errTopicUnread
 	}
 	var has, equal uint64
 	lacks := false
 	for _, t := range a.topics {
-		held, err := t.index.Find(name, repair.Version)
+		held, err := findAppended(t.index, w.g.Spec, row)
 		if err != nil {
 			return err
 		}

@@ -17,7 +17,7 @@ import (
 // deposed leader can fence its successor too, but then fails that check, and writes nothing.
 func (r *runner) claim(ctx context.Context, st *shard.State, g *shard.OutletView) error {
 	if r.foundNewer && r.e.c.AwaitCatalog != nil {
-		r.e.c.AwaitCatalog(ctx)
+		_ = r.e.c.AwaitCatalog(ctx) // a silent region must not keep the epoch from being raised
 		r.foundNewer = false
 		return errRenewed // the generation may have been replaced
 	}
@@ -66,6 +66,9 @@ func (r *runner) resume(ctx context.Context, st *shard.State, g *shard.OutletVie
 		return r.raise(ctx, st, g, election.Epoch(c.Epoch), c.Member)
 	}
 	if err != nil {
+		return err
+	}
+	if err := r.awaitForgottenSwitch(ctx, st, g, found); err != nil {
 		return err
 	}
 	last := lastEpoch(found)

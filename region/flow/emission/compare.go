@@ -162,12 +162,12 @@ func (w *writer) lookBack(run []rows.Row) ([]*rows.Row, error) {
 func (w *writer) judge(row, old *rows.Row) (sends bool, err error) {
 	o, d := &w.g.Outbox, w.g.Delivery
 	if w.origin == fromRepair {
-		return true, nil
+		return w.leaveToSiblings(row, nil), nil
 	}
 	if old != nil && w.g.Frozen(old) { // the sink may have an earlier version
 		old = nil
 	}
-	if d.Holds && !w.due(row, old) {
+	if (d.Holds && !w.due(row, old)) || !w.leaveToSiblings(row, old) {
 		return false, nil
 	}
 	switch {

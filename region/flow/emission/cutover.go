@@ -166,12 +166,21 @@ func (s *sinkDiff) spares(n *repair.Name, v repair.Verdict) bool {
 	switch {
 	case s.g.Plan.Freezes(): // or the row has expired
 		return v == repair.Extra
+	case share.ByTime() && s.sink.Once: // a row in the topic does not tell its time
+		return v == repair.Extra
 	case v == repair.Missing || !share.ByOffset():
 		return false
 	case s.appends() && share.Assignment(s.g.ID).Divides(n.End):
 		return v == repair.Extra || s.g.Spec.Stateless || s.g.Outbox.PendingRepair.Causes.Has(outbox.Corrected)
 	}
 	return v == repair.Extra && !share.MayRetract(n.End, n.Key)
+}
+
+// mayHaveOtherNames reports whether the sink may have some of the generation's rows under the names that another one gave them. A
+// generation that appends only recent rows of a global window has taken over none, and could match one with any record of the past.
+func (s *sinkDiff) mayHaveOtherNames() bool {
+	share := s.g.Outbox.Share
+	return s.sink.Once && !s.blind && !s.bySessions() && share != nil && share.Appends(crdt.MinTime, false)
 }
 
 // spares reports whether a sibling's row may be on the sibling's side of a cutover.

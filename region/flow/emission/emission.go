@@ -78,8 +78,9 @@ type Config struct {
 	Tell func(id crdt.GenerationID, why string)
 	// AskOwner has the shard's owner repair an outlet, and returns when it has. It may be nil if there are no other regions.
 	AskOwner func(ctx context.Context, id crdt.GenerationID, outlet string) error
-	// AwaitCatalog returns when the shard follows the catalog of the regions that respond, or after a while. It may be nil.
-	AwaitCatalog func(context.Context)
+	// AwaitCatalog returns when the shard follows the catalog of the regions that respond, or after a while. Its error says why the
+	// shard may still lack changes that another region has. It may be nil.
+	AwaitCatalog func(context.Context) error
 	// AwaitRegion returns when another region has written to its copy of a topic all that this one had at the call. If it is nil,
 	// no keys are restated.
 	AwaitRegion func(ctx context.Context, topic string, region crdt.RegionID) error

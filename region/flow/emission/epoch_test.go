@@ -112,7 +112,10 @@ func TestAfterANewerEpochEachClaimComparesTheCatalogFirst(t *testing.T) {
 	newer := cursor{Epoch: uint64(s.a.State().Epoch()) + 1<<16, Member: s.a.State().Ownership().Incarnation}
 	s.commits = append(s.commits, simCommit{region: s.a.name, by: s.v1.id, cursor: newer.String()})
 	compared := 0
-	s.a.e.c.AwaitCatalog = func(context.Context) { compared++ }
+	s.a.e.c.AwaitCatalog = func(context.Context) error {
+		compared++
+		return nil
+	}
 	r := s.a.runners[s.v1.id]
 	for i, want := range []struct {
 		err      error

@@ -100,7 +100,8 @@ func (r *runner) setWaitReason(err error) {
 	if err == nil && r.waitReason == "" {
 		return
 	}
-	r.failing.Store(reasonOf(err) == "sink" && !errors.Is(err, errReadingTopic) && !errors.Is(err, errReplaying) && !errors.Is(err, errEarlierRows))
+	is := func(wait error) bool { return errors.Is(err, wait) }
+	r.failing.Store(reasonOf(err) == "sink" && !slices.ContainsFunc([]error{errReadingTopic, errReplaying, errEarlierRows, errOutdatedJob}, is))
 	r.e.reasons.set(r.outletID, err)
 	reason := reasonOf(err)
 	r.e.c.Metrics.setHeld(r.job, r.sink, r.waitReason, reason)

@@ -65,7 +65,7 @@ func (s *situation) releases(r outbox.Release) bool {
 	switch {
 	case r == o.Release || o.Full == crdt.MinTime:
 		return false
-	case draining(s.g):
+	case draining(s.g), final < o.Share.AppendsUntil() && r.Final >= o.Share.AppendsUntil(): // others wait to see this Release
 		return true
 	case o.Full < outbox.GlobalEnd && min(outbox.LastEnd(s.g.Spec, r.Final), o.Full) > final:
 		return true

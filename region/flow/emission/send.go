@@ -219,13 +219,14 @@ type writer struct {
 	heldBack *heldBack
 	rebuilds bool // the calendar lacks rows that the batch releases
 	// New rows of the doubtful windows are looked up in appended. vanishing has the rows that the batch finds gone.
-	doubtful  windowsUpTo
-	appended  *appendIndex
-	vanishing *nameSet
-	upserted  *upsertIndex // stands in for a past that is not exact
-	sorts     bool
-	postponed *repair.Sorter // nil, or the rows that wait for writeAll
-	ids       *rowid.Mask    // nil until it is needed
+	doubtful   windowsUpTo
+	appended   *appendIndex
+	vanishing  *nameSet
+	superseded *nameSet     // nil, or the rows that have moved to another name
+	upserted   *upsertIndex // stands in for a past that is not exact
+	sorts      bool
+	postponed  *repair.Sorter // nil, or the rows that wait for writeAll
+	ids        *rowid.Mask    // nil until it is needed
 	*rowBuffer
 	held       batchCharge
 	sent       int
@@ -393,7 +394,7 @@ func (w *writer) put(row rows.Row, retracted bool) error {
 
 // gather adds a copy of a row to the next Write, unless the sinks keep what they have.
 func (w *writer) gather(row rows.Row) error {
-	if w.g.Frozen(&row) {
+	if w.g.Frozen(&row) || (w.g.Outbox.Share.OnlyAppends() && emit.IsSweep(&row)) {
 		return nil
 	}
 	if w.sent == 0 && len(w.rows) == 0 && w.past == nil && !w.sorts {
@@ -415,6 +416,9 @@ func (w *writer) prefetchCursor() {
 // write hands what was gathered to the outlet, unless it has to be sorted first.
 func (w *writer) write() error {
 	err := w.compare()
+	if err == nil {
+		err = w.recognizeMoved()
+	}
 	if err == nil {
 		err = w.skipAppended()
 	}

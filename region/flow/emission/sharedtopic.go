@@ -1,9 +1,14 @@
 package emission
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"math"
+	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/region/shard"
 	"github.com/watershed-db/watershed/region/shard/catalog"
 )
@@ -44,7 +49,34 @@ func (e *evidence) forgotSwitch(st *shard.State, g *shard.OutletView) bool {
 	if e.last == nil || e.last.Lineage == (crdt.GenerationID{}) {
 		return false
 	}
-	return catalog.Earlier(lineageID(st, g), e.last.Lineage) || e.last.Count > g.Outbox.Count
+	return forgotLineage(st, g, e.last) || e.last.Count > g.Outbox.Count
+}
+
+// errOutdatedJob says that a region appends nothing, since its state is from before a change of the job.
+var errOutdatedJob = errors.New("the job has changed since this region's disks or checkpoint were written, so the region appends no rows until it has that change")
+
+// awaitForgottenSwitch keeps a generation from appending by a query that may have been replaced, since no repair can take those rows
+// back. It goes on once the shard has the cursor's Lineage, or every region has shown that the change is lost. A region that is only
+// cut off knows the Lineage of its own cursors, and never waits here.
+func (r *runner) awaitForgottenSwitch(ctx context.Context, st *shard.State, g *shard.OutletView, found []string) error {
+	last, _ := lastCursor(found) // resumePoint has read them
+	appends := slices.ContainsFunc(g.Plan.Emit.SinksOf(r.sink), sinks.Appends)
+	if !appends || !forgotLineage(st, g, last) || r.e.c.AwaitCatalog == nil {
+		return nil
+	}
+	if err := r.e.c.AwaitCatalog(ctx); err != nil {
+		return fmt.Errorf("%w: %w", errOutdatedJob, err)
+	}
+	now := r.e.c.Replica.State()
+	if current := r.in(now); current == nil || lineageID(now, current) != lineageID(st, g) {
+		return errRenewed
+	}
+	return nil
+}
+
+// forgotLineage reports whether a cursor, which may be nil, names a later Lineage than the shard knows.
+func forgotLineage(st *shard.State, g *shard.OutletView, c *cursor) bool {
+	return c != nil && c.Lineage != (crdt.GenerationID{}) && catalog.Earlier(lineageID(st, g), c.Lineage)
 }
 
 // summarizeCursor publishes the cursor for the siblings, and reports whether it must be read or written again first.

@@ -172,6 +172,9 @@ func (s *sinkDiff) mergeDifferences(union *repair.Sorter) error {
 func (s *sinkDiff) runSink(ctx context.Context, place uint32) error {
 	scans := s.r.e.c.Scans
 	s.sink = sinks.TraitsOf(s.g.Plan.Emit.SinksOf(s.r.sink)[place])
+	if s.g.Outbox.Share.OnlyAppends() && !s.sink.Once {
+		return nil
+	}
 	s.lacks = s.g.Outbox.PendingRepair.Lacks() || s.g.Outbox.IsUnfilled(int(place))
 	entries := repair.NewSorter(s.differences.Dir, s.order(), s.r.e.c.SinkMemory)
 	defer entries.Close()
@@ -262,6 +265,10 @@ func (s *sinkDiff) compare(ctx context.Context, entries *repair.Sorter, target e
 	}
 	if c == nil {
 		return errUnfed
+	}
+	if s.mayHaveOtherNames() {
+		c.Renamed = repair.NewRenamed(s.differences.Dir, s.r.e.c.SinkMemory)
+		defer c.Renamed.Close()
 	}
 	err = entries.Drain(func(e *repair.Entry) error { return cmp.Or(ctx.Err(), c.Add(e)) })
 	if err == nil {
@@ -407,7 +414,8 @@ func (s *sinkDiff) entryOf(row *rows.Row, rules *repair.Rules) repair.Entry {
 	// A batch sends a partial row again when it becomes complete, but not to a topic that appends each row once.
 	completes := row.Complete && row.Due > final && !s.sink.Once
 	held := s.g.Delivery.Holds && (row.Due > shown || completes)
-	if end > o.Partial || (row.Complete && end > o.Full) || sentSince || held {
+	siblings := !writesTo(s.g, s.sink, row, false) && !s.fills()
+	if end > o.Partial || (row.Complete && end > o.Full) || sentSince || held || siblings {
 		e.Flags |= repair.Coming
 	}
 	if s.g.Delivery.Holds && row.Due > shown && end <= o.Partial {

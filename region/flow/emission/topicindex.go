@@ -40,6 +40,7 @@ type topicIndex struct {
 type indexRules struct {
 	covers func(sinks.Sink) bool
 	keeps  func(*repair.Entry) bool
+	alias  func(*repair.Entry) *repair.Entry // nil, or returns a second entry for one that is kept, or nil
 	// optional allows giving up on a topic that accepts writes, but fails maxTries reads.
 	optional bool
 	warning  string // for a topic that is left out
@@ -103,7 +104,7 @@ func (r *runner) load(ctx context.Context, g *shard.OutletView, x *topicIndex, r
 		if !rules.covers(sink) {
 			continue
 		}
-		switch topic, err := r.indexTopic(ctx, g, place, rules.keeps); {
+		switch topic, err := r.indexTopic(ctx, g, place, rules); {
 		case err == nil:
 			x.topics = append(x.topics, topic)
 		case errors.Is(err, emit.ErrUnreadable) || x.failures >= maxTries:
@@ -159,8 +160,8 @@ func (r *runner) writeBatch(w *writer, snap *shard.Snapshot) (written bool, err 
 	return false, err
 }
 
-// indexTopic reads a topic. It indexes the entries that keeps accepts.
-func (r *runner) indexTopic(ctx context.Context, g *shard.OutletView, place int, keeps func(*repair.Entry) bool) (indexedTopic, error) {
+// indexTopic reads a topic. It indexes the entries that the rules keep.
+func (r *runner) indexTopic(ctx context.Context, g *shard.OutletView, place int, rules indexRules) (indexedTopic, error) {
 	scans, spec := r.e.c.Scans, r.e.readSpec(g, uint32(place))
 	target, err := scans.Open(ctx, spec)
 	if err != nil {
@@ -169,8 +170,13 @@ func (r *runner) indexTopic(ctx context.Context, g *shard.OutletView, place int,
 	entries := repair.NewSorter(scans.Dir, repair.ByWindow, r.e.c.SinkMemory)
 	defer entries.Close()
 	err = scans.Read(ctx, spec, g.Horizon, func(e *repair.Entry) error {
-		if !keeps(e) {
+		if !rules.keeps(e) {
 			return nil
+		}
+		if rules.alias != nil {
+			if alias := rules.alias(e); alias != nil {
+				return errors.Join(entries.Add(e), entries.Add(alias))
+			}
 		}
 		return entries.Add(e)
 	}, nil)

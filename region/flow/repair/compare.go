@@ -60,6 +60,8 @@ type Comparison struct {
 	Found func(*Name, Verdict) error
 	// Premature, if set, is called with each Undue row of which the target has a version that no batch has just sent.
 	Premature func(*Name)
+	// Renamed, if set, holds all differences back until Flush, and drops those that it explains. It is not for Sessions.
+	Renamed *Renamed
 
 	// Tally counts the rows of each verdict.
 	Tally [Verdicts]uint64
@@ -106,7 +108,7 @@ func (c *Comparison) Add(e *Entry) error {
 	last := len(c.group) - 1
 	same := last >= 0 && e.Kind != Sweep && c.group[last].Equal(&e.Name)
 	if last >= 0 && !same && !(c.Sessions && bytes.Equal(c.group[last].Key, e.Key)) {
-		if err := c.Flush(); err != nil {
+		if err := c.judgeGroup(); err != nil {
 			return err
 		}
 	}
@@ -134,41 +136,64 @@ func (c *Comparison) Add(e *Entry) error {
 
 // Flush judges what was added. Call it after the last entry.
 func (c *Comparison) Flush() error {
+	if err := c.judgeGroup(); err != nil || c.Renamed == nil {
+		return err
+	}
+	err := c.Renamed.drain(c.differs)
+	c.Tally[Equal] += c.Renamed.matches
+	return err
+}
+
+func (c *Comparison) judgeGroup() (err error) {
 	if c.Sessions {
 		c.relateSessions()
 	}
-	for i := range c.group {
+	for i := 0; i < len(c.group) && err == nil; i++ {
 		r := &c.group[i]
-		for k := range c.sweeps {
-			if r.End <= c.sweeps[k].Start {
-				r.void(&c.sweeps[k])
-			}
+		v, counts := c.judge(r)
+		if counts && v <= Equal {
+			c.Tally[v]++
 		}
-		if c.Premature != nil && r.own.is(Undue) && r.held() == &r.version && c.Covers(&r.Name) && !c.Sent(&r.Name) {
-			c.Premature(&r.Name)
-		}
-		v := c.verdict(r)
-		if v > Equal && c.Spares != nil && c.Spares(&r.Name, v) {
-			continue
-		}
-		if !c.Appended {
-			c.checkRank(r, v)
-		}
-		if v == unjudged && r.own.is(Optional) && r.held() == nil && c.Covers(&r.Name) && !r.own.is(Coming) {
-			c.Withheld++
-		}
-		if v > Equal && (r.own.is(Coming) || c.Sent(&r.Name)) {
-			continue
-		}
-		c.Tally[v]++
-		if v > Equal {
-			if err := c.Found(&r.Name, v); err != nil {
-				return err
-			}
+		switch {
+		case c.Renamed != nil:
+			err = c.Renamed.add(r, v, r.held() == &r.version && r.own.Kind != Shown && c.Covers(&r.Name) && !c.Sent(&r.Name))
+		case v > Equal:
+			err = c.differs(&r.Name, v)
 		}
 	}
 	c.group = c.group[:0]
-	return nil
+	return err
+}
+
+// judge returns the verdict on a row. A difference that stays, or that a batch removes, is unjudged and does not count.
+func (c *Comparison) judge(r *row) (v Verdict, counts bool) {
+	for k := range c.sweeps {
+		if r.End <= c.sweeps[k].Start {
+			r.void(&c.sweeps[k])
+		}
+	}
+	if c.Premature != nil && r.own.is(Undue) && r.held() == &r.version && c.Covers(&r.Name) && !c.Sent(&r.Name) {
+		c.Premature(&r.Name)
+	}
+	v = c.verdict(r)
+	if v > Equal && c.Spares != nil && c.Spares(&r.Name, v) {
+		return unjudged, false
+	}
+	if !c.Appended {
+		c.checkRank(r, v)
+	}
+	if v == unjudged && r.own.is(Optional) && r.held() == nil && c.Covers(&r.Name) && !r.own.is(Coming) {
+		c.Withheld++
+	}
+	if v > Equal && (r.own.is(Coming) || c.Sent(&r.Name)) {
+		return unjudged, false
+	}
+	return v, true
+}
+
+func (c *Comparison) differs(n *Name, v Verdict) error {
+	c.Tally[v]++
+	return c.Found(n, v)
 }
 
 func (c *Comparison) verdict(r *row) Verdict {

@@ -34,6 +34,12 @@ func ExtentOf(r *replica.Replica, st *shard.State, g *shard.Generation) *peerv1.
 		if g.Plan.DeliveryOf(outlet).ByRow && last.Spec.Window.Kind != keyspace.Global { // it has final rows of windows that are open
 			x.Closed = max(x.Closed, box.Planned())
 		}
+		if final, _ := box.Release.Times(); g.Plan.DeliveryOf(outlet).Holds && st.EmitsBy(g, box) && final < box.Share.AppendsUntil() {
+			x.Short = true
+		}
+	}
+	if last.Spec.Window.Kind == keyspace.Global {
+		x.Newest = g.Newest()
 	}
 	x.Final = last.Settled(last.Watermark, g.Points())
 	x.Lacks = switching.Lacks(st, g)

@@ -174,12 +174,15 @@ func misfit(j, other *plan.Plan, outlet string, correction bool) string {
 	if why := sinks.Misfit(sink, other.Emit.SinksOf(outlet)[0], j.Last().Public().Key, other.Last().Public().Key); why != "" {
 		return why
 	}
+	instead := "switch at next, or name another target"
+	if j.Last().Window.Kind == keyspace.Global { // it has no next window
+		instead = "name another target"
+	}
 	if correction && !slices.Equal(j.Last().KeyColumns(), other.Last().KeyColumns()) {
-		return fmt.Sprintf("has rows with the key (%s), which a generation with the key (%s) can't retract: switch at next, or name another target",
-			keyOf(other), keyOf(j))
+		return fmt.Sprintf("has rows with the key (%s), which a generation with the key (%s) can't retract: %s", keyOf(other), keyOf(j), instead)
 	}
 	if correction && j.Last().Keys().Placed != other.Last().Keys().Placed {
-		return "has rows that another " + plan.KeepOrder + " would move to other shards, which can't retract them: switch at next, or name another target"
+		return "has rows that another " + plan.KeepOrder + " would move to other shards, which can't retract them: " + instead
 	}
 	return ""
 }

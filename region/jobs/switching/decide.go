@@ -26,12 +26,16 @@ type Decision struct {
 	Warnings   []string
 	Tear       string // why rows around the boundary are lost or doubled; "" if none are
 	Collision  string // why new rows can overwrite old ones in a sink, and how to avoid that; "" if none can
+	Backfill   string // why a sink gets rows for the past although the hold has not asked for them; "" if none does
 }
 
 // Done reports whether a job already is as a hold asks. It is false if only a View can tell.
 func Done(l catalog.Lineage, h catalog.Hold) bool {
 	if namesNoTime(h) {
 		return l.Serving().ID == h.To
+	}
+	if l.Appends != nil {
+		return false
 	}
 	return lists.All(l.Assignment().Timelines(), func(t catalog.Timeline) bool { return t.Last().Generation == h.To && t.Last().After <= h.After })
 }
@@ -55,19 +59,20 @@ func (v View) Decide(h catalog.Hold, now int64) (Decision, error) {
 		return d, err
 	}
 	d.Lineage.Assign(v.Lineage.Assignment().Switched(after, to.ID))
-	d.Changed = !d.Lineage.Assignment().Equal(v.Lineage.Assignment())
+	d.Changed = !d.Lineage.Assignment().Equal(v.Lineage.Assignment()) || v.Lineage.Appends != nil
 	if !d.Changed {
 		return d, nil
 	}
 	if h.ByOffset && (h.After == Earliest || after <= v.closed()) { // a time in the future is meant as a time
 		d.Lineage.Assign(d.Lineage.Assignment().CutOver(v.cutoverTo(to)))
 	}
-	if err := checkSize(d.Lineage); err != nil {
-		return d, err
-	}
 	siblings := v.siblings(to, after)
 	d.Correction = after < v.closed() || to.global() || slices.ContainsFunc(siblings, (*Generation).global)
 	d.Warnings = append(v.warnings(to, h, after), v.sparedWarnings(to, h)...)
+	v.divideAppends(&d, to, h)
+	if err := checkSize(d.Lineage); err != nil {
+		return d, err
+	}
 	d.Tear = cmp.Or(v.sew(&d.Lineage, to, h, after), mismatch(v.before(to, after), to, after))
 	if err := v.keepHistory(&d, to, h, after); err != nil {
 		return d, err
@@ -77,7 +82,7 @@ func (v View) Decide(h catalog.Hold, now int64) (Decision, error) {
 	}
 	if len(siblings) > 0 && !v.undoes(h) {
 		d.Lineage.Undo = catalog.Segment{After: after, Generation: siblings[len(siblings)-1].ID}
-		if to.folds() {
+		if to.folds() || d.Lineage.Appends != nil {
 			d.Lineage.Undo.After = catalog.NextWindow
 		}
 	}
@@ -87,7 +92,7 @@ func (v View) Decide(h catalog.Hold, now int64) (Decision, error) {
 
 // checkSize refuses a Lineage that has too many segments.
 func checkSize(l catalog.Lineage) error {
-	if len(slices.Concat(l.Assignment().Timelines()...)) > catalog.MaxSegments {
+	if len(slices.Concat(l.Assignment().Timelines()...)) > catalog.MaxSegments || len(l.Appends) > catalog.MaxSegments {
 		return fmt.Errorf("the job has switched versions too often: its results can be divided among its versions into at most %d time ranges. Delete an old version of the job, or switch with --at earliest", catalog.MaxSegments)
 	}
 	return nil

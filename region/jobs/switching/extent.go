@@ -24,8 +24,8 @@ type Extent struct {
 	Lacks   []Lack
 
 	Read   catalog.Offsets // the greatest; only under a hold that is ByOffset, and during a rescale
-	Newest int64           // the end of the last window that those records have rows in
-	Short  bool            // a copy has yet to read records from before a cutover
+	Newest int64           // the end of the last window that those records have rows in; with a global window, the time of the newest event
+	Short  bool            // a copy has yet to read records from before a cutover, or to release the rows of its part of the Appends
 
 	Conversions []Conversion
 

@@ -35,7 +35,7 @@ func (v View) Retire(now int64) (next catalog.Lineage, name, did string) {
 			next = v.Lineage.Clone()
 			next.Generations[i].Rate, next.Generations[i].Retired = 0, true
 			return next, g.Label(), "paused"
-		case g.Rate == 0 && v.expired(g, last) && v.sent(g, last) && v.retracted(g):
+		case g.Rate == 0 && v.expired(g, last) && v.sent(g, last) && v.hasAppended(g) && v.retracted(g):
 			return v.Lineage.Without(g.ID), g.Label(), "deleted"
 		}
 	}
@@ -84,7 +84,7 @@ func (v View) sent(g *Generation, upTo int64) bool {
 func (v View) Unsent(id crdt.GenerationID, began View) string {
 	g := v.generation(id)
 	if g.owesRecords() {
-		return "it has not read all records from before the cutover"
+		return "it has not read all records from before the cutover, or has not appended their rows"
 	}
 	if last := v.lastWindow(g); !v.sent(g, last) {
 		return "its rows of the windows that end up to " + timeText(last) + " are not all sent"

@@ -19,6 +19,8 @@ type View struct {
 	// Standing are the regions that are left out, and whose logs the new generation does not follow. Under load no two generations are
 	// at the same offsets, so that takes two Views to tell. Only the forecast has them.
 	Standing []crdt.RegionID
+	// PreviousFormat says that the catalog can't store what only the newest format has.
+	PreviousFormat bool
 }
 
 // Generation is all that decisions know of a generation.

@@ -9,25 +9,40 @@ import (
 	"github.com/watershed-db/watershed/region/base/config"
 )
 
+// comparison is the outcome of a wait for another region's catalog.
+type comparison uint8
+
+const (
+	caughtUp comparison = iota
+	stillAhead
+	wentSilent
+)
+
 // AwaitRecentCatalog returns when this node has the last catalog entry of every region that responds, or when ctx ends. It names the
-// regions whose entry is still missing then.
+// regions whose entry is still missing then, and those that do not respond.
 //
 // Unlike Sync it needs no owner, and does not trust one: a region that has started from old disks may take itself for the owner.
-func (w *Runner) AwaitRecentCatalog(ctx context.Context) (ahead []string) {
+func (w *Runner) AwaitRecentCatalog(ctx context.Context) (ahead, silent []string) {
 	regions := w.Holders()
-	answers := Each(regions, All, func(r config.Region) (bool, error) {
-		return r.Name != w.Region && w.staysAhead(ctx, r.Name), nil
+	answers := Each(regions, All, func(r config.Region) (comparison, error) {
+		if r.Name == w.Region {
+			return caughtUp, nil
+		}
+		return w.awaitLastEntry(ctx, r.Name), nil
 	})
 	for i, r := range regions {
-		if answers[i].Value {
+		switch answers[i].Value {
+		case stillAhead:
 			ahead = append(ahead, r.Name)
+		case wentSilent:
+			silent = append(silent, r.Name)
 		}
 	}
-	return ahead
+	return ahead, silent
 }
 
-// staysAhead reports whether ctx has ended before this node had the entry that was a region's last when it first responded.
-func (w *Runner) staysAhead(ctx context.Context, region string) bool {
+// awaitLastEntry waits until this node has the entry that was a region's last when it first responded.
+func (w *Runner) awaitLastEntry(ctx context.Context, region string) comparison {
 	var last crdt.GenerationID
 	for heard := time.Now(); time.Since(heard) < silentFor; {
 		if answer, err := w.Summary(ctx, region); err == nil {
@@ -36,12 +51,15 @@ func (w *Runner) staysAhead(ctx context.Context, region string) bool {
 				copy(last[:], answer.GetLastEntry())
 			}
 			if last == (crdt.GenerationID{}) || w.catalog().PositionOf(last) > 0 {
-				return false
+				return caughtUp
 			}
 		}
 		if !clock.Sleep(ctx, askEvery) {
-			return last != crdt.GenerationID{}
+			if last != (crdt.GenerationID{}) {
+				return stillAhead
+			}
+			break
 		}
 	}
-	return false
+	return wentSilent
 }

@@ -18,12 +18,12 @@ func TestAStartWaitsForTheLastEntryOfEachRegionThatResponds(t *testing.T) {
 	entry := &catalog.RegisterTable{Epoch: 1<<16 | 1, Def: table.Def{Name: "t", Type: table.Set, MaxBytes: 1}}
 	for name, x := range map[string]struct {
 		arrivesAt, silentFrom int // the number of the request; 0 for never
-		ahead                 []string
+		ahead, silent         []string
 	}{
 		"the entry arrives":       {arrivesAt: 100},
 		"the entry never arrives": {ahead: []string{"b"}},
-		"the region is silent":    {silentFrom: 1},
-		"the region falls silent": {silentFrom: 100},
+		"the region is silent":    {silentFrom: 1, silent: []string{"b"}},
+		"the region falls silent": {silentFrom: 100, silent: []string{"b"}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			w, other := newWorld(t, "b"), newWorld(t, "b")
@@ -42,8 +42,9 @@ func TestAStartWaitsForTheLastEntryOfEachRegionThatResponds(t *testing.T) {
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
-			if ahead := w.AwaitRecentCatalog(ctx); !slices.Equal(ahead, x.ahead) || requests < max(x.arrivesAt, x.silentFrom) {
-				t.Errorf("%s: after %d requests, the regions %v are ahead", name, requests, ahead)
+			ahead, silent := w.AwaitRecentCatalog(ctx)
+			if !slices.Equal(ahead, x.ahead) || !slices.Equal(silent, x.silent) || requests < max(x.arrivesAt, x.silentFrom) {
+				t.Errorf("%s: after %d requests, the regions %v are ahead, and %v are silent", name, requests, ahead, silent)
 			}
 		})
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
@@ -108,7 +109,7 @@ func (w *Runner) surveyAt(ctx context.Context, there grpc.ClientConnInterface, i
 
 // emptyView returns the View to which no region has added yet.
 func (w *Runner) emptyView(l catalog.Lineage) (switching.View, error) {
-	v, reg := switching.View{Lineage: l}, w.catalog()
+	v, reg := switching.View{Lineage: l, PreviousFormat: w.Router.State(0).Format < format.Newest}, w.catalog()
 	for _, g := range l.Generations {
 		e, _ := reg.Job(g.Name)
 		if e.Generation != g.ID {

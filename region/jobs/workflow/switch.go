@@ -99,7 +99,7 @@ func boundaryOf(before, next catalog.Lineage, h catalog.Hold) (after int64, chan
 	} else if !changed {
 		after = next.Timeline.Last().After
 	}
-	return after, changed || (h.ByOffset && !before.Assignment().Equal(next.Assignment()))
+	return after, changed || (before.Appends != nil && next.Appends == nil) || (h.ByOffset && !before.Assignment().Equal(next.Assignment()))
 }
 
 // rateWarnings says that a switch has removed the job's rate limit, if it has.
@@ -249,10 +249,12 @@ func (w *Runner) check(ctx context.Context, l catalog.Lineage, h catalog.Hold, f
 // checkTear refuses a switch that loses or repeats rows, or warns of it.
 func checkTear(d *switching.Decision, l catalog.Lineage, h catalog.Hold, force bool) error {
 	accepted := force || l.Undo == catalog.Segment{After: h.After, Generation: h.To}
-	if d.Collision != "" && !accepted {
-		return router.WithReason(codes.FailedPrecondition, ReasonNeedsForce, "%s. --force switches anyway", d.Collision)
-	} else if d.Collision != "" {
-		d.Warnings = append(d.Warnings, d.Collision)
+	for _, harm := range []string{d.Collision, d.Backfill} {
+		if harm != "" && !accepted {
+			return router.WithReason(codes.FailedPrecondition, ReasonNeedsForce, "%s. --force switches anyway", harm)
+		} else if harm != "" {
+			d.Warnings = append(d.Warnings, harm)
+		}
 	}
 	if d.Tear == "" {
 		return nil

@@ -35,6 +35,10 @@ type Lineage struct {
 	Seams       []Seam    // in order; each is at the beginning of a segment
 	Cutovers    []Cutover // of the switches by offset, in order; see Assignment
 
+	// Appends is nil, or divides the rows of a global window by their own times, for the shared sinks that append each row once. It has
+	// several segments, and ends with the serving generation.
+	Appends Timeline
+
 	Inheritances []Inheritance
 	Rescale      *Rescale // the latest; nil if there was none
 	// EpochLift is added to the epochs of the job's rows, so that they outrank those of its former shards. It is 0 without a Rescale.
@@ -148,6 +152,7 @@ func (l Lineage) Without(id crdt.GenerationID) Lineage {
 	}
 	l.Generations = slices.DeleteFunc(slices.Clone(l.Generations), func(g Generation) bool { return g.ID == id })
 	l.Assign(l.Assignment().without(id))
+	l.Appends = l.Appends.without(id)
 	l.Borrowed = lists.Filter(l.Borrowed, func(b Borrowed) bool { return b.Generation != id })
 	l.Inheritances = lists.Filter(l.Inheritances, func(h Inheritance) bool { return h.Generation != id })
 	l.Seams = lists.Filter(l.Seams, func(s Seam) bool { return s.Generation != id })
@@ -158,6 +163,9 @@ func (l Lineage) Without(id crdt.GenerationID) Lineage {
 func (l Lineage) check() error {
 	isLive := func(id crdt.GenerationID) bool { _, ok := l.Generation(id); return ok }
 	timelines := l.Assignment().Timelines()
+	if l.Appends != nil {
+		timelines = append(timelines, l.Appends)
+	}
 	switch {
 	case len(l.Generations) > MaxGenerations:
 		return fmt.Errorf("a job can have at most %d generations (versions, each with its own state): delete one first", MaxGenerations)
@@ -175,13 +183,16 @@ func (l Lineage) check() error {
 	return cmp.Or(l.checkRescale(), l.checkUpstream())
 }
 
-// acceptsLossMark precedes the encoding of a Lineage that AcceptsLoss.
-const acceptsLossMark = 6
+// These precede the encoding of a Lineage that AcceptsLoss, and of one with Appends.
+const acceptsLossMark, appendsMark = 6, 7
 
 // AppendTo appends the encoding.
 func (l Lineage) AppendTo(b []byte) []byte {
 	if l.AcceptsLoss {
 		b, l.AcceptsLoss = append(b, acceptsLossMark), false
+	}
+	if l.Appends != nil {
+		b, l.Appends = l.Appends.AppendTo(append(b, appendsMark)), nil
 	}
 	version := l.version()
 	b = l.appendFields(append(b, version))
@@ -238,8 +249,15 @@ func (r *Reader) Lineage() Lineage {
 	if accepts {
 		r.Byte()
 	}
+	var appends Timeline
+	if len(r.B) > 0 && r.B[0] == appendsMark {
+		r.Byte()
+		if appends = r.Timeline(); len(appends) == 0 {
+			r.Fail("an empty timeline of appends")
+		}
+	}
 	l := r.unmarkedLineage()
-	l.AcceptsLoss = accepts
+	l.AcceptsLoss, l.Appends = accepts, appends
 	return l
 }
 

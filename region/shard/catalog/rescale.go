@@ -124,13 +124,15 @@ func (l Lineage) Rescaled(now int64) Lineage {
 			*id = r.To
 		}
 	}
-	l.Assign(l.Assignment().edited(func(t Timeline) Timeline {
+	replaced := func(t Timeline) Timeline {
 		t = slices.Clone(t)
 		for i := range t {
 			replace(&t[i].Generation)
 		}
 		return t
-	}))
+	}
+	l.Assign(l.Assignment().edited(replaced))
+	l.Appends = replaced(l.Appends)
 	for i := range l.Cutovers {
 		replace(&l.Cutovers[i].Generation)
 	}

@@ -47,10 +47,7 @@ func (l *Lineage) AssignmentOf(id crdt.GenerationID, outlet string) Assignment {
 	if !shared {
 		return AllTo(id)
 	}
-	var stands crdt.GenerationID
-	if _, lives := l.Generation(sink.Began); lives {
-		stands = sink.Began
-	}
+	stands := l.beginner(sink)
 	return l.Assignment().edited(func(t Timeline) Timeline {
 		own := l.amongWriters(sink, t, stands)
 		if first, _ := l.Generation(t[0].Generation); slices.Contains(sink.Writers, first.Number) {
@@ -58,6 +55,29 @@ func (l *Lineage) AssignmentOf(id crdt.GenerationID, outlet string) Assignment {
 		}
 		return own
 	})
+}
+
+// AppendsOf returns Appends as an outlet of a generation follows it, or nil. Other generations that read no more count as deleted.
+func (l *Lineage) AppendsOf(id crdt.GenerationID, outlet string) Timeline {
+	sink, shared := l.Sink(id, outlet)
+	if !shared || l.Appends == nil {
+		return nil
+	}
+	t := l.Appends
+	for _, g := range l.Generations {
+		if g.ID != id && g.StoppedForGood() {
+			t = t.without(g.ID)
+		}
+	}
+	return l.amongWriters(sink, t, l.beginner(sink))
+}
+
+// beginner returns the generation that began a sink, or zero if that is deleted.
+func (l *Lineage) beginner(sink Sink) crdt.GenerationID {
+	if _, lives := l.Generation(sink.Began); lives {
+		return sink.Began
+	}
+	return crdt.GenerationID{}
 }
 
 // amongWriters returns a timeline as a sink follows it. stands has the segments before the first one of a writer.

@@ -1,6 +1,8 @@
 package outbox
 
 import (
+	"slices"
+
 	"github.com/zeebo/xxh3"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -17,6 +19,11 @@ type Share struct {
 	timeline catalog.Timeline // has the windows in which the generation may serve rows
 	names    plan.Provenance
 	digest   uint64
+
+	// appends is nil, or says which generation appends a row of the global window to the sinks that take each row once. A generation
+	// that has a part of it serves the window, although the outlet's other sinks may be another's.
+	appends     catalog.Timeline
+	onlyAppends bool
 }
 
 // ShareOf returns the Share that a Lineage, which may be nil, gives an outlet of a generation.
@@ -29,10 +36,18 @@ func ShareOf(l *catalog.Lineage, id crdt.GenerationID, job *plan.Plan, outlet st
 		return nil
 	}
 	s := &Share{Began: sink.Began, of: id, rows: l.AssignmentOf(id, outlet)}
-	s.timeline = s.rows.WindowsOf(id)
-	if !s.rows.Equal(catalog.AllTo(id)) {
+	if appends := l.AppendsOf(id, outlet); appends != nil && job.DatesGlobalRows() && job.DeliveryOf(outlet).Once {
+		s.appends = appends
+	}
+	if s.ByTime() {
+		s.digest = xxh3.Hash(s.appends.AppendTo(s.rows.AppendTo(nil))) | 1
+	} else if !s.rows.Equal(catalog.AllTo(id)) {
 		s.digest = xxh3.Hash(s.rows.AppendTo(nil)) | 1
 	}
+	if s.appends.Serves(id) && !s.rows.Serves(id) {
+		s.rows, s.onlyAppends = catalog.AllTo(id), true
+	}
+	s.timeline = s.rows.WindowsOf(id)
 	if s.ByOffset() {
 		s.names = job.Provenance()
 	}
@@ -50,6 +65,42 @@ func (s *Share) Assignment(id crdt.GenerationID) catalog.Assignment {
 // ByOffset reports whether the sink follows a cutover.
 func (s *Share) ByOffset() bool { return s != nil && len(s.rows.Cutovers) > 0 }
 
+// ByTime reports whether generations divide the appends of a global window by the times of its rows.
+func (s *Share) ByTime() bool { return s != nil && s.appends != nil }
+
+// OnlyAppends reports whether the generation has left all sinks to another, except those that append each row once.
+func (s *Share) OnlyAppends() bool { return s != nil && s.onlyAppends }
+
+// Appends reports whether the generation appends a row of the global window that is due at a time. If no running generation has that
+// time, the serving one appends the rows that are late: those that have come since its last batch.
+func (s *Share) Appends(due int64, late bool) bool {
+	if !s.ByTime() {
+		return true
+	}
+	id := s.appends.At(due)
+	return id == s.of || (late && id == crdt.GenerationID{} && !s.onlyAppends)
+}
+
+// AppendsUntil returns the Due of the last rows that a generation which OnlyAppends has to send, and else crdt.MinTime.
+func (s *Share) AppendsUntil() int64 {
+	if !s.OnlyAppends() {
+		return crdt.MinTime
+	}
+	return catalog.Assignment{Timeline: s.appends}.LastWindow(s.of)
+}
+
+// GainsOver reports whether the Share gives the generation rows or sinks that an earlier one did not. One of the two is ByTime.
+func (s *Share) GainsOver(before *Share, id crdt.GenerationID) bool {
+	appends := func(s *Share) catalog.Assignment {
+		if s.ByTime() {
+			return catalog.Assignment{Timeline: s.appends}
+		}
+		return s.Assignment(id)
+	}
+	leads := func(s *Share) bool { return s.Assignment(id).Serves(id) && !s.OnlyAppends() }
+	return appends(before).FirstGain(appends(s), id) < crdt.MaxTime || (leads(s) && !leads(before))
+}
+
 // Digest lets regions compare their timelines. It is 0 if the generation serves all windows.
 func (s *Share) Digest() uint64 {
 	if s == nil {
@@ -63,7 +114,7 @@ func (s *Share) Equal(o *Share) bool {
 	if s == nil || o == nil {
 		return s == o
 	}
-	return s.Began == o.Began && s.rows.Equal(o.rows)
+	return s.Began == o.Began && s.rows.Equal(o.rows) && slices.Equal(s.appends, o.appends) && s.onlyAppends == o.onlyAppends
 }
 
 // Serves reports whether the generation sends rows of the windows with an end.
