@@ -147,7 +147,8 @@ func TestReplayAfterACrashGivesTheBytesOfAReplicaThatNeverCrashed(t *testing.T) 
 		f := &fuzzer{t: t, rt: rt, job: j, id: catalog.GenerationOf(1, 1), twin: newTwin(), m: openMachine(t, twoRegions(), fs)}
 		defer func() { closeMachine(t, f.m) }()
 		var pins []job.Pinned
-		if f.migrated = rapid.Bool().Draw(rt, "migrated"); !f.migrated {
+		f.migrated = rapid.Bool().Draw(rt, "migrated")
+		if !f.migrated {
 			pins = []job.Pinned{{Name: plan.FilePin, Version: 1}}
 		}
 		f.apply(&AddGeneration{ID: f.id, Name: "count", File: file, Meaning: j.Meaning(), Pinned: pins})
