@@ -113,7 +113,7 @@ func (s *Snapshot) rows(g *StageView, span rows.Span, each func(*rows.Row) error
 		if err != nil || to < rows.VersionsTime {
 			return err
 		}
-		streams = lists.Map(sweeps, func(it *keyspace.Iter) rows.Stream { return it })
+		streams = append(lists.Map(sweeps, func(it *keyspace.Iter) rows.Stream { return it }), streams...)
 		from = rows.VersionsTime
 	}
 	for _, c := range g.copies() {
