@@ -1,0 +1,124 @@
+package capture
+
+import (
+	"context"
+	"time"
+
+	"github.com/watershed-db/watershed/internal/captured"
+)
+
+// Database is all that differs from one kind of database to another. It connects when it is used, and again after a failure. It is
+// not safe for concurrent use. The name that its methods take begins the names of all that a capture creates there.
+type Database interface {
+	// Check tests whether tables can be captured, and changes nothing. The error is a Refusal if the database says that they can't.
+	Check(ctx context.Context, name string, tables []captured.Table) (warnings []string, _ error)
+	// Describe returns what stands between the parentheses of a table's declaration in SQL. It may fail with a Refusal.
+	Describe(ctx context.Context, table string) (elements []string, _ error)
+	// Slots lists the capture's slots, whichever region has created them.
+	Slots(ctx context.Context, name string) ([]Slot, error)
+	// CreateSlot returns the position at which the new slot begins, and the database's time in ms.
+	CreateSlot(ctx context.Context, name, slot string) (position string, time int64, _ error)
+	// DropSlot ends the connection that holds a slot, and drops the slot.
+	DropSlot(ctx context.Context, slot string) error
+	// Release drops all else that the capture has created.
+	Release(ctx context.Context, name string) error
+	// Open begins to read a slot at a position. It fails with a Gap if it can't continue there.
+	Open(ctx context.Context, name, slot, position string) (Reader, error)
+	// Close closes the connection.
+	Close()
+}
+
+// Refusal says why a table can't be captured, and what to do.
+type Refusal struct{ Why string }
+
+func (r Refusal) Error() string { return r.Why }
+
+// Gap says why a database can't give exactly the changes after a position.
+type Gap struct{ Why string }
+
+func (g Gap) Error() string { return g.Why }
+
+// Slot is what makes a database keep its log for a capture.
+type Slot struct {
+	Name   string
+	Active bool
+	Lag    int64 // bytes of the log that are not confirmed
+	Held   int64 // bytes of the log that it keeps
+}
+
+// Reader gives the changes of some tables in the order of their commits, and their rows. It names a table by its topic. It uses its
+// Database, and is not safe for concurrent use.
+type Reader interface {
+	// Recovered reports whether the database has crashed or failed over since the position. It may then have lost commits after that.
+	Recovered() bool
+	// Follow sets the tables, and returns how each stands.
+	Follow(ctx context.Context, tables []captured.Table) ([]Standing, error)
+	// Read gives the next message to a handler. It reports whether one has come within a time.
+	Read(ctx context.Context, wait time.Duration, h Handler) (bool, error)
+	// Position returns the one after the last whole transaction. It also moves while no table changes. urgent says that the database
+	// waits for its confirmation.
+	Position() (position string, urgent bool)
+	// Confirm lets the database forget its log up to the present Position.
+	Confirm()
+
+	// Ready reports whether a table's snapshot can begin or go on: every transaction that was running at the first call has ended, and
+	// has been read.
+	Ready(ctx context.Context, topic string) (Readiness, error)
+	// Chunk gives a ready table's rows after a key, which is nil at first. They are no older than any change that has been read.
+	Chunk(ctx context.Context, topic string, after []byte, row func(json []byte) error) (Chunk, error)
+	// Forget makes the next call of Ready the first one again.
+	Forget(topic string)
+
+	// Close ends the stream.
+	Close()
+}
+
+// Standing is what a database says of a table now.
+type Standing struct {
+	Problem string // why it can't be captured, or ""
+	// Shape changes whenever rows may have changed without the stream saying so.
+	Shape uint64
+	Rows  int64 // an estimate
+}
+
+// Readiness is the answer of Reader.Ready.
+type Readiness struct {
+	Waits string // for what; "" if the table is ready
+	Time  int64  // a time of the database that the stream has passed, in ms
+}
+
+// Chunk is the answer of Reader.Chunk.
+type Chunk struct {
+	Last  []byte // the key of its last row; nil without rows
+	Done  bool   // no rows follow, and the stream has caught up with all chunks
+	Waits string // for what, if it has no rows and is not Done
+}
+
+// Op is the kind of a record, as Debezium's envelope has it.
+type Op byte
+
+// The kinds.
+const (
+	Insert Op = 'c'
+	Update Op = 'u'
+	Delete Op = 'd'
+
+	read  Op = 'r'
+	sweep Op = 't'
+)
+
+// Handler takes what a Reader reads.
+type Handler interface {
+	// Begin begins a transaction that was committed at a time, in ms.
+	Begin(time int64)
+	// Change takes a row as a JSON object, and does not keep it. That of a Delete has only the key.
+	Change(topic string, op Op, row []byte)
+	// Truncate says that a table was emptied.
+	Truncate(topic string)
+	// Missed says that a change can't be given, and why.
+	Missed(topic, why string)
+	// Incomplete says that the next change lacks a value which no earlier one has, and why.
+	Incomplete(topic, why string)
+	// Commit ends the transaction.
+	Commit()
+}
