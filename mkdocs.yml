@@ -89,6 +89,7 @@ nav:
   - Sources:
       - docs/guides/kafka-sources.md
       - docs/guides/consume.md
+      - docs/guides/capture.md
       - docs/guides/formats.md
       - docs/guides/pulsar.md
   - Sinks:

@@ -34,6 +34,11 @@ steps:
     packages: [jepsen/internal/roundtrip]
     paths: [processor/internal/column, processor/decode, processor/sqljob/databasetypes.go, processor/emit/mysql, processor/emit/postgres, processor/emit/internal/rounding,
       processor/encode, docs/reference/types.md]
+  - name: captures
+    seconds: 170
+    packages: [processor/capture/postgres, jepsen/internal/captures]
+    paths: [processor/capture, region/jobs/capturing, internal/captured, processor/plan/capture.go, processor/job/capture.go, processor/rows/truncates.go,
+      docs/guides/capture.md]
   - name: cliffs
     seconds: 480
     packages: [region/api/read]

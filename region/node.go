@@ -20,6 +20,7 @@ import (
 	"github.com/watershed-db/watershed/internal/durable"
 	"github.com/watershed-db/watershed/internal/objects"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/capture"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/meter"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -42,6 +43,7 @@ import (
 	"github.com/watershed-db/watershed/region/flow/folding"
 	"github.com/watershed-db/watershed/region/flow/repair"
 	"github.com/watershed-db/watershed/region/jobs/audit"
+	"github.com/watershed-db/watershed/region/jobs/capturing"
 	"github.com/watershed-db/watershed/region/jobs/coordinator"
 	"github.com/watershed-db/watershed/region/jobs/lifecycle"
 	"github.com/watershed-db/watershed/region/node/admission"
@@ -80,6 +82,9 @@ type Parts struct {
 	Reread Rereader
 	// Topics reads them for queries of sources; without it the node answers none.
 	Topics topicscan.Topics
+	// Databases has the targets that can be captured, and CaptureTopics is the log that captures write; without them none runs.
+	Databases     capturing.Databases
+	CaptureTopics capture.Topics
 	// Functions returns why the parts can't call a job's function, or nil; without it no job has one.
 	Functions func(context.Context, *plan.Process) error
 	// Folds calls the folds of jobs; without it no job has one.
@@ -175,6 +180,7 @@ type Node struct {
 	consistencyMetrics *consistency.Metrics
 	foldMetrics        *folding.Metrics
 	stalls             *stall.Board
+	captures           *capturing.Captures
 	logs               logwatch.Watch
 	freshness          freshness.Monitor
 	objects            objects.Store // of checkpoints; nil without
@@ -274,7 +280,7 @@ func (n *Node) wire() (err error) {
 	}
 	o.Checks = lifecycle.Checks{Functions: n.o.Parts.Functions, Folds: n.o.Parts.Folds, CheckSink: n.o.Parts.checkSink, Rules: n.rules,
 		Fits: n.o.Parts.fitSink, TrySink: n.o.Parts.trySink, Places: n.o.Parts.placeOf}
-	o.Topics, o.Check = n.o.Parts.Topics, n.check
+	o.Topics, o.Check, o.Captures = n.o.Parts.Topics, n.check, n.captures
 	o.Logs, _ = n.o.Parts.Logs.(standby.Logs)
 	o.Audit = audit.Options{Logs: n.o.Parts.Reread, Dir: filepath.Join(c.Data, datadir.RecountFolder), Room: n.disk.Room, Fatal: n.o.Fatal,
 		Every: n.o.AuditEvery}
@@ -299,6 +305,7 @@ func (n *Node) wire() (err error) {
 	first.Lead(n.reassigner.Run) // it founds the region through the server
 	if !c.Witness() {
 		first.Lead(leads.Run) // it asks other regions through the server
+		first.Lead(n.captures.Run)
 	}
 	n.sinkWatch = stepdown.New(stepdown.Options{Try: n.server.TryOutlet, Ask: n.server.TryOutletsElsewhere, Local: writesToOwnLog})
 	for _, r := range n.local.All() {
@@ -312,9 +319,14 @@ func (n *Node) wire() (err error) {
 	return errors.Join(n.openPages(), n.server.Auditor.Clean())
 }
 
-// newCoordinator returns the coordinator, which runs while this node leads shard 0 of a region that holds data.
-func (n *Node) newCoordinator(first *replica.Replica) *coordinator.Coordinator {
+// newCoordinator returns the coordinator, which runs while this node leads shard 0 of a region that holds data. So do the captures.
+func (n *Node) newCoordinator(first *replica.Replica) (leads *coordinator.Coordinator) {
 	c := n.o.Config
+	n.captures = capturing.New(capturing.Options{
+		Deployment: c.Deployment, Region: c.RegionID(), Founders: c.RegionIDs(), State: first.State, Changed: first.Reconfigured,
+		Databases: n.o.Parts.Databases, Topics: n.o.Parts.CaptureTopics, Created: func() { leads.LookAgain() },
+		TakeoverAfter: c.Peers.TakeoverAfter.D(), Logger: n.o.Logger.Named("capture"),
+	})
 	return coordinator.New(coordinator.Options{
 		Deployment: c.Deployment, Region: c.RegionID(), Members: c.RegionIDs(), Shards: n.env.Router, Logs: n.o.Parts.Logs,
 		TakeoverAfter: c.Peers.TakeoverAfter.D(), Unreadable: n.unreadable, Resident: c.Residency.Keeps,
@@ -322,6 +334,7 @@ func (n *Node) newCoordinator(first *replica.Replica) *coordinator.Coordinator {
 		Witnesses: c.Witnesses(),
 		Nodes:     n.nodeIDs,
 		Clusters:  n.peers,
+		Captures:  n.captures,
 		Reported:  n.peers.Reported,
 		Holders:   n.peers.Holders,
 		FirstPointsIn: func(ctx context.Context, regions []crdt.RegionID, id crdt.GenerationID) (crdt.Frontier, error) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/region/base/stall"
+	"github.com/watershed-db/watershed/region/jobs/capturing"
 	"github.com/watershed-db/watershed/region/jobs/coordinator"
 	"github.com/watershed-db/watershed/region/raft/replica"
 	"github.com/watershed-db/watershed/region/shard"
@@ -25,9 +26,9 @@ func (n *Node) openStalls(first *replica.Replica, leads *coordinator.Coordinator
 		return names
 	}}
 	if !n.o.Config.Witness() {
-		n.metrics.Node.MustRegister(n.stalls)
+		n.metrics.Node.MustRegister(n.stalls, capturing.Metrics{Of: n.captures})
 		first.Lead(func(ctx context.Context) {
-			n.stalls.WatchRegion(ctx, func() []stall.Observation { return leads.Due(ctx) })
+			n.stalls.WatchRegion(ctx, func() []stall.Observation { return append(leads.Due(ctx), n.captures.Due()...) })
 		})
 	}
 	return n.stalls

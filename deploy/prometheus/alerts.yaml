@@ -124,6 +124,14 @@ groups:
           summary: "{{ $value }} sources of {{ $labels.region }} are stopped, and are not read."
           runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-partition-is-stopped
 
+      - alert: WatershedCaptureHoldsLog
+        expr: max by (job, target) (watershed_capture_held_bytes) > 5e9
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "The database {{ $labels.target }} keeps more than 5 GB of its log for a capture."
+          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-capture-holds-the-databases-log
+
       - alert: WatershedClocksDiffer
         expr: max by (job, region, origin) (abs(watershed_job_clock_offset_seconds)) > 30
         for: 2m

@@ -493,6 +493,20 @@ tests:
               summary: "2 sources of a are stopped, and are not read."
               runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-partition-is-stopped
 
+  - name: a slot that holds much of the log is told of
+    interval: 1m
+    input_series:
+      - {series: 'watershed_capture_held_bytes{job="w", region="a", target="postgres:shop"}', values: "100 6000000000x9"}
+    alert_rule_test:
+      - {eval_time: 3m, alertname: WatershedCaptureHoldsLog}
+      - eval_time: 8m
+        alertname: WatershedCaptureHoldsLog
+        exp_alerts:
+          - exp_labels: {severity: page, job: w, target: "postgres:shop"}
+            exp_annotations:
+              summary: "The database postgres:shop keeps more than 5 GB of its log for a capture."
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-capture-holds-the-databases-log
+
   - name: a wrong clock is told of, and a tick's delay is not
     interval: 1m
     input_series:

@@ -237,7 +237,7 @@ var (
 	comparison = regexp.MustCompile(` (?:==|<|>|and) `)
 	usedLabel  = regexp.MustCompile(`\$labels\.(\w+)`)
 	// absent matches the metrics that have no series while all is well, and those of programs that don't run here.
-	absent = regexp.MustCompile(`watershed_(audit_differing|job_autoscale_state|job_rejected_rows_total|pipe_rejected_rows_total|schema_changes|sink_repairs_owed|mirror_|iceberg_)`)
+	absent = regexp.MustCompile(`watershed_(audit_differing|capture_|job_autoscale_state|job_rejected_rows_total|pipe_rejected_rows_total|schema_changes|sink_repairs_owed|mirror_|iceberg_)`)
 )
 
 // alerts looks at both sides of each comparison, as most alerts find nothing where all is well.

@@ -35,6 +35,7 @@ var may = map[string][]string{
 	"internal/format":   {},
 	"internal/lists":    {},
 	"internal/sqltype":  {},
+	"internal/captured": {},
 	"internal/phrases":  {},
 	"internal/locked":   {},
 	"internal/budget":   {},
@@ -82,6 +83,8 @@ var may = map[string][]string{
 	"processor/relay":               {"crdt", "keyspace", "processor/batch", "processor/internal/evaluator", "processor/rows", "processor/plan", "processor/record", "processor/decode", "processor/times", "crdt/wire"},
 	"processor/internal/enginetest": {"processor/plan", "crdt", "log", "processor/batcher", "processor/decode", "processor/internal/evaluator", "processor/sheet", "processor/job", "processor/operator", "internal/schema", "keyspace", "processor/encode", "processor/input", "processor/outcome", "processor/rows"},
 
+	"processor/capture":             {"crdt/wire", "log"},
+	"processor/capture/postgres":    {"processor/capture"},
 	"processor/fold":                {"log", "processor/rows", "processor/plan", "crdt", "crdt/wire", "keyspace", "processor/job"},
 	"processor/sheet":               {"crdt"},
 	"processor/migrate":             {"processor/plan", "processor/sourcemap"},
@@ -110,7 +113,7 @@ var may = map[string][]string{
 	"processor/conformance": {"proto"},
 	"processor/sdk/go":      {"proto"},
 
-	"region":                   {"internal/secure", "processor/topicscan", "proto/client", "processor/meter", "processor/plan", "internal/objects", "internal/sinks", "crdt", "crdt/table", "failover/election", "keyspace", "log", "proto", "processor/emit", "processor/fold", "processor/job", "region/...", "processor/sql/query", "processor/sql/remote"},
+	"region":                   {"processor/capture", "region/jobs/capturing", "internal/secure", "processor/topicscan", "proto/client", "processor/meter", "processor/plan", "internal/objects", "internal/sinks", "crdt", "crdt/table", "failover/election", "keyspace", "log", "proto", "processor/emit", "processor/fold", "processor/job", "region/...", "processor/sql/query", "processor/sql/remote"},
 	"region/base/residency":    {"crdt", "internal/sinks", "processor/plan", "proto", "region/base/config"},
 	"region/base/config":       {"log", "internal/sinks", "crdt", "internal/strict", "internal/objects", "internal/secure"},
 	"region/raft/checkpoint":   {"internal/objects"},
@@ -174,6 +177,7 @@ var may = map[string][]string{
 	"region/jobs/coordinator": {"region/jobs/backfill", "region/base/overload", "processor/inherit", "internal/sinks", "region/jobs/switching", "internal/strict", "region/jobs/sharing", "processor/plan", "region/base/stall", "crdt", "keyspace", "log", "processor/job", "proto", "region/shard/catalog",
 		"region/shard"},
 	"processor/inherit":     {"processor/sourcemap", "crdt", "internal/recordformat", "internal/strict", "keyspace", "processor/decimal", "processor/expr", "processor/plan", "processor/record", "processor/rows"},
+	"region/jobs/capturing": {"crdt", "processor/capture", "processor/plan", "region/base/stall", "region/shard"},
 	"region/jobs/backfill":  {"crdt", "keyspace", "processor/inherit", "processor/plan", "region/shard/catalog", "region/jobs/switching", "region/shard"},
 	"region/jobs/switching": {"internal/sinks", "processor/plan", "region/shard", "region/jobs/sharing", "crdt", "keyspace", "processor/job", "region/shard/catalog"},
 	"region/jobs/workflow": {"region/jobs/autoscale", "processor/plan", "region/jobs/switching", "processor/job", "crdt", "failover/ownedtable", "failover/election", "keyspace", "keyspace/table", "proto", "region/base/config", "region/raft/reassignment",
@@ -185,7 +189,7 @@ var may = map[string][]string{
 		"processor/migrate/retired", "processor/plan", "processor/sourcemap", "processor/sqljob", "processor/sqljob/project", "proto", "region/base/config",
 		"region/base/residency", "region/jobs/autoscale", "region/jobs/backfill", "region/jobs/coordinator", "region/jobs/progress", "region/jobs/sharing",
 		"region/jobs/switching", "region/jobs/workflow", "region/raft/router", "region/shard", "region/shard/catalog", "region/wan/absence"},
-	"region/api/service": {"crdt", "crdt/table", "crdt/wire", "failover/election", "failover/ownedtable", "internal/compression", "internal/objects",
+	"region/api/service": {"processor/capture", "region/jobs/capturing", "crdt", "crdt/table", "crdt/wire", "failover/election", "failover/ownedtable", "internal/compression", "internal/objects",
 		"internal/secure", "internal/sinks", "internal/strict", "keyspace", "keyspace/table", "log", "processor/apivalue", "processor/emit",
 		"processor/flush", "processor/job", "processor/meter", "processor/migrate/retired", "processor/plan", "processor/rows", "processor/sourcemap",
 		"processor/sqljob", "processor/sqljob/project", "processor/topicscan", "proto", "region/api/access", "region/api/answer", "region/api/border",
@@ -281,7 +285,7 @@ var may = map[string][]string{
 	"region/jobs/link": {"crdt/wire", "processor/plan", "region/shard/catalog", "crdt", "keyspace", "log", "processor/job", "processor/worker", "proto", "region/raft/group", "region/raft/router",
 		"region/shard"},
 	"cmd/watershed/internal/rollout": {"processor/job", "proto", "region/base/config", "region/base/residency"},
-	"cmd/watershed/internal/parts": {"processor/migrate/retyped", "processor/deadletter", "cmd/watershed/internal/rollout", "proto/client", "processor/plan", "log/archive", "processor", "processor/schemaregistry", "crdt", "log", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/worker", "region",
+	"cmd/watershed/internal/parts": {"processor/capture", "processor/capture/postgres", "processor/migrate/retyped", "processor/deadletter", "cmd/watershed/internal/rollout", "proto/client", "processor/plan", "log/archive", "processor", "processor/schemaregistry", "crdt", "log", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/worker", "region",
 		"proto", "region/raft/reassignment", "region/base/config", "region/jobs/coordinator", "region/raft/router", "region/jobs/link", "internal/secure", "internal/objects", "internal/sinks", "region/api/access", "region/node/backup"},
 
 	"cmd/watershed-iceberg":                 {"cmd/watershed-iceberg/...", "log"},
@@ -390,7 +394,7 @@ var may = map[string][]string{
 }
 
 // everywhere may be imported by every room: they import nothing themselves.
-var everywhere = []string{"internal/poll", "internal/phrases", "internal/special", "internal/locked", "internal/borrowed", "internal/budget", "internal/cache", "internal/income", "internal/beat", "internal/pace", "internal/format", "internal/aggregate", "internal/long", "internal/leftout", "internal/lease", "internal/hang", "internal/clock", "internal/cputime", "internal/durable", "internal/lists", "internal/mutant", "internal/offsets", "internal/prefetch", "internal/stack", "internal/timing", "internal/transaction", "internal/quoted", "internal/sqltype"}
+var everywhere = []string{"internal/poll", "internal/phrases", "internal/special", "internal/locked", "internal/borrowed", "internal/budget", "internal/cache", "internal/income", "internal/beat", "internal/pace", "internal/format", "internal/aggregate", "internal/long", "internal/leftout", "internal/lease", "internal/hang", "internal/clock", "internal/cputime", "internal/durable", "internal/lists", "internal/mutant", "internal/offsets", "internal/prefetch", "internal/stack", "internal/timing", "internal/transaction", "internal/quoted", "internal/sqltype", "internal/captured"}
 
 // longer lists the files that may pass the bound on lines, each with its reason.
 var longer = map[string]string{}

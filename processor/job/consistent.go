@@ -18,7 +18,8 @@ const consistentIdleAfter = 1000
 // consistency is the same in all stages of a job.
 type consistency struct {
 	consistent, saysConsistent bool
-	keepsTransactions          bool
+	keepsTransactions          bool // those of Debezium
+	talliesCaptures            bool
 	rulesOutConsistent         string // "", or the first thing that a consistent job can't have
 }
 

@@ -131,7 +131,7 @@ func (p *parser) checkGraph(root *yaml.Node) {
 	}
 	read := p.graph.reads(root)
 	for i, e := range slices.Backward(p.graph.entries) {
-		if !slices.Contains(read, i) && !(p.keepsTransactions && e.Key.Value == plan.TallyStage) {
+		if !slices.Contains(read, i) && !((p.keepsTransactions || p.talliesCaptures) && e.Key.Value == plan.TallyStage) {
 			p.Fail(e.Key, "stage: "+e.Key.Value+" in a source of a later stage", "nothing reads the stage %s", e.Key.Value)
 		}
 		read = append(read, p.graph.reads(e.Value)...)

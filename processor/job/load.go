@@ -67,6 +67,13 @@ func load(filename string, src []byte, t terms, f form) (*plan.Plan, error) {
 	if err := p.parse(src, f); err != nil {
 		return nil, err
 	}
+	if p.defaultsToConsistent() {
+		p = newParser(filename, src, t)
+		p.consistent = true
+		if err := p.parse(src, f); err != nil {
+			return nil, err
+		}
+	}
 	job := p.finish()
 	p.job.review(filename, job)
 	return job, nil

@@ -79,6 +79,8 @@ type parser struct {
 	chosen  plan.Emit // has the early of each outlet so far, also where it is the default
 	schemas schemaFiles
 
+	captures []capturedSource
+
 	*consistency // that of the document
 }
 
@@ -119,6 +121,7 @@ func (p *parser) root(root *yaml.Node) {
 		p.sideOutputs(s.Value)
 	}
 	p.parallelism(m["parallelism"])
+	p.checkCaptures(m)
 	p.settleConsistency(m["consistent"])
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/watershed-db/watershed/internal/captured"
 	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/expr"
@@ -43,7 +44,7 @@ func (p *parser) isStaged(source *yaml.Node) bool {
 func (p *parser) sourceMembers() []string {
 	known := p.foldMembers([]string{"topic", "format", "csv", "columns", "decimals", "schema", "message", "framing", "unframed", "envelope", "explode",
 		"time", "out_of_orderness", "max_future", "max_past", "idle_after", "start", "not_null", "where", "process", "key", "aggregates"})
-	known = append(known, "unique", "startup", "processing_time", plan.MergeRepeatedHour, "table", "key_format", "copy")
+	known = append(known, "unique", "startup", "processing_time", plan.MergeRepeatedHour, "table", "key_format", "copy", captured.Postgres)
 	known = append(known, "ttl", "allowed_lateness", "first_event")
 	known = append(append(known, readingMembers...), "as")
 	if p.stage.joins {
@@ -61,7 +62,7 @@ func (p *parser) source(n *yaml.Node, what string, index int) {
 	if n.Kind != yaml.MappingNode {
 		return
 	}
-	in := plan.Input{Index: index, MaxPast: plan.NoMaxFuture, IdleAfter: defaultIdleAfter}
+	in := plan.Input{Index: index, MaxPast: plan.NoMaxFuture, IdleAfter: defaultIdleAfter, Capture: p.captureOf(n)}
 	in.Topic = p.topic(n, m, what)
 	s := p.recordScope(n, m, what, &in)
 	p.unwrap(m, what, &in, s)

@@ -80,11 +80,15 @@ func (p *parser) tallyEntry(root *yaml.Node, m map[string]strict.Pair) (entry []
 	if from := m[transactionsFromMember]; from.Given() && !option.Given() {
 		p.Fail(from.Key, transactionsMember+" as well", "%s names no topic of transactions", transactionsFromMember)
 	}
+	stages := append(lists.Map(p.graph.entries, func(e strict.Pair) *yaml.Node { return e.Value }), root)
+	if p.findCaptures(stages); p.captures != nil {
+		return p.captureTally(option)
+	}
 	if !option.Given() {
 		return nil
 	}
 	topic, ok := p.Text(option.Value, transactionsMember, "Debezium's topic of transactions, such as shop.transaction")
-	tables := p.databaseTables(append(lists.Map(p.graph.entries, func(e strict.Pair) *yaml.Node { return e.Value }), root))
+	tables := p.databaseTables(stages)
 	switch {
 	case !ok:
 	case !p.consistent:
@@ -182,6 +186,10 @@ func textOf(n *yaml.Node, member string) string {
 
 // followDatabase prepares a source that goes by a database's log. With transactions, each of its records counts once, at the time of its commit.
 func (p *parser) followDatabase(n *yaml.Node, s *scope, in *plan.Input) {
+	if p.talliesCaptures && p.job.Name == plan.TallyStage { // a capture repeats nothing that would matter
+		in.Tallies, in.TalliesCapture = true, true
+		return
+	}
 	in.Tallies = p.keepsTransactions && p.job.Name == plan.TallyStage
 	// A stored job gains positions at the raise, unless its tally would have to change with them.
 	hasPositions := !p.job.terms.migrates() || !(p.keepsTransactions || p.job.terms.beforeRaise())

@@ -14,6 +14,14 @@ const inFirstSnapshot = 1
 
 // followSnapshot notes a counted version of a lookup, which remains a Snapshot only if it belongs to the first.
 func (o *Operator) followSnapshot() {
+	if o.input.Capture != nil { // changes lie between its rows, so the Peak is the number of the first that the job has from its beginning
+		number := o.version.Place.Rank().Number
+		if o.point.Peak == 0 && o.version.BeginsRank {
+			o.point.Peak = number
+		}
+		o.version.Snapshot = o.version.Snapshot && o.point.Peak == number
+		return
+	}
 	first := o.version.Snapshot && (o.point.Counts[crdt.Counted] == 0 || o.point.Peak == inFirstSnapshot)
 	o.version.Snapshot, o.point.Peak = first && !o.version.Deletes, 0
 	if first {

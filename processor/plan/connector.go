@@ -43,7 +43,7 @@ func MayKeepArrays(in *Input) bool {
 func (p *Plan) Assumptions() (sentences []string) {
 	var tables, arrays []string
 	for _, s := range p.Stages {
-		for _, in := range lists.Filter(s.Inputs, func(in Input) bool { return HasImages(in.Envelope) }) {
+		for _, in := range lists.Filter(s.Inputs, func(in Input) bool { return HasImages(in.Envelope) && !in.OfCapture() }) {
 			if in.Table || in.Undoes {
 				tables = append(tables, in.Topic)
 			}

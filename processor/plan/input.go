@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/captured"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/processor/expr"
@@ -60,6 +61,10 @@ type Input struct {
 	Table     bool
 	KeyFormat recordformat.Format // of the record's key, which Key reads in an Upsert envelope
 	CopyOf    string              // the topic that the file names, if Topic is its copy; else ""
+	// Capture is nil, or the table of a database whose capture writes the topic. TalliesCapture says that the input Tallies such a topic,
+	// or that of the capture's transactions.
+	Capture        *captured.Table
+	TalliesCapture bool
 
 	// TTL is how long its events count, or 0 for ever. It is no shorter than the job's.
 	TTL int64

@@ -56,6 +56,8 @@ type Balance struct {
 	// Changes is how many more are announced than have arrived. IDs and Hashes are the same, weighted as in the tally. All wrap around.
 	Changes, IDs, Hashes int64
 	InSnapshot           bool
+	// Captured says that what is open is of captured tables. Changes is then by how many their records differ from those announced.
+	Captured bool
 }
 
 func (b *Balance) add(changes, ids, hashes int64) {
@@ -71,6 +73,9 @@ type TallyReader struct {
 	collections    map[string]*talliedCollection
 	closed, copied int64
 	copying        bool // a table's last snapshot lacks its last row
+
+	tally    *Stage
+	captures captureTallies // nil unless the tally is of captured tables, which need none of the above
 }
 
 type talliedTopic struct {
@@ -85,6 +90,9 @@ type talliedCollection struct {
 
 // NewTallyReader returns a reader of the rows of a TallyStage.
 func NewTallyReader(tally *Stage) *TallyReader {
+	if tally.Inputs[0].TalliesCapture {
+		return &TallyReader{tally: tally, captures: newCaptureTallies(tally)}
+	}
 	r := &TallyReader{collections: map[string]*talliedCollection{}}
 	for i := range tally.Inputs[1:] {
 		in := &tally.Inputs[1+i]
@@ -95,6 +103,10 @@ func NewTallyReader(tally *Stage) *TallyReader {
 
 // Add takes a row, and does not keep it.
 func (r *TallyReader) Add(key, values []crdt.Value) {
+	if r.captures != nil {
+		r.captures.add(r.tally, key, values)
+		return
+	}
 	name, truncate := ".", false
 	if len(key) > tallyTruncate {
 		name, truncate = key[tallyCollection].Text(), key[tallyTruncate].Text() != ""
@@ -125,6 +137,9 @@ func (r *TallyReader) Add(key, values []crdt.Value) {
 
 // Balance returns that of the rows so far.
 func (r *TallyReader) Balance() (b Balance) {
+	if r.captures != nil {
+		return r.captures.balance()
+	}
 	for name, c := range r.collections {
 		if c.ofJob || slices.ContainsFunc(r.topics, func(t talliedTopic) bool { return !t.known && isNamedAfter(t.name, name) }) {
 			b.add(c.Changes, c.IDs, c.Hashes)
@@ -155,7 +170,7 @@ func wrapped(v crdt.Value) (n int64) {
 
 // Transaction returns the id of the transaction that is open, if it looks as if there is only one.
 func (b Balance) Transaction() (id int64, ok bool) {
-	if b.Changes == 0 || b.IDs%b.Changes != 0 || b.Hashes%b.Changes != 0 {
+	if b.Captured || b.Changes == 0 || b.IDs%b.Changes != 0 || b.Hashes%b.Changes != 0 {
 		return 0, false
 	}
 	return b.IDs / b.Changes, true

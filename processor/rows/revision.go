@@ -82,5 +82,8 @@ func Winner(versions ...*record.Cell) (best int) {
 }
 
 func isLater(c, other *record.Cell) bool {
+	if order := compareRanks(c, other); order != 0 {
+		return order > 0
+	}
 	return c.Since > other.Since || (c.Since == other.Since && c.Offset < other.Offset)
 }

@@ -197,7 +197,10 @@ func (s *swept) Cell() []byte {
 	default:
 		return cell
 	}
-	c.Values, c.Source = s.values, anySource
+	c.Values = s.values
+	if !isRanked(&c) { // a rank must still lose against that of another region
+		c.Source = anySource
+	}
 	s.cell = c.AppendTo(s.cell[:0], sweptSchema)
 	return s.cell
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/internal/captured"
 	"github.com/watershed-db/watershed/processor/record"
 )
 
@@ -35,11 +36,41 @@ type Place struct {
 	Position uint64
 	// Clocks say when the database made the change, when the connector read it, and when it was written to the topic.
 	Clocks [3]int64
+	// ranked says that it is that of a captured table; see PlaceOfRank.
+	ranked bool
+}
+
+// PlaceOfRank returns the place of a captured table's record. No clock has a part in it: a sweep deletes the rows of lower ranks, and
+// the higher rank wins between sources.
+func PlaceOfRank(r captured.Rank) Place {
+	return Place{Position: r.Epoch, Clocks: [3]int64{int64(r.Number), int64(r.Number), int64(r.Number)}, ranked: true}
+}
+
+// Rank is the reverse of PlaceOfRank.
+func (p Place) Rank() captured.Rank {
+	return captured.Rank{Epoch: p.Position, Number: uint64(p.Clocks[0])}
+}
+
+func isRanked(c *record.Cell) bool {
+	return hasPlace(c) && c.Source[len(c.Source)-1] == rankedIncarnation
+}
+
+// compareRanks orders two versions of a captured table, and returns 0 for any others.
+func compareRanks(c, other *record.Cell) int {
+	if !isRanked(c) || !isRanked(other) {
+		return 0
+	}
+	own, _ := placeOf(c)
+	theirs, _ := placeOf(other)
+	return own.Rank().Compare(theirs.Rank())
 }
 
 // precedes reports whether a change is older than a truncate. Positions decide, unless all clocks contradict them: then they are of two
 // logs, as after a failover of MySQL or a restore from a dump. One clock alone may have stepped back, or date a change that was repeated.
 func (p Place) precedes(truncate Place) bool {
+	if p.ranked {
+		return p.Rank().Compare(truncate.Rank()) < 0
+	}
 	byPosition := 0
 	if p.Position != 0 {
 		byPosition = cmp.Compare(p.Position, truncate.Position)
@@ -62,8 +93,8 @@ func (p Place) precedes(truncate Place) bool {
 	return byPosition < 0
 }
 
-// placedIncarnation marks the Source of a cell that has a Place.
-const placedIncarnation = 1
+// These mark the Source of a cell that has a Place.
+const placedIncarnation, rankedIncarnation = 1, 2
 
 // AppendSource appends the Source of the cell of a version or a truncate, which an input has at an offset. The place stands for the topic,
 // and follows the offset as in Revision.AppendOrderedSource. So it outranks a version of its time that has none.
@@ -76,11 +107,18 @@ func (p Place) AppendSource(b []byte, input int, offset int64) []byte {
 		topic, last = binary.AppendVarint(topic, time-last), time
 	}
 	b = wire.AppendBytes(binary.AppendUvarint(b, uint64(input)), "-")
+	if p.ranked {
+		return append(wire.AppendBytes(b, topic), 0, rankedIncarnation)
+	}
 	return append(wire.AppendBytes(b, topic), 0, placedIncarnation)
 }
 
 func hasPlace(c *record.Cell) bool {
-	return c.IsVersion() && len(c.Source) > len(anySource) && c.Source[len(c.Source)-1] == placedIncarnation
+	if !c.IsVersion() || len(c.Source) <= len(anySource) {
+		return false
+	}
+	mark := c.Source[len(c.Source)-1]
+	return mark == placedIncarnation || mark == rankedIncarnation
 }
 
 // placeOf is the reverse of Place.AppendSource, for a cell that has a place.
@@ -92,7 +130,7 @@ func placeOf(c *record.Cell) (p Place, input int) {
 	if head := r.Take(orderSize + 8); !r.Failed() {
 		p.Table = binary.BigEndian.Uint64(head[orderSize:])
 	}
-	p.Position = r.Uvarint()
+	p.Position, p.ranked = r.Uvarint(), isRanked(c)
 	last := int64(0)
 	for i := range p.Clocks {
 		last += r.Varint()

@@ -157,7 +157,7 @@ func (v *Version) Cell() *record.Cell {
 	best := v.cells[Winner(v.cells...)]
 	best.Copies = v.copies
 	for i := range v.sources {
-		if c := &v.sources[i].cell; c != best {
+		if c := &v.sources[i].cell; c != best && compareRanks(best, c) == 0 { // a lower rank may have missed changes
 			inherit(best, c, false)
 		}
 	}

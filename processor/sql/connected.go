@@ -14,6 +14,7 @@ type Connected struct {
 	OnClose     Pos      // as of a CreateView
 	Partitioned Pos      // of PARTITIONED BY; zero without
 	Upstream    *Literal // the table after FROM source TABLE, at the place of FROM; nil without
+	UpstreamOf  Name     // that source
 	Like        *Like
 	Defaults    map[string]Expr // by the folded names of their columns
 	Select      *Select         // of AS; a sink's FROM is a SELECT *
@@ -143,7 +144,7 @@ func (p *parser) clause(c *Connected) bool {
 	case c.Sink && p.take("into"):
 		c.Into = p.qualifiedName()
 	case !c.Sink && p.take("from"):
-		p.qualifiedName()
+		c.UpstreamOf = p.qualifiedName()
 		p.expect("table")
 		c.Upstream = &Literal{t.Pos, String, p.constant().Text}
 	case p.take("include"):

@@ -126,7 +126,8 @@ var insteadOfConstraint = map[string]string{
 // check rejects a clause that nothing would apply. The changes of a table come from a database that has applied it.
 func (c *constraints) check() {
 	hasEnvelope := slices.ContainsFunc(c.source.Options, func(o Option) bool { return slices.Equal(o.Path, []string{"envelope"}) })
-	if t := c.ofDatabase; t != (token{}) && !hasEnvelope {
+	_, _, isCaptured := c.source.Captured()
+	if t := c.ofDatabase; t != (token{}) && !hasEnvelope && !isCaptured {
 		fail(t, Unsupported, insteadOfConstraint[t.text]+"; or an envelope, if the records are a table's changes",
 			"%s is not applied to the records of a source", strings.ToUpper(t.text))
 	}

@@ -88,6 +88,9 @@ func (p *parser) source(s *CreateSource) *CreateSource {
 	if p.sees("as") {
 		refuse(p.next(), "CREATE TABLE AS", "CREATE VIEW or CREATE MATERIALIZED VIEW")
 	}
+	if p.withoutColumns(s) {
+		return s
+	}
 	constraints := constraints{parser: p, source: s}
 	enclosed(p, func() bool {
 		switch t := p.next(); {

@@ -12,7 +12,7 @@ import (
 )
 
 // listOptions are the fields that hold a list. Such an option is written once for each item.
-var listOptions = map[string]bool{"csv.nulls": true}
+var listOptions = map[string]bool{"csv.nulls": true, "postgres.primary_key": true}
 
 // maxOptions bounds the options of a statement, and the names in one.
 const maxOptions = 1000

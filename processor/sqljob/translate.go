@@ -77,7 +77,13 @@ func (s *script) job() sql.Statement {
 
 func (s *script) add(statement sql.Statement) error {
 	switch st := statement.(type) {
-	case *sql.CreateSource, *sql.CreateFunction:
+	case *sql.CreateSource:
+		source, err := withCapture(st)
+		if err != nil {
+			return err
+		}
+		s.relations = append(s.relations, source)
+	case *sql.CreateFunction:
 		s.relations = append(s.relations, st)
 	case *sql.CreateSink:
 		switch {
@@ -171,6 +177,9 @@ func (s *script) pipeFile() (*node, error) {
 		return nil, err
 	}
 	only := stages[0]
+	if err := refuseCaptured(only.in.create, s.pipe); err != nil {
+		return nil, err
+	}
 	from := only.in.node
 	from.name, from.parts = "from", lists.Filter(from.parts, func(n *node) bool { return n.name != "time" && n.name != "out_of_orderness" })
 	root := mapping(s.pipe, "", name, text(s.pipe, "nulls", "sql"), from, only.selected)

@@ -69,6 +69,8 @@ func (s Source) Plan() *plan.Plan { return s.job }
 // Check says why the job does more than select from a source.
 func (s Source) Check() error {
 	switch sources := s.job.Sources(); {
+	case s.job.Captures() != nil:
+		return errors.New("a table of a database is captured only for the jobs that read it: create a materialized view over it")
 	case len(s.job.Stages) != 1 || len(sources) != 1 || sources[0].Clock || (!sources[0].Table && !s.job.Last().Stateless):
 		return errors.New("a query can't compute its rows: create a materialized view over it")
 	case sources[0].Process != nil:

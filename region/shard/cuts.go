@@ -115,7 +115,10 @@ func (s *State) Standing(c *Config, g *Generation) *cut.Standing {
 		Serves: s.Serves(g), Follows: g.steps.follows}
 	members := g.Among(s.Members(c))
 	for _, region := range members {
-		x.Origins = append(x.Origins, g.reachedBy(region))
+		origin := g.reachedBy(region)
+		// Another region takes a lost one's capture over, and the tally tells which cuts are whole.
+		origin.Excused = origin.Excused || (slices.Contains(s.Unreachable, region) && g.Plan.OnlyCaptures())
+		x.Origins = append(x.Origins, origin)
 	}
 	for _, region := range g.Origins() {
 		if !slices.Contains(members, region) { // it was removed

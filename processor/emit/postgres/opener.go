@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
@@ -107,6 +108,18 @@ func (o *Opener) configure(sink sinks.PostgresSink) (dsn string, c *pgxpool.Conf
 		return "", nil, fmt.Errorf("%s %w", secret, err)
 	}
 	return dsn, c, nil
+}
+
+// ConfigOf reads the DSN of a target, for a connection that is no sink's. Its errors never quote the DSN.
+func ConfigOf(targets sinks.Targets, name string) (*pgx.ConnConfig, error) {
+	if targets[name] == nil {
+		return nil, fmt.Errorf("the target %q is not defined under targets.postgres in the node's configuration: add it there", name)
+	}
+	_, c, err := New(targets, nil).configure(sinks.PostgresSink{Database: name})
+	if err != nil {
+		return nil, err
+	}
+	return c.ConnConfig, nil
 }
 
 // denied is the SQLSTATE of a missing right.

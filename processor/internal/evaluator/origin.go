@@ -10,6 +10,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/captured"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/outcome"
@@ -51,6 +52,8 @@ func (k *Evaluator) withOrigin(in *plan.Input) *plan.Input {
 	switch {
 	case !plan.HasImages(in.Envelope):
 		return in
+	case in.Capture != nil:
+		members = []string{"source.position"}
 	case in.FiltersRepeats:
 	case in.Truncates():
 		members = members[:originSequence]
@@ -75,6 +78,11 @@ func (k *Evaluator) locate(r *log.Record, l *Result) {
 	if k.input.Envelope == plan.NoEnvelope {
 		id := slices.IndexFunc(k.input.Fields, func(f plan.Field) bool { return f.Name == "id" })
 		l.Position = positionOfEnd(k.row.Values[id].Text())
+		return
+	}
+	if k.input.Capture != nil {
+		at, _ := captured.CutPosition(k.row.Values[k.origin].Text())
+		l.Version.Place, l.Version.BeginsRank = rows.PlaceOfRank(at.Rank), at.Count == 1
 		return
 	}
 	o := origin(k.row.Values[k.origin:])
@@ -118,7 +126,11 @@ func (k *Evaluator) judgeTruncate(r *log.Record, l *Result) outcome.Decision {
 		invalid.Reason = "the source table was truncated, and the job is from a release that did not store which rows are older. " + replayRemedy
 		return invalid
 	}
-	if origin(k.row.Values[k.origin:]).own() == 0 {
+	if k.input.Capture != nil && k.row.Values[k.origin].IsNull() {
+		invalid.Reason = "the table was truncated, and the record has no source.position, which tells the older rows"
+		return invalid
+	}
+	if k.input.Capture == nil && origin(k.row.Values[k.origin:]).own() == 0 {
 		invalid.Reason = "the source table was truncated, and the change has " + unknownPosition + ", which tell the older rows. " +
 			"Send a delete for each row before you skip it, or give the job a new topic with a new snapshot"
 		return invalid

@@ -60,6 +60,8 @@ type Version struct {
 	Filtered bool
 	Revision rows.Revision
 	Place    rows.Place // if its input Truncates
+	// BeginsRank says that it is the first record of a captured table with the rank of its Place.
+	BeginsRank bool
 	sweeping
 }
 
@@ -70,7 +72,7 @@ const OldKeyRank = -1
 func (k *Evaluator) openTable(stage *plan.Stage, source crdt.Source, layout decode.Layout) (err error) {
 	body := stage.Selection()
 	t := &table{lookedUp: body.Join != nil && body.Join.Kind == plan.Lookup, ownTimes: plan.HasOwnTimes(k.input)}
-	t.ofChange, t.unplaced = datesChanges(k.input), stage.Plan != nil && stage.Plan.Rules != 0
+	t.ofChange, t.unplaced = datesChanges(k.input), stage.Plan != nil && stage.Plan.Rules != 0 && k.input.Capture == nil
 	read := *k.input
 	read.Fields, read.Envelope = slices.Clone(read.Fields), plan.NoEnvelope
 	switch k.input.Envelope {

@@ -15,7 +15,7 @@ import (
 
 // reading is how a source's connector reads its topics.
 type reading struct {
-	topics  []sql.Name
+	topics  []sql.Name   // a captured table has one without a name
 	options []sql.Option // without the topic
 	format  string       // json, csv, avro, protobuf or raw
 	changes string       // upsert or debezium; "" for events
@@ -58,10 +58,15 @@ func (o *options) reading() (r reading) {
 	if o.changesIn != "" && readsDatabase(connector.Text) {
 		return o.redirectFrom(connector)
 	}
-	if from := o.table.Upstream; from != nil {
-		refuse(from, sourceAdvice("cdc"), "a table from a database's own log is not supported")
+	if o.table.Upstream != nil {
+		connector = o.followUpstream()
+	}
+	if o.table.Upstream != nil && connector.Text != postgresCDC {
+		refuse(o.table.Upstream, sourceAdvice("cdc"), "a table from the log of another database than PostgreSQL is not supported")
 	}
 	switch connector.Text {
+	case postgresCDC:
+		return o.capture(connector)
 	case "kafka", "upsert-kafka":
 	case "":
 		refuse(connector, "the connector kafka, and a topic that has its rows; or --redirect-sources PREFIX, for a topic of Debezium", "%s has no connector", strict.Shorten(o.table.Name.Written))

@@ -225,7 +225,10 @@ func (s *source) addLocal(f *field) {
 // create returns the source of one of the topics.
 func (s *source) create(name, topic sql.Name) *sql.CreateSource {
 	c := &sql.CreateSource{Pos: s.table.Pos, Name: name, Table: s.changes != "", Watermark: s.watermark()}
-	c.Options = append([]sql.Option{option(topic, "topic", topic.Text)}, s.optionsWithStartup()...)
+	if topic.Text != "" {
+		c.Options = []sql.Option{option(topic, "topic", topic.Text)}
+	}
+	c.Options = append(c.Options, s.optionsWithStartup()...)
 	if c.Table && c.Watermark != nil && !slices.ContainsFunc(c.Options, func(o sql.Option) bool { return nameOf(o) == "max_future" }) {
 		c.Options = append(c.Options, option(c.Watermark.Column, "max_future", "none")) // no change is implausible to those engines
 	}

@@ -63,10 +63,13 @@ func CheckSecrets(s sql.Statement) *sql.Error {
 	return nil
 }
 
-// topicOf returns the topic of a source, and "" for other statements.
+// topicOf returns the topic of a source, and "" for a captured table and for other statements.
 func topicOf(s sql.Statement) string {
 	source, ok := s.(*sql.CreateSource)
 	if !ok {
+		return ""
+	}
+	if _, _, isCaptured := source.Captured(); isCaptured {
 		return ""
 	}
 	if o, ok := lists.Find(source.Options, func(o sql.Option) bool { return slices.Equal(o.Path, []string{"topic"}) }); ok {

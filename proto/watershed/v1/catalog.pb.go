@@ -425,6 +425,110 @@ func (x *ReadSourceResponse) GetWarnings() []string {
 	return nil
 }
 
+type DescribeTableRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // under which the caller would declare it
+	Target        string                 `protobuf:"bytes,2,opt,name=target,proto3" json:"target,omitempty"`
+	Table         string                 `protobuf:"bytes,3,opt,name=table,proto3" json:"table,omitempty"` // TABLE or SCHEMA.TABLE
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DescribeTableRequest) Reset() {
+	*x = DescribeTableRequest{}
+	mi := &file_watershed_v1_catalog_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DescribeTableRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DescribeTableRequest) ProtoMessage() {}
+
+func (x *DescribeTableRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_catalog_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DescribeTableRequest.ProtoReflect.Descriptor instead.
+func (*DescribeTableRequest) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_catalog_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *DescribeTableRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *DescribeTableRequest) GetTarget() string {
+	if x != nil {
+		return x.Target
+	}
+	return ""
+}
+
+func (x *DescribeTableRequest) GetTable() string {
+	if x != nil {
+		return x.Table
+	}
+	return ""
+}
+
+type DescribeTableResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Elements      []string               `protobuf:"bytes,1,rep,name=elements,proto3" json:"elements,omitempty"` // what stands between the parentheses of CREATE TABLE
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DescribeTableResponse) Reset() {
+	*x = DescribeTableResponse{}
+	mi := &file_watershed_v1_catalog_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DescribeTableResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DescribeTableResponse) ProtoMessage() {}
+
+func (x *DescribeTableResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_catalog_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DescribeTableResponse.ProtoReflect.Descriptor instead.
+func (*DescribeTableResponse) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_catalog_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *DescribeTableResponse) GetElements() []string {
+	if x != nil {
+		return x.Elements
+	}
+	return nil
+}
+
 var File_watershed_v1_catalog_proto protoreflect.FileDescriptor
 
 const file_watershed_v1_catalog_proto_rawDesc = "" +
@@ -459,12 +563,19 @@ const file_watershed_v1_catalog_proto_rawDesc = "" +
 	"\x12ReadSourceResponse\x12/\n" +
 	"\acolumns\x18\x01 \x01(\v2\x15.watershed.v1.ColumnsR\acolumns\x12%\n" +
 	"\x04rows\x18\x02 \x03(\v2\x11.watershed.v1.RowR\x04rows\x12\x1a\n" +
-	"\bwarnings\x18\x03 \x03(\tR\bwarnings2\xf8\x01\n" +
+	"\bwarnings\x18\x03 \x03(\tR\bwarnings\"X\n" +
+	"\x14DescribeTableRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06target\x18\x02 \x01(\tR\x06target\x12\x14\n" +
+	"\x05table\x18\x03 \x01(\tR\x05table\"3\n" +
+	"\x15DescribeTableResponse\x12\x1a\n" +
+	"\belements\x18\x01 \x03(\tR\belements2\xd2\x02\n" +
 	"\x0eCatalogService\x12K\n" +
 	"\x04List\x12 .watershed.v1.ListCatalogRequest\x1a!.watershed.v1.ListCatalogResponse\x12F\n" +
 	"\aDeclare\x12\x1c.watershed.v1.DeclareRequest\x1a\x1d.watershed.v1.DeclareResponse\x12Q\n" +
 	"\n" +
-	"ReadSource\x12\x1f.watershed.v1.ReadSourceRequest\x1a .watershed.v1.ReadSourceResponse0\x01BBZ@github.com/watershed-db/watershed/proto/watershed/v1;watershedv1b\x06proto3"
+	"ReadSource\x12\x1f.watershed.v1.ReadSourceRequest\x1a .watershed.v1.ReadSourceResponse0\x01\x12X\n" +
+	"\rDescribeTable\x12\".watershed.v1.DescribeTableRequest\x1a#.watershed.v1.DescribeTableResponseBBZ@github.com/watershed-db/watershed/proto/watershed/v1;watershedv1b\x06proto3"
 
 var (
 	file_watershed_v1_catalog_proto_rawDescOnce sync.Once
@@ -478,35 +589,39 @@ func file_watershed_v1_catalog_proto_rawDescGZIP() []byte {
 	return file_watershed_v1_catalog_proto_rawDescData
 }
 
-var file_watershed_v1_catalog_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
+var file_watershed_v1_catalog_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_watershed_v1_catalog_proto_goTypes = []any{
-	(*Definition)(nil),          // 0: watershed.v1.Definition
-	(*ListCatalogRequest)(nil),  // 1: watershed.v1.ListCatalogRequest
-	(*ListCatalogResponse)(nil), // 2: watershed.v1.ListCatalogResponse
-	(*DeclareRequest)(nil),      // 3: watershed.v1.DeclareRequest
-	(*DeclareResponse)(nil),     // 4: watershed.v1.DeclareResponse
-	(*ReadSourceRequest)(nil),   // 5: watershed.v1.ReadSourceRequest
-	(*ReadSourceResponse)(nil),  // 6: watershed.v1.ReadSourceResponse
-	nil,                         // 7: watershed.v1.Definition.SchemasEntry
-	(*Columns)(nil),             // 8: watershed.v1.Columns
-	(*Row)(nil),                 // 9: watershed.v1.Row
+	(*Definition)(nil),            // 0: watershed.v1.Definition
+	(*ListCatalogRequest)(nil),    // 1: watershed.v1.ListCatalogRequest
+	(*ListCatalogResponse)(nil),   // 2: watershed.v1.ListCatalogResponse
+	(*DeclareRequest)(nil),        // 3: watershed.v1.DeclareRequest
+	(*DeclareResponse)(nil),       // 4: watershed.v1.DeclareResponse
+	(*ReadSourceRequest)(nil),     // 5: watershed.v1.ReadSourceRequest
+	(*ReadSourceResponse)(nil),    // 6: watershed.v1.ReadSourceResponse
+	(*DescribeTableRequest)(nil),  // 7: watershed.v1.DescribeTableRequest
+	(*DescribeTableResponse)(nil), // 8: watershed.v1.DescribeTableResponse
+	nil,                           // 9: watershed.v1.Definition.SchemasEntry
+	(*Columns)(nil),               // 10: watershed.v1.Columns
+	(*Row)(nil),                   // 11: watershed.v1.Row
 }
 var file_watershed_v1_catalog_proto_depIdxs = []int32{
-	7, // 0: watershed.v1.Definition.schemas:type_name -> watershed.v1.Definition.SchemasEntry
-	0, // 1: watershed.v1.ListCatalogResponse.definitions:type_name -> watershed.v1.Definition
-	8, // 2: watershed.v1.ReadSourceResponse.columns:type_name -> watershed.v1.Columns
-	9, // 3: watershed.v1.ReadSourceResponse.rows:type_name -> watershed.v1.Row
-	1, // 4: watershed.v1.CatalogService.List:input_type -> watershed.v1.ListCatalogRequest
-	3, // 5: watershed.v1.CatalogService.Declare:input_type -> watershed.v1.DeclareRequest
-	5, // 6: watershed.v1.CatalogService.ReadSource:input_type -> watershed.v1.ReadSourceRequest
-	2, // 7: watershed.v1.CatalogService.List:output_type -> watershed.v1.ListCatalogResponse
-	4, // 8: watershed.v1.CatalogService.Declare:output_type -> watershed.v1.DeclareResponse
-	6, // 9: watershed.v1.CatalogService.ReadSource:output_type -> watershed.v1.ReadSourceResponse
-	7, // [7:10] is the sub-list for method output_type
-	4, // [4:7] is the sub-list for method input_type
-	4, // [4:4] is the sub-list for extension type_name
-	4, // [4:4] is the sub-list for extension extendee
-	0, // [0:4] is the sub-list for field type_name
+	9,  // 0: watershed.v1.Definition.schemas:type_name -> watershed.v1.Definition.SchemasEntry
+	0,  // 1: watershed.v1.ListCatalogResponse.definitions:type_name -> watershed.v1.Definition
+	10, // 2: watershed.v1.ReadSourceResponse.columns:type_name -> watershed.v1.Columns
+	11, // 3: watershed.v1.ReadSourceResponse.rows:type_name -> watershed.v1.Row
+	1,  // 4: watershed.v1.CatalogService.List:input_type -> watershed.v1.ListCatalogRequest
+	3,  // 5: watershed.v1.CatalogService.Declare:input_type -> watershed.v1.DeclareRequest
+	5,  // 6: watershed.v1.CatalogService.ReadSource:input_type -> watershed.v1.ReadSourceRequest
+	7,  // 7: watershed.v1.CatalogService.DescribeTable:input_type -> watershed.v1.DescribeTableRequest
+	2,  // 8: watershed.v1.CatalogService.List:output_type -> watershed.v1.ListCatalogResponse
+	4,  // 9: watershed.v1.CatalogService.Declare:output_type -> watershed.v1.DeclareResponse
+	6,  // 10: watershed.v1.CatalogService.ReadSource:output_type -> watershed.v1.ReadSourceResponse
+	8,  // 11: watershed.v1.CatalogService.DescribeTable:output_type -> watershed.v1.DescribeTableResponse
+	8,  // [8:12] is the sub-list for method output_type
+	4,  // [4:8] is the sub-list for method input_type
+	4,  // [4:4] is the sub-list for extension type_name
+	4,  // [4:4] is the sub-list for extension extendee
+	0,  // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_catalog_proto_init() }
@@ -521,7 +636,7 @@ func file_watershed_v1_catalog_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_catalog_proto_rawDesc), len(file_watershed_v1_catalog_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   8,
+			NumMessages:   10,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

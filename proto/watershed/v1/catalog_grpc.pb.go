@@ -19,9 +19,10 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	CatalogService_List_FullMethodName       = "/watershed.v1.CatalogService/List"
-	CatalogService_Declare_FullMethodName    = "/watershed.v1.CatalogService/Declare"
-	CatalogService_ReadSource_FullMethodName = "/watershed.v1.CatalogService/ReadSource"
+	CatalogService_List_FullMethodName          = "/watershed.v1.CatalogService/List"
+	CatalogService_Declare_FullMethodName       = "/watershed.v1.CatalogService/Declare"
+	CatalogService_ReadSource_FullMethodName    = "/watershed.v1.CatalogService/ReadSource"
+	CatalogService_DescribeTable_FullMethodName = "/watershed.v1.CatalogService/DescribeTable"
 )
 
 // CatalogServiceClient is the client API for CatalogService service.
@@ -37,6 +38,8 @@ type CatalogServiceClient interface {
 	Declare(ctx context.Context, in *DeclareRequest, opts ...grpc.CallOption) (*DeclareResponse, error)
 	// ReadSource returns the rows of a source, from what its topic retains in the answering region. It needs sql.ddl too.
 	ReadSource(ctx context.Context, in *ReadSourceRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ReadSourceResponse], error)
+	// DescribeTable asks a PostgreSQL target for the columns and the primary key of a table.
+	DescribeTable(ctx context.Context, in *DescribeTableRequest, opts ...grpc.CallOption) (*DescribeTableResponse, error)
 }
 
 type catalogServiceClient struct {
@@ -86,6 +89,16 @@ func (c *catalogServiceClient) ReadSource(ctx context.Context, in *ReadSourceReq
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type CatalogService_ReadSourceClient = grpc.ServerStreamingClient[ReadSourceResponse]
 
+func (c *catalogServiceClient) DescribeTable(ctx context.Context, in *DescribeTableRequest, opts ...grpc.CallOption) (*DescribeTableResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DescribeTableResponse)
+	err := c.cc.Invoke(ctx, CatalogService_DescribeTable_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // CatalogServiceServer is the server API for CatalogService service.
 // All implementations must embed UnimplementedCatalogServiceServer
 // for forward compatibility.
@@ -99,6 +112,8 @@ type CatalogServiceServer interface {
 	Declare(context.Context, *DeclareRequest) (*DeclareResponse, error)
 	// ReadSource returns the rows of a source, from what its topic retains in the answering region. It needs sql.ddl too.
 	ReadSource(*ReadSourceRequest, grpc.ServerStreamingServer[ReadSourceResponse]) error
+	// DescribeTable asks a PostgreSQL target for the columns and the primary key of a table.
+	DescribeTable(context.Context, *DescribeTableRequest) (*DescribeTableResponse, error)
 	mustEmbedUnimplementedCatalogServiceServer()
 }
 
@@ -117,6 +132,9 @@ func (UnimplementedCatalogServiceServer) Declare(context.Context, *DeclareReques
 }
 func (UnimplementedCatalogServiceServer) ReadSource(*ReadSourceRequest, grpc.ServerStreamingServer[ReadSourceResponse]) error {
 	return status.Error(codes.Unimplemented, "method ReadSource not implemented")
+}
+func (UnimplementedCatalogServiceServer) DescribeTable(context.Context, *DescribeTableRequest) (*DescribeTableResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method DescribeTable not implemented")
 }
 func (UnimplementedCatalogServiceServer) mustEmbedUnimplementedCatalogServiceServer() {}
 func (UnimplementedCatalogServiceServer) testEmbeddedByValue()                        {}
@@ -186,6 +204,24 @@ func _CatalogService_ReadSource_Handler(srv interface{}, stream grpc.ServerStrea
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type CatalogService_ReadSourceServer = grpc.ServerStreamingServer[ReadSourceResponse]
 
+func _CatalogService_DescribeTable_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DescribeTableRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(CatalogServiceServer).DescribeTable(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: CatalogService_DescribeTable_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(CatalogServiceServer).DescribeTable(ctx, req.(*DescribeTableRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // CatalogService_ServiceDesc is the grpc.ServiceDesc for CatalogService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -200,6 +236,10 @@ var CatalogService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Declare",
 			Handler:    _CatalogService_Declare_Handler,
+		},
+		{
+			MethodName: "DescribeTable",
+			Handler:    _CatalogService_DescribeTable_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

@@ -4358,6 +4358,367 @@ func (x *SealedPipe) GetOffset() int64 {
 	return 0
 }
 
+type CapturesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CapturesRequest) Reset() {
+	*x = CapturesRequest{}
+	mi := &file_watershed_v1_cluster_proto_msgTypes[67]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CapturesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CapturesRequest) ProtoMessage() {}
+
+func (x *CapturesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_cluster_proto_msgTypes[67]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CapturesRequest.ProtoReflect.Descriptor instead.
+func (*CapturesRequest) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{67}
+}
+
+type CapturesResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Captures      []*Capture             `protobuf:"bytes,1,rep,name=captures,proto3" json:"captures,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CapturesResponse) Reset() {
+	*x = CapturesResponse{}
+	mi := &file_watershed_v1_cluster_proto_msgTypes[68]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CapturesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CapturesResponse) ProtoMessage() {}
+
+func (x *CapturesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_cluster_proto_msgTypes[68]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CapturesResponse.ProtoReflect.Descriptor instead.
+func (*CapturesResponse) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{68}
+}
+
+func (x *CapturesResponse) GetCaptures() []*Capture {
+	if x != nil {
+		return x.Captures
+	}
+	return nil
+}
+
+type Capture struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`       // KIND:TARGET
+	Region        string                 `protobuf:"bytes,2,opt,name=region,proto3" json:"region,omitempty"`   // that has the slot; "" if none of the deployment does
+	Problem       string                 `protobuf:"bytes,3,opt,name=problem,proto3" json:"problem,omitempty"` // why it does not run, or ""
+	Slot          string                 `protobuf:"bytes,4,opt,name=slot,proto3" json:"slot,omitempty"`
+	LagBytes      int64                  `protobuf:"varint,5,opt,name=lag_bytes,json=lagBytes,proto3" json:"lag_bytes,omitempty"`    // of the database's log that are not confirmed
+	HeldBytes     int64                  `protobuf:"varint,6,opt,name=held_bytes,json=heldBytes,proto3" json:"held_bytes,omitempty"` // of its log that the database keeps for the slot
+	Tables        []*CapturedTable       `protobuf:"bytes,7,rep,name=tables,proto3" json:"tables,omitempty"`                         // none while the slot of a capture without jobs is yet to be dropped
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Capture) Reset() {
+	*x = Capture{}
+	mi := &file_watershed_v1_cluster_proto_msgTypes[69]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Capture) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Capture) ProtoMessage() {}
+
+func (x *Capture) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_cluster_proto_msgTypes[69]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Capture.ProtoReflect.Descriptor instead.
+func (*Capture) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{69}
+}
+
+func (x *Capture) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Capture) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
+}
+
+func (x *Capture) GetProblem() string {
+	if x != nil {
+		return x.Problem
+	}
+	return ""
+}
+
+func (x *Capture) GetSlot() string {
+	if x != nil {
+		return x.Slot
+	}
+	return ""
+}
+
+func (x *Capture) GetLagBytes() int64 {
+	if x != nil {
+		return x.LagBytes
+	}
+	return 0
+}
+
+func (x *Capture) GetHeldBytes() int64 {
+	if x != nil {
+		return x.HeldBytes
+	}
+	return 0
+}
+
+func (x *Capture) GetTables() []*CapturedTable {
+	if x != nil {
+		return x.Tables
+	}
+	return nil
+}
+
+// Only the region that captures knows more of a table than its name and topic.
+type CapturedTable struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Topic         string                 `protobuf:"bytes,2,opt,name=topic,proto3" json:"topic,omitempty"`
+	State         string                 `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"` // streaming | snapshot | stopped
+	Cause         string                 `protobuf:"bytes,4,opt,name=cause,proto3" json:"cause,omitempty"` // of the snapshot
+	Waits         string                 `protobuf:"bytes,5,opt,name=waits,proto3" json:"waits,omitempty"` // what the snapshot waits for, or why the table is stopped
+	Rows          int64                  `protobuf:"varint,6,opt,name=rows,proto3" json:"rows,omitempty"`  // that the snapshot has read since the capture last connected
+	EstimatedRows int64                  `protobuf:"varint,7,opt,name=estimated_rows,json=estimatedRows,proto3" json:"estimated_rows,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CapturedTable) Reset() {
+	*x = CapturedTable{}
+	mi := &file_watershed_v1_cluster_proto_msgTypes[70]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CapturedTable) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CapturedTable) ProtoMessage() {}
+
+func (x *CapturedTable) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_cluster_proto_msgTypes[70]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CapturedTable.ProtoReflect.Descriptor instead.
+func (*CapturedTable) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{70}
+}
+
+func (x *CapturedTable) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *CapturedTable) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
+func (x *CapturedTable) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *CapturedTable) GetCause() string {
+	if x != nil {
+		return x.Cause
+	}
+	return ""
+}
+
+func (x *CapturedTable) GetWaits() string {
+	if x != nil {
+		return x.Waits
+	}
+	return ""
+}
+
+func (x *CapturedTable) GetRows() int64 {
+	if x != nil {
+		return x.Rows
+	}
+	return 0
+}
+
+func (x *CapturedTable) GetEstimatedRows() int64 {
+	if x != nil {
+		return x.EstimatedRows
+	}
+	return 0
+}
+
+type SnapshotRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Capture       string                 `protobuf:"bytes,1,opt,name=capture,proto3" json:"capture,omitempty"` // KIND:TARGET
+	Table         string                 `protobuf:"bytes,2,opt,name=table,proto3" json:"table,omitempty"`     // "" for all
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SnapshotRequest) Reset() {
+	*x = SnapshotRequest{}
+	mi := &file_watershed_v1_cluster_proto_msgTypes[71]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SnapshotRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SnapshotRequest) ProtoMessage() {}
+
+func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_cluster_proto_msgTypes[71]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
+func (*SnapshotRequest) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{71}
+}
+
+func (x *SnapshotRequest) GetCapture() string {
+	if x != nil {
+		return x.Capture
+	}
+	return ""
+}
+
+func (x *SnapshotRequest) GetTable() string {
+	if x != nil {
+		return x.Table
+	}
+	return ""
+}
+
+type SnapshotResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Tables        []string               `protobuf:"bytes,1,rep,name=tables,proto3" json:"tables,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SnapshotResponse) Reset() {
+	*x = SnapshotResponse{}
+	mi := &file_watershed_v1_cluster_proto_msgTypes[72]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SnapshotResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SnapshotResponse) ProtoMessage() {}
+
+func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_cluster_proto_msgTypes[72]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SnapshotResponse.ProtoReflect.Descriptor instead.
+func (*SnapshotResponse) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{72}
+}
+
+func (x *SnapshotResponse) GetTables() []string {
+	if x != nil {
+		return x.Tables
+	}
+	return nil
+}
+
 var File_watershed_v1_cluster_proto protoreflect.FileDescriptor
 
 const file_watershed_v1_cluster_proto_rawDesc = "" +
@@ -4690,7 +5051,32 @@ const file_watershed_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"SealedPipe\x12\x12\n" +
 	"\x04pipe\x18\x01 \x01(\tR\x04pipe\x12\x16\n" +
-	"\x06offset\x18\x02 \x01(\x03R\x06offset2\xf9\x0e\n" +
+	"\x06offset\x18\x02 \x01(\x03R\x06offset\"\x11\n" +
+	"\x0fCapturesRequest\"E\n" +
+	"\x10CapturesResponse\x121\n" +
+	"\bcaptures\x18\x01 \x03(\v2\x15.watershed.v1.CaptureR\bcaptures\"\xd4\x01\n" +
+	"\aCapture\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06region\x18\x02 \x01(\tR\x06region\x12\x18\n" +
+	"\aproblem\x18\x03 \x01(\tR\aproblem\x12\x12\n" +
+	"\x04slot\x18\x04 \x01(\tR\x04slot\x12\x1b\n" +
+	"\tlag_bytes\x18\x05 \x01(\x03R\blagBytes\x12\x1d\n" +
+	"\n" +
+	"held_bytes\x18\x06 \x01(\x03R\theldBytes\x123\n" +
+	"\x06tables\x18\a \x03(\v2\x1b.watershed.v1.CapturedTableR\x06tables\"\xb6\x01\n" +
+	"\rCapturedTable\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
+	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x14\n" +
+	"\x05state\x18\x03 \x01(\tR\x05state\x12\x14\n" +
+	"\x05cause\x18\x04 \x01(\tR\x05cause\x12\x14\n" +
+	"\x05waits\x18\x05 \x01(\tR\x05waits\x12\x12\n" +
+	"\x04rows\x18\x06 \x01(\x03R\x04rows\x12%\n" +
+	"\x0eestimated_rows\x18\a \x01(\x03R\restimatedRows\"A\n" +
+	"\x0fSnapshotRequest\x12\x18\n" +
+	"\acapture\x18\x01 \x01(\tR\acapture\x12\x14\n" +
+	"\x05table\x18\x02 \x01(\tR\x05table\"*\n" +
+	"\x10SnapshotResponse\x12\x16\n" +
+	"\x06tables\x18\x01 \x03(\tR\x06tables2\x8f\x10\n" +
 	"\x0eClusterService\x12I\n" +
 	"\bTopology\x12\x1d.watershed.v1.TopologyRequest\x1a\x1e.watershed.v1.TopologyResponse\x12C\n" +
 	"\aAddNode\x12\x1c.watershed.v1.AddNodeRequest\x1a\x1a.watershed.v1.NodeResponse\x12R\n" +
@@ -4711,7 +5097,9 @@ const file_watershed_v1_cluster_proto_rawDesc = "" +
 	"\tConflicts\x12\x1e.watershed.v1.ConflictsRequest\x1a\x1f.watershed.v1.ConflictsResponse\x12^\n" +
 	"\x0fDiscardConflict\x12$.watershed.v1.DiscardConflictRequest\x1a%.watershed.v1.DiscardConflictResponse\x12[\n" +
 	"\x0eReplayConflict\x12#.watershed.v1.ReplayConflictRequest\x1a$.watershed.v1.ReplayConflictResponse\x12F\n" +
-	"\aSources\x12\x1c.watershed.v1.SourcesRequest\x1a\x1d.watershed.v1.SourcesResponse\x12R\n" +
+	"\aSources\x12\x1c.watershed.v1.SourcesRequest\x1a\x1d.watershed.v1.SourcesResponse\x12I\n" +
+	"\bCaptures\x12\x1d.watershed.v1.CapturesRequest\x1a\x1e.watershed.v1.CapturesResponse\x12I\n" +
+	"\bSnapshot\x12\x1d.watershed.v1.SnapshotRequest\x1a\x1e.watershed.v1.SnapshotResponse\x12R\n" +
 	"\vCheckRegion\x12 .watershed.v1.CheckRegionRequest\x1a!.watershed.v1.CheckRegionResponse\x12U\n" +
 	"\fRemoveRegion\x12!.watershed.v1.RemoveRegionRequest\x1a\".watershed.v1.RemoveRegionResponse\x12L\n" +
 	"\tAddRegion\x12\x1e.watershed.v1.AddRegionRequest\x1a\x1f.watershed.v1.AddRegionResponse\x12O\n" +
@@ -4733,7 +5121,7 @@ func file_watershed_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_watershed_v1_cluster_proto_rawDescData
 }
 
-var file_watershed_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 67)
+var file_watershed_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 73)
 var file_watershed_v1_cluster_proto_goTypes = []any{
 	(*TopologyRequest)(nil),         // 0: watershed.v1.TopologyRequest
 	(*TopologyResponse)(nil),        // 1: watershed.v1.TopologyResponse
@@ -4802,9 +5190,15 @@ var file_watershed_v1_cluster_proto_goTypes = []any{
 	(*SealSourceResponse)(nil),      // 64: watershed.v1.SealSourceResponse
 	(*SealedSource)(nil),            // 65: watershed.v1.SealedSource
 	(*SealedPipe)(nil),              // 66: watershed.v1.SealedPipe
-	(*SourcePoint)(nil),             // 67: watershed.v1.SourcePoint
-	(*Value)(nil),                   // 68: watershed.v1.Value
-	(*Job)(nil),                     // 69: watershed.v1.Job
+	(*CapturesRequest)(nil),         // 67: watershed.v1.CapturesRequest
+	(*CapturesResponse)(nil),        // 68: watershed.v1.CapturesResponse
+	(*Capture)(nil),                 // 69: watershed.v1.Capture
+	(*CapturedTable)(nil),           // 70: watershed.v1.CapturedTable
+	(*SnapshotRequest)(nil),         // 71: watershed.v1.SnapshotRequest
+	(*SnapshotResponse)(nil),        // 72: watershed.v1.SnapshotResponse
+	(*SourcePoint)(nil),             // 73: watershed.v1.SourcePoint
+	(*Value)(nil),                   // 74: watershed.v1.Value
+	(*Job)(nil),                     // 75: watershed.v1.Job
 }
 var file_watershed_v1_cluster_proto_depIdxs = []int32{
 	11, // 0: watershed.v1.TopologyResponse.regions:type_name -> watershed.v1.Region
@@ -4821,7 +5215,7 @@ var file_watershed_v1_cluster_proto_depIdxs = []int32{
 	18, // 11: watershed.v1.PeerTraffic.jobs:type_name -> watershed.v1.JobTraffic
 	31, // 12: watershed.v1.CheckpointResponse.checkpoint:type_name -> watershed.v1.Checkpoint
 	31, // 13: watershed.v1.CheckpointsResponse.checkpoints:type_name -> watershed.v1.Checkpoint
-	67, // 14: watershed.v1.ErrorDetail.points:type_name -> watershed.v1.SourcePoint
+	73, // 14: watershed.v1.ErrorDetail.points:type_name -> watershed.v1.SourcePoint
 	43, // 15: watershed.v1.OwnershipResponse.regions:type_name -> watershed.v1.ShardOwnership
 	46, // 16: watershed.v1.ShardOwnership.members:type_name -> watershed.v1.OwnershipMember
 	44, // 17: watershed.v1.ShardOwnership.turns:type_name -> watershed.v1.OwnershipTurn
@@ -4830,66 +5224,72 @@ var file_watershed_v1_cluster_proto_depIdxs = []int32{
 	45, // 20: watershed.v1.FlipCertificate.given:type_name -> watershed.v1.HeldState
 	45, // 21: watershed.v1.FlipCertificate.taken:type_name -> watershed.v1.HeldState
 	54, // 22: watershed.v1.ConflictsResponse.conflicts:type_name -> watershed.v1.Conflict
-	68, // 23: watershed.v1.Conflict.key:type_name -> watershed.v1.Value
+	74, // 23: watershed.v1.Conflict.key:type_name -> watershed.v1.Value
 	61, // 24: watershed.v1.SourcesResponse.regions:type_name -> watershed.v1.RegionSources
-	69, // 25: watershed.v1.RegionSources.jobs:type_name -> watershed.v1.Job
+	75, // 25: watershed.v1.RegionSources.jobs:type_name -> watershed.v1.Job
 	62, // 26: watershed.v1.RegionSources.ends:type_name -> watershed.v1.LogEnds
-	67, // 27: watershed.v1.LogEnds.logs:type_name -> watershed.v1.SourcePoint
+	73, // 27: watershed.v1.LogEnds.logs:type_name -> watershed.v1.SourcePoint
 	65, // 28: watershed.v1.SealSourceResponse.sources:type_name -> watershed.v1.SealedSource
 	66, // 29: watershed.v1.SealedSource.pipes:type_name -> watershed.v1.SealedPipe
-	0,  // 30: watershed.v1.ClusterService.Topology:input_type -> watershed.v1.TopologyRequest
-	2,  // 31: watershed.v1.ClusterService.AddNode:input_type -> watershed.v1.AddNodeRequest
-	3,  // 32: watershed.v1.ClusterService.FoundRegion:input_type -> watershed.v1.FoundRegionRequest
-	5,  // 33: watershed.v1.ClusterService.DrainNode:input_type -> watershed.v1.DrainNodeRequest
-	6,  // 34: watershed.v1.ClusterService.RemoveNode:input_type -> watershed.v1.RemoveNodeRequest
-	7,  // 35: watershed.v1.ClusterService.Replicate:input_type -> watershed.v1.ReplicateRequest
-	23, // 36: watershed.v1.ClusterService.Raise:input_type -> watershed.v1.RaiseRequest
-	25, // 37: watershed.v1.ClusterService.Checkpoint:input_type -> watershed.v1.CheckpointRequest
-	27, // 38: watershed.v1.ClusterService.Checkpoints:input_type -> watershed.v1.CheckpointsRequest
-	29, // 39: watershed.v1.ClusterService.DeleteSavepoint:input_type -> watershed.v1.DeleteSavepointRequest
-	21, // 40: watershed.v1.ClusterService.Rebuild:input_type -> watershed.v1.RebuildRequest
-	41, // 41: watershed.v1.ClusterService.Ownership:input_type -> watershed.v1.OwnershipRequest
-	47, // 42: watershed.v1.ClusterService.Flip:input_type -> watershed.v1.FlipRequest
-	50, // 43: watershed.v1.ClusterService.Force:input_type -> watershed.v1.ForceRequest
-	52, // 44: watershed.v1.ClusterService.Conflicts:input_type -> watershed.v1.ConflictsRequest
-	55, // 45: watershed.v1.ClusterService.DiscardConflict:input_type -> watershed.v1.DiscardConflictRequest
-	57, // 46: watershed.v1.ClusterService.ReplayConflict:input_type -> watershed.v1.ReplayConflictRequest
-	59, // 47: watershed.v1.ClusterService.Sources:input_type -> watershed.v1.SourcesRequest
-	33, // 48: watershed.v1.ClusterService.CheckRegion:input_type -> watershed.v1.CheckRegionRequest
-	37, // 49: watershed.v1.ClusterService.RemoveRegion:input_type -> watershed.v1.RemoveRegionRequest
-	39, // 50: watershed.v1.ClusterService.AddRegion:input_type -> watershed.v1.AddRegionRequest
-	35, // 51: watershed.v1.ClusterService.RegionAway:input_type -> watershed.v1.RegionAwayRequest
-	19, // 52: watershed.v1.ClusterService.ResyncRegion:input_type -> watershed.v1.ResyncRegionRequest
-	63, // 53: watershed.v1.ClusterService.SealSource:input_type -> watershed.v1.SealSourceRequest
-	1,  // 54: watershed.v1.ClusterService.Topology:output_type -> watershed.v1.TopologyResponse
-	9,  // 55: watershed.v1.ClusterService.AddNode:output_type -> watershed.v1.NodeResponse
-	4,  // 56: watershed.v1.ClusterService.FoundRegion:output_type -> watershed.v1.FoundRegionResponse
-	9,  // 57: watershed.v1.ClusterService.DrainNode:output_type -> watershed.v1.NodeResponse
-	9,  // 58: watershed.v1.ClusterService.RemoveNode:output_type -> watershed.v1.NodeResponse
-	8,  // 59: watershed.v1.ClusterService.Replicate:output_type -> watershed.v1.ReplicateResponse
-	24, // 60: watershed.v1.ClusterService.Raise:output_type -> watershed.v1.RaiseResponse
-	26, // 61: watershed.v1.ClusterService.Checkpoint:output_type -> watershed.v1.CheckpointResponse
-	28, // 62: watershed.v1.ClusterService.Checkpoints:output_type -> watershed.v1.CheckpointsResponse
-	30, // 63: watershed.v1.ClusterService.DeleteSavepoint:output_type -> watershed.v1.DeleteSavepointResponse
-	22, // 64: watershed.v1.ClusterService.Rebuild:output_type -> watershed.v1.RebuildResponse
-	42, // 65: watershed.v1.ClusterService.Ownership:output_type -> watershed.v1.OwnershipResponse
-	48, // 66: watershed.v1.ClusterService.Flip:output_type -> watershed.v1.FlipResponse
-	51, // 67: watershed.v1.ClusterService.Force:output_type -> watershed.v1.ForceResponse
-	53, // 68: watershed.v1.ClusterService.Conflicts:output_type -> watershed.v1.ConflictsResponse
-	56, // 69: watershed.v1.ClusterService.DiscardConflict:output_type -> watershed.v1.DiscardConflictResponse
-	58, // 70: watershed.v1.ClusterService.ReplayConflict:output_type -> watershed.v1.ReplayConflictResponse
-	60, // 71: watershed.v1.ClusterService.Sources:output_type -> watershed.v1.SourcesResponse
-	34, // 72: watershed.v1.ClusterService.CheckRegion:output_type -> watershed.v1.CheckRegionResponse
-	38, // 73: watershed.v1.ClusterService.RemoveRegion:output_type -> watershed.v1.RemoveRegionResponse
-	40, // 74: watershed.v1.ClusterService.AddRegion:output_type -> watershed.v1.AddRegionResponse
-	36, // 75: watershed.v1.ClusterService.RegionAway:output_type -> watershed.v1.RegionAwayResponse
-	20, // 76: watershed.v1.ClusterService.ResyncRegion:output_type -> watershed.v1.ResyncRegionResponse
-	64, // 77: watershed.v1.ClusterService.SealSource:output_type -> watershed.v1.SealSourceResponse
-	54, // [54:78] is the sub-list for method output_type
-	30, // [30:54] is the sub-list for method input_type
-	30, // [30:30] is the sub-list for extension type_name
-	30, // [30:30] is the sub-list for extension extendee
-	0,  // [0:30] is the sub-list for field type_name
+	69, // 30: watershed.v1.CapturesResponse.captures:type_name -> watershed.v1.Capture
+	70, // 31: watershed.v1.Capture.tables:type_name -> watershed.v1.CapturedTable
+	0,  // 32: watershed.v1.ClusterService.Topology:input_type -> watershed.v1.TopologyRequest
+	2,  // 33: watershed.v1.ClusterService.AddNode:input_type -> watershed.v1.AddNodeRequest
+	3,  // 34: watershed.v1.ClusterService.FoundRegion:input_type -> watershed.v1.FoundRegionRequest
+	5,  // 35: watershed.v1.ClusterService.DrainNode:input_type -> watershed.v1.DrainNodeRequest
+	6,  // 36: watershed.v1.ClusterService.RemoveNode:input_type -> watershed.v1.RemoveNodeRequest
+	7,  // 37: watershed.v1.ClusterService.Replicate:input_type -> watershed.v1.ReplicateRequest
+	23, // 38: watershed.v1.ClusterService.Raise:input_type -> watershed.v1.RaiseRequest
+	25, // 39: watershed.v1.ClusterService.Checkpoint:input_type -> watershed.v1.CheckpointRequest
+	27, // 40: watershed.v1.ClusterService.Checkpoints:input_type -> watershed.v1.CheckpointsRequest
+	29, // 41: watershed.v1.ClusterService.DeleteSavepoint:input_type -> watershed.v1.DeleteSavepointRequest
+	21, // 42: watershed.v1.ClusterService.Rebuild:input_type -> watershed.v1.RebuildRequest
+	41, // 43: watershed.v1.ClusterService.Ownership:input_type -> watershed.v1.OwnershipRequest
+	47, // 44: watershed.v1.ClusterService.Flip:input_type -> watershed.v1.FlipRequest
+	50, // 45: watershed.v1.ClusterService.Force:input_type -> watershed.v1.ForceRequest
+	52, // 46: watershed.v1.ClusterService.Conflicts:input_type -> watershed.v1.ConflictsRequest
+	55, // 47: watershed.v1.ClusterService.DiscardConflict:input_type -> watershed.v1.DiscardConflictRequest
+	57, // 48: watershed.v1.ClusterService.ReplayConflict:input_type -> watershed.v1.ReplayConflictRequest
+	59, // 49: watershed.v1.ClusterService.Sources:input_type -> watershed.v1.SourcesRequest
+	67, // 50: watershed.v1.ClusterService.Captures:input_type -> watershed.v1.CapturesRequest
+	71, // 51: watershed.v1.ClusterService.Snapshot:input_type -> watershed.v1.SnapshotRequest
+	33, // 52: watershed.v1.ClusterService.CheckRegion:input_type -> watershed.v1.CheckRegionRequest
+	37, // 53: watershed.v1.ClusterService.RemoveRegion:input_type -> watershed.v1.RemoveRegionRequest
+	39, // 54: watershed.v1.ClusterService.AddRegion:input_type -> watershed.v1.AddRegionRequest
+	35, // 55: watershed.v1.ClusterService.RegionAway:input_type -> watershed.v1.RegionAwayRequest
+	19, // 56: watershed.v1.ClusterService.ResyncRegion:input_type -> watershed.v1.ResyncRegionRequest
+	63, // 57: watershed.v1.ClusterService.SealSource:input_type -> watershed.v1.SealSourceRequest
+	1,  // 58: watershed.v1.ClusterService.Topology:output_type -> watershed.v1.TopologyResponse
+	9,  // 59: watershed.v1.ClusterService.AddNode:output_type -> watershed.v1.NodeResponse
+	4,  // 60: watershed.v1.ClusterService.FoundRegion:output_type -> watershed.v1.FoundRegionResponse
+	9,  // 61: watershed.v1.ClusterService.DrainNode:output_type -> watershed.v1.NodeResponse
+	9,  // 62: watershed.v1.ClusterService.RemoveNode:output_type -> watershed.v1.NodeResponse
+	8,  // 63: watershed.v1.ClusterService.Replicate:output_type -> watershed.v1.ReplicateResponse
+	24, // 64: watershed.v1.ClusterService.Raise:output_type -> watershed.v1.RaiseResponse
+	26, // 65: watershed.v1.ClusterService.Checkpoint:output_type -> watershed.v1.CheckpointResponse
+	28, // 66: watershed.v1.ClusterService.Checkpoints:output_type -> watershed.v1.CheckpointsResponse
+	30, // 67: watershed.v1.ClusterService.DeleteSavepoint:output_type -> watershed.v1.DeleteSavepointResponse
+	22, // 68: watershed.v1.ClusterService.Rebuild:output_type -> watershed.v1.RebuildResponse
+	42, // 69: watershed.v1.ClusterService.Ownership:output_type -> watershed.v1.OwnershipResponse
+	48, // 70: watershed.v1.ClusterService.Flip:output_type -> watershed.v1.FlipResponse
+	51, // 71: watershed.v1.ClusterService.Force:output_type -> watershed.v1.ForceResponse
+	53, // 72: watershed.v1.ClusterService.Conflicts:output_type -> watershed.v1.ConflictsResponse
+	56, // 73: watershed.v1.ClusterService.DiscardConflict:output_type -> watershed.v1.DiscardConflictResponse
+	58, // 74: watershed.v1.ClusterService.ReplayConflict:output_type -> watershed.v1.ReplayConflictResponse
+	60, // 75: watershed.v1.ClusterService.Sources:output_type -> watershed.v1.SourcesResponse
+	68, // 76: watershed.v1.ClusterService.Captures:output_type -> watershed.v1.CapturesResponse
+	72, // 77: watershed.v1.ClusterService.Snapshot:output_type -> watershed.v1.SnapshotResponse
+	34, // 78: watershed.v1.ClusterService.CheckRegion:output_type -> watershed.v1.CheckRegionResponse
+	38, // 79: watershed.v1.ClusterService.RemoveRegion:output_type -> watershed.v1.RemoveRegionResponse
+	40, // 80: watershed.v1.ClusterService.AddRegion:output_type -> watershed.v1.AddRegionResponse
+	36, // 81: watershed.v1.ClusterService.RegionAway:output_type -> watershed.v1.RegionAwayResponse
+	20, // 82: watershed.v1.ClusterService.ResyncRegion:output_type -> watershed.v1.ResyncRegionResponse
+	64, // 83: watershed.v1.ClusterService.SealSource:output_type -> watershed.v1.SealSourceResponse
+	58, // [58:84] is the sub-list for method output_type
+	32, // [32:58] is the sub-list for method input_type
+	32, // [32:32] is the sub-list for extension type_name
+	32, // [32:32] is the sub-list for extension extendee
+	0,  // [0:32] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_cluster_proto_init() }
@@ -4910,7 +5310,7 @@ func file_watershed_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_cluster_proto_rawDesc), len(file_watershed_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   67,
+			NumMessages:   73,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

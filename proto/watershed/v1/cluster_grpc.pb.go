@@ -37,6 +37,8 @@ const (
 	ClusterService_DiscardConflict_FullMethodName = "/watershed.v1.ClusterService/DiscardConflict"
 	ClusterService_ReplayConflict_FullMethodName  = "/watershed.v1.ClusterService/ReplayConflict"
 	ClusterService_Sources_FullMethodName         = "/watershed.v1.ClusterService/Sources"
+	ClusterService_Captures_FullMethodName        = "/watershed.v1.ClusterService/Captures"
+	ClusterService_Snapshot_FullMethodName        = "/watershed.v1.ClusterService/Snapshot"
 	ClusterService_CheckRegion_FullMethodName     = "/watershed.v1.ClusterService/CheckRegion"
 	ClusterService_RemoveRegion_FullMethodName    = "/watershed.v1.ClusterService/RemoveRegion"
 	ClusterService_AddRegion_FullMethodName       = "/watershed.v1.ClusterService/AddRegion"
@@ -103,6 +105,11 @@ type ClusterServiceClient interface {
 	ReplayConflict(ctx context.Context, in *ReplayConflictRequest, opts ...grpc.CallOption) (*ReplayConflictResponse, error)
 	// Sources reports every region's progress in the sources of all jobs, and which workers read them.
 	Sources(ctx context.Context, in *SourcesRequest, opts ...grpc.CallOption) (*SourcesResponse, error)
+	// Captures lists the captures of databases, as the answering node's region knows them.
+	Captures(ctx context.Context, in *CapturesRequest, opts ...grpc.CallOption) (*CapturesResponse, error)
+	// Snapshot makes a capture read tables again, and does not wait for that. It fails with FAILED_PRECONDITION unless the
+	// answering node's region captures.
+	Snapshot(ctx context.Context, in *SnapshotRequest, opts ...grpc.CallOption) (*SnapshotResponse, error)
 	// CheckRegion reports what would be lost if a region were removed now.
 	CheckRegion(ctx context.Context, in *CheckRegionRequest, opts ...grpc.CallOption) (*CheckRegionResponse, error)
 	// RemoveRegion permanently removes a region once the others hold all its data. Otherwise it fails with
@@ -310,6 +317,26 @@ func (c *clusterServiceClient) Sources(ctx context.Context, in *SourcesRequest, 
 	return out, nil
 }
 
+func (c *clusterServiceClient) Captures(ctx context.Context, in *CapturesRequest, opts ...grpc.CallOption) (*CapturesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CapturesResponse)
+	err := c.cc.Invoke(ctx, ClusterService_Captures_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *clusterServiceClient) Snapshot(ctx context.Context, in *SnapshotRequest, opts ...grpc.CallOption) (*SnapshotResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SnapshotResponse)
+	err := c.cc.Invoke(ctx, ClusterService_Snapshot_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *clusterServiceClient) CheckRegion(ctx context.Context, in *CheckRegionRequest, opts ...grpc.CallOption) (*CheckRegionResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(CheckRegionResponse)
@@ -428,6 +455,11 @@ type ClusterServiceServer interface {
 	ReplayConflict(context.Context, *ReplayConflictRequest) (*ReplayConflictResponse, error)
 	// Sources reports every region's progress in the sources of all jobs, and which workers read them.
 	Sources(context.Context, *SourcesRequest) (*SourcesResponse, error)
+	// Captures lists the captures of databases, as the answering node's region knows them.
+	Captures(context.Context, *CapturesRequest) (*CapturesResponse, error)
+	// Snapshot makes a capture read tables again, and does not wait for that. It fails with FAILED_PRECONDITION unless the
+	// answering node's region captures.
+	Snapshot(context.Context, *SnapshotRequest) (*SnapshotResponse, error)
 	// CheckRegion reports what would be lost if a region were removed now.
 	CheckRegion(context.Context, *CheckRegionRequest) (*CheckRegionResponse, error)
 	// RemoveRegion permanently removes a region once the others hold all its data. Otherwise it fails with
@@ -508,6 +540,12 @@ func (UnimplementedClusterServiceServer) ReplayConflict(context.Context, *Replay
 }
 func (UnimplementedClusterServiceServer) Sources(context.Context, *SourcesRequest) (*SourcesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Sources not implemented")
+}
+func (UnimplementedClusterServiceServer) Captures(context.Context, *CapturesRequest) (*CapturesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Captures not implemented")
+}
+func (UnimplementedClusterServiceServer) Snapshot(context.Context, *SnapshotRequest) (*SnapshotResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Snapshot not implemented")
 }
 func (UnimplementedClusterServiceServer) CheckRegion(context.Context, *CheckRegionRequest) (*CheckRegionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CheckRegion not implemented")
@@ -872,6 +910,42 @@ func _ClusterService_Sources_Handler(srv interface{}, ctx context.Context, dec f
 	return interceptor(ctx, in, info, handler)
 }
 
+func _ClusterService_Captures_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CapturesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServiceServer).Captures(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ClusterService_Captures_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServiceServer).Captures(ctx, req.(*CapturesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _ClusterService_Snapshot_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SnapshotRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServiceServer).Snapshot(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ClusterService_Snapshot_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServiceServer).Snapshot(ctx, req.(*SnapshotRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _ClusterService_CheckRegion_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(CheckRegionRequest)
 	if err := dec(in); err != nil {
@@ -1058,6 +1132,14 @@ var ClusterService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Sources",
 			Handler:    _ClusterService_Sources_Handler,
+		},
+		{
+			MethodName: "Captures",
+			Handler:    _ClusterService_Captures_Handler,
+		},
+		{
+			MethodName: "Snapshot",
+			Handler:    _ClusterService_Snapshot_Handler,
 		},
 		{
 			MethodName: "CheckRegion",

@@ -94,9 +94,10 @@ var Methods = map[string]Row{
 	lifecycle + "Defaults":    {Least: secure.Reader, On: Shared},
 	lifecycle + "SetDefaults": {Least: secure.Editor, On: Deployment},
 
-	catalog + "List":       {Least: secure.Reader, On: Shared},
-	catalog + "Declare":    {Least: secure.Editor, On: Jobs},
-	catalog + "ReadSource": {Least: secure.Reader, On: Topics},
+	catalog + "List":          {Least: secure.Reader, On: Shared},
+	catalog + "Declare":       {Least: secure.Editor, On: Jobs},
+	catalog + "DescribeTable": {Least: secure.Reader, On: Jobs},
+	catalog + "ReadSource":    {Least: secure.Reader, On: Topics},
 
 	audit + "Compare": {Least: secure.Reader, On: Jobs, OrDeployment: secure.Reader},
 	audit + "Recount": {Least: secure.Editor, On: Jobs, OrDeployment: secure.Operator, From: Holder},
@@ -117,6 +118,7 @@ var Methods = map[string]Row{
 
 	cluster + "Topology":    {Least: secure.Reader, On: Shared},
 	cluster + "Checkpoints": {Least: secure.Reader, On: Deployment},
+	cluster + "Captures":    {Least: secure.Reader, On: Deployment},
 	cluster + "CheckRegion": {Least: secure.Reader, On: Deployment},
 	cluster + "Ownership":   {Least: secure.Reader, On: Shared, From: members},
 	cluster + "Sources":     {Least: secure.Reader, On: Shared, From: members},
@@ -127,6 +129,7 @@ var Methods = map[string]Row{
 	cluster + "DrainNode":       {Least: secure.Operator, On: Deployment},
 	cluster + "RemoveNode":      {Least: secure.Operator, On: Deployment},
 	cluster + "Replicate":       {Least: secure.Operator, On: Deployment},
+	cluster + "Snapshot":        {Least: secure.Operator, On: Deployment},
 	cluster + "Raise":           {Least: secure.Operator, On: Deployment},
 	cluster + "Checkpoint":      {Least: secure.Operator, On: Deployment},
 	cluster + "DeleteSavepoint": {Least: secure.Operator, On: Deployment},

@@ -31,7 +31,10 @@ func (s Session) define(ctx context.Context, d *sql.Define) error {
 	if err := checkWritten(d); err != nil {
 		return err
 	}
-	d = s.inZone(d)
+	d, err := s.withColumns(ctx, s.inZone(d))
+	if err != nil {
+		return err
+	}
 	kind, name := sql.Created(d.What)
 	names := []string{name.Text}
 	if sink, ok := d.What.(*sql.CreateSink); ok {
@@ -58,6 +61,23 @@ func (s Session) define(ctx context.Context, d *sql.Define) error {
 		s.reportZone(d, old)
 		return nil
 	})
+}
+
+// withColumns gives a table of a database the columns that it has there now, unless it declares its own.
+func (s Session) withColumns(ctx context.Context, d *sql.Define) (*sql.Define, error) {
+	source, ok := d.What.(*sql.CreateSource)
+	if !ok || source.Columns != nil {
+		return d, nil
+	}
+	target, table, ok := source.Captured()
+	if !ok {
+		return d, nil
+	}
+	elements, err := s.Client.DescribeTable(ctx, &watershedv1.DescribeTableRequest{Name: source.Name.Text, Target: target, Table: table})
+	if err != nil {
+		return nil, err
+	}
+	return d.WithColumns(elements)
 }
 
 // rival returns the object that is in the way of a statement, or nil.

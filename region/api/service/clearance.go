@@ -33,7 +33,7 @@ func (g *grants) clearance(name string) (c redact.Clearance) {
 		}
 		onlyLogs = onlyLogs && generation.Plan.Forwards() == ""
 		for _, in := range generation.Plan.UserSources() {
-			readsTopics = readsTopics && g.Has(secure.Reader, access.Topics, grantedTopic(in))
+			readsTopics = readsTopics && needSource(g.Rights, in) == nil
 			onlyLogs = onlyLogs && in.Process == nil
 		}
 	}
@@ -66,6 +66,8 @@ func (g *grants) clearanceFor(method string, in any) redact.Clearance {
 	switch in := in.(type) {
 	case *watershedv1.ValidateJobRequest, *watershedv1.ApplyJobRequest, *watershedv1.DeclareRequest:
 		return everything // checkFile has seen the grants on the topics
+	case *watershedv1.DescribeTableRequest:
+		return everything // its method sees the grant on the target
 	case *watershedv1.ReplayRequest:
 		if len(in.GetFile()) > 0 {
 			return everything // the same

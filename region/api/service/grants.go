@@ -62,6 +62,8 @@ func (g *grants) checkJob(in any) error {
 		return nil // checkFile sees each job that the file gives
 	case *watershedv1.DeclareRequest:
 		return g.Need(g.Least, access.Jobs, strict.JobName(in.GetName())) // Declare checks the topic
+	case *watershedv1.DescribeTableRequest:
+		return g.Need(g.Least, access.Jobs, strict.JobName(in.GetName())) // DescribeTable checks the target
 	case *watershedv1.ReplayRequest:
 		if in.GetAs() != "" {
 			return g.Need(g.Least, access.Jobs, in.GetAs())
@@ -125,11 +127,22 @@ func (g *grants) needJob(name string) error {
 // grantedTopic returns the topic on which a source needs a grant. For the copy of a compacted topic that is the original.
 func grantedTopic(in plan.Input) string { return cmp.Or(in.CopyOf, in.Topic) }
 
+// needSource refuses a caller who may not read a source. A captured table needs a grant on its target, and its tally no further one.
+func needSource(rights *access.Rights, in plan.Input) error {
+	switch {
+	case in.Capture != nil:
+		return rights.Need(secure.Reader, access.Targets, in.Capture.Grant())
+	case in.TalliesCapture:
+		return nil
+	}
+	return rights.Need(secure.Reader, access.Topics, grantedTopic(in))
+}
+
 // checkStage refuses a read of an intermediate stage unless the caller may read all topics of its job. Such rows may be whole records.
 func checkStage(ctx context.Context, stage *plan.Stage) error {
 	rights := access.RightsOf(ctx)
 	for _, in := range stage.Plan.UserSources() {
-		if err := rights.Need(secure.Reader, access.Topics, grantedTopic(in)); err != nil {
+		if err := needSource(rights, in); err != nil {
 			return status.Errorf(codes.PermissionDenied, "the stage %s is an intermediate step of job %s, so reading it needs a grant on the job's input topics. %s",
 				stage.Label(), stage.Plan.Name, status.Convert(err).Message())
 		}
@@ -150,7 +163,7 @@ func (s *Server) checkFile(ctx context.Context, j *plan.Plan) (err error) {
 	}
 	need(rights.Least, access.Jobs, j.Name)
 	for _, in := range j.UserSources() {
-		need(secure.Reader, access.Topics, grantedTopic(in))
+		err = cmp.Or(err, needSource(rights, in))
 		if in.CopyOf != "" {
 			need(secure.Writer, access.Topics, in.Topic)
 		}

@@ -12,7 +12,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/internal/pace"
-	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/topicscan"
@@ -39,7 +38,7 @@ func (s catalogService) ReadSource(in *watershedv1.ReadSourceRequest, stream grp
 		return status.Error(codes.InvalidArgument, err.Error())
 	}
 	for _, read := range source.Plan().UserSources() {
-		if err := access.RightsOf(stream.Context()).Need(secure.Reader, access.Topics, grantedTopic(read)); err != nil {
+		if err := needSource(access.RightsOf(stream.Context()), read); err != nil {
 			return err
 		}
 	}

@@ -41,6 +41,7 @@ import (
 	"github.com/watershed-db/watershed/region/base/stall"
 	"github.com/watershed-db/watershed/region/flow/emission"
 	"github.com/watershed-db/watershed/region/jobs/audit"
+	"github.com/watershed-db/watershed/region/jobs/capturing"
 	"github.com/watershed-db/watershed/region/jobs/coordinator"
 	"github.com/watershed-db/watershed/region/jobs/lifecycle"
 	"github.com/watershed-db/watershed/region/jobs/progress"
@@ -90,6 +91,7 @@ type Options struct {
 	Guard       *access.Guard
 	ProbeKey    []byte // the key with which this node signs its probes
 	Coordinator *coordinator.Coordinator
+	Captures    *capturing.Captures
 	Stalls      *stall.Board
 	LogWatch    *logwatch.Watch
 	Liveness    *liveness.Watch

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/watershed-db/watershed/internal/captured"
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/internal/sinks"
 )
@@ -73,12 +74,12 @@ func (k *checker) grant(at string, g Grant) {
 			k.refuse(field == "jobs" && strings.Contains(p, "_"), path, "dashes: the job of the view a_b is a-b", "is %q", p)
 		}
 	}
-	k.refuse(g.Role == secure.Reader && len(g.Targets) > 0, at+".targets", "the role writer: targets are only written", "is for a reader")
 	for i, p := range g.Targets {
 		kind, target, _ := strings.Cut(p, ":")
 		path := fmt.Sprintf("%s.targets[%d]", at, i)
 		known := sinks.Named(kind).Settings != nil && target != ""
 		k.refuse(p != "*" && !known, path, "KIND:TARGET, such as postgres:main/pay.*; those of Kafka are topics", "is %q", p)
+		k.refuse(g.Role == secure.Reader && known && kind != captured.Postgres, path, "the role writer: targets other than PostgreSQL are only written", "is for a reader")
 		k.refuse(strings.Contains(strings.TrimSuffix(p, "/**"), "**"), path, "** only as the last part, as in files:lake/pay/**", "is %q", p)
 	}
 }

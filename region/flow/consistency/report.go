@@ -72,6 +72,10 @@ func OpenTransactions(v cut.Survey) string {
 	switch {
 	case open == plan.Balance{}:
 		return ""
+	case open.Captured && open.InSnapshot:
+		return "the snapshot of a captured table"
+	case open.Captured:
+		return "the end of a captured transaction"
 	case open == plan.Balance{InSnapshot: true}:
 		return "the end of the database's snapshot"
 	case single && open.Changes > 0:
@@ -87,6 +91,9 @@ func OpenTransactions(v cut.Survey) string {
 // Remedy says what to do about OpenTransactions.
 func Remedy(v cut.Survey) string {
 	open, _ := v.Held()
+	if open.Captured {
+		return "`watershed pipe show KIND:TARGET` says how the capture stands"
+	}
 	if open == (plan.Balance{InSnapshot: true}) {
 		return "Check that the connector runs. If its snapshot has ended, write to any table that it captures"
 	}

@@ -30,6 +30,9 @@ func (c Change) lostChanges(in *plan.Input) string {
 	start, trimmed := lists.Find(c.Starts, func(start LogStart) bool {
 		return start.Log.Topic == in.Topic || (start.Log.Topic == in.CopyOf && !c.copiedWhole(start, in.Topic))
 	})
+	if in.OfCapture() { // the capture takes a snapshot for a new job
+		return ""
+	}
 	if !trimmed || !in.Halts || in.Tallies || in.Startup != (plan.Startup{}) {
 		return ""
 	}

@@ -42,6 +42,8 @@ type Options struct {
 	Changed func() <-chan struct{}
 	// NotLeader returns the status that redirects a worker to shard 0's leader.
 	NotLeader func() error
+	// Captures has the tables that jobs read from databases. It may be nil.
+	Captures Captures
 	// Clusters knows whether other regions read this region's Kafka cluster. It may be nil.
 	Clusters Clusters
 	// Elsewhere asks the other regions about topics, and leaves out regions that don't tell. Default: none does.

@@ -161,6 +161,9 @@ func (c *Coordinator) ReadsNothing(id crdt.GenerationID) (warning string, causes
 	if g == nil || g.Dormant() || len(reg.Decided(id)) > 0 {
 		return "", nil
 	}
+	if reg.HasDecided(id) && g.Plan.OnlyCaptures() { // only one region captures
+		return "", nil
+	}
 	if reg.HasDecided(id) {
 		topics := lists.Map(g.Plan.Sources(), func(in plan.Input) string { return producedTo(&in) })
 		slices.Sort(topics)
@@ -199,7 +202,7 @@ func regionNotes(j *plan.Plan, all []RegionTopics, remote map[string]bool, told 
 				tell("topic %s can't be looked at in %s (%s): that region reads nothing until it may describe and read it", name, r.Region, t.Refused)
 			case r.Topics[in.Topic].Compacted && !copies(j):
 				tell("%s: that region reads nothing until it is not", compacted(&in, r.Region))
-			case !notFound(t), in.Clock:
+			case !notFound(t), in.Clock, in.OfCapture():
 			case j.Scope.Regional:
 				tell("topic %s does not exist in %s: that region reads nothing until it does", name, r.Region)
 			case slices.Contains(told, name):

@@ -156,6 +156,7 @@ func problems(j *plan.Plan, known map[string]log.Topic, remote map[string]bool, 
 			tell("topic %s can't be looked at in %s (%s): no window closes until this region may describe and read it", in.Topic, region, t.Refused)
 		case t.Refused != nil:
 			tell("%s", unknownSettings(in.Topic, t, region, "its compaction, its retention and its limits on timestamps are not checked"))
+		case in.OfCapture() && t.Partitions == 0: // the capture creates it, or says why not
 		case !ok || t.Partitions == 0:
 			tell("topic %s does not exist in %s: no window closes until it does", cmp.Or(missingOriginal(&in, known), in.Topic), region)
 		case t.Compacted:
@@ -333,7 +334,12 @@ func (c *Coordinator) Check(ctx context.Context, j *plan.Plan, before ...*plan.P
 	if !here {
 		return []string{fmt.Sprintf("its topics and targets were not checked, since it runs in %s and not in %s", j.Scope.Where(), c.o.Region)}, nil
 	}
-	return c.checkInLog(ctx, j, before)
+	ofCaptures, err := c.checkCaptures(ctx, j, before)
+	if err != nil {
+		return nil, err
+	}
+	warnings, err = c.checkInLog(ctx, j, before)
+	return append(warnings, ofCaptures...), err
 }
 
 // checkInLog is the part of Check that asks the logs.

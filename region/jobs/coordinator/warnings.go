@@ -74,7 +74,7 @@ func (n *warningLog) warn(id crdt.GenerationID, what string, args ...any) {
 
 // Warnings lists the problems with a generation's topics and functions, as this node's coordinator last saw them. None quotes a record.
 func (c *Coordinator) Warnings(id crdt.GenerationID) []string {
-	functions := append(c.functionWarnings(id), c.verdictWarnings(id)...)
+	functions := slices.Concat(c.functionWarnings(id), c.verdictWarnings(id), c.captureWarnings(id))
 	var shared []string
 	if c.o.Clusters != nil {
 		shared = c.o.Clusters.SharedClusters()

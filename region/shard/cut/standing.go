@@ -62,7 +62,11 @@ func (s *Standing) AppendTo(b []byte) []byte {
 	for _, flag := range []bool{s.Balance.InSnapshot, s.Stepping, s.Merged, s.Shown, s.Held, s.Serves} {
 		b = wire.AppendBool(b, flag)
 	}
-	return append(b, s.Follows[:]...)
+	b = append(b, s.Follows[:]...)
+	if s.Balance.Captured {
+		b = wire.AppendBool(b, true)
+	}
+	return b
 }
 
 // DecodeStanding decodes what AppendTo wrote.
@@ -81,6 +85,12 @@ func DecodeStanding(b []byte) (*Standing, error) {
 	s.Balance = plan.Balance{Changes: r.Varint(), IDs: r.Varint(), Hashes: r.Varint(), InSnapshot: r.Bool()}
 	s.Stepping, s.Merged, s.Shown, s.Held = r.Bool(), r.Bool(), r.Bool(), r.Bool()
 	s.Serves, s.Follows = r.Bool(), r.Take16()
+	if len(r.B) > 0 {
+		s.Balance.Captured = r.Bool()
+		if !s.Balance.Captured {
+			r.Fail("a flag that is written only if it is set")
+		}
+	}
 	return s, r.Done()
 }
 

@@ -101,7 +101,9 @@ func topics(jobs []jobFile) []string {
 	var out []string
 	for _, f := range jobs {
 		for _, in := range f.job.UserSources() {
-			out = append(out, cmp.Or(in.CopyOf, in.Topic)) // the region makes a copy
+			if !in.OfCapture() { // the region makes a capture's topics, and a copy
+				out = append(out, cmp.Or(in.CopyOf, in.Topic))
+			}
 		}
 		out = append(out, f.job.Topics()...)
 	}

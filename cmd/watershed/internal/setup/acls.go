@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/watershed-db/watershed/internal/captured"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/objects"
 	"github.com/watershed-db/watershed/internal/sinks"
@@ -127,7 +128,7 @@ func (b *builder) acls(r *region, who principals) []acl {
 		{"allow", who.Nodes, "topic", slices.Concat(r.Topics.Read, copies), toRead},
 		{"allow", who.Nodes, "topic", slices.Concat(r.Topics.Write, []string{drillTopics}), toWrite},
 		{"allow", who.Nodes, "topic", r.Topics.Copies, toWrite + " Create Alter"},
-		{"allow", who.Nodes, "topic", []string{"watershed-clock", "watershed-cursors", sinks.RejectedTopic}, toWrite + " Create"},
+		{"allow", who.Nodes, "topic", []string{"watershed-clock", "watershed-cursors", sinks.RejectedTopic, captured.TopicPrefix + "*"}, toWrite + " Create"},
 		{"allow", who.Nodes, "topic", []string{"watershed-clock"}, "AlterConfigs"},
 		{"allow", who.Nodes, "transactional-id", []string{ours + "-*"}, "Write Describe"},
 		{"allow", who.Nodes, "group", []string{ours, ours + "-*"}, "Read"},

@@ -27,7 +27,8 @@ func NewPipe() *cobra.Command {
 		Short: "Manage pipes: projections or UDFs from one topic to another",
 		Long: "A pipe calls a user-defined function (UDF) for each record of one topic, and writes the results to another topic\n" +
 			"exactly once. The UDF may call a model, a service or a clock. A pipe that only filters records and computes fields\n" +
-			"needs no UDF, and can be written in SQL: CREATE SINK ... AS SELECT.",
+			"needs no UDF, and can be written in SQL: CREATE SINK ... AS SELECT. The capture of a database is listed as the pipe\n" +
+			"KIND:TARGET, for as long as jobs read its tables.",
 		Example: "  watershed pipe apply scores.yaml --endpoint 127.0.0.1:7401",
 	}, ofPipes.validates(&cobra.Command{
 		Use:   "validate FILE...",
@@ -42,7 +43,7 @@ func NewPipe() *cobra.Command {
 			"with a new version of its UDF, and continues from its current offsets; only its topics and format can't change. A file\n" +
 			"whose name ends in .sql is a pipe in SQL.",
 		Example: "  watershed pipe apply scores.yaml --endpoint 127.0.0.1:7401\n  watershed pipe apply large-orders.sql",
-	}, "pipe", applyPipes), newPipeList(), newPipeShow(), newPipePause(), newPipeResume(), ofPipes.deletes(&cobra.Command{
+	}, "pipe", applyPipes), newPipeList(), newPipeShow(), newPipePause(), newPipeResume(), newPipeSnapshot(), ofPipes.deletes(&cobra.Command{
 		Use:   "delete NAME",
 		Short: "Stop and delete a pipe in every region",
 		Long: "Stop and delete a pipe in every region. The records that it has written remain. If you apply the pipe again, it starts\n" +
@@ -72,6 +73,7 @@ type pipeJSON struct {
 	Stalls     []jobview.Stall   `json:"stalls,omitempty"`
 	File       string            `json:"file,omitempty"`
 	SQL        string            `json:"sql,omitempty"`
+	Capture    *captureJSON      `json:"capture,omitempty"`
 }
 
 // pipeSourceJSON is how far a pipe has come in a source. Only the source's own region knows Behind, Worker and State.
@@ -143,15 +145,24 @@ func newPipeList() *cobra.Command {
 		if err != nil {
 			return fmt.Errorf("list pipes: %w", err)
 		}
+		captures, err := listCaptures(ctx, c)
+		if err != nil {
+			return fmt.Errorf("list captures: %w", err)
+		}
 		list := lists.Map(pipes, newPipeJSON)
 		if f != output.Table {
-			return output.Objects(cmd.OutOrStdout(), f, list)
+			return output.Objects(cmd.OutOrStdout(), f, append(list, captures...))
 		}
 		t := output.NewTable(cmd.OutOrStdout(), "PIPE", "FROM", "TO", "FUNCTION", "VERSION", "SOURCES", "HELD", "BEHIND", "STATE")
 		for i, p := range list {
 			held := lists.Count(p.Sources, func(s pipeSourceJSON) bool { return s.Why != "" })
 
 			t.Add(p.Pipe, p.From, p.To, p.Function, p.Version, len(p.Sources), held, jobview.NewJob(pipes[i]).Behind(), p.State)
+			cli.Warn(cmd, p.Pipe, p.Warnings)
+		}
+		for _, p := range captures {
+			held := lists.Count(p.Capture.Tables, func(t capturedTableJSON) bool { return t.State == "stopped" })
+			t.Add(p.Pipe, p.From, "", "", "", len(p.Capture.Tables), held, jobview.Size(float64(p.Capture.LagBytes)), p.State)
 			cli.Warn(cmd, p.Pipe, p.Warnings)
 		}
 		return t.Flush()
@@ -163,12 +174,16 @@ func newPipeShow() *cobra.Command {
 		Use:   "show NAME",
 		Short: "Show a pipe: its sources, counts and file",
 		Long: "Show a pipe's progress in each partition, its record counts by outcome, and what a partition is waiting for. A region\n" +
-			"knows the last of these only for its own partitions. With --output json or jsonl, also print the pipe's file.",
+			"knows the last of these only for its own partitions. With --output json or jsonl, also print the pipe's file. For a\n" +
+			"capture, such as postgres:shop, show its lag, the log that it holds, and the progress of snapshots.",
 		Example:           "  watershed pipe show scores --endpoint 127.0.0.1:7401",
 		Args:              cli.ExactArgs(1),
 		ValidArgsFunction: cli.CompleteNames((*client.Client).ListPipes),
 	}
 	return cli.Calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
+		if namesCapture(args[0]) {
+			return showCapture(ctx, cmd, c, f, args[0])
+		}
 		answer, err := c.ShowPipe(ctx, args[0])
 		if err != nil {
 			return fmt.Errorf("show %s: %w", args[0], err)

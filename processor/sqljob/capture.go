@@ -1,0 +1,93 @@
+package sqljob
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/internal/captured"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
+)
+
+// withCapture returns a table of a database as the source that reads its capture's topic. It returns any other source as it is.
+func withCapture(c *sql.CreateSource) (*sql.CreateSource, error) {
+	target, name, ok := c.Captured()
+	switch {
+	case !ok:
+		return c, nil
+	case c.Columns == nil:
+		return nil, sql.Errorf(c.Name, sql.Unsupported, "its columns and its PRIMARY KEY. In psql this statement takes them from the database, "+
+			"and SHOW CREATE TABLE prints them", "a file must declare the columns of %s", c.Name.Written)
+	case c.Key == nil:
+		return nil, sql.Errorf(c.Name, sql.WrongValue, "PRIMARY KEY, as the database has it", "%s is a table of a database, and so needs a primary key", c.Name.Written)
+	}
+	out := *c
+	out.Options = slices.Clone(c.Options)
+	add := func(at sql.Node, value string, path ...string) {
+		out.Options = append(out.Options, sql.Option{Pos: at.Place(), Path: path, Value: &sql.Literal{Pos: at.Place(), Kind: sql.String, Text: value}})
+	}
+	table := captured.Table{Target: captured.Target{Kind: captured.Postgres, Name: target}, Name: captured.Qualified(name)}
+	stored := lists.Filter(c.Columns, func(def sql.ColumnDef) bool {
+		return def.As == nil && def.Metadata == nil && !strings.HasPrefix(def.Name.Written, "$")
+	})
+	for _, def := range stored {
+		typ, err := capturedType(def)
+		if err != nil {
+			return nil, ofColumn(def, err)
+		}
+		table.Columns = append(table.Columns, captured.Column{Name: def.Name.Written, Type: typ})
+		add(def.Name, string(typ), captured.Postgres, "columns", def.Name.Written)
+	}
+	for _, member := range c.Key {
+		def, ok := lists.Find(stored, func(def sql.ColumnDef) bool { return def.Name.Text == member.Text })
+		if !ok {
+			return nil, sql.Errorf(member, sql.UnknownColumn, "the primary key that the database has", "%s is no column of the database's table", member.Written)
+		}
+		table.Key = append(table.Key, def.Name.Written)
+		add(member, def.Name.Written, captured.Postgres, "primary_key")
+	}
+	for _, implied := range [][2]string{{"topic", table.Topic()}, {"format", "json"}, {"envelope", "debezium"}, {"decimals", "text"}} {
+		if given := optionAt(c.Options, implied[0]); given != nil {
+			return nil, sql.Errorf(given, sql.WrongValue, "no option "+implied[0], "a table of a database has no %s of its own", implied[0])
+		}
+		add(c.Name, implied[1], implied[0])
+	}
+	return &out, nil
+}
+
+// capturedKinds has the types that are not captured as texts.
+var capturedKinds = map[sqltype.Kind]captured.Type{
+	sqltype.Bool: captured.Bool, sqltype.Int: captured.Int, sqltype.Float: captured.Number, sqltype.Decimal: captured.Number,
+	sqltype.Timestamp: captured.Timestamp, sqltype.Timestamptz: captured.Timestamp, sqltype.Date: captured.Date, sqltype.TimeOfDay: captured.Time,
+	sqltype.Bytes: captured.Bytes, sqltype.JSON: captured.JSON,
+}
+
+func capturedType(def sql.ColumnDef) (captured.Type, error) {
+	switch t := new(source).ownType(def.Type); {
+	case strings.Contains(def.Name.Written, "."):
+		return "", sql.Errorf(def.Name, sql.Unsupported, "the table without it", "a column with a dot in its name can't be captured")
+	case t.Name == "array":
+		element, err := capturedType(t.Parts[0])
+		return element.Array(), err
+	case t.Parts != nil:
+		return "", sql.Errorf(t, sql.Unsupported, "TEXT, which has the value as the database prints it", "a row or a map can't be captured")
+	case t.Name == "bit", t.Name == "bigint unsigned", isWide(t):
+		return captured.Number, nil
+	default:
+		own, err := scalar.ColumnType(t)
+		if typ, ok := capturedKinds[own.Kind]; ok || err != nil {
+			return typ, err
+		}
+		return captured.Text, nil
+	}
+}
+
+// refuseCaptured rejects a pipe's source if it is a table of a database.
+func refuseCaptured(c *sql.CreateSource, pipe *sql.CreateSink) error {
+	if _, _, ok := c.Captured(); !ok {
+		return nil
+	}
+	return sql.Errorf(pipe, sql.Unsupported, "CREATE MATERIALIZED VIEW, and CREATE SINK FROM it", "a pipe keeps no table, so it can't read %s from a database", c.Name.Written)
+}

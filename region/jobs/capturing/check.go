@@ -1,0 +1,97 @@
+package capturing
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/watershed-db/watershed/internal/captured"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/capture"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// checkWithin bounds the questions to one database about a job.
+const checkWithin = 5 * time.Second
+
+// open returns the database of a target that the node's configuration has. The caller closes it.
+func (c *Captures) open(target captured.Target) (capture.Database, error) {
+	if c.o.Databases == nil || !slices.Contains(c.o.Databases.Targets(), target) {
+		return nil, capture.Refusal{Why: fmt.Sprintf("the target %.64q is not defined under targets.%s in the node's configuration: add it there, "+
+			"or give `watershed dev` the flag --target %.73s=env:NAME", target.Name, target.Kind, target)}
+	}
+	return c.o.Databases.Open(target), nil
+}
+
+// Describe returns the columns and the key of a table, as capture.Database does.
+func (c *Captures) Describe(ctx context.Context, target captured.Target, table string) ([]string, error) {
+	db, err := c.open(target)
+	if err != nil {
+		return nil, err
+	}
+	defer db.Close()
+	ctx, cancel := context.WithTimeout(ctx, checkWithin)
+	defer cancel()
+	return db.Describe(ctx, table)
+}
+
+// Check asks the databases about the tables of a job that is about to be applied. It fails if one that is not captured yet can't be.
+// before will be applied first.
+func (c *Captures) Check(ctx context.Context, j *plan.Plan, before ...*plan.Plan) (warnings []string, _ error) {
+	for _, topic := range j.Topics() {
+		if strings.HasPrefix(topic, captured.TopicPrefix) {
+			return nil, fmt.Errorf("topic %s is reserved for captures, as are all that begin with %s: choose another topic", topic, captured.TopicPrefix)
+		}
+	}
+	live := lists.Map(c.o.State().Generations(), func(g *shard.Generation) *plan.Plan { return g.Plan })
+	for tables := j.Captures(); len(tables) > 0; {
+		target := tables[0].Target
+		var own []captured.Table
+		tables, own = lists.Partition(tables, func(t captured.Table) bool { return t.Target == target })
+		if n := len(topicsOf(target, slices.Concat(live, before, []*plan.Plan{j}))); n > captured.MaxPerTarget {
+			return nil, fmt.Errorf("the capture of %s would have %d tables, and the limit is %d: declare a table with the same columns in all jobs, "+
+				"or name the database in a second target", target, n, captured.MaxPerTarget)
+		}
+		said, err := c.checkTables(ctx, target, own)
+		warnings = append(warnings, lists.Map(said, func(w string) string { return target.String() + ": " + w })...)
+		known := topicsOf(target, live)
+		switch _, refused := errors.AsType[capture.Refusal](err); {
+		case err == nil:
+		case !refused:
+			warnings = append(warnings, fmt.Sprintf("%s does not answer, so its tables were not checked: %v", target, err))
+		case lists.All(own, func(t captured.Table) bool { return known[t.Topic()] }):
+			warnings = append(warnings, fmt.Sprintf("%s can't be captured now: %v", target, err))
+		default:
+			return nil, fmt.Errorf("%s can't be captured: %w", target, err)
+		}
+	}
+	return warnings, nil
+}
+
+func (c *Captures) checkTables(ctx context.Context, target captured.Target, tables []captured.Table) ([]string, error) {
+	db, err := c.open(target)
+	if err != nil {
+		return nil, err
+	}
+	defer db.Close()
+	ctx, cancel := context.WithTimeout(ctx, checkWithin)
+	defer cancel()
+	return db.Check(ctx, capture.NameOf(c.o.Deployment, target), tables)
+}
+
+// topicsOf returns those of the tables that some jobs read of a target.
+func topicsOf(target captured.Target, jobs []*plan.Plan) map[string]bool {
+	topics := map[string]bool{}
+	for _, j := range jobs {
+		for _, in := range j.Sources() {
+			if in.Capture != nil && in.Capture.Target == target {
+				topics[in.Topic] = true
+			}
+		}
+	}
+	return topics
+}
