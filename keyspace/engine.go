@@ -348,16 +348,11 @@ func appendMeta(b *pebble.Batch, m *metaTable) error {
 }
 
 // write hands each small value of a frozen memtable to w, in order.
-func (m *metaTable) write(w slotWriter) (err error) {
-	for _, op := range m.inOrder() {
-		if op.deleted {
-			err = w.Delete(op.keyBytes())
-		} else {
-			err = w.Set(op.keyBytes(), op.value)
+func (m *metaTable) write(w slotWriter) error {
+	return m.each(func(key, value []byte, deleted bool) error {
+		if deleted {
+			return w.Delete(key)
 		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+		return w.Set(key, value)
+	})
 }

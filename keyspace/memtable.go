@@ -105,6 +105,8 @@ func (t *memtable) apply(w *Writes) {
 			t.dropGeneration(op.copy.Generation)
 		case writePut:
 			t.bytes += t.meta.set(t.arena.copy(op.key), t.arena.copy(op.value), false)
+		case writePutAll:
+			t.bytes += t.meta.setAll(op.key, op.names, op.value)
 		case writeOverwrite:
 			t.bytes += t.meta.overwrite(op.key, op.value, &t.arena)
 		case writeDelete:

@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"bytes"
+	"errors"
 	"slices"
 	"sort"
 	"strings"
@@ -9,12 +10,13 @@ import (
 	"unsafe"
 )
 
-// metaTable holds a memtable's small values, as a log of what was done to them. A command that marks many rows dirty names them in order,
+// metaTable holds a memtable's small values, as a log of what was done to them. A command that sets many of them names them in order,
 // so logging them costs no look-up, and sorting the log is a merge of few runs. Range deletions are kept beside the log. So the cost of
 // deleting a range doesn't depend on the number of values.
 type metaTable struct {
-	log  []metaOp
-	cuts []metaCut
+	log     []metaOp
+	cuts    []metaCut
+	folders []folder // what PutAll has written
 
 	// Only the goroutine that applies commands uses these, and only if a command reads a value.
 	latest  map[string]int // by key: its last place in the log
@@ -85,6 +87,7 @@ func (m *metaTable) deleteRange(from, to []byte) int64 {
 		return covered
 	})
 	m.cuts = append(m.cuts, metaCut{from, to, len(m.log)})
+	m.deleteNames(from, to)
 	return grown
 }
 
@@ -113,7 +116,7 @@ func (m *metaTable) lookUp(key []byte) (value []byte, ok, known bool) {
 	if i, ok := m.latest[string(key)]; ok && !m.hidesAt(m.log[i].key, i) {
 		return append([]byte{}, m.log[i].value...), !m.log[i].deleted, true
 	}
-	return nil, false, m.hides(string(key))
+	return m.outsideLog(key)
 }
 
 // search is lookUp for any reader of a frozen memtable.
@@ -121,34 +124,58 @@ func (m *metaTable) search(key []byte) (value []byte, ok, known bool) {
 	if ops := opsFrom(m.inOrder(), key); len(ops) > 0 && ops[0].key == string(key) {
 		return append([]byte{}, ops[0].value...), !ops[0].deleted, true
 	}
-	return nil, false, m.hides(string(key))
+	return m.outsideLog(key)
 }
+
+// outsideLog is search for a key that the log lacks.
+func (m *metaTable) outsideLog(key []byte) (value []byte, ok, known bool) {
+	value, ok = m.named(key)
+	return value, ok, ok || m.hides(string(key))
+}
+
+var errScanEnded = errors.New("scan stopped early: the reader needs no more values (not a failure)")
 
 // scanOver is View.Scan for a frozen memtable that lies over the database's values. It seeks past the ranges that it has deleted: after a
 // backlog those hold a mark for every row, and each round of a feeder or sink scans them until the memtable is written.
 func (m *metaTable) scanOver(it iterator, each func(key, value []byte) bool) error {
-	for ok, ops := it.First(), m.inOrder(); ok || len(ops) > 0; {
-		if len(ops) > 0 && (!ok || ops[0].key <= string(it.Key())) {
-			op := &ops[0]
-			if ops = ops[1:]; ok && op.key == string(it.Key()) {
-				ok = it.Next()
+	ok := it.First()
+	// storedBelow gives the database's values below a key, or all for nil.
+	storedBelow := func(bound []byte) error {
+		for ok && (bound == nil || bytes.Compare(it.Key(), bound) < 0) {
+			if cut := m.cutOver(it.Key()); cut != nil {
+				ok = it.SeekGE(cut.to)
+				continue
 			}
-			if !op.deleted && !each(op.keyBytes(), op.value) {
-				return nil
+			value, err := it.ValueAndErr()
+			if err != nil {
+				return err
 			}
-			continue
+			if !each(it.Key(), value) {
+				return errScanEnded
+			}
+			ok = it.Next()
 		}
-		if cut := m.cutOver(it.Key()); cut != nil {
-			ok = it.SeekGE(cut.to)
-			continue
-		}
-		value, err := it.ValueAndErr()
-		if err != nil || !each(it.Key(), value) {
+		return nil
+	}
+	err := m.each(func(key, value []byte, deleted bool) error {
+		if err := storedBelow(key); err != nil {
 			return err
 		}
-		ok = it.Next()
+		if ok && bytes.Equal(it.Key(), key) {
+			ok = it.Next()
+		}
+		if !deleted && !each(key, value) {
+			return errScanEnded
+		}
+		return nil
+	})
+	if err == nil {
+		err = storedBelow(nil)
 	}
-	return it.Error()
+	if err == nil || errors.Is(err, errScanEnded) {
+		return it.Error()
+	}
+	return err
 }
 
 // cutOver returns a deletion of a range that covers the key, or nil.
@@ -227,16 +254,18 @@ func mergeOps(runs [][]metaOp) []metaOp {
 // sumOfMeta returns a frozen metaTable that is equivalent to those of some memtables, oldest first, for the keys in [from, to). Its
 // log is in order.
 func sumOfMeta(tables []*memtable, from, to []byte) *metaTable {
-	return sumOfRuns(tables, func(m *metaTable, runs [][]metaOp) [][]metaOp {
+	return sumOfRuns(tables, from, to, func(m *metaTable, runs [][]metaOp) [][]metaOp {
 		ops := opsFrom(m.inOrder(), from)
 		return appendRun(runs, ops[:len(ops)-len(opsFrom(ops, to))])
 	})
 }
 
-// sumOfAllMeta is sumOfMeta for all keys. It does not sort what a later memtable deletes as a range, as it does most marks.
-func sumOfAllMeta(tables []*memtable) *metaTable { return sumOfRuns(tables, (*metaTable).appendRuns) }
+// sumOfAllMeta is sumOfMeta for all keys. It does not sort what a later memtable deletes as a range.
+func sumOfAllMeta(tables []*memtable) *metaTable {
+	return sumOfRuns(tables, nil, []byte{0xff}, (*metaTable).appendRuns)
+}
 
-func sumOfRuns(tables []*memtable, appendRuns func(*metaTable, [][]metaOp) [][]metaOp) *metaTable {
+func sumOfRuns(tables []*memtable, from, to []byte, appendRuns func(*metaTable, [][]metaOp) [][]metaOp) *metaTable {
 	sum := new(metaTable)
 	var runs [][]metaOp
 	for _, t := range tables {
@@ -245,6 +274,7 @@ func sumOfRuns(tables []*memtable, appendRuns func(*metaTable, [][]metaOp) [][]m
 			runs = withoutRange(runs, c)
 		}
 		runs = appendRuns(t.meta, runs)
+		sum.addNames(t.meta, from, to)
 	}
 	sum.log = mergeOps(runs)
 	sum.once.Do(func() { sum.sorted = sum.log })

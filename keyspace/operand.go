@@ -83,18 +83,20 @@ func cellMerger(large *largeSlots) *pebble.Merger {
 
 // valueMerger is one merge in progress.
 type valueMerger struct {
-	lo, hi uint64
-	parted bool
-	one    []byte     // the first operand, while there is no other; at the end, the result
-	sum    *crdt.Cell // of all operands, from the second on
-	used   *crdt.Cell // that of an earlier merge, or nil
+	lo, hi  uint64
+	parted  bool
+	one     []byte   // the first operand; at the end, the result
+	sum     crdt.Sum // of all operands, if there are several
+	several bool
 
 	large *largeSlots
 	hash  uint64 // of the key
 }
 
 func (m *valueMerger) begin(o operand, value []byte) {
-	m.lo, m.hi, m.parted, m.one, m.sum = o.lo, o.hi, o.parted, append(m.one[:0], value...), nil
+	m.lo, m.hi, m.parted, m.several = o.lo, o.hi, o.parted, false
+	m.one = append(m.one[:0], value...)
+	m.sum.Reset(m.one[len(value)-len(o.cell):])
 }
 
 // maxIdleBytes bounds the buffer of an idle merger, which no budget counts.
@@ -140,17 +142,8 @@ func (m *valueMerger) overlap(o operand) error {
 
 func (m *valueMerger) add(next operand) error {
 	m.parted = m.parted || next.parted
-	if m.sum == nil {
-		o, err := decodeOperand(m.one)
-		if err != nil {
-			return err
-		}
-		m.sum, err = decodeReusing(m.used, o.cell)
-		if err != nil {
-			return fmt.Errorf("%w: %w", ErrCorrupt, err)
-		}
-	}
-	if err := m.sum.MergeEncoded(next.cell); err != nil {
+	m.several = true
+	if err := m.sum.Add(next.cell); err != nil {
 		return fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
 	return nil
@@ -158,9 +151,9 @@ func (m *valueMerger) add(next operand) error {
 
 // Finish implements pebble.ValueMerger.
 func (m *valueMerger) Finish(bool) ([]byte, io.Closer, error) {
-	if m.sum != nil {
+	if m.several {
 		head := operand{lo: m.lo, hi: m.hi, parted: m.parted}
-		m.one = m.sum.AppendTo(head.appendHead(m.one[:0]))
+		m.one = append(head.appendHead(m.one[:0]), m.sum.Encoded()...)
 	}
 	value := m.one
 	if m.parted || len(value) >= m.large.bytes {
@@ -171,14 +164,11 @@ func (m *valueMerger) Finish(bool) ([]byte, io.Closer, error) {
 
 // Close is called by the database when it no longer needs what Finish returned.
 func (m *valueMerger) Close() error {
-	if m.sum != nil {
-		m.sum.Reset() // what it holds may be large
-		m.used = m.sum
-	}
+	m.sum.Reset(nil)
 	if cap(m.one) > maxIdleBytes {
 		m.one = nil
 	}
-	m.sum, m.large = nil, nil
+	m.large = nil
 	idleMergers.Put(m)
 	return nil
 }

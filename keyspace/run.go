@@ -22,6 +22,8 @@ type run struct {
 
 	lent      [][]byte // nil, or the cells by summand, in their command's memory. Then data has only the tails
 	lentBytes int
+
+	value []byte // nil, or the cell of all summands, as in a folder. Then data has only the tails too
 }
 
 // wideCell is the mean size from which cells cost more to copy than to point to.
@@ -43,7 +45,7 @@ func (s summand) cell() int { return s.tail() + int(uint16(s)) }
 type indexSpan struct{ lo, hi uint64 }
 
 // summandBytes is the size of a summand with the span that a merge gives it, and runBytes that of a run without any.
-const summandBytes, runBytes = 24, 112
+const summandBytes, runBytes = 24, 136
 
 // runOf returns the longest run that some deltas of a command begin with. flag is 0 or replacing.
 func runOf(deltas []crdt.Delta, w *Writes, flag summand) run {
@@ -100,6 +102,9 @@ func (r *run) operand(i int) operand {
 func (r *run) cell(i int) []byte {
 	if r.lent != nil {
 		return r.lent[i]
+	}
+	if r.value != nil {
+		return r.value
 	}
 	end := len(r.data)
 	if i+1 < len(r.summands) {
@@ -171,16 +176,15 @@ func (tt *timeTable) find(tail []byte) (o operand, ok bool, err error) {
 	return o, sum.parts > 0, nil
 }
 
-// adder sums the operands of a slot, oldest first, and is then reused for the next slot. A lone operand is not decoded.
+// adder sums the operands of a slot, oldest first, and is then reused for the next slot.
 type adder struct {
-	parts   int
-	first   operand
-	hi      uint64
-	cell    *crdt.Cell // the sum from the second part on; kept for the next slot
-	encoded []byte     // likewise
+	parts int
+	first operand
+	hi    uint64
+	sum   crdt.Sum // from the second part on
 }
 
-func (a *adder) add(o operand) (err error) {
+func (a *adder) add(o operand) error {
 	a.hi = o.hi
 	a.parts++
 	switch {
@@ -192,35 +196,20 @@ func (a *adder) add(o operand) (err error) {
 		a.first = o
 		return nil
 	case a.parts == 2:
-		a.cell, err = decodeReusing(a.cell, a.first.cell)
+		a.sum.Reset(a.first.cell)
 	}
-	if err == nil {
-		err = a.cell.MergeEncoded(o.cell)
-	}
-	if err != nil {
+	if err := a.sum.Add(o.cell); err != nil {
 		return fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
 	return nil
 }
 
-// decodeReusing decodes a cell, into a used one if that has its schema. Neighbours mostly do, but several stages may share a copy.
-func decodeReusing(used *crdt.Cell, encoded []byte) (*crdt.Cell, error) {
-	if used != nil {
-		used.Reset()
-		if used.MergeEncoded(encoded) == nil {
-			return used, nil
-		}
-	}
-	return crdt.DecodeCell(encoded)
-}
-
-// result returns the sum. Its cell must not be changed, and is valid until the next result.
+// result returns the sum. Its cell must not be changed, and is valid until the next slot.
 func (a *adder) result() operand {
 	o := a.first
 	o.hi = a.hi
 	if a.parts > 1 {
-		a.encoded = a.cell.AppendTo(a.encoded[:0])
-		o.cell = a.encoded
+		o.cell = a.sum.Encoded()
 	}
 	return o
 }
@@ -259,58 +248,18 @@ func mergeRuns(runs []run, limit int64) (run, error) {
 
 // eachSum calls visit with the sum of each slot of some runs, which are given oldest first. A cell is valid only during its call.
 func eachSum(runs []run, visit func(tail []byte, o operand) error) error {
-	next := make(heads, len(runs))
-	for i := range runs {
-		next[i] = head{tail: runs[i].tail(0), run: i}
-	}
-	for i := len(next)/2 - 1; i >= 0; i-- {
-		next.siftDown(i)
-	}
 	var sum adder
-	for len(next) > 0 {
-		tail := next[0].tail
-		for sum.parts = 0; len(next) > 0 && (sum.parts == 0 || bytes.Equal(next[0].tail, tail)); next.siftDown(0) {
-			h, r := &next[0], &runs[next[0].run]
-			if err := sum.add(r.operand(h.at)); err != nil {
+	for next := newTournament(runs); !next.first().done; {
+		slot := *next.first()
+		sum.parts = 0
+		for h := &slot; !h.done && h.rank == slot.rank && bytes.Equal(h.tail, slot.tail); h = next.first() {
+			if err := sum.add(next.take()); err != nil {
 				return fmt.Errorf("merge an update into a state entry: %w", err)
 			}
-			h.at++
-			if h.at < len(r.summands) {
-				h.tail = r.tail(h.at)
-			} else {
-				*h, next = next[len(next)-1], next[:len(next)-1]
-			}
 		}
-		if err := visit(tail, sum.result()); err != nil {
+		if err := visit(slot.tail, sum.result()); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// head is the next summand of a run that is being merged.
-type head struct {
-	tail    []byte
-	run, at int
-}
-
-// heads is a binary heap: the least tail comes first, and of equal ones that of the oldest run.
-type heads []head
-
-func (h heads) less(i, j int) bool {
-	order := bytes.Compare(h[i].tail, h[j].tail)
-	return order < 0 || order == 0 && h[i].run < h[j].run
-}
-
-// siftDown moves element i down to its place.
-func (h heads) siftDown(i int) {
-	for child := 2*i + 1; child < len(h); i, child = child, 2*child+1 {
-		if child+1 < len(h) && h.less(child+1, child) {
-			child++
-		}
-		if !h.less(child, i) {
-			return
-		}
-		h[i], h[child] = h[child], h[i]
-	}
 }

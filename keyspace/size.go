@@ -32,7 +32,7 @@ func (s *Store) BytesOf(copies ...Copy) (bytes uint64, err error) {
 }
 
 // BytesUnder estimates the size of the small values whose keys begin with a prefix of at most 64 bytes. It leaves out what the store
-// has yet to write to its database, which is at most Options.MaxAge old.
+// has yet to write to its database; see Options.MaxAge.
 func (s *Store) BytesUnder(prefix []byte) (uint64, error) {
 	s.mu.Lock()
 	if err := s.usableLocked(); err != nil {

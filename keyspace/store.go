@@ -43,7 +43,8 @@ type Options struct {
 	TableBytes int64
 	// Tables is shared by the stores of a process, and lets memtables outgrow TableBytes while few stores are open. Default: they don't.
 	Tables *TableBudget
-	// MaxAge is the longest that a memtable stays active, so that a restart has little to replay. Default 5 s.
+	// MaxAge is the longest that a memtable stays active, so that a restart has little to replay. A busy store waits up to twelve
+	// times as long. Default 5 s.
 	MaxAge time.Duration
 	// EraseAfter is how often the files are rewritten that may hold deleted or replaced data. That takes Merges. Default: never.
 	EraseAfter time.Duration
@@ -118,6 +119,8 @@ type Store struct {
 		written      uint64   // the last index the database has
 		want         uint64   // the index up to which the writer is to write
 		aging        bool     // aged runs
+		taken        int64    // bytes, since the last turn to write by age
+		passed       int      // such turns, since the last write
 		closed       bool
 
 		stalls, batches, merges uint64
@@ -255,6 +258,7 @@ func (s *Store) Apply(w *Writes) error {
 	}
 	held := s.mu.active.bytes
 	s.mu.active.apply(w)
+	s.mu.taken += s.mu.active.bytes - held
 	if s.opts.Merges != nil {
 		s.opts.Merges.noteWrite(time.Now(), s.mu.active.bytes-held)
 		s.noteLossesLocked(w)

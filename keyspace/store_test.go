@@ -124,6 +124,10 @@ func (w *twin) apply(op write) {
 		maps.DeleteFunc(w.slots, func(id slotID, _ []byte) bool { return id.copy.Generation == op.copy.Generation })
 	case writePut, writeOverwrite:
 		w.meta[string(op.key)] = string(op.value)
+	case writePutAll:
+		for name := range op.names.All() {
+			w.meta[string(op.key)+string(name)] = string(op.value)
+		}
 	case writeDelete:
 		delete(w.meta, string(op.key))
 	case writeDeleteRange:
@@ -140,6 +144,8 @@ var (
 	testTimes = []int64{-10, 0, 10, 20, crdt.MaxTime}
 	testKeys  = []string{"k1", "k2", "k3", "k4"}
 	metaKeys  = [][]byte{MetaKey(nil), MetaKey([]byte("a")), MetaKey([]byte("b")), PeerEntryKey(1), PeerEntryKey(2), PeerEntryKey(300)}
+	// namedKeys are below the prefixes of PutAll, which have three bytes.
+	namedKeys = [][]byte{MetaKey([]byte("an")), MetaKey([]byte("an1")), MetaKey([]byte("an2")), MetaKey([]byte("ao1")), MetaKey([]byte("ao12"))}
 )
 
 func genDelta() *rapid.Generator[crdt.Delta] {
@@ -174,7 +180,8 @@ func genWrites(index uint64) *rapid.Generator[*Writes] {
 		for range rapid.IntRange(0, 4).Draw(t, "ops") {
 			c := rapid.SampledFrom(testCopies).Draw(t, "copy")
 			key := rapid.SampledFrom(metaKeys).Draw(t, "meta key")
-			ops := []string{"add", "replace", "add", "add", "replace", "cut", "drop", "generation", "put", "overwrite", "overwrite", "overwrite", "delete", "range"}
+			ops := []string{"add", "replace", "add", "add", "replace", "cut", "drop", "generation", "put", "overwrite", "overwrite", "overwrite", "delete", "range",
+				"put all", "put all", "range of names"}
 			op := rapid.SampledFrom(ops).Draw(t, "op")
 			if c == partedCopy && (op == "add" || op == "replace") {
 				op = "sets"
@@ -205,6 +212,15 @@ func genWrites(index uint64) *rapid.Generator[*Writes] {
 				w.DropGeneration(c.Generation)
 			case "put":
 				w.Put(key, []byte(rapid.StringN(0, 3, 9).Draw(t, "value")))
+			case "put all":
+				names := new(Names)
+				for _, name := range rapid.SliceOfN(rapid.SampledFrom([]string{"", "1", "12", "2"}), 0, 4).Draw(t, "names") {
+					names.Add(nil, []byte(name))
+				}
+				w.PutAll(rapid.SampledFrom(namedKeys).Draw(t, "folder")[:3], names, []byte(rapid.StringN(0, 3, 9).Draw(t, "value")))
+			case "range of names":
+				from := rapid.IntRange(0, len(namedKeys)-2).Draw(t, "from")
+				w.DeleteRange(namedKeys[from], rapid.SampledFrom(namedKeys[from+1:]).Draw(t, "to"))
 			case "overwrite":
 				w.Overwrite(key, []byte(rapid.StringN(0, 3, 9).Draw(t, "value")))
 			case "delete":
@@ -295,40 +311,6 @@ func compareRest(t *rapid.T, it *Iter, want []crdt.Delta) {
 	}
 	if it.Next() {
 		t.Fatalf("got slot %+v, want the end", it.Slot())
-	}
-}
-
-// compareGet compares what a command that is applied next would read.
-func (w *twin) compareGet(t *rapid.T, s *Store) {
-	for _, key := range metaKeys {
-		value, ok, err := s.Get(key)
-		if want, held := w.meta[string(key)]; err != nil || ok != held || string(value) != want {
-			t.Fatalf("key %x is %q %v %v, want %q %v", key, value, ok, err, want, held)
-		}
-	}
-}
-
-func (w *twin) compareMeta(t *rapid.T, v *View) {
-	got := map[string]string{}
-	for _, kind := range []byte{rowMeta, rowOut} {
-		var last []byte
-		check(t, v.Scan([]byte{kind}, []byte{kind + 1}, func(key, value []byte) bool {
-			if last != nil && bytes.Compare(key, last) <= 0 {
-				t.Fatalf("key %x after %x", key, last)
-			}
-			last = bytes.Clone(key)
-			got[string(key)] = string(value)
-			return true
-		}))
-	}
-	if !maps.Equal(got, w.meta) {
-		t.Fatalf("small values %q, want %q", got, w.meta)
-	}
-	for _, key := range metaKeys {
-		value, ok, err := v.Get(key)
-		if want, held := w.meta[string(key)]; err != nil || ok != held || string(value) != want {
-			t.Fatalf("key %x is %q %v %v, want %q %v", key, value, ok, err, want, held)
-		}
 	}
 }
 

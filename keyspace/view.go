@@ -242,8 +242,7 @@ func (v *View) Slot(c Copy, s crdt.Slot) (cell []byte, ok bool, err error) {
 type layerSum struct {
 	parts []operand
 	whole bool // a part has replaced the older ones
-	buf   []byte
-	sum   *crdt.Cell // kept for the next slot
+	sum   crdt.Sum
 }
 
 func (s *layerSum) push(o operand) {
@@ -273,17 +272,13 @@ func (s *layerSum) result() (cell []byte, ok bool, err error) {
 				older.lo, older.hi, newer.lo, newer.hi)
 		}
 	}
-	s.sum, err = decodeReusing(s.sum, s.parts[0].cell)
+	s.sum.Reset(s.parts[0].cell)
 	for _, o := range s.parts[1:] {
-		if err == nil {
-			err = s.sum.MergeEncoded(o.cell)
+		if err := s.sum.Add(o.cell); err != nil {
+			return nil, false, fmt.Errorf("%w: %w", ErrCorrupt, err)
 		}
 	}
-	if err != nil {
-		return nil, false, fmt.Errorf("%w: %w", ErrCorrupt, err)
-	}
-	s.buf = s.sum.AppendTo(s.buf[:0])
-	return s.buf, true, nil
+	return s.sum.Encoded(), true, nil
 }
 
 func (s *layerSum) reset() { s.parts, s.whole = s.parts[:0], false }

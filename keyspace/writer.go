@@ -17,15 +17,31 @@ func (s *Store) run() {
 			return
 		case <-s.wake:
 		case <-s.aged.C:
-			s.mu.Lock()
-			s.mu.aging = false
-			s.freezeLocked()
-			s.mu.want = s.mu.applied.index
-			s.mu.Unlock()
+			s.takeTurn()
 		}
 		for s.writeFrozen() {
 		}
 	}
+}
+
+// maxBusyTurns is how many turns in a row a busy store lets pass.
+const maxBusyTurns = 11
+
+// takeTurn asks for a write by age, unless the store is busy: it has taken in enough for a file since its last turn. It then soon fills a
+// memtable, which bounds its replay as well. A write at each turn would repeat the keys that keep changing, and compactions would have
+// to merge them.
+func (s *Store) takeTurn() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	busy := s.mu.taken >= s.mu.engine.ingestBytes
+	s.mu.aging, s.mu.taken = false, 0
+	if busy && s.mu.passed < maxBusyTurns {
+		s.mu.passed++
+		s.ageLocked()
+		return
+	}
+	s.freezeLocked()
+	s.mu.want = s.mu.applied.index
 }
 
 // turnGrid spaces the turns of all stores, so that they fall on moments at which a node wakes up anyway.
@@ -57,9 +73,7 @@ func (s *Store) writeFrozen() bool {
 	}
 	tables := s.mu.frozen
 	s.mu.writing, s.mu.writingBytes = len(tables), s.mu.bytes
-	if s.mu.aging && s.mu.bytes >= s.tableBytes() {
-		s.aged.Reset(s.opts.MaxAge) // a busy store needs no small writes by age between its large ones
-	}
+	s.mu.passed = 0
 	e := s.mu.engine.acquire()
 	s.mu.Unlock()
 

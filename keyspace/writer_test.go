@@ -34,6 +34,29 @@ func TestACommandIsWrittenWithinMaxAgeAfterAnyIdleTime(t *testing.T) {
 	})
 }
 
+func TestABusyStoreWritesLessOftenButNotNever(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := testOptions(t, vfs.NewMem())
+		o.TableBytes, o.ingestBytes, o.MaxAge = 1<<20, 100, 5*time.Second
+		s := must[*Store](t)(Open(o))
+		defer func() { check(t, s.Close()) }()
+		const writes, commands = 2, 2*(maxBusyTurns+1)*5 + 10
+		for index := range uint64(commands) {
+			check(t, s.Apply(both(index+1)))
+			clock.Sleep(t.Context(), time.Second)
+		}
+		synctest.Wait()
+		if got := must[Metrics](t)(s.Metrics()).Batches; got != writes {
+			t.Errorf("%d writes while the store is busy, want %d", got, writes)
+		}
+		clock.Sleep(t.Context(), 2*o.MaxAge)
+		synctest.Wait()
+		if got := s.Written(); got != commands {
+			t.Errorf("the store is quiet, and has written %d of %d commands", got, commands)
+		}
+	})
+}
+
 func TestAViewDuringAWriteAsksForNoFurtherOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		resume := make(chan struct{})
@@ -57,10 +80,10 @@ func TestAViewDuringAWriteAsksForNoFurtherOne(t *testing.T) {
 		if got := s.Written(); got != 1 {
 			t.Errorf("the store has written up to index %d, want only the large command", got)
 		}
-		clock.Sleep(t.Context(), s.opts.MaxAge)
+		clock.Sleep(t.Context(), 2*s.opts.MaxAge) // it was busy before its first turn
 		synctest.Wait()
 		if got := s.Written(); got != 2 {
-			t.Errorf("after MaxAge the store has written up to index %d, want 2", got)
+			t.Errorf("after two turns the store has written up to index %d, want 2", got)
 		}
 	})
 }

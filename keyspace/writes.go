@@ -40,6 +40,7 @@ const (
 	writeCut
 	writeDropGeneration
 	writePut
+	writePutAll
 	writeOverwrite
 	writeDelete
 	writeDeleteRange
@@ -51,6 +52,7 @@ type write struct {
 	kind       writeKind
 	*onCopy           // nil for small values, of which a command may have thousands
 	key, value []byte // value is the bound of a writeDeleteRange
+	names      *Names
 }
 
 // onCopy is what only a write of slots has.
@@ -106,6 +108,15 @@ func (w *Writes) Put(key, value []byte) {
 	w.ops = append(w.ops, write{kind: writePut, key: key, value: value})
 }
 
+// PutAll is Put for the keys that consist of a prefix and one of some names. The store keeps the names, which must never change. They cost
+// next to nothing if a DeleteRange removes them before they are written. Only PutAll and DeleteRange may write keys that begin with the prefix, and no
+// other such prefix may begin with it.
+func (w *Writes) PutAll(prefix []byte, names *Names, value []byte) {
+	if len(names.summands) > 0 {
+		w.ops = append(w.ops, write{kind: writePutAll, key: prefix, value: value, names: names})
+	}
+}
+
 // Overwrite is Put for a value that command after command replaces. It costs a look-up, and the active memtable holds the value only once.
 func (w *Writes) Overwrite(key, value []byte) {
 	w.ops = append(w.ops, write{kind: writeOverwrite, key: key, value: value})
@@ -135,7 +146,7 @@ func (w *Writes) check() error {
 					return fmt.Errorf("%w: the record's key has %d bytes, and the limit is %d: use a shorter key", ErrKey, n, MaxUserKey)
 				}
 			}
-		case writePut, writeOverwrite, writeDelete:
+		case writePut, writePutAll, writeOverwrite, writeDelete:
 			if !isMeta(op.key) {
 				return fmt.Errorf("%w: %x is not a metadata key", ErrKey, op.key)
 			}
