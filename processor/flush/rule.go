@@ -26,6 +26,9 @@ const (
 
 	// Prices are as for a beat.Pacer. They are not measured, or one slow shard would slow its whole job.
 	advancePrice, rangePrice = 3200 * time.Microsecond, 288 * time.Microsecond
+	// The Advances of one flush share a message and an fsync on each node. While somebody waits for them, only one for each of a
+	// region's usual nodes pays in full, and the others pay a part.
+	flushNodes, furtherPart = 3, 8
 )
 
 // Waiter is the reason for a flush. It decides who pays.
@@ -156,6 +159,7 @@ func price(ranges int) time.Duration { return advancePrice + time.Duration(range
 type Advance struct {
 	Job        income.Job
 	Ranges     int
+	Place      int           // among those that its task sends at this moment
 	Gathered   time.Duration // since the shard's last Advance was sent
 	Replicated bool
 }
@@ -165,11 +169,15 @@ func (r *Rule) Pay(now time.Time, w Waiter, x Advance) {
 	if w == Free {
 		return
 	}
-	r.Pacer.Pay(now, x.Job, w.kind(), price(x.Ranges))
+	cost := price(x.Ranges)
+	if x.Place >= flushNodes && (w == Watcher || w == Follower) {
+		cost /= furtherPart
+	}
+	r.Pacer.Pay(now, x.Job, w.kind(), cost)
 	if w == Replication && x.Gathered >= replicationWait {
 		w = Follower
 	}
 	if w.shares(x.Replicated) {
-		r.shared.Pay(now, income.Payment{Job: x.Job, Price: time.Duration(float64(price(x.Ranges)) * sharedPrice[w]), MaxDebt: 2 * MaxWait})
+		r.shared.Pay(now, income.Payment{Job: x.Job, Price: time.Duration(float64(cost) * sharedPrice[w]), MaxDebt: 2 * MaxWait})
 	}
 }

@@ -182,7 +182,7 @@ func TestAReplicatedJobThatNobodyReadsGetsHalfTheFlushesIfItIsWide(t *testing.T)
 	}{
 		{4, Batch{Ranges: 4}, 40 * ms},
 		{16, Batch{Ranges: 16}, 250 * ms},
-		{16, Batch{Ranges: 16, Followed: true}, 125 * ms},
+		{16, Batch{Ranges: 16, Followed: true}, 125 * ms}, // each shard by itself pays in full
 		{16, Batch{Ranges: 16, Watched: true}, 125 * ms},
 		{32, Batch{Ranges: 64}, time.Second},
 		{64, Batch{Ranges: 64}, 1500 * ms},
@@ -196,6 +196,39 @@ func TestAReplicatedJobThatNobodyReadsGetsHalfTheFlushesIfItIsWide(t *testing.T)
 			flushes += s.flushes
 		}
 		if got := d * time.Duration(c.shards) / time.Duration(flushes); (got - c.want).Abs() > c.want/20 {
+			t.Errorf("%d shards with %+v are flushed every %v, want %v", c.shards, c.batch, got, c.want)
+		}
+	}
+}
+
+// intervalOf returns the mean time between the flushes of a task whose shards are all due together.
+func intervalOf(shards int, b Batch) time.Duration {
+	const d = 2 * time.Minute
+	r, flushes := newRule(), 0
+	for b.Flushed, b.News, b.Live = epoch, true, true; b.Flushed.Before(epoch.Add(d)); flushes++ {
+		at, waiter := r.Due(b)
+		for place := range shards {
+			r.Pay(at, waiter, Advance{Ranges: b.Ranges, Place: place, Gathered: at.Sub(b.Flushed), Replicated: b.Replicated})
+		}
+		b.Flushed = at
+	}
+	return d / time.Duration(flushes)
+}
+
+func TestAFlushThatSomebodyWaitsForIsPricedByNode(t *testing.T) {
+	for _, c := range []struct {
+		shards int
+		batch  Batch
+		want   time.Duration
+	}{
+		{16, Batch{Ranges: 16, Followed: true}, 40 * ms},
+		{32, Batch{Ranges: 21, Followed: true}, 61 * ms},
+		{32, Batch{Ranges: 64, Followed: true}, 143 * ms},
+		{64, Batch{Ranges: 64, Watched: true}, 230 * ms},
+		{16, Batch{Ranges: 16}, 250 * ms},
+	} {
+		c.batch.Replicated = true
+		if got := intervalOf(c.shards, c.batch); (got - c.want).Abs() > c.want/20 {
 			t.Errorf("%d shards with %+v are flushed every %v, want %v", c.shards, c.batch, got, c.want)
 		}
 	}

@@ -81,9 +81,9 @@ func (t *task) payForDue(now time.Time) (due []*target, urgent bool, next time.T
 		to.waiter = waiter
 		due, urgent = append(due, to), urgent || to.closes || to.read
 	}
-	for _, to := range due { // only now, or the debt of the first shards would put the others off to a moment of their own
+	for place, to := range due { // only now, or the debt of the first shards would put the others off to a moment of their own
 		w.rule.Pay(now, to.waiter, flush.Advance{
-			Job: income.Job(t.f.id), Ranges: t.feed.Ranges(to.shard), Gathered: now.Sub(to.flushed), Replicated: w.config.Replicated,
+			Job: income.Job(t.f.id), Ranges: t.feed.Ranges(to.shard), Place: place, Gathered: now.Sub(to.flushed), Replicated: w.config.Replicated,
 		})
 	}
 	return due, urgent, next
