@@ -16,6 +16,8 @@ const (
 	maxLead = Period + 2*look
 	// A rest is restShare times as long as the work before it, and at most maxRest, which is well below the time of a stall.
 	restShare, maxRest = 20, 10 * time.Second
+	// maxLiveRest takes the place of maxRest once a job has been live. Its readers expect rows also while it catches up.
+	maxLiveRest = Period
 )
 
 // Rest is the pause after making rows. It lasts only as long as a backlog is read. The zero Rest is over. It has no clock.
@@ -25,15 +27,40 @@ type Rest struct {
 	looked    time.Time
 	watermark int64     // then
 	racing    time.Time // until when the looks so far show a backlog
+
+	live   bool
+	worked time.Time // when work last ended, or was due
+	steady Position  // since which the watermark has not run ahead
 }
 
-// Begin begins a rest after work that began at a time and a watermark, and cost that much.
-func (r *Rest) Begin(began time.Time, watermark int64, cost time.Duration) {
-	*r = Rest{ends: began.Add(min(restShare*cost, maxRest)), looked: began, watermark: watermark, racing: r.racing}
+// Resume says that rows were made before this Rest began, so that the job counts as having been live.
+func (r *Rest) Resume() { r.live = true }
+
+// Begin begins a rest after work that began at a time and a watermark, has ended now, and cost that much.
+func (r *Rest) Begin(began, now time.Time, watermark int64, cost time.Duration) {
+	r.noteDue(began)
+	if r.steady.At.IsZero() || lead(r.steady.Watermark, watermark, began.Sub(r.steady.At)) > 0 {
+		r.steady = Position{At: began, Watermark: watermark}
+	}
+	r.live = r.live || isCurrent(watermark, began) || began.Sub(r.steady.At) >= maxRest
+	longest := maxRest
+	if r.live {
+		longest = maxLiveRest
+	}
+	r.ends, r.looked, r.watermark, r.worked = began.Add(min(restShare*cost, longest)), began, watermark, now
+}
+
+// noteDue notes that work is due. A backlog brings some with every flush, so a longer pause shows that the job had caught up.
+func (r *Rest) noteDue(now time.Time) {
+	if !r.worked.IsZero() && now.Sub(r.worked) >= maxLead {
+		r.live, r.ends = true, now
+	}
+	r.worked = now
 }
 
 // Left returns how long work that is due has to wait before it asks again; 0 if it may begin.
 func (r *Rest) Left(now time.Time, watermark int64) time.Duration {
+	r.noteDue(now)
 	if !now.Before(r.ends) || isCurrent(watermark, now) {
 		return 0
 	}

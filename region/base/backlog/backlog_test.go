@@ -27,7 +27,7 @@ func TestRowsWaitOnlyWhileABacklogIsRead(t *testing.T) {
 	} {
 		var r Rest
 		began, at := time.Unix(1e9, 0), time.Second
-		r.Begin(began, c.watermark(0), c.cost)
+		r.Begin(began, began.Add(c.cost), c.watermark(0), c.cost)
 		for left := time.Duration(1); left > 0; at += left {
 			left = r.Left(began.Add(at), c.watermark(at.Milliseconds()))
 		}
@@ -40,10 +40,43 @@ func TestRowsWaitOnlyWhileABacklogIsRead(t *testing.T) {
 func TestTheNextRestKnowsOfTheBacklogBeforeItsFirstLook(t *testing.T) {
 	var r Rest
 	began := time.Unix(1e9, 0)
-	r.Begin(began, 0, time.Second)
+	r.Begin(began, began.Add(time.Second), 0, time.Second)
 	r.Left(began.Add(time.Second), 100_000)
-	r.Begin(began.Add(time.Second), 100_000, time.Second)
+	r.Begin(began.Add(time.Second), began.Add(time.Second), 100_000, time.Second)
 	if left := r.Left(began.Add(time.Second+look/2), 100_000); left != look/2 {
 		t.Errorf("rows wait %v, want %v", left, look/2)
+	}
+}
+
+func TestAJobThatHasBeenLiveRestsOnlyBriefly(t *testing.T) {
+	at := func(seconds int64) time.Time { return time.Unix(1e9+seconds, 0) }
+	// batches makes a cheap batch in each of the seconds up to the hundredth.
+	batches := func(r *Rest, watermark func(seconds int64) int64) {
+		for s := range int64(100) {
+			r.Begin(at(s), at(s), watermark(s), 0)
+		}
+	}
+	for name, c := range map[string]struct {
+		before func(r *Rest)
+		want   time.Duration
+	}{
+		"a new job":                 {func(*Rest) {}, maxRest},
+		"a backfill":                {func(r *Rest) { batches(r, func(s int64) int64 { return 10_000 * s }) }, maxRest},
+		"at the speed of the clock": {func(r *Rest) { batches(r, func(s int64) int64 { return 1000 * s }) }, maxLiveRest},
+		"at the clock":              {func(r *Rest) { r.Begin(at(99), at(99), at(99).UnixMilli(), 0) }, maxLiveRest},
+		"nothing was due":           {func(r *Rest) { r.Begin(at(90), at(91), 0, 0) }, maxLiveRest},
+		"under an earlier leader":   {(*Rest).Resume, maxLiveRest},
+	} {
+		var r Rest
+		c.before(&r)
+		const watermark = 1e7
+		r.Begin(at(100), at(101), watermark, time.Second)
+		rested := time.Second
+		for left := time.Duration(1); left > 0; rested += left {
+			left = r.Left(at(100).Add(rested), watermark+100*rested.Milliseconds())
+		}
+		if rested != c.want {
+			t.Errorf("%s: rows are made after %v, want %v", name, rested, c.want)
+		}
 	}
 }

@@ -98,7 +98,7 @@ func TestACostlyBatchOfAGlobalWindowWaitsOnlyDuringABacklog(t *testing.T) {
 	plan, _ := next(g)
 	for from, waits := range map[int64]bool{0: true, g.Watermark: false} {
 		r := &memory{planned: time.Now().Add(-time.Second)}
-		r.rest.Begin(r.planned, from, time.Minute)
+		r.rest.Begin(r.planned, r.planned, from, time.Minute)
 		if pace := (&situation{memory: r, g: g, now: time.Now()}).pace(plan); pace > time.Second != waits {
 			t.Errorf("from the watermark %d to %d a change waits for %v", from, g.Watermark, pace)
 		}

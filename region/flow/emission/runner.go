@@ -184,6 +184,9 @@ func (e *Emission) start(ctx context.Context, n outletID) (*runner, func()) {
 		return nil, nil
 	}
 	r := e.newRunner(n, g.Plan.Name)
+	if g.Outbox.Last > 0 {
+		r.rest.Resume()
+	}
 	e.c.Metrics.begin(r.job, r.sink)
 	r.work = e.c.Meter.Task(meter.Key{Generation: g.ID, Stage: g.Stages() - 1, Shard: uint32(e.c.Replica.State().Shard), Sink: r.sink})
 	return r, func() {

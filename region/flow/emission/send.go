@@ -117,7 +117,7 @@ func (r *runner) batch(ctx context.Context) error {
 		if !w.cursor.Bounded { // it counts once the cursor has its index
 			r.last = lastBatch{g, termsOf(snap.State, g), snap.Index}
 		}
-		r.rest.Begin(began, g.Stage(0).Watermark, time.Since(began)-w.writing)
+		r.rest.Begin(began, time.Now(), g.Stage(0).Watermark, time.Since(began)-w.writing)
 		if g.Outbox.Open.To > begin(g, g.Outbox.Open.Partial) {
 			r.lastWindow = w.lastWindow
 		}

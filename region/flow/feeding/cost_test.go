@@ -73,6 +73,7 @@ func TestACostlyRoundOfAGlobalStageWaitsForTheEndOfABacklog(t *testing.T) {
 	r.put(0, 1000, 0, 0, 1)
 	r.pass(time.Minute)
 	f := r.feeders[0][0]
+	f.schedule.rest = backlog.Rest{} // as in a first backfill. A job that has been live rests only briefly
 	r.put(0, 2000, 0, 0, 1)
 	r.flush()
 	r.tick = 400 * time.Millisecond // so the round takes a while

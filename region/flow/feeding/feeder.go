@@ -86,6 +86,9 @@ func (e *Feeding) newFeeder(id feederID, g *shard.OutletView) *feeder {
 		targets: make([]target, shards), turn: turn{of: e.c.Memory, job: id.generation}, parts: newPartCache(e.c.Cache), release: func() {},
 		work: e.c.Meter.Task(meter.Key{Generation: g.ID, Stage: g.Spec.Original().Number, Shard: uint32(e.c.Replica.State().Shard)})}
 	f.schedule.hold = e.c.Gate.For(backpressure.Input{Generation: id.generation, Shard: e.c.Replica.State().Shard}, id.outlet)
+	if g.Outbox.Last > 0 {
+		f.schedule.rest.Resume()
+	}
 	return f
 }
 
@@ -302,7 +305,7 @@ func (f *feeder) feed(ctx context.Context, g *shard.OutletView, to int64, rows b
 	}
 	if rows {
 		f.schedule.position = position
-		f.schedule.rest.Begin(taken, position.Watermark, now().Sub(taken))
+		f.schedule.rest.Begin(taken, now(), position.Watermark, now().Sub(taken))
 	}
 	f.rest.Store(int64((share - 1) * r.cost.time))
 	f.skipped = r.skipsEmpty
