@@ -137,20 +137,13 @@ func (k *Opener) fitFlat(ctx context.Context, spec emit.Spec, s sinks.KafkaSink)
 // arena holds the bytes of many records, so that they share allocations.
 type arena []byte
 
-// arenaBytes is the size of one allocation, and arenaSlack what is left of it when the next one begins.
-const arenaBytes, arenaSlack = 32 << 10, 1 << 10
-
 // free returns an empty slice to append to, which then goes to keep.
-func (a *arena) free() []byte {
-	if cap(*a) < arenaSlack {
-		*a = make([]byte, 0, arenaBytes)
-	}
-	return *a
-}
+func (a *arena) free() []byte { return (*a)[len(*a):] }
 
 func (a *arena) keep(b []byte) []byte {
-	*a = b[len(b):]
-	return b[:len(b):len(b)]
+	start := len(*a)
+	*a = append(*a, b...) // they are there already, unless the arena is full
+	return slices.Clip((*a)[start:])
 }
 
 // of returns a row's key or value.
@@ -167,15 +160,14 @@ func (p *flatPart) of(row *rows.Row, a *arena) ([]byte, error) {
 
 // appendFlat makes the records of rows for a flat topic. A retraction is a tombstone, or nothing where rows are appended.
 // A row that does not fit is put aside and retracted, so that nobody takes its earlier version for the current one.
-func (o *outlet) appendFlat(ctx context.Context, messages []log.Message, f *flatRows, rows []rows.Row) []log.Message {
-	var a arena
+func (o *outlet) appendFlat(ctx context.Context, in *messageBuffer, f *flatRows, rows []rows.Row) []log.Message {
+	messages, a := in.messages, &in.flat
 	common := append(o.headers(), f.headers...)
 	if f.sink.Flat.Upsert && o.spec.Series != nil {
 		if series := o.spec.Series(); series != nil {
 			common = append(common, crdt.Header{Key: rowheader.Series, Value: series})
 		}
 	}
-	headers := make([]crdt.Header, 0, len(rows)*(len(common)+4))
 	homes, duplicate := o.homes(), o.duplicateHeader(f.sink)
 	for i := range rows {
 		row := &rows[i]
@@ -195,9 +187,9 @@ func (o *outlet) appendFlat(ctx context.Context, messages []log.Message, f *flat
 		}
 		m := log.Message{Topic: f.sink.Topic, Partition: o.partition(f.sink)}
 		var keyErr, valueErr error
-		m.Key, keyErr = f.key.of(row, &a)
+		m.Key, keyErr = f.key.of(row, a)
 		if !row.Hidden {
-			m.Value, valueErr = f.value.of(row, &a)
+			m.Value, valueErr = f.value.of(row, a)
 			m.Timestamp = max(f.value.Timestamp(row), 0)
 			if why := cmp.Or(keyErr, valueErr); why != nil {
 				messages = append(messages, o.reject(m.Topic, row, why))
@@ -210,17 +202,18 @@ func (o *outlet) appendFlat(ctx context.Context, messages []log.Message, f *flat
 		if f.sink.Flat.Upsert {
 			messages = o.deleteStrays(messages, f, &m)
 		}
-		m.Headers = append(append(headers, common...),
+		first := len(in.headers)
+		in.headers = append(append(in.headers, common...),
 			crdt.Header{Key: revisionHeader, Value: a.keep(strconv.AppendUint(a.free(), row.Revision, 10))},
 			crdt.Header{Key: completeHeader, Value: a.keep(strconv.AppendBool(a.free(), row.Complete && m.Value != nil))},
 			crdt.Header{Key: nameHeader, Value: a.keep(f.appendName(a.free(), row))})
 		if homes.IsDuplicate(&o.spec, row) {
-			m.Headers = append(m.Headers, duplicate)
+			in.headers = append(in.headers, duplicate)
 		}
 		if row.ForMoved {
-			m.Headers = append(m.Headers, crdt.Header{Key: rowheader.Restated, Value: []byte("true")})
+			in.headers = append(in.headers, crdt.Header{Key: rowheader.Restated, Value: []byte("true")})
 		}
-		headers = m.Headers[len(m.Headers):]
+		m.Headers = slices.Clip(in.headers[first:])
 		messages = o.appendIfFits(ctx, messages, f, row, m)
 	}
 	return messages
@@ -257,7 +250,7 @@ func (o *outlet) warnOfRetraction(s sinks.KafkaSink) {
 
 // appendName appends the value of nameHeader.
 func (f *flatRows) appendName(b []byte, row *rows.Row) []byte {
-	var space [192]byte
-	bounds := binary.AppendVarint(binary.AppendVarint(space[:0], row.Start), row.End)
-	return base64.RawURLEncoding.AppendEncode(b, f.namer.Append(bounds, row))
+	// The name passes through the room of b, since a buffer of its own would be allocated for each row.
+	name := f.namer.Append(binary.AppendVarint(binary.AppendVarint(b[len(b):], row.Start), row.End), row)
+	return append(b, base64.RawURLEncoding.AppendEncode(name[len(name):], name)...)
 }

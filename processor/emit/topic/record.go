@@ -23,7 +23,9 @@ import (
 // messageBuffer is the memory of one Write.
 type messageBuffer struct {
 	messages []log.Message
-	bytes    []byte // of their keys and values
+	bytes    []byte        // of their keys and values
+	flat     arena         // the same for flat topics, with the values of the headers
+	headers  []crdt.Header // of those
 }
 
 // messages makes a record of each row for each topic that is not flat. Its key is the JSON of the row's key; see keyMembers. That or the shard chooses

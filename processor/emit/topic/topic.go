@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/watershed-db/watershed/internal/borrowed"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
@@ -149,8 +150,9 @@ func (o *outlet) Write(ctx context.Context, rows []rows.Row) error {
 	defer spareMessages.Put(buffer)
 	buffer.messages = o.messages(ctx, buffer, rows)
 	defer func() { clear(buffer.messages) }()
+	buffer.flat, buffer.headers = borrowed.Release(buffer.flat), buffer.headers[:0]
 	for _, f := range o.flat {
-		buffer.messages = o.appendFlat(ctx, buffer.messages, f, rows)
+		buffer.messages = o.appendFlat(ctx, buffer, f, rows)
 	}
 	if err := o.prepareAside(ctx, buffer.messages); err != nil {
 		return err

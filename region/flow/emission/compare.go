@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
@@ -88,22 +89,19 @@ func (w *writer) compare() error {
 		return nil
 	}
 	kept := 0
+	keep := func(row, old *rows.Row) error {
+		sends, err := w.judge(row, old)
+		if sends {
+			w.rows[kept] = *row
+			kept++
+		}
+		return err
+	}
 	for left := w.rows; len(left) > 0; {
 		run := left[:runLength(left)]
 		left = left[len(run):]
-		olds, err := w.lookBack(run)
-		if err != nil {
+		if err := w.lookBack(run, keep); err != nil {
 			return fmt.Errorf("compare current rows with those already written to the sink: %w", err)
-		}
-		for i, row := range run {
-			sends, err := w.judge(&row, olds[i])
-			if err != nil {
-				return err
-			}
-			if sends {
-				w.rows[kept] = row
-				kept++
-			}
 		}
 	}
 	clear(w.rows[kept:])
@@ -120,42 +118,52 @@ func runLength(list []rows.Row) int {
 	return n
 }
 
-// lookBack returns for each row of a run the version that the sink has, or nil.
-func (w *writer) lookBack(run []rows.Row) ([]*rows.Row, error) {
-	olds := make([]*rows.Row, len(run))
-	end := min(run[0].End, outbox.GlobalEnd)
+// lookBack calls each with every row of a run in turn, and with the version that the sink has, or nil. each must not keep that version.
+func (w *writer) lookBack(run []rows.Row, each func(row, old *rows.Row) error) error {
 	_, shown := w.g.Outbox.Release.Times()
-	computed := w.g.Spec.Computed != nil
-	var keys [][]byte
+	err := w.pastRows(run, func(old *rows.Row) error {
+		for ; len(run) > 0 && bytes.Compare(run[0].Key, old.Key) < 0; run = run[1:] {
+			if err := each(&run[0], nil); err != nil {
+				return err
+			}
+		}
+		isOfRun := len(run) > 0 && bytes.Equal(run[0].Key, old.Key) && old.Start == run[0].Start && old.End == run[0].End
+		if !isOfRun || (w.g.Delivery.Holds && old.Due > shown) || belowCount(w.g.Spec, old) {
+			return nil
+		}
+		row := &run[0]
+		run = run[1:]
+		return each(row, old)
+	})
+	for i := 0; i < len(run) && err == nil; i++ {
+		err = each(&run[i], nil)
+	}
+	return err
+}
+
+// pastRows calls each with the rows that the last batch's view has for the keys of a run, as far as they can matter.
+func (w *writer) pastRows(run []rows.Row, each func(*rows.Row) error) error {
+	end := min(run[0].End, outbox.GlobalEnd)
+	if w.origin == fromRepair || end > w.g.Outbox.Partial {
+		return nil
+	}
+	_, shown := w.g.Outbox.Release.Times()
+	keys := make([][]byte, 0, len(run))
 	for i := range run {
 		// The Due of a row that is not stored never changes, and what its marks change is known already.
-		if !computed || (w.origin != fromMarks && !(w.g.Delivery.Holds && run[i].Due > shown)) {
+		if w.g.Spec.Computed == nil || (w.origin != fromMarks && !(w.g.Delivery.Holds && run[i].Due > shown)) {
 			keys = append(keys, run[i].Key)
 		}
 	}
-	if w.origin == fromRepair || end > w.g.Outbox.Partial || keys == nil {
-		return olds, nil
-	}
-	next := 0
-	note := func(old *rows.Row) error {
-		for next < len(run) && bytes.Compare(run[next].Key, old.Key) < 0 {
-			next++
-		}
-		isOfRun := next < len(run) && bytes.Equal(run[next].Key, old.Key) && old.Start == run[next].Start && old.End == run[next].End
-		if isOfRun && (!w.g.Delivery.Holds || old.Due <= shown) && !belowCount(w.g.Spec, old) {
-			olds[next] = old.Clone()
-		}
-		return nil
-	}
-	if w.g.Spec.Window.Kind != keyspace.Session {
-		return olds, w.past.RowsOfKeys(w.past.Stage, keys, outbox.SpanOf(end-1, end), note)
+	if w.g.Spec.Window.Kind != keyspace.Session && len(keys) > 0 {
+		return w.past.RowsOfKeys(w.past.Stage, keys, outbox.SpanOf(end-1, end), each)
 	}
 	for _, key := range keys {
-		if err := w.past.SessionOver(w.past.Stage, key, end, rows.Span{}, note); err != nil {
-			return nil, err
+		if err := w.past.SessionOver(w.past.Stage, key, end, rows.Span{}, each); err != nil {
+			return err
 		}
 	}
-	return olds, nil
+	return nil
 }
 
 // judge sets the Change of a row, given the version that the sink has, and reports whether the batch sends the row.
@@ -224,12 +232,18 @@ func (w *writer) changeOf(row, old *rows.Row) rows.Change {
 		return rows.Unchanged
 	case old == nil:
 		return rows.Added
-	case row.Hidden || !bytes.Equal(crdt.AppendValues(nil, old.Values...), crdt.AppendValues(nil, row.Values...)):
+	case row.Hidden || !slices.EqualFunc(old.Values, row.Values, sameValue):
 		return rows.Corrected
 	case row.Complete && !w.wasComplete(old):
 		return rows.Completed
 	}
 	return rows.Unchanged
+}
+
+// sameValue reports whether two values have the same encoding.
+func sameValue(a, b crdt.Value) bool {
+	var first, second [32]byte
+	return a == b || (a.Kind() == b.Kind() && bytes.Equal(crdt.AppendValues(first[:0], a), crdt.AppendValues(second[:0], b)))
 }
 
 // wasComplete reports whether a row that the sink has was sent complete.
