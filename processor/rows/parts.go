@@ -13,7 +13,7 @@ import (
 // windows of one slot each, which no command reads whole.
 func (m *Maker) CountsInParts() bool {
 	single := m.Window.Kind == keyspace.Tumbling || m.Window.Kind == keyspace.Global
-	return single && m.Slots == plan.Keys{} && !(m.Trigger.Set() && m.firingReadsCells()) &&
+	return single && m.Slots == plan.Keys{} && (!m.Trigger.Set() || m.AlwaysFires()) &&
 		slices.ContainsFunc(m.Aggregates, func(a plan.Aggregate) bool { return a.Op == crdt.OpDistinct })
 }
 

@@ -17,7 +17,7 @@ type SetCache interface {
 // Fires reports whether a key's row of a global window is to be sent, or retracted, because a cell is added to its stored ones.
 // A row that many slots make always is: to judge it, every replica would have to read them all for each command. cache may be nil.
 func (m *Maker) Fires(slot crdt.Slot, added []byte, lookup keyspace.Lookup, cache SetCache) (bool, error) {
-	if !m.firingReadsCells() {
+	if m.AlwaysFires() {
 		return true, nil
 	}
 	count := max(m.Trigger.Count, 1)
@@ -44,8 +44,9 @@ func (m *Maker) setsAndCells(slot crdt.Slot, lookup keyspace.Lookup, cache SetCa
 	return crdt.Sets{}, cells, err
 }
 
-func (m *Maker) firingReadsCells() bool {
-	return (m.Trigger.Count > 1 || m.Having != nil) && m.Slots == plan.Keys{}
+// AlwaysFires reports whether Fires is true whatever the cells hold.
+func (m *Maker) AlwaysFires() bool {
+	return (m.Trigger.Count <= 1 && m.Having == nil) || m.Slots != plan.Keys{}
 }
 
 // countAndTest returns how many records some cells hold, and whether having accepts their row.

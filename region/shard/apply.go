@@ -106,7 +106,7 @@ type storeReader interface {
 	// SetCache returns what is cached of a global window's sets in View, or nil.
 	SetCache(*StageView) rows.SetCache
 	// ChangeCache returns what is cached for an outlet.
-	ChangeCache(*OutletView) *changecache.Cache
+	ChangeCache(*OutletView) changecache.Reader
 	// Fail tells the Machine that the stored data is unusable.
 	Fail(err error)
 }
@@ -186,7 +186,7 @@ func (a *applier) conclude() {
 	_, _ = h.Write(a.before.Chain[:])
 	_, _ = h.Write(a.raw)
 	_, _ = h.Write([]byte{byte(a.res.Code)})
-	a.hashInto(h)
+	a.hashInto(h, a.before.Format)
 	a.st.Chain = h.Sum128().Bytes()
 }
 

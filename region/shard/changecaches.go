@@ -12,44 +12,43 @@ import (
 	"github.com/watershed-db/watershed/region/shard/changecache"
 )
 
-// changeCaches has a changecache.Cache for each outlet that has read changes on this replica. It is safe for concurrent use.
+// changeCaches has a changecache.Cache for each stage whose changes an outlet has read on this replica. It is safe for concurrent use.
 type changeCaches struct {
 	buffers, caches budget.Memory
 
 	mu     sync.Mutex
-	of     map[crdt.GenerationID][]outletCache
+	of     map[crdt.GenerationID][]stageCache
 	closed bool
 }
 
-type outletCache struct {
+type stageCache struct {
 	*changecache.Cache
-	outlet string
-	stage  int
+	stage int
 }
 
-// get returns that of an outlet. c may be nil, or closed. The result then keeps nothing.
-func (c *changeCaches) get(g *OutletView) *changecache.Cache {
+// get returns that of the stage which an outlet reads. c may be nil, or closed. The result then keeps nothing.
+func (c *changeCaches) get(g *OutletView) changecache.Reader {
 	if c == nil {
-		return changecache.New(nil, nil)
+		return changecache.New(nil, nil).For(g.Outbox.Outlet)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	stage := g.Spec.Source().Number
 	for _, x := range c.of[g.ID] {
-		if x.outlet == g.Outbox.Outlet && x.stage == stage {
-			return x.Cache
+		if x.stage == stage {
+			return x.For(g.Outbox.Outlet)
 		}
 	}
-	x := outletCache{changecache.New(c.buffers, c.caches), g.Outbox.Outlet, stage}
+	x := stageCache{changecache.New(c.buffers, c.caches), stage}
 	if c.closed {
 		x.Close()
-		return x.Cache
+		return x.For(g.Outbox.Outlet)
 	}
 	if c.of == nil {
-		c.of = map[crdt.GenerationID][]outletCache{}
+		c.of = map[crdt.GenerationID][]stageCache{}
 	}
 	c.of[g.ID] = append(c.of[g.ID], x)
-	return x.Cache
+	return x.For(g.Outbox.Outlet)
 }
 
 // note takes a command of some size, before a snapshot can have it.
@@ -59,7 +58,7 @@ func (c *changeCaches) note(v *invalidation, size int) {
 	for id, list := range c.of {
 		g := v.after.generations[id]
 		if g == nil || g != v.before.generations[id] {
-			list = c.drop(id, func(x outletCache) bool { return g == nil || g.outboxes.Find(x.outlet) == nil })
+			list = c.drop(id, func(outlet string) bool { return g == nil || g.outboxes.Find(outlet) == nil })
 		}
 		command := changecache.Command{After: v.before.Index, Index: v.after.Index, Bytes: size, Writes: v.writes.carried(id)}
 		for _, x := range list {
@@ -72,14 +71,14 @@ func (c *changeCaches) note(v *invalidation, size int) {
 	}
 }
 
-// drop closes some of a generation's, and returns the others. c.mu is held.
-func (c *changeCaches) drop(id crdt.GenerationID, goes func(outletCache) bool) []outletCache {
-	left := slices.DeleteFunc(c.of[id], func(x outletCache) bool {
-		if goes(x) {
+// drop forgets some of a generation's outlets, closes the caches that no other reads, and returns the rest. c.mu is held.
+func (c *changeCaches) drop(id crdt.GenerationID, goes func(outlet string) bool) []stageCache {
+	left := slices.DeleteFunc(c.of[id], func(x stageCache) bool {
+		unused := x.Leave(goes)
+		if unused {
 			x.Close()
-			return true
 		}
-		return false
+		return unused
 	})
 	if len(left) == 0 {
 		delete(c.of, id)
@@ -94,7 +93,7 @@ func (c *changeCaches) close() {
 	defer c.mu.Unlock()
 	c.closed = true
 	for id := range c.of {
-		c.drop(id, func(outletCache) bool { return true })
+		c.drop(id, func(string) bool { return true })
 	}
 }
 
@@ -154,7 +153,7 @@ func (s *Snapshot) Release(g *OutletView) {
 	s.frames.drop(g)
 	s.changeCaches.mu.Lock()
 	defer s.changeCaches.mu.Unlock()
-	s.changeCaches.drop(g.ID, func(x outletCache) bool { return x.outlet == g.Outbox.Outlet })
+	s.changeCaches.drop(g.ID, func(outlet string) bool { return outlet == g.Outbox.Outlet })
 }
 
 // carriedRowsOf is storedRowsOf for a stage whose changes are carried.

@@ -199,6 +199,8 @@ func (c *Conversion) edit(index uint64, raw []byte, change func(*applier)) (Resu
 // uncachedRows is a storeReader that keeps nothing between commands.
 type uncachedRows struct{ storedRows }
 
-func (*uncachedRows) Stretches(*StageView) keyspace.Stretches    { return nil }
-func (*uncachedRows) SetCache(*StageView) rows.SetCache          { return nil }
-func (*uncachedRows) ChangeCache(*OutletView) *changecache.Cache { return changecache.New(nil, nil) }
+func (*uncachedRows) Stretches(*StageView) keyspace.Stretches { return nil }
+func (*uncachedRows) SetCache(*StageView) rows.SetCache       { return nil }
+func (*uncachedRows) ChangeCache(g *OutletView) changecache.Reader {
+	return changecache.New(nil, nil).For(g.Outbox.Outlet)
+}

@@ -461,6 +461,8 @@ func (w *Writes) into(k *keyspace.Writes) {
 	}
 	for _, s := range w.Sets {
 		switch {
+		case s.Names != nil:
+			k.PutAll(s.Key, s.Names, s.Value)
 		case s.Value == nil:
 			k.Delete(s.Key)
 		case bytes.HasPrefix(s.Key, sourcePrefix): // with many partitions these would be most of a memtable

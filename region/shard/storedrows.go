@@ -22,7 +22,7 @@ type storedRows struct {
 	changeCaches *changeCaches
 }
 
-func (r *storedRows) ChangeCache(g *OutletView) *changecache.Cache { return r.changeCaches.get(g) }
+func (r *storedRows) ChangeCache(g *OutletView) changecache.Reader { return r.changeCaches.get(g) }
 
 func (r *storedRows) SetCache(g *StageView) rows.SetCache { return r.sets.in(g) }
 

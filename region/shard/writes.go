@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -115,14 +116,26 @@ func (w *Writes) noteDeletes(p *plan.Plan, of keyspace.Copy, deltas []crdt.Delta
 type Clear struct{ From, To []byte }
 
 // Set stores a small value; nil removes it.
-type Set struct{ Key, Value []byte }
+type Set struct {
+	Key, Value []byte
+	Names      *keyspace.Names // unless it is nil, the value is stored under each of them, and Key is their prefix
+}
 
 // Set stores a small value; nil removes it.
 func (w *Writes) Set(key, value []byte) {
 	if len(w.Sets) == cap(w.Sets) {
 		w.Sets = slices.Grow(w.Sets, len(w.Sets)) // append takes smaller steps, and copies more
 	}
-	w.Sets = append(w.Sets, Set{key, value})
+	w.Sets = append(w.Sets, Set{Key: key, Value: value})
+}
+
+// Marks returns the list of the names that get a value below a prefix. Calls in a row share one; see keyspace.Writes.PutAll.
+func (w *Writes) Marks(prefix, value []byte) *keyspace.Names {
+	if n := len(w.Sets); n == 0 || !bytes.Equal(w.Sets[n-1].Key, prefix) || !bytes.Equal(w.Sets[n-1].Value, value) {
+		w.Set(prefix, value)
+		w.Sets[n].Names = new(keyspace.Names)
+	}
+	return w.Sets[len(w.Sets)-1].Names
 }
 
 // Clear removes small values whose keys are in [from, to).
@@ -136,7 +149,7 @@ func (w *Writes) Wipe(from, to []byte) {
 
 // hashInto gives h the form of the writes that the hash chain covers. Added cells are the command's own bytes, so it
 // includes only where they go and how many survive the horizon. Replacing cells may be computed from stored ones, so it includes their hash.
-func (w *Writes) hashInto(h *xxh3.Hasher) {
+func (w *Writes) hashInto(h *xxh3.Hasher, inForce uint32) {
 	b := make([]byte, 0, 1<<10)
 	for _, d := range w.Drops {
 		b = wire.AppendBytes(wire.AppendBool(append(append(b, 'd'), d.Generation[:]...), d.All), d.Origin)
@@ -154,9 +167,24 @@ func (w *Writes) hashInto(h *xxh3.Hasher) {
 		b = appendUvarint(appendUvarint(b, uint64(a.Copy)), uint64(len(a.Deltas)))
 	}
 	_, _ = h.Write(b)
-	for _, s := range w.Sets {
-		b = wire.AppendBytes(wire.AppendBytes(append(b[:0], 's'), s.Key), s.Value)
+	set := func(key, value []byte) {
+		b = wire.AppendBytes(wire.AppendBytes(append(b[:0], 's'), key), value)
 		_, _ = h.Write(b)
+	}
+	for _, s := range w.Sets {
+		switch {
+		case s.Names == nil:
+			set(s.Key, s.Value)
+		case inForce >= format.Newest:
+			set(s.Key, s.Value)
+			_, _ = h.Write(s.Names.Joined())
+		default: // each mark counts as a set of its own
+			key := slices.Clone(s.Key)
+			for name := range s.Names.All() {
+				key = append(key[:len(s.Key)], name...)
+				set(key, s.Value)
+			}
+		}
 	}
 }
 

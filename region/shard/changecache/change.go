@@ -11,17 +11,9 @@ import (
 // change is what a command has done to a slot. Until its group is known, the suffix is the slot's whole key.
 type change struct {
 	member
+	index               uint64 // of the command
 	was                 []byte // the cell before, if it exchanges
 	replaces, exchanges bool
-}
-
-// changedGroup is a group that has changed since the tables were last used.
-type changedGroup struct {
-	key           []byte
-	changes       []change
-	before, after group
-	lane          int
-	known         bool
 }
 
 func countChanges(steps []step) (count int) {
@@ -36,7 +28,7 @@ func changesOf(steps []step) []change {
 	changes := make([]change, 0, countChanges(steps))
 	for _, s := range steps {
 		for _, d := range s.Deltas {
-			c := change{member: member{d.Slot.Key, d.Slot.Class, s.copy, d.Cell}, replaces: s.Replaces, exchanges: s.Exchanges}
+			c := change{member: member{d.Slot.Key, d.Slot.Class, s.copy, d.Cell}, index: s.index, replaces: s.Replaces, exchanges: s.Exchanges}
 			if len(s.Was) > 0 && crdt.CompareSlots(s.Was[0].Slot, d.Slot) == 0 {
 				c.was, s.Was = s.Was[0].Cell, s.Was[1:]
 			}
@@ -95,11 +87,17 @@ func (g *changedGroup) exchange(suffix []byte, earlier bool) (m member, ok bool)
 // merger applies changes to groups. It keeps its memory for the next one.
 type merger struct {
 	result group
-	sums   [2][]byte
+	sum    crdt.Sum
 }
 
 // apply returns a group after some sorted changes, as the store would have it. That is valid until the next call.
-func (x *merger) apply(before group, changes []change) (_ group, err error) {
+func (x *merger) apply(before group, changes []change) (group, error) {
+	if len(changes) == 0 {
+		return before, nil
+	}
+	if before.isTooLarge() {
+		return before.despite(changes), nil
+	}
 	x.result = x.result[:0]
 	for len(changes) > 0 {
 		next := changes[0].member
@@ -116,18 +114,16 @@ func (x *merger) apply(before group, changes []change) (_ group, err error) {
 			}
 			x.result = x.result.with(&held)
 		}
-		for turn := 0; len(changes) > 0 && changes[0].compare(&next) == 0; changes = changes[1:] {
-			if c := &changes[0]; c.replaces || len(next.cell) == 0 {
-				next.cell = c.cell
-				continue
-			}
-			x.sums[turn], err = crdt.MergeCells(x.sums[turn][:0], next.cell, changes[0].cell)
-			if err != nil {
+		x.sum.Reset(next.cell)
+		for exists := len(next.cell) > 0; len(changes) > 0 && changes[0].compare(&next) == 0; changes = changes[1:] {
+			if c := &changes[0]; c.replaces || !exists {
+				x.sum.Reset(c.cell)
+				exists = len(c.cell) > 0
+			} else if err := x.sum.Add(c.cell); err != nil {
 				return tooLarge, err
 			}
-			next.cell = x.sums[turn]
-			turn ^= 1
 		}
+		next.cell = x.sum.Encoded()
 		if len(x.result)+len(next.cell) > maxGroup {
 			return tooLarge, nil
 		}

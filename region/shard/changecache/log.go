@@ -1,6 +1,8 @@
 package changecache
 
 import (
+	"maps"
+	"math"
 	"slices"
 	"sort"
 	"sync"
@@ -64,18 +66,19 @@ func sizeOf(deltas []crdt.Delta) (bytes int) {
 	return bytes
 }
 
-// log has the steps that the tables lack.
+// log has the steps that the tables lack, or that a reader has yet to read.
 type log struct {
-	mu     sync.Mutex
-	state  logState
-	copies []keyspace.Copy
-	time   int64  // of the slots
-	since  uint64 // no step after this index is missing, while it runs
-	taken  uint64 // the tables need no step up to this index
-	steps  []step
-	gap    bool // steps were lost since the last pass began
-	most   int
-	memory budget.Reservation
+	mu      sync.Mutex
+	state   logState
+	copies  []keyspace.Copy
+	time    int64             // of the slots
+	since   uint64            // no step after this index is missing, while it runs
+	applied uint64            // the tables need no step up to this index
+	readers map[string]uint64 // by outlet: the index up to which it has read. One that is below since holds nothing back
+	steps   []step
+	gap     bool // steps were lost since the last pass began
+	most    int
+	memory  budget.Reservation
 }
 
 type logState uint8
@@ -100,22 +103,54 @@ func (c *Cache) Note(command Command, copies func() []keyspace.Copy) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.state == wanted {
-		l.state, l.since, l.copies = running, command.After, copies()
+		l.state, l.since, l.copies = running, max(l.since, command.After), copies()
+		for outlet, position := range l.readers { // none has had a step to read yet
+			l.readers[outlet] = max(position, l.since)
+		}
 	}
-	if l.state != running || command.Index <= l.taken {
+	if l.state != running || command.Index <= l.since {
 		return
 	}
-	had := len(l.steps)
-	l.steps = appendSteps(l.steps, command.Index, l.time, l.copies, command.Writes)
-	for i := had; i < len(l.steps); i++ {
-		s := &l.steps[i]
+	for _, s := range appendSteps(nil, command.Index, l.time, l.copies, command.Writes) {
 		s.bytes = max(command.Bytes, sizeOf(s.Deltas)+sizeOf(s.Was)) + deltaBytes*len(s.Deltas)
-		if int(l.memory.Bytes())+s.bytes > l.most || !l.memory.Grow(s.bytes) {
+		if l.add(s) {
+			continue
+		}
+		l.dropUpTo(l.applied) // a reader that lags must not cost the others their tables
+		if command.Index > l.since && !l.add(s) {
 			l.stop()
 			c.cached.Clear()
+		}
+		if l.state != running || command.Index <= l.since {
 			return
 		}
 	}
+}
+
+// add appends a step if there is room.
+func (l *log) add(s step) bool {
+	if int(l.memory.Bytes())+s.bytes > l.most || !l.memory.Grow(s.bytes) {
+		return false
+	}
+	l.steps = append(l.steps, s)
+	return true
+}
+
+func (l *log) dropUpTo(index uint64) {
+	l.since = max(l.since, index)
+	n := 0
+	for ; n < len(l.steps) && l.steps[n].index <= index; n++ {
+		l.memory.Shrink(l.steps[n].bytes)
+	}
+	l.steps = slices.Delete(l.steps, 0, n)
+}
+
+// Leave forgets the outlets for which goes returns true, and reports whether none is left.
+func (c *Cache) Leave(goes func(outlet string) bool) (unused bool) {
+	c.log.mu.Lock()
+	defer c.log.mu.Unlock()
+	maps.DeleteFunc(c.log.readers, func(outlet string, _ uint64) bool { return goes(outlet) })
+	return len(c.log.readers) == 0
 }
 
 // Forget is for a command after which nothing that is known of the stage holds.
@@ -143,22 +178,25 @@ func (l *log) close() {
 
 // news is what a pass finds in the log.
 type news struct {
-	steps []step
-	// unbroken says that they are all steps after both indexes, up to the last command.
-	unbroken     bool
-	since, taken uint64
-	gap          bool
+	steps []step // those that the tables or the reader may lack
+	// unbroken says that the log has all steps after since, up to the last command.
+	unbroken bool
+	since    uint64
+	applied  uint64 // tables below it are outdated. It is not below since
+	position uint64 // up to which the reader has read, or else since
+	gap      bool
 }
 
-// read begins a pass, and has the log run from now on, for the slots of a time.
-func (l *log) read(most int, time int64) news {
+// read begins an outlet's pass that looks back to an index, and has the log run from now on, for the slots of a time.
+func (l *log) read(outlet string, past uint64, most int, time int64) news {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if time != l.time {
 		l.stop()
 		l.time = time
 	}
-	n := news{steps: l.steps, unbroken: l.state == running, since: l.since, taken: l.taken, gap: l.gap}
+	n := news{unbroken: l.state == running, since: l.since, applied: max(l.applied, l.since), position: max(l.readers[outlet], l.since), gap: l.gap}
+	n.steps = slices.Clone(between(l.steps, min(past, n.applied, n.position), math.MaxUint64))
 	l.gap, l.most = false, max(l.most, most)
 	if l.state == stopped {
 		l.state = wanted
@@ -166,15 +204,27 @@ func (l *log) read(most int, time int64) news {
 	return n
 }
 
-// release ends a pass that has brought the tables to an index. It reports whether the log can lead them on from there.
-func (l *log) release(index uint64) bool {
+// release notes that an outlet has read up to an index, and that the tables are at another. It returns the index up to which no reader
+// needs the changes any more.
+func (l *log) release(outlet string, index, applied uint64) uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.taken = max(l.taken, index)
-	n := 0
-	for ; n < len(l.steps) && l.steps[n].index <= index; n++ {
-		l.memory.Shrink(l.steps[n].bytes)
+	if position, ok := l.readers[outlet]; ok {
+		l.readers[outlet] = max(position, index)
 	}
-	l.steps = slices.Delete(l.steps, 0, n)
-	return !l.gap && l.state != closed
+	l.applied = applied
+	for _, position := range l.readers {
+		if position >= l.since {
+			applied = min(applied, position)
+		}
+	}
+	l.dropUpTo(applied)
+	return l.since
+}
+
+// isBroken reports whether the log can't lead the tables on.
+func (l *log) isBroken() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.gap || l.state == closed
 }

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"errors"
 	"slices"
-	"sort"
 
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -18,13 +17,14 @@ type State struct {
 	View  func() (*keyspace.View, error)
 }
 
-// Pass answers for a stage in the present state, and perhaps in an earlier one. It reads a group from the store at most once, in the
-// earlier state, and gets the present one by applying the changes. One goroutine uses it, and must end it.
+// Pass answers one reader for a stage in the present state, and perhaps in an earlier one. It reads a group from the store at most once,
+// in the earlier state, and gets the present one by applying the changes. One goroutine uses it, and must end it.
 type Pass struct {
 	cache  *Cache
+	outlet string
 	stage  Stage
 	keys   plan.Keys
-	tables *tables // of the present state; nil if the pass answers nothing
+	tables *tables // nil if the pass answers nothing. Only cache.mu's holder may use them
 
 	stored  State // whose view is read: the earlier state, or else the present
 	present uint64
@@ -32,80 +32,82 @@ type Pass struct {
 	exact bool
 
 	changed []changedGroup // by key
+	shared  bool           // they are a batch's
 	near    int            // the one that was looked for last
 	end     []byte         // the key of the last one's row; no later one is read
 	scans   [2]*scan
 	merger  merger
+	states  arena
 	err     error
 }
 
 // Begin begins the pass of an outlet. past is the state of its last batch, or else the present again.
-func (c *Cache) Begin(stage Stage, past, present State) *Pass {
-	if !c.inUse.TryLock() {
-		return &Pass{}
-	}
-	p, n := c.newPass(stage, present.Index), c.log.read(outletLogBytes, stage.Time)
-	t := c.tablesFor(n)
-	if !n.unbroken || t.index > present.Index {
+func (r Reader) Begin(stage Stage, past, present State) *Pass {
+	c := r.Cache
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p, n := r.newPass(stage, present.Index), c.news(r.outlet, past.Index, outletLogBytes, stage.Time)
+	if !n.unbroken || n.since > present.Index {
 		return p
 	}
-	p.tables, p.stored = t, past
-	if t.index > past.Index {
-		p.stored = present
+	p.tables, p.stored = c.tablesAt(n.applied), past
+	from := past.Index
+	if from < n.since || from == present.Index {
+		p.stored, from = present, n.position
 	}
-	p.run(n.steps)
+	p.run(n.steps, from, present)
 	return p
 }
 
 // BeginWithin begins a pass for the command that is being applied, which has made some writes so far, and makes no others to the stage.
 // Which groups the pass answers for depends only on the state before and on these writes, so it is the same on every replica.
-func (c *Cache) BeginWithin(stage Stage, before State, command Command) *Pass {
-	if !c.inUse.TryLock() { // a deposed leader's feeder has not ended yet
-		return New(nil, nil).BeginWithin(stage, before, command)
-	}
-	p, n := c.newPass(stage, command.Index), c.log.read(followerLogBytes, stage.Time)
+func (r Reader) BeginWithin(stage Stage, before State, command Command) *Pass {
+	c := r.Cache
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p, n := r.newPass(stage, command.Index), c.news(r.outlet, before.Index, followerLogBytes, stage.Time)
 	if !n.unbroken {
-		n.since = before.Index
+		n.applied = before.Index
 	}
-	p.tables, p.stored, p.exact = c.tablesFor(n), before, true
-	p.run(appendSteps(slices.Clip(n.steps), command.Index, stage.Time, stage.Copies, command.Writes))
+	p.tables, p.stored, p.exact = c.tablesAt(n.applied), before, true
+	p.run(appendSteps(n.steps, command.Index, stage.Time, stage.Copies, command.Writes), before.Index, State{Index: command.Index})
 	return p
 }
 
-func (c *Cache) newPass(stage Stage, present uint64) *Pass {
-	return &Pass{cache: c, stage: stage, keys: stage.Spec.Keys(), present: present}
+func (r Reader) newPass(stage Stage, present uint64) *Pass {
+	return &Pass{cache: r.Cache, outlet: r.outlet, stage: stage, keys: stage.Spec.Keys(), present: present}
 }
 
-// tablesFor returns tables that some news can bring up to date. They may be empty.
-func (c *Cache) tablesFor(n news) *tables {
-	t := c.cached.Get(struct{}{})
-	if t == nil || n.gap || t.index < n.since {
-		c.cached.Clear()
-		t, c.granted = &tables{index: max(n.since, n.taken)}, 0
-		for i := range t.lanes {
-			t.lanes[i].room = func(more int) bool { return c.room(t, more) }
+// run brings the tables to the present, unless another reader has, and finds the groups that have changed after an index.
+func (p *Pass) run(steps []step, from uint64, present State) {
+	t := p.tables
+	for _, state := range [...]State{p.stored, present} {
+		p.err = cmp.Or(p.err, t.advance(p.keys, steps, state.Index))
+		if t.index == state.Index && state.View != nil {
+			p.readAhead(state, countChanges(steps))
 		}
 	}
-	return t
+	if steps = between(steps, from, p.present); len(steps) == 0 {
+		return
+	}
+	if b := t.sharedBatch(steps); b != nil {
+		p.changed, p.shared = b.changed, true
+	} else {
+		p.changed = groupsOf(p.keys, steps)
+	}
+	p.end = p.rowKey(p.changed[len(p.changed)-1].key)
 }
 
-// run brings the tables to the stored state, lets them read ahead there, and then brings them to the present.
-func (p *Pass) run(steps []step) {
-	p.advance(steps, p.stored.Index)
+// readAhead lets the tables read ahead in the state that they show.
+func (p *Pass) readAhead(state State, changes int) {
 	for lane := range p.tables.lanes {
 		if t := &p.tables.lanes[lane]; t.misses > 0 && !t.whole && !t.lost && p.err == nil {
-			view, err := p.stored.View()
+			view, err := state.View()
 			if err == nil {
-				err = t.readAhead(view, &p.stage, lane, countChanges(steps))
+				err = t.readAhead(view, &p.stage, lane, changes)
 			}
 			p.err = err
 		}
-	}
-	if p.stored.Index < p.present {
-		p.advance(steps, p.present)
-	}
-	if n := len(p.changed); n > 0 {
-		p.end = p.rowKey(p.changed[n-1].key)
 	}
 }
 
@@ -117,50 +119,13 @@ func (p *Pass) rowKey(key []byte) []byte {
 	return key
 }
 
-// advance applies the steps up to an index to the groups that the tables have, and keeps the changes of all.
-func (p *Pass) advance(steps []step, index uint64) {
-	after := func(index uint64) int {
-		return sort.Search(len(steps), func(i int) bool { return steps[i].index > index })
-	}
-	changes := changesOf(steps[after(p.tables.index):after(index)])
-	p.tables.index, p.changed = index, make([]changedGroup, 0, len(changes))
-	for len(changes) > 0 {
-		var g changedGroup
-		g.key, g.lane = groupOf(p.keys, changes[0].suffix)
-		n := 0
-		for ; n < len(changes) && (n == 0 || keyspace.HasMembers(changes[n].suffix, g.key)); n++ {
-			changes[n].suffix = changes[n].suffix[len(g.key):]
-		}
-		g.changes, changes = changes[:n], changes[n:]
-		if before, known := p.held(g.lane, g.key); known {
-			p.resolve(&g, before)
-		}
-		p.changed = append(p.changed, g)
-	}
-}
-
-// held returns a group from the tables. An exact pass takes one for too large only if it still is so in the store.
-func (p *Pass) held(lane int, key []byte) (g group, known bool) {
-	g, known = p.tables.lanes[lane].get(key)
-	return g, known && !(p.exact && g.mayHaveShrunk())
-}
-
-// resolve takes a changed group as it was before its changes, which must never change.
-func (p *Pass) resolve(g *changedGroup, before group) {
-	g.before, g.known = before, true
-	if before.isTooLarge() {
-		g.after = before.despite(g.changes)
-	} else {
-		var err error
-		g.after, err = p.merger.apply(before, g.changes)
-		p.err = cmp.Or(p.err, err)
-	}
-	g.after = p.tables.lanes[g.lane].put(g.key, g.after)
-}
-
-// changeOf returns a key's changedGroup, or nil.
+// changeOf returns a key's changedGroup, or nil. p.near is then its place.
 func (p *Pass) changeOf(key []byte) *changedGroup {
 	// Readers go by ascending keys, and ask for most of them several times.
+	if next := p.near + 1; next < len(p.changed) && bytes.Equal(p.changed[next].key, key) {
+		p.near = next
+		return &p.changed[next]
+	}
 	for i := max(p.near-1, 0); i < min(p.near+2, len(p.changed)); i++ {
 		switch order := bytes.Compare(p.changed[i].key, key); {
 		case order == 0:
@@ -170,7 +135,7 @@ func (p *Pass) changeOf(key []byte) *changedGroup {
 			return nil
 		}
 	}
-	i, found := sort.Find(len(p.changed), func(i int) int { return bytes.Compare(key, p.changed[i].key) })
+	i, found := search(p.changed, key)
 	p.near = i
 	if !found {
 		return nil
@@ -178,37 +143,58 @@ func (p *Pass) changeOf(key []byte) *changedGroup {
 	return &p.changed[i]
 }
 
-// find returns a group in the earlier or the present state, unless only the store has it. If only one record is wanted, whose key without
-// its part is given, the group may lack the others, and is then appended to spare.
+// find returns a group in the earlier or the present state, unless only the store has it. It may append the group to spare. If only one
+// record is wanted, whose key without its part is given, the group may lack the others.
 func (p *Pass) find(earlier bool, lane int, key, only []byte, spare *group) (g group, ok bool) {
-	changed := p.changeOf(key)
+	changed, start := p.changeOf(key), len(*spare)
 	if changed != nil && only != nil {
 		if m, exchanged := changed.exchange(only[len(key):], earlier); exchanged {
-			start := len(*spare)
 			if len(m.cell) <= maxGroup {
 				*spare = spare.with(&m)
 			}
 			return (*spare)[start:], len(m.cell) <= maxGroup
 		}
 	}
-	if changed == nil || p.stored.Index == p.present {
-		if g, ok = p.held(lane, key); !ok {
-			if g, ok = p.load(lane, key); ok {
-				g = p.tables.lanes[lane].put(key, g)
-			}
-		}
-		return g, ok && !g.isTooLarge()
-	}
-	if !changed.known {
-		if g, ok = p.load(lane, key); !ok {
+	if changed == nil || !changed.known || !p.trusts(changed.before) {
+		if *spare, ok = p.appendStored(*spare, lane, key); !ok {
 			return nil, false
 		}
-		p.resolve(changed, bytes.Clone(g))
+		if g = (*spare)[start:]; changed == nil || p.stored.Index == p.present {
+			return g, !g.isTooLarge()
+		}
+		if p.shared {
+			p.changed, p.shared = slices.Clone(p.changed), false
+			changed = &p.changed[p.near]
+		}
+		p.err = cmp.Or(p.err, changed.resolve(g, &p.merger, &p.states))
+		*spare = (*spare)[:start]
 	}
 	if g = changed.after; earlier {
 		g = changed.before
 	}
 	return g, !g.isTooLarge()
+}
+
+// trusts reports whether a group from memory will do. An exact pass takes one for too large only if it still is so in the store.
+func (p *Pass) trusts(g group) bool { return !p.exact || !g.mayHaveShrunk() }
+
+// appendStored appends a group of the stored state, from the tables or else from the store.
+func (p *Pass) appendStored(to group, lane int, key []byte) (_ group, ok bool) {
+	c := p.cache
+	c.mu.Lock()
+	if g, known := p.tables.groupAt(p.stored.Index, lane, key); known && p.trusts(g) {
+		defer c.mu.Unlock()
+		return append(to, g...), true
+	}
+	c.mu.Unlock()
+	g, ok := p.load(lane, key)
+	if !ok {
+		return to, false
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p.err = cmp.Or(p.err, p.tables.learn(p.stored.Index, lane, key, g))
+	return append(to, g...), true
 }
 
 // load reads a group of the stored state. It is valid until the next call.
@@ -227,7 +213,6 @@ func (p *Pass) load(lane int, key []byte) (g group, ok bool) {
 		}
 	}
 	s := p.scans[lane]
-	p.tables.lanes[lane].misses++
 	s.seek(key)
 	g = s.take(key)
 	return g, !s.failed()
@@ -235,24 +220,15 @@ func (p *Pass) load(lane int, key []byte) (g group, ok bool) {
 
 // End ends the pass, before its views are closed. It returns the errors of the store, after which it has answered nothing more.
 func (p *Pass) End() error {
-	c, t, err := p.cache, p.tables, p.err
+	err := p.err
 	for _, s := range p.scans {
 		if s != nil {
 			err = errors.Join(err, s.close())
 		}
 	}
+	if p.tables != nil {
+		p.cache.settle(p.tables, p.outlet, p.present, err != nil)
+	}
 	*p = Pass{}
-	if c == nil {
-		return nil
-	}
-	defer c.inUse.Unlock()
-	if t == nil {
-		return nil
-	}
-	c.granted = t.size()
-	c.cached.Put(struct{}{}, t, c.granted)
-	if !c.log.release(t.index) || err != nil {
-		c.cached.Clear()
-	}
 	return err
 }

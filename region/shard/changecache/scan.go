@@ -14,6 +14,8 @@ const (
 	maxSteps = 4
 	// Each miss pays for reading aheadPerMiss slots in order, which costs about two seeks. One pass reads at most maxAhead.
 	aheadPerMiss, maxAhead = 16, 1 << 16
+	// A wide slot counts once more for each slotBytes, or a few misses would read a whole table of wide rows.
+	slotBytes = 512
 	// Misses get rare near a stage's end, so the changes of a pass pay for up to smallStage slots too. The first pass reads that many anyway.
 	aheadPerChange, smallStage = 2, 1 << 8
 )
@@ -123,6 +125,7 @@ func (s *scan) take(key []byte) group {
 		suffix := slot.Key[len(key):]
 		if c.Live() {
 			cell, parts := c.CellInParts()
+			s.slots += len(cell) / slotBytes
 			if parts != nil || len(cell) > maxGroup {
 				return tooLargeUpTo(suffix)
 			}

@@ -3,21 +3,18 @@ package changecache
 import (
 	"bytes"
 	"encoding/binary"
+	"math/bits"
 
 	"github.com/zeebo/xxh3"
 )
 
-const (
-	// A table's next segment is a quarter of its size, within these bounds.
-	minSegment, maxSegment = 2 << 10, 256 << 10
-	// placeBytes is about what a key takes in a table's map.
-	placeBytes = 32
-)
+// A table's next segment is a quarter of its size, within these bounds.
+const minSegment, maxSegment = 2 << 10, 1 << offsetBits
 
 // table maps the keys of one lane to their groups. It appends them to segments, and finds them by their hashes. So it has next to no
-// pointers for the garbage collector to follow, and a group that it has returned never changes. The oldest segment goes first.
+// pointers for the garbage collector to follow. A group is changed in its place while it fits there. The oldest segment goes first.
 type table struct {
-	places   map[uint64]place
+	places   index
 	segments [][]byte
 	first    uint32 // the number of segments[0]
 	capacity int    // of all segments
@@ -31,71 +28,85 @@ type table struct {
 	room func(more int) bool
 }
 
-type place struct{ segment, offset uint32 }
-
-func (t *table) size() int { return t.capacity + placeBytes*len(t.places) }
+func (t *table) size() int { return t.capacity + placeBytes*t.places.count }
 
 // covers reports whether the table would have a key if that had any slots.
 func (t *table) covers(key []byte) bool {
 	return !t.lost && (t.whole || bytes.Compare(key, t.next) < 0)
 }
 
-// entryAt returns the key and the group at the beginning of b, and how many bytes they take.
-func entryAt(b []byte) (key []byte, g group, size int) {
+// entryAt returns the key and the room of the entry at the beginning of b, and how many bytes they take. The room begins with the group.
+func entryAt(b []byte) (key, room []byte, size int) {
 	key, rest := cutBytes(b)
-	g, rest = cutBytes(rest)
-	return key, g, len(b) - len(rest)
+	room, rest = cutBytes(rest)
+	return key, room, len(b) - len(rest)
 }
 
-func (t *table) at(p place) (key []byte, g group, size int) {
-	return entryAt(t.segments[p.segment-t.first][p.offset:])
+// from returns the bytes of a segment from a place on.
+func (t *table) from(p place) []byte {
+	return t.segments[(p.segment()-t.first)%maxSegments][p.offset():]
 }
 
-// get returns a key's group, if that is known.
+func hashOf(key []byte) uint32 { return uint32(xxh3.Hash(key)) | 1<<31 }
+
+// find returns the slot of a key's place, and what entryAt tells of its entry.
+func (t *table) find(key []byte) (slot int, room []byte, size int, ok bool) {
+	slot, ok = t.places.find(hashOf(key), func(p place) bool {
+		var held []byte
+		held, room, size = entryAt(t.from(p))
+		return bytes.Equal(held, key)
+	})
+	return slot, room, size, ok
+}
+
+// roomFor returns the bytes that a group needs with its length, and those that it gets, so that its numbers can grow.
+func roomFor(g group) (least, ample int) {
+	least = (bits.Len(uint(len(g))|1)+6)/7 + len(g)
+	return least, least + 4 + least/16
+}
+
+// get returns a key's group, if that is known. It is valid until the next put.
 func (t *table) get(key []byte) (g group, known bool) {
-	p, ok := t.places[xxh3.Hash(key)]
+	_, room, _, ok := t.find(key)
 	if !ok {
 		return nil, t.covers(key)
 	}
-	held, g, _ := t.at(p)
-	return g, bytes.Equal(held, key)
+	g, _ = cutBytes(room)
+	return g, true
 }
 
-// put sets a key's group, and returns a copy that never changes.
-func (t *table) put(key []byte, g group) group {
-	hash := xxh3.Hash(key)
-	if p, ok := t.places[hash]; ok {
-		held, _, size := t.at(p)
-		t.lost = t.lost || !bytes.Equal(held, key)
+// put sets a key's group.
+func (t *table) put(key []byte, g group) {
+	implied := len(g) == 0 && t.covers(key)
+	if slot, room, size, ok := t.find(key); ok {
+		if least, ample := roomFor(g); !implied && least <= len(room) && len(room) <= 2*ample {
+			appendBytes(room[:0], g)
+			return
+		}
 		t.live -= size
-		delete(t.places, hash)
+		t.places.remove(slot)
 	}
-	if len(g) == 0 && t.covers(key) {
-		return nil
+	if !implied {
+		t.append(key, g)
 	}
-	kept := t.append(hash, key, g)
 	if t.capacity > 2*t.live+4*minSegment && len(t.segments) > 1 {
 		t.retire(true)
 	}
-	return kept
 }
 
-// append adds an entry whose hash has none, unless there is no room.
-func (t *table) append(hash uint64, key []byte, g group) group {
-	if !t.reserve(2*binary.MaxVarintLen32 + len(key) + len(g)) {
+// append adds the entry of a key that has none, unless there is no room.
+func (t *table) append(key []byte, g group) {
+	least, ample := roomFor(g)
+	if !t.reserve(2*binary.MaxVarintLen32 + len(key) + ample) {
 		t.lost = true
-		return bytes.Clone(g)
+		return
 	}
 	last := len(t.segments) - 1
 	start := len(t.segments[last])
-	b := appendBytes(appendBytes(t.segments[last], key), g)
-	t.segments[last] = b
-	if t.places == nil {
-		t.places = map[uint64]place{}
-	}
-	t.places[hash] = place{t.first + uint32(last), uint32(start)}
-	t.live += len(b) - start
-	return b[len(b)-len(g) : len(b) : len(b)]
+	b := appendBytes(binary.AppendUvarint(appendBytes(t.segments[last], key), uint64(ample)), g)
+	t.segments[last] = b[:len(b)+ample-least]
+	t.places.add(placeOf(hashOf(key), t.first+uint32(last), start))
+	t.live += len(t.segments[last]) - start
 }
 
 // reserve makes room for so many bytes in the last segment.
@@ -104,7 +115,7 @@ func (t *table) reserve(bytes int) bool {
 		return true
 	}
 	size := max(min(t.capacity/4, maxSegment), minSegment, 4*bytes)
-	for !t.room(size) {
+	for len(t.segments) >= maxSegments-1 || !t.room(size) {
 		if len(t.segments) == 0 {
 			return false
 		}
@@ -121,16 +132,18 @@ func (t *table) retire(keep bool) {
 	t.segments[0], t.segments, t.first = nil, t.segments[1:], t.first+1
 	t.capacity -= cap(segment)
 	for offset := 0; offset < len(segment); {
-		key, g, size := entryAt(segment[offset:])
-		hash, here := xxh3.Hash(key), place{number, uint32(offset)}
+		key, room, size := entryAt(segment[offset:])
+		here := placeOf(hashOf(key), number, offset)
 		offset += size
-		if p, ok := t.places[hash]; !ok || p != here {
+		slot, ok := t.places.find(here.hash(), func(p place) bool { return p == here })
+		if !ok {
 			continue
 		}
-		delete(t.places, hash)
+		t.places.remove(slot)
 		t.live -= size
 		if keep {
-			t.append(hash, key, g)
+			g, _ := cutBytes(room)
+			t.append(key, g)
 		} else {
 			t.lost = true
 		}

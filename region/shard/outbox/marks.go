@@ -99,17 +99,24 @@ func HasMarks(stage *plan.Stage, outlet string, d plan.Delivery) bool {
 
 // mark stores a mark whose first window has an end.
 func (s *Step) mark(k window, end int64) {
-	if s.markPrefix == nil {
-		s.markPrefix = s.records(s.Generation, marksRecords+s.marks.half)
-	}
-	s.storeUnder(s.markPrefix, k, s.Index)
-	s.count(end)
+	var head [endSize]byte
+	s.markNames().Add(appendTime(head[:0], k.end), []byte(k.key))
+	s.count(tally{1, end})
 }
 
-func (s *Step) count(end int64) {
-	s.marks.open = s.marks.open.with(tally{1, end})
+// markNames returns the list that takes the names of the command's marks.
+func (s *Step) markNames() *keyspace.Names {
+	if s.markPrefix == nil {
+		s.markPrefix = s.records(s.Generation, marksRecords+s.marks.half)
+		s.markValue = binary.AppendUvarint(nil, s.Index)
+	}
+	return s.Marks(s.markPrefix, s.markValue)
+}
+
+func (s *Step) count(added tally) {
+	s.marks.open = s.marks.open.with(added)
 	s.marks.latest = s.Index
-	all := tally{s.Pending, s.Oldest}.with(tally{1, end})
+	all := tally{s.Pending, s.Oldest}.with(added)
 	s.Pending, s.Oldest = all.count, all.oldest
 }
 
@@ -124,7 +131,7 @@ func (s *Step) touchSweep(slot crdt.Slot) {
 	case s.marking():
 		s.marks.swept = s.Index
 		s.marks.altered = s.Index
-		s.count(first)
+		s.count(tally{1, first})
 	default:
 		s.Rewind(below(first))
 	}

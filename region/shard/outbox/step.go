@@ -15,6 +15,8 @@ import (
 // Shard is the state machine, as a command on an outbox sees it. A command counts as applied unless it calls Duplicate or Refuse.
 type Shard interface {
 	Set(key, value []byte)
+	// Marks returns the list of the names that get a value below a prefix. It is valid until the next write.
+	Marks(prefix, value []byte) *keyspace.Names
 	Clear(from, to []byte)
 	// Wipe is like Clear, but also removes what the command has set.
 	Wipe(from, to []byte)
@@ -58,8 +60,9 @@ type Step struct {
 	Epoch                       election.Epoch // that the region has promised
 	Format                      uint32         // in force
 
-	prefix, markPrefix, free []byte   // for store: what the outbox's keys begin with, and memory for more
-	marked                   []window // by this command, if the outbox notesBirths
+	prefix, free          []byte   // for store: what the outbox's keys begin with, and memory for more
+	markPrefix, markValue []byte   // for mark
+	marked                []window // by this command, if the outbox notesBirths
 }
 
 // store stores the index of a row's last change; 0 says that it is not dirty. A command may store many, so they share memory.

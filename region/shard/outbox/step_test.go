@@ -28,6 +28,9 @@ func newGeneration(t *testing.T) *generation {
 	return &generation{Shard: shardtest.New(t), box: New(), emits: true, clock: 30}
 }
 
+// Marks implements Shard. The outboxes of these tests have dirty rows.
+func (g *generation) Marks(_, _ []byte) *keyspace.Names { panic("a mark") }
+
 func (g *generation) Wipe(from, to []byte) { g.Clear(from, to) }
 
 func (g *generation) Reached(crdt.Frontier) bool { return !g.behind }

@@ -86,9 +86,7 @@ func (s *Step) Touch(deltas []crdt.Delta, stored keyspace.Lookup) error {
 	case s.Stage.Window.Kind == keyspace.Session:
 		return s.touchSessions(deltas, stored)
 	case s.Stage.Window.Kind == keyspace.Global && (s.Feeds > 0 || Sweeps(s.Stage)): // every change counts
-		for i := 0; i < len(deltas) && s.Planned() >= GlobalEnd; i++ {
-			s.markDirty(window{GlobalEnd, string(deltas[i].Slot.Key)})
-		}
+		s.markGlobal(deltas)
 		return nil
 	case s.Stage.Trigger.Set():
 		return s.touchGlobal(deltas, stored)
@@ -141,13 +139,38 @@ func (s *Step) touchWindows(slot crdt.Slot) {
 	}
 }
 
-func (s *Step) touchGlobal(deltas []crdt.Delta, stored keyspace.Lookup) error {
-	var maker *rows.Maker
-	for i := 0; i < len(deltas) && s.Planned() >= GlobalEnd; i++ {
-		if maker == nil {
-			maker = rows.NewMaker(s.Stage)
-			maker.FiresWithheld = s.Format >= format.Newest
+// markGlobal is markDirty for the keys of some deltas of a global window.
+func (s *Step) markGlobal(deltas []crdt.Delta) {
+	if !s.marking() || s.notesBirths() || s.Share.ByOffset() {
+		for i := 0; i < len(deltas) && s.Planned() >= GlobalEnd; i++ {
+			s.markDirty(window{GlobalEnd, string(deltas[i].Slot.Key)})
 		}
+		return
+	}
+	// What concerns the outbox is asked once, and no key is kept.
+	if len(deltas) == 0 || s.Planned() < GlobalEnd || !s.tracks(window{end: GlobalEnd}) {
+		return
+	}
+	s.marks.altered = s.Index
+	s.count(tally{len(deltas), GlobalEnd})
+	names, head, size := s.markNames(), appendTime(nil, GlobalEnd), 0
+	for i := range deltas {
+		size += len(head) + len(deltas[i].Slot.Key)
+	}
+	names.Grow(len(deltas), size)
+	for i := range deltas {
+		names.Add(head, deltas[i].Slot.Key)
+	}
+}
+
+func (s *Step) touchGlobal(deltas []crdt.Delta, stored keyspace.Lookup) error {
+	maker := rows.NewMaker(s.Stage)
+	if maker.AlwaysFires() {
+		s.markGlobal(deltas)
+		return nil
+	}
+	maker.FiresWithheld = s.Format >= format.Newest
+	for i := 0; i < len(deltas) && s.Planned() >= GlobalEnd; i++ {
 		fires, err := maker.Fires(deltas[i].Slot, deltas[i].Cell, stored, s.SetCache)
 		if err != nil {
 			return err
