@@ -187,8 +187,8 @@ func (b *binder) define(relations []sql.Statement) {
 // newColumn returns a column with the next id.
 func (b *binder) newColumn(name sql.Name, typ sqltype.Type) *logical.Column {
 	b.columns++
-	if b.inQuery() && b.columns > maxColumns {
-		fail(TooLarge(name))
+	if b.inQuery() {
+		b.countColumn(name)
 	}
 	return &logical.Column{ID: b.columns, Name: name, Type: typ}
 }

@@ -55,6 +55,14 @@ func Query(ctx context.Context, q *sql.Select, catalog Catalog) (_ logical.Node,
 // inQuery reports whether a query is being bound, and not a job.
 func (b *binder) inQuery() bool { return b.catalog != nil }
 
+// countColumn takes a column from what a query may have.
+func (b *binder) countColumn(at sql.Node) {
+	if b.columns > maxColumns {
+		fail(TooLarge(at))
+	}
+	check(b.catalog.Count(at))
+}
+
 // stored makes a relation that of the catalog's table of its name.
 func (b *binder) stored(r *relation) {
 	source, err := b.catalog.Table(r.from)

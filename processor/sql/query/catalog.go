@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
@@ -23,7 +24,7 @@ type stored struct {
 // bind makes the query's plan.
 func (p *planner) bind() (err error) {
 	defer p.memory.release()
-	p.tables = map[*logical.Table]stored{}
+	p.tables, p.Parts = map[*logical.Table]stored{}, 0
 	p.plan, err = bind.Query(p.ctx, p.sel, binding{p})
 	return err
 }
@@ -57,7 +58,9 @@ func fieldsOf(of *logical.Table, columns []Column) []*logical.Field {
 func (b binding) anywhere() scope {
 	l := b.level(surroundings{})
 	l.onlyTypes = true
-	return scope{level: l, windows: &windowing{scope: l.rows()}, sets: &expansion{scope: l.rows()}}
+	s := scope{level: l, windows: &windowing{scope: l.rows()}}
+	s.sets = &expansion{scope: s}
+	return s
 }
 
 // Series implements bind.Catalog.
@@ -95,8 +98,14 @@ func (b binding) CommonType(list []sql.Expr, what string) (sqltype.Type, error) 
 // Aggregates implements bind.Catalog.
 func (binding) Aggregates(e sql.Expr) bool { return isAggregate(e) }
 
+// partBytes is about what a plan takes for each step of its binding.
+const partBytes = 48
+
 // Count implements bind.Catalog.
-func (b binding) Count(at sql.Node) error { return b.count(at) }
+func (b binding) Count(at sql.Node) error {
+	b.Parts++
+	return cmp.Or(b.count(at), b.memory.take(partBytes))
+}
 
 // typeOfGroups is answer for an aggregate or for grouping, where only its type is asked for.
 func (s scope) typeOfGroups(c *sql.Call) (scalar.Expr, error) {

@@ -175,3 +175,11 @@ func BenchmarkALongScan(b *testing.B) {
 		})
 	}
 }
+
+// BenchmarkAShortQuery prepares and runs a query, as a client without prepared statements has it done.
+func BenchmarkAShortQuery(b *testing.B) {
+	source := sales(nil)
+	for b.Loop() {
+		answer(source, `SELECT country, total * 2 FROM best_countries WHERE shopId = 2 AND complete`)
+	}
+}

@@ -56,6 +56,8 @@ type Session struct {
 type Query struct {
 	Columns []Column
 	Params  []sqltype.Type // none is Unknown
+	// Parts measures the plan that the query holds. It is at most about the length of the text, unless * or an alias has multiplied that.
+	Parts int
 
 	sel       *sql.Select
 	source    Source

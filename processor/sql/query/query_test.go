@@ -14,9 +14,10 @@ import (
 
 func TestAQueryGivesItsRows(t *testing.T) {
 	for text, want := range map[string]string{
-		`SELECT 1, 'a', NULL, 7 / 2`: "1,a,null,3",
-		`SELECT 1 WHERE false`:       "",
-		`SELECT count(*)`:            "1",
+		`SELECT 1, 'a', NULL, 7 / 2`:                          "1,a,null,3",
+		`SELECT generate_series(1, 1 + row_number() OVER ())`: "1; 2",
+		`SELECT 1 WHERE false`:                                "",
+		`SELECT count(*)`:                                     "1",
 		`SELECT version(), now(), current_date, current_user, current_schema(), current_database()`: "PostgreSQL 16.0,2026-03-05T11:30:00.000Z," +
 			"2026-03-05T00:00:00.000Z,ada,public,watershed",
 		`SELECT current_setting('server_version_num')::int/100 as version, current_setting('none', true)`: "1600,null",

@@ -53,6 +53,7 @@ const (
 type Subscription struct {
 	Columns []Column // _op, and then those of the query
 	Params  []sqltype.Type
+	Parts   int // as a Query's
 
 	query    *Query
 	name     string // of its relation in the query
@@ -91,6 +92,7 @@ func PrepareSubscription(ctx context.Context, source Source, s *sql.Subscribe, p
 		return nil, sql.Errorf(sel, sql.Unsupported, rowByRow, "SUBSCRIBE can't follow aggregates, OVER or functions that return several rows")
 	}
 	sub.query, sub.Params, sub.keys = q, q.Params, keysOf(q.plan, changes.Key)
+	sub.Parts = q.Parts
 	sub.Columns = append([]Column{{"_op", textType}}, q.Columns...)
 	for i, c := range changes.Columns[:changes.Key] {
 		if !slices.Contains(sub.keys, i) {

@@ -115,6 +115,14 @@ func TestTheColumnsOfAStatementCount(t *testing.T) {
 		parse("3", "SELECT "+strings.Repeat("*,", 800)+"* FROM numbers"))
 }
 
+func TestThePlanOfAStatementCounts(t *testing.T) {
+	c := serve(t).logIn()
+	long := strings.Repeat("n", maxMessage-10_000)
+	wide := "SELECT " + strings.Repeat("*,", 800) + "* FROM numbers"
+	c.round("ParseComplete ParseComplete ERROR:54000 ready:I", parse(long+"1", ""), parse(long+"2", ""),
+		parse("3", "SELECT 1 FROM "+strings.Repeat("(SELECT * FROM ", 10)+"("+wide+") t"+strings.Repeat(") t", 10)))
+}
+
 func TestALongMessageIsRefusedByItsLength(t *testing.T) {
 	inBubble(t, func(t *testing.T, p *port) {
 		c := p.logIn()

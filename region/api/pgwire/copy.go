@@ -38,7 +38,7 @@ func (c *session) planCopy(ctx context.Context, s *sql.Copy, params []sqltype.Ty
 	if err != nil {
 		return nil, err
 	}
-	return &plan{tag: "COPY", params: selected.params, rows: selected.rows, follow: selected.follow, copies: &copyPlan{o, selected.columns}}, nil
+	return &plan{tag: "COPY", params: selected.params, parts: selected.parts, rows: selected.rows, follow: selected.follow, copies: &copyPlan{o, selected.columns}}, nil
 }
 
 // copyOut sends all rows of a COPY. After an error the client gets no trailer and no CopyDone, so it can't take a part for the whole.

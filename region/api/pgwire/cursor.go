@@ -19,14 +19,14 @@ func (c *session) planDeclare(ctx context.Context, d *sql.Declare, params []sqlt
 	if err != nil {
 		return nil, err
 	}
-	return &plan{params: rows.params, act: func(by *portal) (string, error) {
+	return &plan{params: rows.params, parts: rows.parts, act: func(by *portal) (string, error) {
 		switch {
 		case c.state == idle && !d.Hold:
 			return "", errorf(noTransaction, "BEGIN first, or WITH HOLD", "DECLARE CURSOR can only be used in transaction blocks")
 		case c.portals[d.Name] != nil:
 			return "", errorf(duplicatePortal, "", "cursor %.64q already exists", d.Name)
 		}
-		size := by.size + len(by.of.text) + parameterSize*len(rows.columns)
+		size := by.size + max(len(by.of.text), rows.parts) + parameterSize*len(rows.columns)
 		if err := c.room(size, "portals and cursors", len(c.portals), maxPortals); err != nil {
 			return "", err
 		}

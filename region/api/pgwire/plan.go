@@ -20,6 +20,7 @@ type rows = iter.Seq2[[]crdt.Value, error]
 type plan struct {
 	columns  []query.Column
 	params   []sqltype.Type
+	parts    int // of the logical plan that it holds
 	rows     func(ctx context.Context, args []crdt.Value) rows
 	follow   func(ctx context.Context, args []crdt.Value) *feed // in place of rows, for a SUBSCRIBE
 	act      func(by *portal) (tag string, err error)
@@ -101,7 +102,7 @@ func (c *session) planSelect(ctx context.Context, s *sql.Select, params []sqltyp
 	columns := c.settings.described(q.Columns)
 	instants := c.settings.hasOnlyInstants()
 	return &plan{
-		tag: "SELECT", columns: columns, params: q.Params, declared: declared,
+		tag: "SELECT", columns: columns, params: q.Params, parts: q.Parts, declared: declared,
 		rows: func(ctx context.Context, args []crdt.Value) rows {
 			if instants != c.settings.hasOnlyInstants() && !sameColumns(columns, c.settings.described(q.Columns)) {
 				return func(yield func([]crdt.Value, error) bool) { yield(nil, errOtherColumns) }

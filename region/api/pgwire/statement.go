@@ -114,7 +114,7 @@ func (c *session) parse(ctx context.Context, m *pgproto3.Parse) (err error) {
 	if err := c.prepare(ctx, s); err != nil {
 		return err
 	}
-	s.size = len(m.Name) + len(m.Query) + parameterSize*(len(s.oids)+len(s.plan.columns))
+	s.size = len(m.Name) + max(len(m.Query), s.plan.parts) + parameterSize*(len(s.oids)+len(s.plan.columns))
 	if s.plan.copies != nil {
 		s.size += parameterSize * len(s.plan.copies.columns)
 	}

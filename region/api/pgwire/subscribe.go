@@ -54,7 +54,7 @@ func (c *session) planSubscribe(session context.Context, s *sql.Subscribe, param
 		return nil, causeOf(ctx, err)
 	}
 	columns := c.settings.described(sub.Columns)
-	return &plan{tag: "SELECT", columns: columns, params: sub.Params, follow: func(ctx context.Context, args []crdt.Value) *feed {
+	return &plan{tag: "SELECT", columns: columns, params: sub.Params, parts: sub.Parts, follow: func(ctx context.Context, args []crdt.Value) *feed {
 		f := &feed{c: c, session: session, progress: s.Progress, events: make(chan event, feedRows), ahead: semaphore.NewWeighted(feedBytes)}
 		if !sameColumns(columns, c.settings.described(sub.Columns)) {
 			f.err = errOtherColumns
