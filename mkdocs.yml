@@ -79,6 +79,7 @@ nav:
       - docs/reference/joins.md
       - docs/reference/aggregates.md
       - docs/reference/over.md
+      - docs/reference/patterns.md
       - docs/reference/stages.md
       - docs/reference/retention.md
       - docs/guides/ttl.md

@@ -119,6 +119,8 @@ var examples = map[string][]string{
 	"Views": {
 		`WITH RECURSIVE r AS (SELECT id FROM events UNION SELECT id / 2 FROM r) SELECT id FROM r`,
 		`SELECT id FROM events LIMIT 1`,
+		`SELECT n FROM events MATCH_RECOGNIZE (ORDER BY id MEASURES count(*) AS n PATTERN (a+))`,
+		`SELECT n FROM (SELECT max(ts) AS ts FROM events GROUP BY k) MATCH_RECOGNIZE (ORDER BY ts MEASURES count(*) AS n PATTERN (a+))`,
 		`SELECT id, count(*) OVER (ORDER BY v RANGE 0.5 PRECEDING) AS n FROM events`,
 		`SELECT id, lag(v) OVER () AS n FROM events`,
 		`SELECT id FROM events e WHERE EXISTS (SELECT e.v FROM clicks c GROUP BY c.k HAVING max(c.v) > e.v)`,

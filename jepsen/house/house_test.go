@@ -89,7 +89,7 @@ var may = map[string][]string{
 	"processor/sheet":               {"crdt"},
 	"processor/migrate":             {"processor/plan", "processor/sourcemap"},
 	"processor/migrate/migratetest": {"processor/job", "processor/migrate"},
-	"processor/job":                 {"processor/migrate", "processor/sourcemap", "processor/times", "processor/rows", "processor/plan", "processor/expr", "internal/recordformat", "internal/sinks", "internal/schema", "crdt", "keyspace", "internal/zone", "internal/strict"},
+	"processor/job":                 {"processor/pattern", "processor/migrate", "processor/sourcemap", "processor/times", "processor/rows", "processor/plan", "processor/expr", "internal/recordformat", "internal/sinks", "internal/schema", "crdt", "keyspace", "internal/zone", "internal/strict"},
 	"processor/migrate/retyped":     {"processor/plan", "processor/sqljob"},
 	"processor/migrate/retired":     {"crdt", "internal/sinks", "keyspace", "internal/recordformat", "processor/expr", "processor/job", "processor/plan"},
 	"processor/decode":              {"internal/recordformat", "processor/decimal", "internal/strict", "processor/times", "internal/schema", "crdt"},
@@ -276,7 +276,7 @@ var may = map[string][]string{
 	"cmd/watershed/internal/consume":  {"crdt", "processor/output", "internal/schema", "log", "processor/schemaregistry", "processor/decode"},
 	"cmd/watershed/internal/draft":    {"crdt", "internal/strict", "processor/times", "log", "processor/decode", "processor/job", "processor/sql", "processor/money"},
 	"cmd/watershed/internal/rowdiff":  {"processor/output", "crdt", "processor/apivalue", "keyspace", "processor/job", "proto", "proto/client"},
-	"processor/sqljob":                {"internal/schema", "internal/sinks", "crdt", "processor/sql/rewrite", "processor/sql/bind", "processor/sql/logical", "processor/sql/dialect", "processor/sql/transpile", "internal/recordformat", "internal/zone", "processor/sourcemap", "processor/sql", "processor/sql/scalar", "internal/strict", "processor/job", "processor/plan"},
+	"processor/sqljob":                {"processor/pattern", "internal/schema", "internal/sinks", "crdt", "processor/sql/rewrite", "processor/sql/bind", "processor/sql/logical", "processor/sql/dialect", "processor/sql/transpile", "internal/recordformat", "internal/zone", "processor/sourcemap", "processor/sql", "processor/sql/scalar", "internal/strict", "processor/job", "processor/plan"},
 	"processor/sqljob/project":        {"processor/sql/rewrite", "internal/strict", "processor/sourcemap", "processor/sql", "processor/sql/dialect", "processor/sql/scalar", "processor/sqljob"},
 	"processor/sql/dialect":           {"processor/sql/rewrite", "internal/sinks", "internal/recordformat", "internal/strict", "internal/zone", "processor/sql", "processor/sql/transpile", "processor/sql/scalar"},
 	"cmd/watershed/internal/sqlshell": {"crdt", "processor/sql", "processor/sql/query", "internal/strict", "processor/output"},
@@ -308,11 +308,12 @@ var may = map[string][]string{
 	"internal/recordformat": {},
 	"internal/sinks":        {"internal/recordformat", "internal/schema", "internal/zone"},
 
-	"processor/sql":           {"internal/interval", "internal/strict"},
+	"processor/sql":           {"internal/interval", "internal/strict", "processor/pattern"},
 	"processor/sql/pgcatalog": {"crdt", "internal/strict", "processor/sql", "processor/sql/scalar"},
-	"processor/sql/query":     {"keyspace", "processor/sql/bind", "processor/sql/logical", "proto/subscriber", "processor/frame", "processor/pairing", "processor/plan", "processor/sql/pgcatalog", "crdt", "processor/expr", "internal/strict", "processor/sql", "processor/sql/scalar", "processor/times"},
+	"processor/sql/query":     {"processor/pattern", "keyspace", "processor/sql/bind", "processor/sql/logical", "proto/subscriber", "processor/frame", "processor/pairing", "processor/plan", "processor/sql/pgcatalog", "crdt", "processor/expr", "internal/strict", "processor/sql", "processor/sql/scalar", "processor/times"},
 	"processor/sql/remote":    {"internal/strict", "proto/subscriber", "processor/times", "processor/sql", "crdt", "processor/apivalue", "processor/sql/query", "proto"},
 	"processor/sql/scalar":    {"internal/interval", "crdt", "processor/expr", "processor/sql", "internal/strict", "processor/times", "internal/zone"},
+	"processor/pattern":       {"crdt"},
 	"processor/frame":         {"crdt", "processor/plan"},
 	"processor/pairing":       {"processor/plan"},
 	"processor/rows":          {"internal/sinks", "processor/times", "crdt/wire", "internal/strict", "processor/record", "crdt", "keyspace", "processor/plan", "processor/expr"},
@@ -322,15 +323,15 @@ var may = map[string][]string{
 	"processor/rowheader":     {"crdt"},
 	"processor/rowid":         {"crdt", "processor/plan", "processor/record", "processor/rows"},
 	"processor/record":        {"crdt", "crdt/wire", "keyspace"},
-	"processor/plan":          {"processor/sourcemap", "processor/record", "crdt", "keyspace", "processor/decimal", "processor/expr", "internal/recordformat", "internal/sinks", "internal/schema"},
+	"processor/plan":          {"processor/pattern", "processor/sourcemap", "processor/record", "crdt", "keyspace", "processor/decimal", "processor/expr", "internal/recordformat", "internal/sinks", "internal/schema"},
 
 	"processor/rows/join":              {"processor/rows", "processor/pairing", "processor/record", "processor/plan", "processor/expr", "crdt"},
-	"processor/rows/over":              {"processor/rows", "processor/frame", "processor/decimal", "processor/record", "processor/plan", "processor/expr", "crdt"},
+	"processor/rows/over":              {"processor/pattern", "processor/rows", "processor/frame", "processor/decimal", "processor/record", "processor/plan", "processor/expr", "crdt"},
 	"processor/rows/internal/rowstest": {"processor/rows", "processor/rows/join", "processor/rows/over", "processor/record", "processor/plan", "crdt"},
 
-	"processor/sql/rewrite":   {"processor/job", "processor/sql", "processor/sql/transpile", "processor/sql/scalar", "internal/strict"},
-	"processor/sql/bind":      {"processor/job", "processor/plan", "processor/sql", "processor/sql/logical", "processor/sql/pgcatalog", "processor/sql/rewrite", "processor/sql/scalar", "internal/strict"},
-	"processor/sql/logical":   {"processor/sql", "processor/sql/scalar", "internal/strict"},
+	"processor/sql/rewrite":   {"processor/pattern", "processor/job", "processor/sql", "processor/sql/transpile", "processor/sql/scalar", "internal/strict"},
+	"processor/sql/bind":      {"crdt", "processor/pattern", "processor/job", "processor/plan", "processor/sql", "processor/sql/logical", "processor/sql/pgcatalog", "processor/sql/rewrite", "processor/sql/scalar", "internal/strict"},
+	"processor/sql/logical":   {"processor/pattern", "processor/sql", "processor/sql/scalar", "internal/strict"},
 	"processor/sql/transpile": {"processor/sql", "internal/strict"},
 
 	"processor/sourcemap": {"internal/strict"},
@@ -521,7 +522,7 @@ func allows(entry, room string) bool {
 }
 
 func TestNoPackageHasABannedImport(t *testing.T) {
-	pure := []string{"region/shard/cut", "processor/guarantee", "region/api/summary", "region/api/history", "processor/times", "region/wan/digest", "internal/sinks", "processor/sql/scalar", "processor/sql/rewrite", "processor/sql/bind", "processor/sql/logical", "crdt", "crdt/table", "internal/mutant", "processor/job", "processor/sqljob", "processor/decimal", "processor/expr", "processor/plan", "processor/record", "processor/rows", "processor/rows/join", "processor/rows/over", "processor/frame", "processor/pairing", "processor/decode", "region/raft/placement", "region/shard", "region/shard/tables", "region/shard/outbox", "region/shard/ownedlog",
+	pure := []string{"region/shard/cut", "processor/guarantee", "region/api/summary", "region/api/history", "processor/times", "region/wan/digest", "internal/sinks", "processor/sql/scalar", "processor/sql/rewrite", "processor/sql/bind", "processor/sql/logical", "crdt", "crdt/table", "internal/mutant", "processor/job", "processor/sqljob", "processor/decimal", "processor/expr", "processor/plan", "processor/record", "processor/rows", "processor/rows/join", "processor/rows/over", "processor/frame", "processor/pattern", "processor/pairing", "processor/decode", "region/raft/placement", "region/shard", "region/shard/tables", "region/shard/outbox", "region/shard/ownedlog",
 		"failover/election", "failover/ownedtable", "cmd/watershed/internal/draft"}
 	for _, s := range sources(t) {
 		for _, path := range s.imports() {
@@ -555,7 +556,7 @@ func TestOnlyWiringAndToolsImportKafka(t *testing.T) {
 func TestPurePackagesReadNoClock(t *testing.T) {
 	pure := []string{"processor/guarantee", "region/api/demand", "region/api/summary", "region/api/history", "region/jobs/switching", "processor/times", "internal/sinks", "processor/sql/scalar", "processor/sql/rewrite", "processor/sql/bind", "processor/sql/logical", "crdt", "crdt/table", "processor",
 		"processor/migrate", "processor/migrate/retired", "processor/outcome", "processor/money", "processor/input", "processor/internal/column", "processor/internal/view", "processor/internal/evaluator", "processor/internal/fieldstats", "processor/batch", "processor/operator", "processor/batcher", "processor/relay",
-		"processor/job", "processor/sqljob", "processor/decimal", "processor/expr", "processor/plan", "processor/record", "processor/rows", "processor/rows/join", "processor/rows/over", "processor/frame", "processor/pairing", "processor/decode", "region/shard/tables", "region/shard/outbox", "region/shard/ownedlog", "failover/election", "failover/ownedtable", "cmd/watershed/internal/draft"}
+		"processor/job", "processor/sqljob", "processor/decimal", "processor/expr", "processor/plan", "processor/record", "processor/rows", "processor/rows/join", "processor/rows/over", "processor/frame", "processor/pattern", "processor/pairing", "processor/decode", "region/shard/tables", "region/shard/outbox", "region/shard/ownedlog", "failover/election", "failover/ownedtable", "cmd/watershed/internal/draft"}
 	for _, s := range sources(t) {
 		if s.test() || !slices.Contains(pure, s.room()) {
 			continue

@@ -72,7 +72,11 @@ func (r *Run) pairsOf(ctx context.Context, stage *plan.Stage, span rows.Span, fr
 	span.LeftOut = func(key []byte, end int64, why error) {
 		r.leaveOut(LeftOut{Outcome: crdt.Invalid.String(), Reason: why.Error()}, stage, stage, key, end)
 	}
-	span.Slow = func(int64) error { return ctx.Err() }
+	span.Slow = func(int64) error { // a run that will fail need not finish a slow key
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		return cmp.Or(ctx.Err(), r.mu.withheld)
+	}
 	store, err := r.storeOf(ctx, from)
 	if err != nil {
 		return err

@@ -112,13 +112,13 @@ func (p *parser) interval(m map[string]strict.Pair, what string, join *plan.Join
 	if p.job.readsGlobal() {
 		p.Fail(m["between"].Key, "a join without between, and with on", "%s.between needs two event streams, but a source is a global stage, whose rows have no time", what)
 	}
-	p.slice(m["every"], what, join.Reach())
+	p.slice(m["every"], what, join.Reach(), second)
 }
 
-// slice cuts a reach into slices, whose length may be given.
-func (p *parser) slice(length strict.Pair, what string, reach int64) {
+// slice cuts a reach into slices. Unless their length is given, it is whole seconds, and at least the shortest.
+func (p *parser) slice(length strict.Pair, what string, reach, shortest int64) {
 	before := len(p.Errs)
-	every := max(ceilDiv(reach, intervalSlices*second), 1) * second
+	every := max(ceilDiv(reach, intervalSlices*second), ceilDiv(shortest, second)) * second
 	p.duration(&every, length, what+".every", 1)
 	every = max(every, 1)
 	count := ceilDiv(reach, every) + 1 // the record's own, and those that it reaches

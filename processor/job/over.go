@@ -21,19 +21,22 @@ const framesExpected = "names and aggregates such as {before: lag(price), smooth
 func (p *parser) over(stage map[string]strict.Pair, values *yaml.Node, b *plan.Select) {
 	at, what := stage["over"], p.stage.prefix+"over"
 	p.without(stage, "a stage with over", "the join in a stage of its own", "join")
-	m := p.Fields(at.Value, what, "values", "order_by", "order", "micros", "every")
-	frames, ok := p.Need(at.Value, m, what, "values", framesExpected)
+	m := p.Fields(at.Value, what, append([]string{"values", "order_by", "order", "micros", "every", "pattern"}, patternMembers...)...)
+	members, ok := p.overValues(at.Value, m, what)
 	if !p.canOrder(at.Key, what, m["order_by"].Given()) || !ok {
-		return
-	}
-	members := p.Pairs(frames, what+".values", framesExpected)
-	if frames.Kind == yaml.MappingNode && (len(members) == 0 || len(members) > MaxAggregates) {
-		p.Fail(frames, fmt.Sprintf("1 to %d %s", MaxAggregates, framesExpected), "%s.values has %d members", what, len(members))
 		return
 	}
 	names := &overScope{side: side{scope: p.stage.sources[0].after}, first: len(members)}
 	s := &scope{what: "the record", digits: p.job.readsDigits(), other: names}
 	over := new(plan.Over)
+	if m["pattern"].Given() {
+		over.Pattern = p.pattern(m, what)
+		if over.Pattern == nil {
+			return
+		}
+	} else {
+		p.without(m, "an over without a pattern", "pattern beside it", patternMembers...)
+	}
 	if e := m["order_by"]; e.Given() {
 		p.without(m, "an over with order_by", "further items in order_by", "order", "micros")
 		over.OrderBy = p.orderBy(e.Value, what+".order_by", s)
@@ -43,7 +46,11 @@ func (p *parser) over(stage map[string]strict.Pair, values *yaml.Node, b *plan.S
 		p.job.Inputs[0].Sort = over.OrderBy[0].Sort
 	}
 	for _, member := range members {
-		over.Frames = append(over.Frames, p.frame(member, what+".values."+member.Key.Value, s, over))
+		if what := what + ".values." + member.Key.Value; over.Pattern != nil {
+			over.Frames = append(over.Frames, p.patternValue(member, what, s, over.Pattern))
+		} else {
+			over.Frames = append(over.Frames, p.frame(member, what, s, over))
+		}
 	}
 	if e := m["micros"]; e.Given() {
 		over.Micros = p.expression(e.Value, what+".micros", s, expr.Number)
@@ -56,16 +63,40 @@ func (p *parser) over(stage map[string]strict.Pair, values *yaml.Node, b *plan.S
 		return
 	}
 	names.frames = over.Frames
+	if over.Pattern != nil {
+		p.define(m, what, s, over.Pattern)
+	}
 	b.Join.Values, b.Gives = p.selected(values, s)
 	b.Kept = [][]*expr.Program{names.kept}
 	names.noteComputed(b.Join)
 	if over.Forgets() && p.job.Window.Kind != keyspace.Global && !p.job.readsGlobal() {
 		b.Join.Kind = plan.Interval
 		b.Join.Low = -over.Extent().Reach
-		p.slice(m["every"], what, b.Join.Reach())
+		shortest := int64(second)
+		if over.Pattern != nil { // the search for each slice reads that far back
+			shortest = over.Pattern.Span()
+		}
+		p.slice(m["every"], what, b.Join.Reach(), shortest)
 	} else {
 		p.without(m, "a global over", "window: {global: true, every: 10s}; or only frames with a bounded range", "every")
 	}
+}
+
+// overValues returns the members of the values of `over`. Only a pattern can do without them.
+func (p *parser) overValues(over *yaml.Node, m map[string]strict.Pair, what string) (members []strict.Pair, ok bool) {
+	if m["pattern"].Given() && !m["values"].Given() {
+		return nil, true
+	}
+	frames, ok := p.Need(over, m, what, "values", framesExpected)
+	if !ok {
+		return nil, false
+	}
+	members = p.Pairs(frames, what+".values", framesExpected)
+	if frames.Kind == yaml.MappingNode && (len(members) == 0 || len(members) > MaxAggregates) {
+		p.Fail(frames, fmt.Sprintf("1 to %d %s", MaxAggregates, framesExpected), "%s.values has %d members", what, len(members))
+		return nil, false
+	}
+	return members, true
 }
 
 // canOrder reports whether the stage has one source whose records have times, or can be sorted, and says what is wrong if not.
@@ -96,17 +127,9 @@ var rankFunctions = map[string]plan.Ranks{"rank": plan.RankOfRow, "dense_rank": 
 
 // frame reads one of the values of `over`. Without bounds it has all rows up to its own.
 func (p *parser) frame(member strict.Pair, what string, s *scope, over *plan.Over) plan.Frame {
-	name, call := member.Key.Value, member.Value
-	if !argumentName.MatchString(name) {
-		p.Fail(member.Key, "a name of letters, digits and _", "a value of over is named %q", strict.Shorten(name))
-	}
-	var m map[string]strict.Pair
-	if call.Kind == yaml.MappingNode {
-		var ok bool
-		m = p.Fields(call, what, "of", "where", "rows", "range")
-		if call, ok = p.Need(call, m, what, "of", "an aggregate such as sum(fare)"); !ok {
-			return plan.Frame{}
-		}
+	m, call, ok := p.overValue(member, what, "rows", "range")
+	if !ok {
+		return plan.Frame{}
 	}
 	parsed, ok := p.syntax(call, what)
 	if !ok {
@@ -119,23 +142,41 @@ func (p *parser) frame(member strict.Pair, what string, s *scope, over *plan.Ove
 		if len(args) > 0 || !over.Sorted() {
 			p.Fail(call, function+"(), and order_by beside values", "%s takes its order from order_by", function)
 		}
-		f.Op, f.Ranks = crdt.OpRecords, rankFunctions[function]
+		f.Op, f.Arg, f.Ranks = crdt.OpCount, expr.True(), rankFunctions[function]
 	case function == "lag" || function == "lead":
 		p.without(m, "a value with "+function, "last(x) or first(x), which take a frame", "where", "rows", "range")
 		f = p.neighbour(call, parsed, what, s)
 	default:
-		f.Aggregate, _ = p.aggregateCall(call, what, s)
-		if where := m["where"]; where.Given() {
-			f.Where = p.expression(where.Value, what+".where", s, expr.Bool)
-		}
+		f.Aggregate = p.filteredCall(call, m, what, s)
 		p.frameBounds(m, what, &f, over)
 	}
-	if f.Op == crdt.OpRecords { // it would count the records that where leaves out too
-		f.Op = crdt.OpCount
-		f.Arg = expr.True()
-	}
-	f.Name = name
+	f.Name = member.Key.Value
 	return f
+}
+
+// overValue returns the members of one of the values of `over`, and its call. It may have further members besides `of` and `where`.
+func (p *parser) overValue(member strict.Pair, what string, further ...string) (m map[string]strict.Pair, call *yaml.Node, ok bool) {
+	if name := member.Key.Value; !argumentName.MatchString(name) {
+		p.Fail(member.Key, "a name of letters, digits and _", "a value of over is named %q", strict.Shorten(name))
+	}
+	if member.Value.Kind != yaml.MappingNode {
+		return nil, member.Value, true
+	}
+	m = p.Fields(member.Value, what, append([]string{"of", "where"}, further...)...)
+	call, ok = p.Need(member.Value, m, what, "of", "an aggregate such as sum(fare)")
+	return m, call, ok
+}
+
+// filteredCall reads the call of an aggregate, and the `where` among the members beside it.
+func (p *parser) filteredCall(call *yaml.Node, m map[string]strict.Pair, what string, s *scope) plan.Aggregate {
+	a, _ := p.aggregateCall(call, what, s)
+	if where := m["where"]; where.Given() {
+		a.Where = p.expression(where.Value, what+".where", s, expr.Bool)
+	}
+	if a.Op == crdt.OpRecords { // it would count the records that where leaves out too
+		a.Op, a.Arg = crdt.OpCount, expr.True()
+	}
+	return a
 }
 
 // neighbour reads a call of lag or lead, as the last value of a frame of one row.

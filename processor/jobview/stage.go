@@ -152,6 +152,8 @@ func stageDoes(s *plan.Stage) string {
 	case !selects:
 	case body.Join == nil:
 		does, where = "selects from", ""
+	case body.Join.Over != nil && body.Join.Over.Pattern != nil:
+		does, where = "finds the matches of a pattern in", ""
 	case body.Join.Over != nil:
 		does, where = "computes window functions of", ""
 	case body.Join.Kind == plan.Lookup:

@@ -13,17 +13,17 @@ func (p *Plan) FollowsClock() bool {
 	return p.needs.Queries && p.byArrival && slices.ContainsFunc(p.Stages, (*Stage).outlastsRecords)
 }
 
-// outlastsRecords reports whether the stage has windows, or records that wait for a partner.
+// outlastsRecords reports whether the stage has windows, records that wait for a partner, or matches that wait for their end.
 func (s *Stage) outlastsRecords() bool {
 	join := s.Join()
-	return s.WaitsForWindow || (join != nil && join.Kind == Interval && join.Type != Inner && join.Over == nil)
+	return s.WaitsForWindow || s.Over().Wait() > 0 || (join != nil && join.Kind == Interval && join.Type != Inner && join.Over == nil)
 }
 
 // ClockMilestone returns the last time up to t at which the clock may make a row of such a job final.
 func (p *Plan) ClockMilestone(t int64) int64 {
 	last := int64(crdt.MinTime)
 	for _, s := range p.Stages {
-		if s.Window.Kind == keyspace.Session || s.Join().Reach() > 0 {
+		if s.Window.Kind == keyspace.Session || s.Join().Reach() > 0 || s.Over().Wait() > 0 {
 			return lastTick(t, second)
 		}
 		if s.WaitsForWindow {
@@ -42,6 +42,8 @@ func (p *Plan) ClosingTime(newest int64) int64 {
 	t := newest
 	for _, s := range p.Stages {
 		switch w := &s.Window; {
+		case s.hasPattern():
+			t += s.Over().Pattern.Span()
 		case s.Join().Reach() > 0:
 			t += s.Join().Reach() + w.Every
 		case w.Kind == keyspace.Session:

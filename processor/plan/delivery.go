@@ -123,7 +123,7 @@ func (p *Plan) deliveryOf(outlet string) Delivery {
 	d.OnlyChanges = !has(func(t sinks.Traits) bool { return !t.Once && !t.SkipsUnchanged })
 	d.Early = early && !global
 	if global {
-		d.ByRow = last.WaitsForRowTime && last.Trigger.Every > 0 && (d.Once || (chosen && !early))
+		d.ByRow = last.WaitsForRowTime && last.Trigger.Every > 0 && (d.Once || (!early && (chosen || slices.ContainsFunc(p.Stages, (*Stage).hasPattern))))
 	} else {
 		inTimeOrder := has(func(t sinks.Traits) bool { return t.Ordered })
 		d.ByRow = !early && !last.WaitsForWindow && !inTimeOrder

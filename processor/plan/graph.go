@@ -85,6 +85,10 @@ func (s *Stage) Kind() string {
 		return "union"
 	case body.Join == nil:
 		return "select"
+	case s.hasPattern() && s.Window.Kind != keyspace.Global:
+		return "bounded pattern"
+	case s.hasPattern():
+		return "pattern"
 	case body.Join.Over != nil && s.Window.Kind != keyspace.Global:
 		return "bounded over"
 	case body.Join.Over != nil:
@@ -100,7 +104,7 @@ func (s *Stage) Kind() string {
 // SlicesTime reports whether stages of a Kind cut time into slices of their own. Their rows wait for the watermark, although the job
 // declares no window for them.
 func SlicesTime(kind string) bool {
-	return kind == "bounded over" || strings.HasSuffix(kind, " lookup") || strings.HasSuffix(kind, " interval join")
+	return strings.HasPrefix(kind, "bounded ") || strings.HasSuffix(kind, " lookup") || strings.HasSuffix(kind, " interval join")
 }
 
 // Edges returns all edges, by number.

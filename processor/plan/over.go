@@ -19,6 +19,8 @@ type Over struct {
 
 	// OrderBy, if set, takes the place of event time, Micros and Order. The input is then a stage, whose rows may change and move.
 	OrderBy []SortKey
+
+	Pattern *Pattern // nil, unless the rows are matches
 }
 
 // Sorted reports whether the rows go by OrderBy. o may be nil.
@@ -80,8 +82,11 @@ func (o *Over) HasWholeFrame() bool {
 	return slices.ContainsFunc(o.Frames, func(f Frame) bool { return f.To == LastRow })
 }
 
-// Forgets reports whether no frame has a record that is older than the Extent's Reach.
+// Forgets reports whether no row depends on a record that is older than the Extent's Reach.
 func (o *Over) Forgets() bool {
+	if o.Pattern != nil {
+		return o.Pattern.Lookback > 0
+	}
 	return !o.Sorted() && !o.Running() && !slices.ContainsFunc(o.Frames, func(f Frame) bool { return !f.ByTime })
 }
 
@@ -94,6 +99,9 @@ type Extent struct {
 
 // Extent returns that of all frames.
 func (o *Over) Extent() (e Extent) {
+	if o.Pattern != nil {
+		return Extent{Reach: o.Pattern.Lookback}
+	}
 	for _, f := range o.Frames {
 		if f.To == LastRow {
 			continue
@@ -125,6 +133,9 @@ func (o *Over) Programs() []*expr.Program {
 	for _, k := range o.OrderBy {
 		all = append(all, k.By)
 	}
+	if o.Pattern != nil {
+		all = append(all, o.Pattern.Define...)
+	}
 	return all
 }
 
@@ -140,6 +151,9 @@ func (o *Over) describe(d *description) {
 	}
 	for i, k := range o.OrderBy {
 		d.meaning(fmt.Sprintf("over.order_by[%d]", i), "%s %t %t", canon(k.By), k.Descending, k.NullsFirst)
+	}
+	if o.Pattern != nil {
+		o.Pattern.describe(d, o.Frames)
 	}
 	d.meaning("over.micros", "%s", canon(o.Micros))
 	d.meaning("over.order", "%s", canon(o.Order))

@@ -18,8 +18,8 @@ func (s *Stage) Connect(from *Stage, input int) {
 // lag returns how far the time of one of the stage's rows may lie before the window that has it. Selects keep the slices of an interval
 // join, and the times of its rows.
 func (s *Stage) lag() int64 {
-	if s.Over() != nil { // a row is in the slice of its record
-		return 0
+	if s.Over() != nil {
+		return s.Over().Wait()
 	}
 	lag := s.Join().Reach()
 	if s.Selection() != nil && s.Inherits {

@@ -30,7 +30,7 @@ var caveatTexts = [CaveatKinds]string{
 	RowCut:   "a value, a key or a frame exceeds a limit on its size: keep fewer or smaller values, or group by more columns",
 	BeforeTable: "events are older than the first version of their table's row, and find none: that table's rows hold from their $timestamp, " +
 		"unless it names a time of its own (WATERMARK in SQL); a join without a lookup reads its current rows",
-	SlowJoin: "a join compares more than a million pairs of records for one key, so its rows are right but may be slow to come: " +
+	SlowJoin: "a join compares more than a million pairs of records for one key, or a pattern takes as many steps, so its rows are right but may be slow to come: " +
 		"join on more equal columns, or within a window or an interval of event time; if it compares its sides by < or >, set join.sorted = true in SQL",
 	UnknownValue: "an update leaves out a large value that has not changed, or has null for an array that may be one, and the job does not know that " +
 		"value: give the table REPLICA IDENTITY FULL, and write the row again or take a new snapshot",

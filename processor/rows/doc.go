@@ -17,7 +17,7 @@
 //	Top-N                              leading.go
 //	tables                             version.go       revision.go, patch.go, sweeps.go
 //	joins                              join/doc.go, which lists the kinds, and says how to add one
-//	OVER                               over/doc.go
+//	OVER and MATCH_RECOGNIZE           over/doc.go
 //
 // In the examples, +x adds a row and -x withdraws one. Each line is one change, whose output is passed on before the next change arrives.
 // A row that is withdrawn and added again with the same values is not shown.

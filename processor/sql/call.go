@@ -10,6 +10,7 @@ var bare = setOf("current_timestamp current_date current_time localtimestamp cur
 
 // call reads a call, and returns nil if none comes next.
 func (p *parser) call() Expr {
+	p.skipSemantics()
 	if p.peek(3).is("(") {
 		_ = p.take("pg_catalog", ".") || p.take("information_schema", ".")
 		p.skipPublic()
@@ -59,6 +60,9 @@ func (p *parser) arguments(c *Call) {
 	switch t := p.next(); {
 	case p.take("*"):
 		c.Args = []Expr{&Star{Pos: t.Pos}}
+	case p.matchClause != "" && p.peek(1).is(".") && p.peek(2).is("*"):
+		c.Args = []Expr{&Star{Pos: t.Pos, Of: p.label("a variable of the pattern")}}
+		p.expect(".", "*")
 	case c.Name == "extract" && p.peek(1).is("from"):
 		p.at += 2
 		c.Args = []Expr{&Literal{t.Pos, String, t.text}, p.expr()}

@@ -48,7 +48,7 @@ func TestNoTableExpressionOfAnotherDialectIsAccepted(t *testing.T) {
 		"a TABLESAMPLE SYSTEM (10)":                         "TABLESAMPLE is not",
 		"a AS t TABLESAMPLE BERNOULLI (10)":                 "TABLESAMPLE is not",
 		"a MINUS SELECT 1":                                  "MINUS is not",
-		"a MATCH_RECOGNIZE (PATTERN (x))":                   "MATCH_RECOGNIZE is not",
+		"(a JOIN b ON c) MATCH_RECOGNIZE (PATTERN (x))":     "MATCH_RECOGNIZE here is not",
 		"a MINUS (SELECT y FROM b)":                         "syntax error",
 		"a PIVOT (sum(x) FOR k IN (1))":                     "syntax error",
 		"a UNPIVOT (x FOR k IN (y))":                        "syntax error",

@@ -82,6 +82,16 @@ func (p *parser) from() *From {
 	default:
 		p.relation(f)
 	}
+	p.afterRelation(f)
+	if p.sees("match_recognize", "(") && f.Call == nil && f.AsOf == nil && !f.Lateral {
+		f = p.matchRecognize(f)
+		p.afterRelation(f)
+	}
+	return f
+}
+
+// afterRelation reads a relation's alias, and what may stand around that.
+func (p *parser) afterRelation(f *From) {
 	p.asOf(f)
 	p.refuseForeign(true)
 	if !p.seesAsOfJoin() || p.qualifies("asof") {
@@ -91,7 +101,6 @@ func (p *parser) from() *From {
 		p.columnsOf(f)
 	}
 	p.asOf(f)
-	return f
 }
 
 // asOf reads FOR SYSTEM_TIME. Flink has it before the alias, and others after it.

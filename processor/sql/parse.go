@@ -98,6 +98,7 @@ type parser struct {
 	overs                      []*Over // whose SELECTs have not ended
 	reading                    bool    // the statement is a read, which has syntax that jobs lack
 	intervals                  map[int]string
+	matchClause                string  // measures or define while that is read; else ""
 	script                     *Script // nil in Watershed's own SQL
 
 	session string // the text, if it is a session's

@@ -199,6 +199,8 @@ func (p printer) from(f *From) string {
 		return p.join(f.Join)
 	case f.Call != nil:
 		s = when(f.Call.Name != "unnest", "LATERAL ") + p.expr(f.Call) + when(f.Ordinality, " WITH ORDINALITY")
+	case f.Query != nil && f.Query.Match != nil:
+		s = p.match(f.Query.From, f.Query.Match)
 	case f.Query != nil:
 		s = when(f.Lateral, "LATERAL ") + p.subquery(f.Query)
 	default:

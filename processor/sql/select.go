@@ -152,7 +152,7 @@ func (p *parser) alias() Name {
 		return p.label("a name after AS")
 	case !p.next().isName() || p.seesWindows() || p.seesQualify() || p.seesAny("collate", "similar", "escape", "emit", "match_recognize", "isnull", "notnull") || p.sees("using", "("):
 		return Name{}
-	case p.peek(1).isName() && !p.peek(1).is("using") && !p.peek(1).is("window") && !p.peek(1).is("qualify") && !p.seesForeignAt(1): // two names in a row: the first is rather a misspelt keyword
+	case p.peek(1).isName() && !p.peek(1).is("using") && !p.peek(1).is("window") && !p.peek(1).is("qualify") && !p.peek(1).is("match_recognize") && !p.seesForeignAt(1): // two names in a row: the first is rather a misspelt keyword
 		p.unexpected("a comma, AS or the next clause")
 	}
 	return p.name("a name")

@@ -37,7 +37,8 @@ type Select struct {
 	Sets       [][]int  // those of ROLLUP, CUBE and GROUPING SETS, as indexes of GroupBy; nil for one set of all
 	Values     [][]Expr // in place of all from Distinct to GroupBy
 
-	Qualify Expr // nil without
+	Qualify Expr   // nil without
+	Match   *Match // nil without; the query then has nothing else but its From
 }
 
 // Compound is UNION, INTERSECT or EXCEPT.

@@ -67,7 +67,7 @@ func (u *Uses) query(q *Select, with []string) {
 	}
 	u.from(q.From, with)
 	items := lists.Map(q.Items, func(item Item) Expr { return item.Expr })
-	for _, e := range slices.Concat(items, []Expr{q.Where, q.Having, q.Qualify}, q.GroupBy, q.DistinctOn, sortedBy(q.OrderBy), slices.Concat(q.Values...)) {
+	for _, e := range slices.Concat(items, []Expr{q.Where, q.Having, q.Qualify}, q.GroupBy, q.DistinctOn, sortedBy(q.OrderBy), slices.Concat(q.Values...), q.Match.Exprs()) {
 		u.expr(e, with)
 	}
 }

@@ -33,7 +33,7 @@ func (l lack) what(t token) string { return cmp.Or(l.name, strings.ToUpper(t.tex
 var lacking = []lack{
 	{[]string{"into"}, "SELECT INTO", "CREATE MATERIALIZED VIEW name AS SELECT ..., in a job's file"},
 	{[]string{"collate"}, "", "no collation: texts compare by their bytes"},
-	{[]string{"match_recognize"}, "", "a fold, in a job's YAML file"},
+	{[]string{"match_recognize"}, "MATCH_RECOGNIZE here", "it after the name of a source or a view, or after a subquery"},
 	{[]string{"emit"}, "", "EMIT ON WINDOW CLOSE at the end of a materialized view; or the option early of a sink"},
 	{[]string{"=="}, "the operator ==", "="},
 	{[]string{"&"}, "the operator &", "AND"},

@@ -82,7 +82,7 @@ func (s *script) choose() error {
 		return err
 	}
 	s.chooseTiming()
-	for _, changesNeeds := range []func() bool{s.chooseDeduplications, s.chooseVersions} {
+	for _, changesNeeds := range []func() bool{s.chooseLookbacks, s.chooseDeduplications, s.chooseVersions} {
 		if changesNeeds() {
 			s.chooseTiming()
 		}

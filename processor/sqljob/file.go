@@ -214,7 +214,7 @@ func (r result) translate() (*File, *script, error) {
 	source.Parts, source.Dialect = s.imported.parts, r.dialect
 	source.Sources = sourceNames(s.stages)
 	f := &File{Name: r.file, Job: r.jobName(), Pipe: source.Pipe, keyJobs: s.keyJobs, OnlyOrder: t.OnlyOrder}
-	f.report = slices.Concat(t.Report, s.fallbackNotes(dialect.IsScript(r.text)), s.sortNotes(), root.notes(), s.orderNotes, s.ttlNotes)
+	f.report = slices.Concat(t.Report, s.fallbackNotes(dialect.IsScript(r.text)), s.sortNotes(), s.patternNotes(), root.notes(), s.orderNotes, s.ttlNotes)
 	if s.defaults != nil && s.defaults.joinTTL {
 		f.report = append(f.report, s.stateTTLNote())
 	}

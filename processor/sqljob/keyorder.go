@@ -187,8 +187,11 @@ func (s *stage) hasFixed(c *column, known map[*column]bool) bool {
 	return !s.in.before.ranking.gives(c) && s.in.before.isFixed(c.of, known)
 }
 
-// gives reports whether a column is the result of one of the functions. q may be nil.
+// gives reports whether a column is the result of one of the functions, or of a match's last row, which a correction may change too. q may be nil.
 func (q *sequence) gives(c *column) bool {
+	if q != nil && q.match != nil {
+		return sql.IndexOf(q.partition, c.at(q)) < 0
+	}
 	return q != nil && slices.ContainsFunc(q.functions, func(f *windowFunction) bool { return f.result == c })
 }
 

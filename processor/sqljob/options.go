@@ -86,6 +86,8 @@ func (s *script) stagesFor(o sql.Option, v *sql.CreateView) []*stage {
 	case o.Path[0] == "join":
 		intervals := slices.ContainsFunc(kept, func(s *stage) bool { return s.join != nil && s.join.interval })
 		return lists.Filter(kept, func(s *stage) bool { return s.join != nil && s.join.interval == intervals })
+	case path == lookbackOption:
+		return lists.Filter(kept, func(s *stage) bool { return s.over != nil && s.over.match != nil })
 	case o.Path[0] == "over":
 		return lists.Filter(kept, func(s *stage) bool { return s.over != nil && s.over.forgets() })
 	case path == "window.zone":

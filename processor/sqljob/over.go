@@ -22,6 +22,10 @@ type sequence struct {
 	functions []*windowFunction
 	results   []sql.Item // one for each function of its node
 	keepsTime bool       // as in logical.Timing
+
+	match     *logical.Match // nil, unless the rows are its matches, and the functions its values
+	define    []sql.Expr     // as in that
+	hasOption bool           // its view sets the lookbackOption
 }
 
 // windowFunction is a call with OVER, as an aggregate of a frame.
@@ -47,14 +51,13 @@ func (p *planner) over(n *logical.Over) (*operand, error) {
 func (o *operand) sequenceOf(n *logical.Over) *sequence {
 	q := &sequence{Pos: n.Pos, partition: o.exprs(n.Partition), order: o.order(n.Order), sorted: o.Sorts(n), keepsTime: o.KeepsEventTime}
 	for _, f := range n.Functions {
-		aggregate, stem := *f.Aggregate, plainName(f.Called)
-		aggregate.Args, aggregate.Filter, aggregate.OrderBy = o.exprs(aggregate.Args), o.expr(aggregate.Filter), o.order(aggregate.OrderBy)
+		aggregate, stem := o.aggregateOf(f.Aggregate), plainName(f.Called)
 		same, ok := lists.Find(q.functions, func(other *windowFunction) bool {
-			return f.Frame == other.Frame && f.KeepsNull == other.keepsNull && sql.Equal(&aggregate, other.aggregate)
+			return f.Frame == other.Frame && f.KeepsNull == other.keepsNull && sql.Equal(aggregate, other.aggregate)
 		})
 		if !ok {
 			result := &column{name: stem, notNull: aggregate.Name == "count"}
-			same = &windowFunction{Frame: f.Frame, aggregate: &aggregate, keepsNull: f.KeepsNull, stem: stem, result: result}
+			same = &windowFunction{Frame: f.Frame, aggregate: aggregate, keepsNull: f.KeepsNull, stem: stem, result: result}
 			q.functions = append(q.functions, same)
 		}
 		q.results = append(q.results, sql.Item{Expr: same.result.at(f.Aggregate), As: f.Name})
@@ -62,8 +65,15 @@ func (o *operand) sequenceOf(n *logical.Over) *sequence {
 	return q
 }
 
+// aggregateOf returns the call of an aggregate with its operands over the open stage.
+func (o *operand) aggregateOf(c *sql.Call) *sql.Call {
+	own := *c
+	own.Args, own.Filter, own.OrderBy = o.exprs(c.Args), o.expr(c.Filter), o.order(c.OrderBy)
+	return &own
+}
+
 // slide gives the sequence of a node a stage, which reads the operand's rows.
-func (o *operand) slide(q *sequence, n *logical.Over) (*operand, error) {
+func (o *operand) slide(q *sequence, n logical.Node) (*operand, error) {
 	s, err := o.rows.plainRows(q, q.parts())
 	if err == nil {
 		s, err = s.ordering(q)
@@ -86,7 +96,7 @@ func (q *sequence) parts() []*sql.Expr {
 	if q == nil {
 		return nil
 	}
-	parts := pointers(q.partition)
+	parts := append(pointers(q.partition), pointers(q.define)...)
 	for i := range q.order {
 		parts = append(parts, &q.order[i].Expr)
 	}
@@ -99,8 +109,11 @@ func (q *sequence) parts() []*sql.Expr {
 	return parts
 }
 
-// forgets reports whether all frames reach back by a time. The rows are then in slices of time, and else global.
+// forgets reports whether all frames, or the pattern, reach back by a time. The rows are then in slices of time, and else global.
 func (q *sequence) forgets() bool {
+	if q.match != nil {
+		return q.match.Lookback > 0
+	}
 	return !q.sorted && lists.All(q.functions, func(f *windowFunction) bool { return f.Range && !f.Unbounded })
 }
 
@@ -177,6 +190,11 @@ func (s *stage) writeOver(items []sql.Item) error {
 	if err := s.writeOrder(q, over); err != nil {
 		return err
 	}
+	if q.match != nil {
+		if err := s.writePattern(over); err != nil {
+			return err
+		}
+	}
 	s.node.add(over)
 	names, rest := s.takeKey(items, q.partition, func(i int, e sql.Expr) bool { return sql.Equal(e, q.partition[i]) })
 	if err := s.in.addKey(names, q.partition); err != nil {
@@ -246,6 +264,9 @@ func (f *windowFunction) translate(s *stage, name string) (*node, error) {
 	n := mapping(at, name, formula(at, "of", a.Call()))
 	if !a.Where.IsZero() {
 		n.add(formula(at.Filter, "where", a.Where))
+	}
+	if s.over.match != nil {
+		return n, nil
 	}
 	member, from, to := "rows", strconv.FormatInt(f.From, 10), strconv.FormatInt(f.To, 10)
 	switch {

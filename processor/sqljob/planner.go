@@ -64,6 +64,8 @@ func (p *planner) plan(n logical.Node) (o *operand, err error) {
 		o, err = p.join(n)
 	case *logical.Over:
 		o, err = p.over(n)
+	case *logical.Match:
+		o, err = p.match(n)
 	case *logical.TopN:
 		o, err = p.topN(n)
 	case *logical.Union:

@@ -233,6 +233,8 @@ func (s *stage) kind() string {
 		return "joined"
 	case s.union != nil:
 		return "united"
+	case s.over != nil && s.over.match != nil:
+		return "matched"
 	case s.over != nil:
 		return "framed"
 	case s.ranking != nil:

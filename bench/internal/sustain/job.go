@@ -77,6 +77,18 @@ FROM purchases`,
 		value: func(e event) int { return e.sumSince(e.firstOfHour()) },
 	},
 	{
+		// Every eighth round ends a run, and each event of the run begins a match. So n is a match's first event.
+		Name: "pattern", Title: "`MATCH_RECOGNIZE`", keys: 200, rounds: 8, waits: 8,
+		tables: []table{purchases}, columns: "card BIGINT",
+		query: `SELECT card, n, v FROM purchases MATCH_RECOGNIZE (
+  PARTITION BY card ORDER BY ts
+  MEASURES FIRST(n) AS n, SUM(amount) AS v
+  AFTER MATCH SKIP TO NEXT ROW
+  PATTERN (A* B) WITHIN INTERVAL '1' MINUTE
+  DEFINE A AS MOD(A.amount, 8) < 7, B AS MOD(B.amount, 8) = 7)`,
+		value: func(e event) int { return event{round: e.round | 7}.sumSince(e.round) },
+	},
+	{
 		Name: "distinct", Title: "exact distinct", Fills: true, keys: 500, rounds: 1000, newEvery: 50, miniBatches: true,
 		tables: []table{visits}, columns: "page BIGINT", key: "page",
 		query: `SELECT page, MAX(n), COUNT(DISTINCT visitor) FROM visits GROUP BY page`,

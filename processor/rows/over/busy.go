@@ -14,6 +14,12 @@ func (c *timeChanges) firstChange(slots []crdt.Slot) int64 {
 	if past == nil || w.cache == nil || w.cache.countSince(w.in.Key, named) < cachedRows {
 		return named
 	}
+	return w.firstNew(past, slots)
+}
+
+// firstNew returns a time before which some changed slots, in order, have only the records of a prefix.
+func (w *overInput) firstNew(past *rows.Prefix, slots []crdt.Slot) int64 {
+	_, named := rows.HeadOf(slots[0])
 	first := record.BundleTime(named) + record.BundleTimes - 1
 	for _, slot := range slots {
 		if _, time := rows.HeadOf(slot); time >= first {

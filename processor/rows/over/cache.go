@@ -20,6 +20,7 @@ const maxFrameChanges, frameChangeBytes = 1 << 18, 32
 //
 // All entries hold for one view. Commands note the keys and times that they change. When the reader moves to a later view, each of
 // these keys is to be rewound to its earliest change. A sorted plan.Over has blocks in place of frames, and loses only those that change.
+// A plan.Pattern has saved walks, and loses those that have passed a change.
 type FrameCache struct {
 	keys    plan.Keys
 	bundles bool
@@ -38,6 +39,7 @@ type cachedFrames struct {
 	key    string
 	frames *keyFrames // nil while a walk has them
 	blocks blocks
+	walks  []savedWalk // of a pattern
 }
 
 type frameChange struct {
@@ -102,6 +104,7 @@ func (c *FrameCache) moveTo(view uint64) bool {
 			e.frames.until = min(e.frames.until, c.changes[0].time)
 		} else if e != nil {
 			e.blocks.invalidate(c.changes[0].time)
+			e.walks = savedBefore(e.walks, c.changes[0].time)
 		}
 	}
 	c.changes = append([]frameChange(nil), c.changes...) // frees those that are done

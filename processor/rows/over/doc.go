@@ -8,11 +8,13 @@
 // Peers are records that the order ranks equally. A frame that is ByTime is SQL's RANGE: its bounds are distances in the order's value,
 // which need not be a time, and not numbers of rows.
 //
-// There is a walk for each kind of order. Its file opens with its input, state, invariant, an example, and the path of a change.
+// There is a walk for each kind of order, and one for patterns. Its file opens with its input, state, invariant, an example, and the path of a change.
 //
 //	walk          order         begins in    compares states in    continues in
 //	timeWalk      event time    time.go      timechanges.go        resume.go, frames.go, leads.go, busy.go
 //	sortedWalk    any other     sorted.go    sortedchanges.go      queue.go, blocks.go
+//	patternWalk   event time    pattern.go   patternchanges.go     patterncache.go
 //
-// Both read records through input.go. A [FrameCache] (cache.go) keeps their work from one reader to the next.
+// The last one has no frames: it gives a row for each match of a pattern. All read records through input.go, and those by event time
+// through timequeue.go. A [FrameCache] (cache.go) keeps their work from one reader to the next.
 package over

@@ -17,7 +17,7 @@ var errLongFrame error = &rows.LimitError{
 	Reason: "the OVER window's frame exceeds 32 MiB: shorten it, or pre-aggregate short windows in an earlier stage",
 }
 
-// overInput is what both walks work with, whether they go by time or by position: the records of the present key, and the row being made.
+// overInput is what all walks work with: the records of the present key, and the row being made.
 type overInput struct {
 	*plan.Over
 	plan.Extent
@@ -40,7 +40,11 @@ func newOverInput(stage *plan.Stage, store rows.Store, seam *plan.Seam) *overInp
 	// OVER is planned as a plan.Join of one input, whose Kind is Interval if it is in slices. So it takes a seam as such a join does,
 	// although only outer joins cause one.
 	if stage.Join().Kind == plan.Interval {
-		w.in.ReadSlices([]int64{0}, seam) // a row is in the slice of its record
+		ages := []int64{over.Wait()} // a row is in the slice of its record, or at most so much later
+		for age := int64(0); age < over.Wait(); age += stage.Window.Every {
+			ages = append(ages, age)
+		}
+		w.in.ReadSlices(ages, seam)
 	}
 	w.out = rows.NewOutput(&w.in, len(over.Frames)+len(stage.Selection().Kept[0]))
 	if over.Sorted() {
@@ -68,6 +72,7 @@ type neighbour struct {
 	rows.Kept
 	micros  int64
 	order   crdt.Value
+	fields  []crdt.Value // what the expressions are over; they begin with args
 	args    []crdt.Value // by frame
 	failure error        // of the first of these that has none
 }
@@ -82,12 +87,11 @@ func (w *overInput) allocate(n int) []crdt.Value {
 	return values
 }
 
-// take copies a record out of its page, and evaluates what the frames take of it. What fails is null. It also returns what
-// the expressions are over.
-func (w *overInput) take(k *rows.Kept) (neighbour, []crdt.Value) {
+// take copies a record out of its page, and evaluates what the frames take of it. What fails is null.
+func (w *overInput) take(k *rows.Kept) neighbour {
 	frames := len(w.Frames)
 	all := w.allocate(len(w.out.Fields))
-	n := neighbour{Kept: *k, micros: 1000 * k.Time, args: all[:frames]}
+	n := neighbour{Kept: *k, micros: 1000 * k.Time, fields: all, args: all[:frames]}
 	n.Name = w.out.Keep(k.Name)
 	n.Values = all[frames:]
 	for i, v := range k.Values {
@@ -97,10 +101,10 @@ func (w *overInput) take(k *rows.Kept) (neighbour, []crdt.Value) {
 		n.micros += (micros.Int()%1000 + 1000) % 1000
 	}
 	n.order = n.eval(w.Order, all)
-	for i := range w.Frames {
+	for i := 0; i < frames && w.Pattern == nil; i++ { // a pattern evaluates only what its matches have
 		n.args[i] = n.argument(&w.Frames[i], all)
 	}
-	return n, all
+	return n
 }
 
 // eval returns the value of an expression, which may be nil.
@@ -149,6 +153,11 @@ func (w *overInput) tooLong(i int) error {
 func (w *overInput) loadResult(i int, f interface{ Result() (crdt.Value, bool) }) error {
 	v, cut := f.Result()
 	w.out.Fields[i] = v
+	return limitOf(&w.Frames[i], v, cut)
+}
+
+// limitOf returns the error for a frame's result if a limit has cut it, and else nil.
+func limitOf(f *plan.Frame, v crdt.Value, cut bool) error {
 	if !cut {
 		return nil
 	}
@@ -156,7 +165,7 @@ func (w *overInput) loadResult(i int, f interface{ Result() (crdt.Value, bool) }
 	if v.IsNull() {
 		limit = rows.TopKCut
 	}
-	return fmt.Errorf("over.values.%s: %w", w.Frames[i].Name, &rows.LimitError{Limit: limit, Reason: limit.String()})
+	return fmt.Errorf("over.values.%s: %w", f.Name, &rows.LimitError{Limit: limit, Reason: limit.String()})
 }
 
 // hasRows reports whether the present key has a record in the present window, from a time on.

@@ -82,10 +82,10 @@ func (q *sortedQueue) more() bool {
 func (q *sortedQueue) readPosition() {
 	had, size := len(q.held), 0
 	for position := q.unread[0].Time; q.more() && q.unread[0].Time == position; q.unread = q.unread[1:] {
-		n, fields := q.take(&q.unread[0])
+		n := q.take(&q.unread[0])
 		keys := q.allocate(len(q.OrderBy))
 		for i := range keys {
-			if v, err := q.OrderBy[i].By.Eval(fields); err != nil {
+			if v, err := q.OrderBy[i].By.Eval(n.fields); err != nil {
 				n.failure = cmp.Or(n.failure, err)
 			} else {
 				keys[i] = v

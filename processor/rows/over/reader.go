@@ -12,8 +12,10 @@ import (
 // It implements rows.Reader. It is not safe for concurrent use, and useless after an error.
 type Reader struct {
 	*overInput
-	byTime     *timeWalk   // nil if the plan.Over is sorted
-	byPosition *sortedWalk // nil unless it is
+	// One of these walks is set.
+	byTime     *timeWalk
+	byPosition *sortedWalk
+	byPattern  *patternWalk
 
 	stage     *plan.Stage
 	store     rows.Store
@@ -27,9 +29,12 @@ type Reader struct {
 // NewReader returns a reader of a stage's slots. seam is nil, unless the reader is for the windows after one; see rows.SplitAtSeams.
 func NewReader(stage *plan.Stage, store rows.Store, seam *plan.Seam) *Reader {
 	r := &Reader{overInput: newOverInput(stage, store, seam), stage: stage, store: store, afterSeam: seam != nil}
-	if r.Sorted() {
+	switch {
+	case r.Sorted():
 		r.byPosition = newSortedWalk(r.overInput)
-	} else {
+	case r.Pattern != nil:
+		r.byPattern = newPatternWalk(r.overInput)
+	default:
 		r.byTime = newTimeWalk(r.overInput)
 	}
 	return r
@@ -74,9 +79,12 @@ func (r *Reader) RowsOf(keys [][]byte, span rows.Span, emit func(*rows.Row) erro
 // walkKey makes the rows of the present key in the present window.
 func (r *Reader) walkKey() {
 	r.out.BeginKey()
-	if r.Sorted() {
+	switch {
+	case r.Sorted():
 		r.byPosition.all()
-	} else {
+	case r.Pattern != nil:
+		r.byPattern.all()
+	default:
 		r.byTime.all()
 	}
 }
@@ -84,12 +92,8 @@ func (r *Reader) walkKey() {
 // Changes implements rows.Reader. A second reader has the earlier state, and withdraws the rows that this one adds anew.
 func (r *Reader) Changes(past rows.Past, marks []rows.ChangeMark, span rows.Span, to rows.Changes) error {
 	old := r.readerOf(past)
-	old.out.Emit = to.Withdraw
-	r.in.Span, r.out.Emit = span, to.Add
-	byTime := timeChanges{before: old.byTime, after: r.byTime, to: to}
-	if r.stage.OnlyGrows(0) {
-		byTime.prefix = past.Prefix
-	}
+	r.in.Span = span
+	compare := r.comparing(old, past, to)
 	for i := range marks {
 		m := &marks[i]
 		for end := int64(crdt.MinTime); old.in.Err == nil && r.in.NextMarked(m, end); end = r.in.End {
@@ -98,15 +102,30 @@ func (r *Reader) Changes(past rows.Past, marks []rows.ChangeMark, span rows.Span
 				reader.in.SetKey(m.Key)
 				reader.out.BeginKey()
 			}
-			if r.Sorted() {
-				byPosition := sortedChanges{before: old.byPosition, after: r.byPosition, to: to}
-				byPosition.compare(m)
-			} else {
-				byTime.compare(m)
-			}
+			compare(m)
 		}
 	}
 	return cmp.Or(old.in.Err, r.in.Err)
+}
+
+// comparing returns what compares the rows of the present key and window with those of the reader of an earlier state.
+func (r *Reader) comparing(old *Reader, past rows.Past, to rows.Changes) func(*rows.ChangeMark) {
+	old.out.Emit, r.out.Emit = to.Withdraw, to.Add
+	var prefix *rows.Prefix
+	if r.stage.OnlyGrows(0) {
+		prefix = past.Prefix
+	}
+	switch {
+	case r.Sorted():
+		return func(m *rows.ChangeMark) {
+			byPosition := sortedChanges{before: old.byPosition, after: r.byPosition, to: to}
+			byPosition.compare(m)
+		}
+	case r.Pattern != nil:
+		return newPatternChanges(old.byPattern, r.byPattern, prefix, to).compare
+	}
+	byTime := &timeChanges{before: old.byTime, after: r.byTime, to: to, prefix: prefix}
+	return byTime.compare
 }
 
 // readerOf returns the reader of an earlier state. If the input only grows, that is a prefix of the present one.

@@ -1,14 +1,12 @@
 package over
 
 import (
-	"bytes"
 	"cmp"
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/frame"
 	"github.com/watershed-db/watershed/processor/plan"
-	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
@@ -47,33 +45,22 @@ import (
 
 // timeWalk takes the records of the present key in their order, and slides the frames of a plan.Over along them.
 type timeWalk struct {
-	*overInput
+	timeQueue
 	running bool   // some frame is unbounded
 	leads   []lead // nil unless recent rows are cached
 
 	*keyFrames // may be nil between walks
 
-	records rows.Scan
-	ended   bool        // records has given all
-	read    []neighbour // from the present record on
-	sorted  int         // how many of them are in their final order
-	pushed  []int64     // by frame: the number of the next record that it takes
-	long    int         // the first frame that is too long for the present record, or -1
+	pushed []int64 // by frame: the number of the next record that it takes
+	long   int     // the first frame that is too long for the present record, or -1
 
 	// Only Changes needs these.
 	computed bool // by computeAhead: the args of the records are their results
 	behind   int  // if positive, the row being made is that of the recent record so far before the present one
 }
 
-func compareNeighbours(a, b *neighbour) int {
-	if a.micros != b.micros {
-		return cmp.Compare(a.micros, b.micros)
-	}
-	return cmp.Or(crdt.Compare(a.order, b.order), cmp.Compare(a.Stamp.Offset, b.Stamp.Offset), bytes.Compare(a.Name, b.Name))
-}
-
 func newTimeWalk(in *overInput) *timeWalk {
-	return &timeWalk{overInput: in, running: in.Running(), leads: leadsOf(in.Over), pushed: make([]int64, len(in.Frames))}
+	return &timeWalk{timeQueue: timeQueue{overInput: in}, running: in.Running(), leads: leadsOf(in.Over), pushed: make([]int64, len(in.Frames))}
 }
 
 // all makes the rows of the present key and window.
@@ -90,10 +77,7 @@ func (w *timeWalk) all() {
 
 // readFrom starts a walk at a time. The frames have no later record.
 func (w *timeWalk) readFrom(time int64) {
-	w.records = w.in.Scan(0, time, min(w.in.End, rows.Far)-1)
-	w.ended = false
-	w.read = w.read[:0]
-	w.sorted = 0
+	w.open(time)
 	w.computed = false
 	w.pushAgain()
 }
@@ -132,8 +116,7 @@ func (w *timeWalk) next() *neighbour {
 // advance leaves the present record behind.
 func (w *timeWalk) advance() {
 	w.leave(w.read[0].Time)
-	w.read = w.read[1:]
-	w.sorted--
+	w.pop()
 }
 
 // slide brings all frames to the present record, and returns that.
@@ -175,28 +158,8 @@ func (w *timeWalk) value(row int64, of int) frame.Value {
 	return frame.Value{Value: n.args[of], Micros: n.micros, Row: row}
 }
 
-// has reads up to the record of a number, and reports whether there is one. Bundles mix the records of their times, so these are in
-// order only once a later bundle has begun.
-func (w *timeWalk) has(row int64) bool {
-	for int(row-w.row) >= w.sorted && !w.ended {
-		run := w.records.Next()
-		w.ended = len(run) == 0
-		whole := w.sorted
-		for i := range run {
-			if last := len(w.read) - 1; last >= 0 && record.BundleTime(run[i].Time) > w.read[last].Time {
-				whole = len(w.read)
-			}
-			n, _ := w.take(&run[i])
-			w.read = append(w.read, n)
-		}
-		if w.ended {
-			whole = len(w.read)
-		}
-		slices.SortFunc(w.read[w.sorted:whole], func(a, b neighbour) int { return compareNeighbours(&a, &b) })
-		w.sorted = whole
-	}
-	return int(row-w.row) < w.sorted && w.in.Err == nil
-}
+// has reads up to the record of a number, and reports whether there is one.
+func (w *timeWalk) has(row int64) bool { return w.hasAhead(int(row - w.row)) }
 
 // load puts the frames' results and the present record into the Output's Fields. It returns why the record has no row, or nil.
 func (w *timeWalk) load(n *neighbour) error {

@@ -31,10 +31,7 @@ func (c *timeChanges) compare(m *rows.ChangeMark) {
 		c.compareFrom(from, -rows.Far)
 		return
 	}
-	c.changed = lists.Map(m.Slots, func(slot crdt.Slot) int64 {
-		_, time := rows.HeadOf(slot)
-		return record.BundleTime(time)
-	})
+	c.changed = bundleTimes(m.Slots)
 	first := c.firstChange(m.Slots)
 	if w.Ahead == 0 || c.compareRecent(first) {
 		from = max(from, first)
@@ -46,6 +43,14 @@ func (c *timeChanges) compare(m *rows.ChangeMark) {
 		}
 		from = c.compareFrom(from, min(first, from))
 	}
+}
+
+// bundleTimes returns the first time of the bundle that each slot is, or could be in.
+func bundleTimes(slots []crdt.Slot) []int64 {
+	return lists.Map(slots, func(slot crdt.Slot) int64 {
+		_, time := rows.HeadOf(slot)
+		return record.BundleTime(time)
+	})
 }
 
 // compareFrom starts both walks for the rows from a time on, and returns what walk does. The states have the same records before

@@ -17,6 +17,8 @@ func (b *binder) query(q *sql.Select, env environment, l *link) logical.Node {
 	}
 	env = b.with(q.With, env)
 	switch sorted := isSorted(q); {
+	case q.Match != nil:
+		return b.matches(q.From, q.Match, env)
 	case q.Compound != nil && !sorted:
 		return b.compound(q.Compound, env)
 	case q.Values != nil && !sorted && b.inQuery():

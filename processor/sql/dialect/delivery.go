@@ -29,7 +29,7 @@ func (f *firing) noteClauses(q *sql.Select, isSubquery bool) {
 		f.mayUpdate = true
 	}
 	f.mayUpdate = f.mayUpdate || q.Qualify != nil || q.SelectsOver()
-	f.stateful = f.stateful || rewrite.HasTotals(q)
+	f.stateful = f.stateful || rewrite.HasTotals(q) || q.Match != nil
 }
 
 // noteJoin is noteClauses for a join.

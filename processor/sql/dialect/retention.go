@@ -38,5 +38,5 @@ func relatesRows(q *sql.Select) bool {
 		}
 	}
 	picks := q.Distinct || q.DistinctOn != nil || q.Qualify != nil || q.Limited()
-	return picks || q.Sets != nil || q.Having != nil || q.SelectsOver()
+	return picks || q.Sets != nil || q.Having != nil || q.SelectsOver() || q.Match != nil
 }

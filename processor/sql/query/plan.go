@@ -16,6 +16,8 @@ func (p *planner) table(n logical.Node, around surroundings) (*table, error) {
 		return p.level(around).selection(n, nil)
 	case *logical.Sort:
 		return p.level(around).selection(n.Input, n)
+	case *logical.Match:
+		return p.level(around).matches(n)
 	case *logical.Union:
 		return p.compound(n, around)
 	case *logical.Values:

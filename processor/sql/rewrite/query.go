@@ -25,6 +25,9 @@ func (b *Binder) query(q *sql.Select, with *withQuery, outer *Scope) Rows {
 	for _, v := range q.With {
 		with = &withQuery{view: v, before: with}
 	}
+	if q.Match != nil {
+		return (&Scope{Binder: b, with: with}).matches(q)
+	}
 	if b.endsApart(q) {
 		return b.withEnding(q, with, outer)
 	}

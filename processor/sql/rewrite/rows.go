@@ -63,7 +63,7 @@ func (q Rows) Selecting(columns []*Column) Rows {
 
 // Plain returns the same rows as a query whose items can change without changing which rows there are.
 func (q Rows) Plain() Rows {
-	if q.Compound != nil || q.Distinct || q.OrderBy != nil {
+	if q.Compound != nil || q.Distinct || q.OrderBy != nil || q.Match != nil {
 		return q.Selecting(q.Columns)
 	}
 	return q

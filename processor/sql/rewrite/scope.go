@@ -78,6 +78,8 @@ type Scope struct {
 	Grouped   bool              // an expression is of many records
 	WindowsBy *Column           // the time of the windows that the query cuts; nil without
 
+	recognition *recognition // nil outside the measures and conditions of MATCH_RECOGNIZE
+
 	with       *withQuery
 	joins      bool         // so columns need the names of their relations
 	afterJoins sql.Expr     // the translated conditions with subqueries that have moved from ON to WHERE
@@ -256,6 +258,11 @@ func (sc *Scope) Translate(e, settled sql.Expr) transpile.Typed {
 
 // part translates a node whose meaning depends on names. It returns nothing for others.
 func (sc *Scope) part(e sql.Expr) (none transpile.Typed) {
+	if sc.recognition != nil {
+		if x := sc.ofMatch(e); x.Expr != nil {
+			return x
+		}
+	}
 	switch e := e.(type) {
 	case *sql.Column:
 		return sc.name(e)

@@ -35,6 +35,7 @@ func (s *Survey) inSubquery(q *sql.Select) bool {
 	}
 	parts := append([]sql.Expr{q.Where, q.Having}, q.GroupBy...)
 	parts = append(parts, lists.Map(q.Items, func(item sql.Item) sql.Expr { return item.Expr })...)
+	parts = append(parts, q.Match.Exprs()...)
 	parts = append(parts, lists.Map(q.OrderBy, func(o sql.Order) sql.Expr { return o.Expr })...)
 	inExpr := func(e sql.Expr) bool { return s.inExpr(e, q.From) }
 	return s.beginsWithList(q) || slices.ContainsFunc(q.With, s.inView) || s.inFrom(q.From) || slices.ContainsFunc(parts, inExpr)

@@ -27,6 +27,8 @@ const (
 	windowed = "SELECT window_start, window_end, k, "
 	within   = " AND b.ts BETWEEN a.ts - $size AND a.ts"
 	ahead    = " AND b.ts BETWEEN a.ts AND a.ts + $size"
+	matches  = "SELECT k, x FROM clicks MATCH_RECOGNIZE (PARTITION BY k ORDER BY ts MEASURES sum(a.v) + b.v AS x "
+	defined  = " DEFINE a AS v % 5 <> 0, b AS v % 5 = 0)"
 	ttl      = "WITH (ttl = '$ns')"
 )
 
@@ -105,6 +107,11 @@ var forms = []form{
 	{name: "sorted ranks", query: "SELECT v + rank() OVER w + dense_rank() OVER w AS x FROM orders WINDOW w AS (PARTITION BY k ORDER BY id)"},
 	{name: "sorted running total", query: "SELECT sum(v) OVER (PARTITION BY k ORDER BY id) AS x FROM clicks"},
 	{name: "over all before", scale: manyAppends, query: "SELECT sum(v) OVER (PARTITION BY k ORDER BY ts) AS x FROM clicks"},
+
+	{name: "pattern", scale: map[string]int{"appends/" + longerTime: 64}, query: matches + "PATTERN (a{2,} b) WITHIN $size" + defined},
+	{name: "pattern with a lookback", query: matches + "PATTERN (a{2,} b) WITHIN $size" + defined, options: "WITH (over.lookback = '1d')"},
+	{name: "pattern from every row", query: matches + "AFTER MATCH SKIP TO NEXT ROW PATTERN (a b) WITHIN $size" + defined},
+	{name: "pattern whose matches never part", scale: manyAppends, query: matches + "PATTERN (a{2} b))"},
 
 	{name: "join by id", query: "SELECT a.v + b.v AS x FROM clicks a JOIN visits b USING (id)"},
 	{name: "join with join.ttl", query: "SELECT a.v AS x, b.v FROM clicks a JOIN visits b USING (id)", options: "WITH (join.ttl = '$ns')", rejects: "later stage"},

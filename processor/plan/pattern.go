@@ -1,0 +1,42 @@
+package plan
+
+import (
+	"fmt"
+
+	"github.com/watershed-db/watershed/processor/expr"
+	"github.com/watershed-db/watershed/processor/pattern"
+)
+
+// Pattern makes an Over give a row for each match among the records of a key, as SQL's MATCH_RECOGNIZE does. The Over's Frames are the
+// Values of its Rules, and what is kept of a record is that of the match's last one.
+type Pattern struct {
+	pattern.Rules                 // without their functions
+	Define        []*expr.Program // the test of each of their Conditions, or nil
+	// Lookback is how far before its slice the search for a match may begin, in ms. It is 0 if that begins at the key's first record.
+	Lookback int64
+}
+
+// Wait returns how long after its time a row may come to exist, in ms. That is so for a match which a later record or its Span makes
+// certain. o may be nil.
+func (o *Over) Wait() int64 {
+	if o == nil || o.Pattern == nil || o.Pattern.HasFixedLength() {
+		return 0
+	}
+	return o.Pattern.Span()
+}
+
+// hasPattern reports whether the stage finds matches.
+func (s *Stage) hasPattern() bool { return s.Over() != nil && s.Over().Pattern != nil }
+
+func (p *Pattern) describe(d *description, frames []Frame) {
+	d.meaning("over.pattern", "%s %t", p.Pattern, p.Shortest)
+	d.meaning("over.within", "%d", p.Within)
+	d.meaning("over.skip", "%d %d", p.Skip.To, p.Skip.Variable)
+	d.meaning("over.lookback", "%d", p.Lookback)
+	for i, test := range p.Define {
+		d.meaning("over.define."+p.Variables[i], "%s", canon(test))
+	}
+	for i, v := range p.Values {
+		d.meaning(fmt.Sprintf("over.values.%s.variable", frames[i].Name), "%d %d %d", v.Variable, v.Offset, v.Back)
+	}
+}
