@@ -115,14 +115,19 @@ func (sc *Scope) followFlink(m *sql.Match) {
 		sc.Note(m.PatternAt, "this pattern, which Flink rejects, by what it means in the SQL standard")
 		return
 	}
-	own := &pattern.Node{Min: 1, Max: 1}
+	own, mayTie := &pattern.Node{Min: 1, Max: 1}, false
 	for _, n := range terms {
 		n = new(*n)
+		mayTie = mayTie || m.Shortest && n.Min != n.Max
 		if isGreedy(n) {
 			n.Greed = pattern.Possessive
+		} else if n.Min != n.Max { // among the shortest matches, Flink mostly takes the one whose earlier variables have more rows
+			n.Greed, m.Shortest = pattern.Greedy, true
 		}
-		m.Shortest = m.Shortest || n.Min != n.Max && n.Greed != pattern.Possessive
 		own.Parts = append(own.Parts, n)
+	}
+	if mayTie {
+		sc.Note(m.PatternAt, "Flink's undefined choice among matches of the same rows by the one whose earlier variables have the most")
 	}
 	if len(terms) > 1 {
 		m.Pattern = own
