@@ -17,7 +17,7 @@ const tapBytes = 8 << 20
 // ErrMissed says that a Tap can't tell what has changed: too much has, or cells were replaced. The Tap goes on from there.
 var ErrMissed = errors.New("a watch on a job's rows missed some changes, because too many rows changed at once or the shard's state was replaced. The rows must be read again")
 
-// Tap follows a select that is not stored, for watchers. It is to them what marks and views are to an outlet, in memory.
+// Tap follows a last stage that is not stored, for watchers. It is to them what marks and views are to an outlet, in memory.
 // One goroutine uses it, and must close it.
 type Tap struct {
 	m          *Machine
@@ -27,6 +27,7 @@ type Tap struct {
 	before *Snapshot // from before the first change since then; else nil
 	marks  outbox.MarkList
 	memory budget.Reservation // for both
+	all    bool               // any row of a virtual stage may have changed, whatever the marks say
 	missed bool
 }
 
@@ -64,7 +65,7 @@ func (t *Tap) miss() (err error) {
 	if t.before != nil {
 		err = t.before.Close()
 	}
-	t.before, t.marks, t.missed = nil, outbox.MarkList{}, true
+	t.before, t.marks, t.all, t.missed = nil, outbox.MarkList{}, false, true
 	t.memory.Release()
 	return err
 }
@@ -83,7 +84,7 @@ func (t *Tap) note(v *invalidation) (err error) {
 	switch {
 	case t.missed || g == nil:
 	case g.Plan.Last().Virtual != nil:
-		if !t.noteVirtual(g, v) {
+		if t.noteVirtual(g, v); t.marks.Size() > tapBytes {
 			return t.miss()
 		}
 	default:
@@ -96,7 +97,7 @@ func (t *Tap) note(v *invalidation) (err error) {
 			}
 		}
 	}
-	if t.before == nil && t.marks.Size() > 0 {
+	if t.before == nil && (t.all || t.marks.Size() > 0) {
 		t.before, err = t.m.snapshot()
 	}
 	if t.before != nil && !t.fits() {
@@ -118,24 +119,21 @@ func (t *Tap) fits() bool {
 	return len(pinned) == len(views) && t.memory.Resize(max(pinned[len(views)-1]+int64(t.marks.Size())-sliceStep, 0))
 }
 
-// noteVirtual marks what a command changes of a virtual last stage, and reports whether marks can tell that.
-func (t *Tap) noteVirtual(g *Generation, v *invalidation) bool {
+// noteVirtual marks what a command changes of a virtual last stage. No marks tell what an Install, a seal or a truncate does.
+func (t *Tap) noteVirtual(g *Generation, v *invalidation) {
 	last := g.Plan.Last()
 	for _, of := range last.MadeOf() {
 		id := stageID{g.ID, of.Number}
-		if v.of(id).rewound {
-			return false
-		}
+		t.all = t.all || v.of(id).rewound
 		for deltas := range v.changes(id) {
-			if hasSweep(deltas) {
-				return false
+			if t.all = t.all || hasSweep(deltas); t.all {
+				break
 			}
 			for mark := range marksOf(last, of, deltas) {
 				t.marks.AddKey(mark)
 			}
 		}
 	}
-	return t.marks.Size() <= tapBytes
 }
 
 // awaitsCut reports whether the job is consistent, and between two cuts. m.mu is held.
@@ -189,7 +187,7 @@ func (n *News) Changed(g *StageView, watermark int64, each func(*rows.Row) error
 	if t.before != nil {
 		past := Past{Snapshot: t.before, Stage: t.before.Generation(g.ID).Result(), Exact: true}
 		if g.Spec.Virtual != nil {
-			return n.tappedChanges(past, g, &t.marks, each)
+			return n.tappedChanges(past, g, each)
 		}
 		pages := n.pagesOf(g, t.shown, func(marks []rows.ChangeMark) error {
 			return n.Corrections(past, g, marks, func(row *rows.Row) error {

@@ -82,6 +82,16 @@ func marksOf(read, changed *plan.Stage, deltas []crdt.Delta) iter.Seq[[]byte] {
 // keyWalk calls each with some sorted keys or marks, which it must not keep. An error of each ends the walk, and is returned as it is.
 type keyWalk func(each func([]byte) error) error
 
+// yieldTo passes the keys to the yield function of an iterator. It fails with errEnough if that wants no more.
+func (w keyWalk) yieldTo(yield func([]byte) bool) error {
+	return w(func(key []byte) error {
+		if !yield(key) {
+			return errEnough
+		}
+		return nil
+	})
+}
+
 // walkOf returns the walk over the keys of the pages that read gives.
 func walkOf(g *StageView, read func(*outbox.Pages) error) keyWalk {
 	return func(each func([]byte) error) error {
@@ -107,14 +117,7 @@ func (s *Snapshot) storedMarks(g *OutletView, more keyWalk) keyWalk {
 			return pages.Read(s.view, g.ID, &g.Outbox, nil)
 		}
 		var failed error
-		err := pages.Read(s.view, g.ID, &g.Outbox, func(yield func([]byte) bool) {
-			failed = more(func(key []byte) error {
-				if !yield(key) {
-					return errEnough
-				}
-				return nil
-			})
-		})
+		err := pages.Read(s.view, g.ID, &g.Outbox, func(yield func([]byte) bool) { failed = more.yieldTo(yield) })
 		return cmp.Or(err, failed)
 	})
 }
@@ -165,11 +168,44 @@ func (s *Snapshot) answerMarks(g *OutletView, swept bool, each func([]rows.Chang
 	return pages.flush()
 }
 
-// tappedChanges is News.Changed for a virtual stage.
-func (s *Snapshot) tappedChanges(past Past, g *StageView, list *outbox.MarkList, each func(*rows.Row) error) error {
-	marks := walkOf(g, func(pages *outbox.Pages) error { return pages.ReadList(list) })
-	missed := func(func([]byte) error) error { return ErrMissed }
-	return s.expand(g, marks, missed, func(page []rows.ChangeMark) error { return s.Changes(past, g, page, rows.Corrections(each)) })
+// tappedChanges is Changed for a virtual stage. Where the marks or the index can't tell the rows, it compares all that either view has.
+func (n *News) tappedChanges(past Past, g *StageView, each func(*rows.Row) error) error {
+	marks := walkOf(g, func(pages *outbox.Pages) error {
+		if n.of.all {
+			return errUnindexed
+		}
+		return pages.ReadList(&n.of.marks)
+	})
+	former := func(each func([]byte) error) error { return past.allDrivingKeys(past.Stage, each) }
+	present := func(each func([]byte) error) error { return n.allDrivingKeys(g, each) }
+	return n.expand(g, marks, unionOf(former, present), func(page []rows.ChangeMark) error {
+		return n.Changes(past, g, page, rows.Corrections(each))
+	})
+}
+
+// unionOf returns the walk over the keys that either of two walks has.
+func unionOf(first, second keyWalk) keyWalk {
+	return func(each func([]byte) error) error {
+		var failed error
+		next, stop := iter.Pull(func(yield func([]byte) bool) { failed = second.yieldTo(yield) })
+		defer stop()
+		other, more := next()
+		err := first(func(key []byte) error {
+			for ; more && bytes.Compare(other, key) <= 0; other, more = next() {
+				if bytes.Equal(other, key) {
+					continue
+				}
+				if err := each(other); err != nil {
+					return err
+				}
+			}
+			return each(key)
+		})
+		for ; more && err == nil; other, more = next() {
+			err = each(other)
+		}
+		return cmp.Or(err, failed)
+	}
 }
 
 // allDrivingKeys calls each with the keys of all slots that a virtual stage's driver has.

@@ -303,6 +303,23 @@ func TestAPartnersChangeFindsARowThatTheIndexLacks(t *testing.T) {
 	}
 }
 
+func TestAWatcherOfALookupGetsWhatAnInstallChanges(t *testing.T) {
+	r := newLookupRegion(t, 1, fmt.Sprintf(keyedJoin, "inner"), usualLimits, false)
+	r.put(1, 1, 1, 0, 10)
+	r.put(1, 1, 2, 0, 20)
+	for k, partner := range []int{1, 1, 2} {
+		r.put(0, 1, k, partner, 1)
+	}
+	r.pass(time.Second)
+	w := r.watch(0)
+	r.put(0, 2, 0, 3, 1) // there is no such partner
+	r.put(1, 2, 2, 0, 21)
+	(&graphWorld{region: r}).install(0, r.worker.Flush(0))
+	if got := w.look(); len(got) != 2 || !strings.HasPrefix(got[0], "[0] ") || !strings.HasSuffix(got[0], " gone") || got[1] != "[2] [1,21]" {
+		t.Errorf("the watcher gets %q, want the retraction of row 0 and the new version of row 2", got)
+	}
+}
+
 func TestAnUpdateThatKeepsItsForeignKeyFeedsNothingAndAHotPartnerIsCopiedOnce(t *testing.T) {
 	const count = 300 // more than is fed inline
 	r := newLookupRegion(t, 2, fmt.Sprintf(keyedJoin, "inner"), usualLimits, false)
