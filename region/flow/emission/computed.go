@@ -65,28 +65,37 @@ func (w *writer) correctComputed(snap *shard.Snapshot, scanned int64) error {
 	})
 }
 
-// withExpected calls do with a view of the rows that the sink is to have. For a select that is not stored that is a batch's. A row of any
+// withExpected calls do with a view of the rows that the sink is to have. For rows that are not stored that is a batch's. A row of any
 // other moment could come and go between two batches, and nobody would retract it. For a consistent job it is a cut's.
-// do is not called while that view is lost.
+// do is not called while the view of a computed select is lost. A virtual stage without its view is sent like a stored one.
 func (r *runner) withExpected(do func(snap *shard.Snapshot, g *shard.OutletView) error) error {
 	return r.withSnapshot(func(snap *shard.Snapshot, g *shard.OutletView) error {
-		if g.Spec.Computed == nil {
-			_, err := withLastCut(snap, g.Generation, func(snap *shard.Snapshot) error { return r.withStored(snap, do) })
-			return err
+		if g.Spec.Computed != nil || g.Spec.Virtual != nil {
+			if found, err := withBatchView(snap, g, do); found || err != nil || g.Spec.Computed != nil {
+				return err
+			}
 		}
-		find := snap.Sent
-		if g.Outbox.Open != nil && !g.Outbox.Void {
-			find = snap.AtPlan
-		}
-		batch, err := find(g)
-		if err != nil {
-			return err
-		}
-		if batch.Exact {
-			err = do(batch.Snapshot, asOf(g, batch.Stage))
-		}
-		return errors.Join(err, batch.Close())
+		_, err := withLastCut(snap, g.Generation, func(snap *shard.Snapshot) error { return r.withStored(snap, do) })
+		return err
 	})
+}
+
+// withBatchView calls do with the view of an outlet's newest batch, unless that is lost.
+func withBatchView(snap *shard.Snapshot, g *shard.OutletView, do func(*shard.Snapshot, *shard.OutletView) error) (found bool, err error) {
+	find := snap.Sent
+	if g.Outbox.Open != nil && !g.Outbox.Void {
+		find = snap.AtPlan
+	}
+	batch, err := find(g)
+	if err != nil {
+		return false, err
+	}
+	// Only a computed select can find its earlier rows in the present state.
+	found = batch.Exact && (g.Spec.Computed != nil || batch.Index < snap.Index)
+	if found {
+		err = do(batch.Snapshot, asOf(g, batch.Stage))
+	}
+	return found, errors.Join(err, batch.Close())
 }
 
 // withStored is withExpected for a stage whose rows are stored.

@@ -124,8 +124,9 @@ func (h *successor) take(ctx context.Context) error {
 	return err
 }
 
-// sentUnnoticed reports whether this region, as a deposed owner, has sent more than a handover knows. Then the handover is refused, or
-// nobody would retract those of the rows that `having` hides by now: the repair after a flip may find that it can't read the sink.
+// sentUnnoticed reports whether this region went on sending rows after it had lost ownership, beyond the cursor in the handover.
+// Such a handover is refused. Some of those rows may fail `having` by now and need a retraction, and the repair after a flip
+// can't be relied on to send it, since the sink may be unreadable.
 func (h *successor) sentUnnoticed(a *shard.Handover) bool {
 	st := h.e.c.Replica.State()
 	g := h.in(st)
