@@ -140,7 +140,11 @@ type arena []byte
 // free returns an empty slice to append to, which then goes to keep.
 func (a *arena) free() []byte { return (*a)[len(*a):] }
 
+// keep returns a copy of some bytes. It is never nil, which would turn an empty text into a tombstone or a record without a key.
 func (a *arena) keep(b []byte) []byte {
+	if len(b) == 0 {
+		return []byte{}
+	}
 	start := len(*a)
 	*a = append(*a, b...) // they are there already, unless the arena is full
 	return slices.Clip((*a)[start:])

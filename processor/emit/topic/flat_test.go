@@ -83,6 +83,13 @@ func TestFlatRecordsHaveTheirColumnsAndNothingElse(t *testing.T) {
 	}
 }
 
+func TestAnEmptyKeyOrValueIsNotNullInANewArena(t *testing.T) {
+	var a arena
+	if a.keep(a.free()) == nil {
+		t.Error("an empty text has become null")
+	}
+}
+
 func TestAColumnCanBeTheTimestampOfItsRecord(t *testing.T) {
 	k, _ := newKafka(t)
 	s := flat(t, "form: append, timestamp: until, "+endAndCount)
