@@ -180,7 +180,7 @@ func (s *sinkDiff) spares(n *repair.Name, v repair.Verdict) bool {
 // generation that appends only recent rows of a global window has taken over none, and could match one with any record of the past.
 func (s *sinkDiff) mayHaveOtherNames() bool {
 	share := s.g.Outbox.Share
-	return s.sink.Once && !s.blind && !s.bySessions() && share != nil && share.Appends(crdt.MinTime, false)
+	return s.renamedUntil > 0 && s.sink.Once && !s.blind && !s.bySessions() && share != nil && share.Appends(crdt.MinTime, false)
 }
 
 // spares reports whether a sibling's row may be on the sibling's side of a cutover.

@@ -54,6 +54,8 @@ type sinkDiff struct {
 	sink     sinks.Traits // of the one that it compares now
 	lacks    bool         // that one may lack rows which it has never had
 
+	renamedUntil int64 // see catalog.Lineage
+
 	siblings []*shard.Generation // the consistent ones, as they were when it took their rows
 
 	read atomic.Uint64             // versions, so far
@@ -76,6 +78,9 @@ func (r *runner) newSinkDiff(st *shard.State, g *shard.OutletView, without []crd
 	s := &sinkDiff{r: r, g: g, index: st.Index, epoch: uint64(r.epoch(st, g)), after: g.Horizon, ahead: crdt.MinTime, sent: r.watchers.add(g.Outbox.Partial)}
 	if g.Outbox.Began > 0 {
 		s.began = g.Outbox.Began + uint64(st.EpochLift(g.Generation))
+	}
+	if l := st.Lineage(g.Generation); l != nil {
+		s.renamedUntil = l.RenamedUntil
 	}
 	s.differences.Dir = r.e.c.Scans.Dir
 	others := r.otherRegions(st)
@@ -267,7 +272,7 @@ func (s *sinkDiff) compare(ctx context.Context, entries *repair.Sorter, target e
 		return errUnfed
 	}
 	if s.mayHaveOtherNames() {
-		c.Renamed = repair.NewRenamed(s.differences.Dir, s.r.e.c.SinkMemory)
+		c.Renamed = repair.NewRenamed(s.renamedUntil, s.differences.Dir, s.r.e.c.SinkMemory)
 		defer c.Renamed.Close()
 	}
 	err = entries.Drain(func(e *repair.Entry) error { return cmp.Or(ctx.Err(), c.Add(e)) })

@@ -21,11 +21,12 @@ func TestEachVersionWithoutARowStandsForOneMissingRowWithItsValues(t *testing.T)
 		"in longer slices":        {false, []Entry{old, entry(Version, "old", 10, 20, 7), entry(Shown, "a", 0, 30, 7), entry(Shown, "b", 0, 30, 7)}, "[]"},
 		"with other values":       {false, []Entry{old, entry(Shown, "new", 0, 10, 6)}, "[missing new extra old]"},
 		"in another window":       {true, []Entry{old, entry(Shown, "new", 10, 20, 7)}, "[missing new]"},
+		"after the correction":    {true, []Entry{entry(Version, "gone", 40, 50, 7), entry(Shown, "new", 40, 50, 7)}, "[missing new]"},
 		"one of two equal rows":   {false, []Entry{old, entry(Shown, "a", 0, 10, 7), entry(Shown, "b", 0, 10, 7)}, "[missing b]"},
 		"the version has its row": {false, []Entry{old, entry(Shown, "old", 0, 10, 7), entry(Shown, "new", 0, 10, 7)}, "[missing new]"},
 	} {
 		var got []string
-		comparison := Comparison{Rules: rules(Rules{Appended: c.appended}), Renamed: NewRenamed("", nil), Found: func(n *Name, v Verdict) error {
+		comparison := Comparison{Rules: rules(Rules{Appended: c.appended}), Renamed: NewRenamed(40, "", nil), Found: func(n *Name, v Verdict) error {
 			got = append(got, map[Verdict]string{Missing: "missing ", Extra: "extra "}[v]+string(n.Key))
 			return nil
 		}}

@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
@@ -18,7 +19,7 @@ import (
 func (v View) divideAppends(d *Decision, to *Generation, h catalog.Hold) {
 	d.Lineage.Appends = nil
 	old := v.serving()
-	if h.After != catalog.NextWindow || !to.global() || to.Job.Last().Updating || !v.sharesOnceSink(to) {
+	if h.After != catalog.NextWindow || !to.global() || to.Job.Last().Updating || !v.sharesOnceSink(to, old) {
 		return
 	}
 	const instead = ", so the sinks that append each row once would get the new version's rows for the past. --at earliest accepts that, and a sink with another name avoids it"
@@ -43,13 +44,39 @@ func (v View) divideAppends(d *Decision, to *Generation, h catalog.Hold) {
 	}
 }
 
+// noteRenaming records in which windows a correction renames rows that a sink has appended. Only there may a repair take a record with
+// equal values for a missing row. Anywhere else that record is another row, and the missing one would be lost.
+func (v View) noteRenaming(d *Decision, to *Generation) {
+	if !d.Correction || d.Lineage.Appends != nil || v.PreviousFormat {
+		return
+	}
+	for i := range v.Generations {
+		old := &v.Generations[i]
+		hasAppended := v.Lineage.Assignment().Serves(old.ID) || v.Lineage.Appends.Serves(old.ID)
+		if !hasAppended || namesRowsAlike(old.Job, to.Job) || !v.sharesOnceSink(to, old) {
+			continue
+		}
+		until := v.closed()
+		if to.global() {
+			until = crdt.MaxTime
+		}
+		d.Lineage.RenamedUntil = max(d.Lineage.RenamedUntil, until)
+	}
+}
+
+// namesRowsAlike reports whether two jobs make the names of their rows from the offsets of the same topics, and with the same prefix.
+func namesRowsAlike(a, b *plan.Plan) bool {
+	sameTopics := slices.EqualFunc(a.Sources(), b.Sources(), func(x, y plan.Input) bool { return x.Topic == y.Topic })
+	return sameTopics && (a.Last().Identity == nil) == (b.Last().Identity == nil)
+}
+
 func appendsOnce(s sinks.Sink) bool { return sinks.TraitsOf(s).Once }
 
-// sharesOnceSink reports whether a generation takes over a sink that appends each row once.
-func (v View) sharesOnceSink(to *Generation) bool {
+// sharesOnceSink reports whether two generations share a sink that appends each row once.
+func (v View) sharesOnceSink(to, old *Generation) bool {
 	return slices.ContainsFunc(to.Job.Emit.Sinks, func(s sinks.Sink) bool {
 		sink, _ := v.Lineage.Sink(to.ID, sinks.OutletOf(s))
-		return appendsOnce(s) && slices.Contains(sink.Writers, v.serving().Number)
+		return appendsOnce(s) && slices.Contains(sink.Writers, old.Number)
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/shard/catalog"
 	"github.com/watershed-db/watershed/region/shard/outbox"
 )
@@ -13,14 +14,35 @@ import (
 // appending returns a job with a replay at 35 s. Both append the first record of each key to one topic.
 func appending(t *testing.T) View {
 	t.Helper()
-	j, err := job.LoadJob("j.yaml", []byte(`{name: j, sources: [{topic: in, format: json, time: ts, key: [k], aggregates: {n: first(n)}}],
+	v := replayed(t, global, global, 35*second)
+	j := firstsOf(t, "in")
+	v.Generations[0].Job, v.Generations[1].Job = j, j
+	return v
+}
+
+func firstsOf(t *testing.T, topic string) *plan.Plan {
+	t.Helper()
+	j, err := job.LoadJob("j.yaml", []byte(`{name: j, sources: [{topic: `+topic+`, format: json, time: ts, key: [k], aggregates: {n: first(n)}}],
 		window: {global: true, every: change}, emit: {sinks: [{kafka: {topic: out, form: append, corrections: reject}}]}}`))
 	if err != nil {
 		t.Fatal(err)
 	}
-	v := replayed(t, global, global, 35*second)
-	v.Generations[0].Job, v.Generations[1].Job = j, j
-	return v
+	return j
+}
+
+func TestOnlyACorrectionThatReadsOtherTopicsRenamesAppendedRows(t *testing.T) {
+	for _, c := range []struct {
+		topic       string
+		after, want int64
+	}{{"in", Earliest, 0}, {"copy", catalog.NextWindow, 0}, {"copy", Earliest, crdt.MaxTime}} {
+		v := appending(t)
+		v.Generations[1].Job = firstsOf(t, c.topic)
+		var r catalog.Reader
+		r.B = v.mustDecide(t, v2, c.after).Lineage.AppendTo(nil)
+		if got := r.Lineage().RenamedUntil; r.Err != nil || got != c.want {
+			t.Errorf("a switch to the topic %s at %d renames rows until %d, want %d: %v", c.topic, c.after, got, c.want, r.Err)
+		}
+	}
 }
 
 func TestAppendsOfAGlobalWindowAreDividedAtTheOldGenerationsWatermark(t *testing.T) {

@@ -70,6 +70,7 @@ func (v View) Decide(h catalog.Hold, now int64) (Decision, error) {
 	d.Correction = after < v.closed() || to.global() || slices.ContainsFunc(siblings, (*Generation).global)
 	d.Warnings = append(v.warnings(to, h, after), v.sparedWarnings(to, h)...)
 	v.divideAppends(&d, to, h)
+	v.noteRenaming(&d, to)
 	if err := checkSize(d.Lineage); err != nil {
 		return d, err
 	}

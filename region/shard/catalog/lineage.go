@@ -38,6 +38,9 @@ type Lineage struct {
 	// Appends is nil, or divides the rows of a global window by their own times, for the shared sinks that append each row once. It has
 	// several segments, and ends with the serving generation.
 	Appends Timeline
+	// RenamedUntil is 0, or the end of the last window that a correction has given to a generation with other names for its rows. Up to
+	// there, a sink that appends each row once may have a row under its former name.
+	RenamedUntil int64
 
 	Inheritances []Inheritance
 	Rescale      *Rescale // the latest; nil if there was none
@@ -183,8 +186,8 @@ func (l Lineage) check() error {
 	return cmp.Or(l.checkRescale(), l.checkUpstream())
 }
 
-// These precede the encoding of a Lineage that AcceptsLoss, and of one with Appends.
-const acceptsLossMark, appendsMark = 6, 7
+// These precede the encoding of a Lineage that AcceptsLoss, of one with Appends, and of one with RenamedUntil.
+const acceptsLossMark, appendsMark, renamedMark = 6, 7, 8
 
 // AppendTo appends the encoding.
 func (l Lineage) AppendTo(b []byte) []byte {
@@ -193,6 +196,9 @@ func (l Lineage) AppendTo(b []byte) []byte {
 	}
 	if l.Appends != nil {
 		b, l.Appends = l.Appends.AppendTo(append(b, appendsMark)), nil
+	}
+	if l.RenamedUntil > 0 {
+		b, l.RenamedUntil = binary.AppendVarint(append(b, renamedMark), l.RenamedUntil), 0
 	}
 	version := l.version()
 	b = l.appendFields(append(b, version))
@@ -256,8 +262,15 @@ func (r *Reader) Lineage() Lineage {
 			r.Fail("an empty timeline of appends")
 		}
 	}
+	var renamedUntil int64
+	if len(r.B) > 0 && r.B[0] == renamedMark {
+		r.Byte()
+		if renamedUntil = r.Varint(); renamedUntil <= 0 {
+			r.Fail("rows that are renamed until %d", renamedUntil)
+		}
+	}
 	l := r.unmarkedLineage()
-	l.AcceptsLoss, l.Appends = accepts, appends
+	l.AcceptsLoss, l.Appends, l.RenamedUntil = accepts, appends, renamedUntil
 	return l
 }
 
