@@ -7,6 +7,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
 	"github.com/watershed-db/watershed/processor/sql/logical"
 )
@@ -25,7 +26,7 @@ func (s *script) writeIdentity(root *node, last *stage) {
 	if slices.Min(positions) < 0 || slices.Max(positions) >= len(s.outputs) {
 		return
 	}
-	if s.running.holdsFor(last) && !s.running.identified {
+	if s.keepsPlainIDs(last) {
 		s.orderNotes = append(s.orderNotes, dialect.Note{Pos: s.appendsOnce[0].Pos, Text: fmt.Sprintf("ignored: the key of the deduplication in %s, "+
 			"so a record that arrives after its duplicate is appended too. The job keeps the row ids that it began with: replay it into a new topic", s.result)})
 		return
@@ -36,4 +37,17 @@ func (s *script) writeIdentity(root *node, last *stage) {
 		identity.add(text(s.view, "within", strict.FormatDuration(id.Within)))
 	}
 	root.add(identity)
+}
+
+// keepsPlainIDs reports whether a running job has appended rows without an identity to a sink that the script has too.
+func (s *script) keepsPlainIDs(last *stage) bool {
+	running := s.running
+	hasFiles := slices.ContainsFunc(s.sinks, func(c *sql.CreateSink) bool {
+		_, shared := s.stored.find(c)
+		return shared && appendsFiles(c)
+	})
+	if hasFiles && s.imported.running != nil { // files need no order, so s.running may be nil
+		running = orderOf(s.imported.running)
+	}
+	return running.holdsFor(last) && !running.identified
 }
