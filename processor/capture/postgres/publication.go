@@ -75,11 +75,18 @@ type membership struct {
 
 // membershipOf returns nil if the publication lacks a table.
 func (d *Database) membershipOf(ctx context.Context, p publication, t *table) (*membership, error) {
-	rows, _ := d.conn.Query(ctx, `SELECT coalesce((SELECT oid FROM pg_publication_rel WHERE prpubid = $2 AND prrelid = c.oid), 0),
-			attnames::text[], rowfilter IS NOT NULL
-		FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace JOIN pg_publication_tables ON schemaname = nspname AND tablename = relname
-		WHERE pubname = $1 AND c.oid = $3`, p.name, p.oid, t.oid)
+	// From PostgreSQL 16 on, pg_publication_tables waits for locks on all published tables. So it is asked only about those that
+	// a publication of the user's may have by way of their schema or database.
+	rows, _ := d.conn.Query(ctx, `SELECT oid, ARRAY(SELECT attname::text FROM pg_attribute
+			WHERE attrelid = prrelid AND attnum > 0 AND attgenerated = '' AND (prattrs IS NULL OR attnum = ANY(prattrs::int2[]))), prqual IS NOT NULL
+		FROM pg_publication_rel WHERE prpubid = $1 AND prrelid = $2`, p.oid, t.oid)
 	m, err := pgx.CollectOneRow(rows, pgx.RowToAddrOfStructByPos[membership])
+	if errors.Is(err, pgx.ErrNoRows) && p.isReady() {
+		rows, _ = d.conn.Query(ctx, `SELECT 0::oid, attnames::text[], rowfilter IS NOT NULL
+			FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace JOIN pg_publication_tables ON schemaname = nspname AND tablename = relname
+			WHERE pubname = $1 AND c.oid = $2`, p.name, t.oid)
+		m, err = pgx.CollectOneRow(rows, pgx.RowToAddrOfStructByPos[membership])
+	}
 	if errors.Is(err, pgx.ErrNoRows) {
 		return nil, nil
 	}
