@@ -122,6 +122,8 @@ func why(j *watershedv1.Job) string {
 	switch p := j.GetProgress(); {
 	case p.GetCopy() != nil:
 		return fmt.Sprintf("it waits for the copied state of %s; if such a region is down, delete %s and repeat the change with --without", strings.Join(p.GetBehind(), ", "), j.GetName())
+	case p.GetRecordsLeft() == 0 && len(p.GetBehind()) == 0:
+		return fmt.Sprintf("it has read its topics, and has yet to compute its rows; watershed job show %s says what it waits for", j.GetName())
 	case len(j.GetStalls()) > 0 || p.GetRecordsLeft() == 0:
 		return fmt.Sprintf("it reads nothing of %s; watershed job show %s says why", strings.Join(p.GetBehind(), ", "), j.GetName())
 	case own.GetRate() > 0:

@@ -68,3 +68,9 @@ func TestAReplayThatMovesInBurstsIsNotSaidToStandStill(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestAReplayThatHasReadEverythingIsNotSaidToReadNothing(t *testing.T) {
+	if got := why(&watershedv1.Job{Name: "v-v2", Progress: &watershedv1.Progress{}}); !strings.Contains(got, "has yet to compute its rows") {
+		t.Error(got)
+	}
+}
