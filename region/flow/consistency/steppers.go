@@ -41,7 +41,7 @@ type Config struct {
 	Shards  Shards
 	// Ends asks a region where its logs in some topics end, as coordinator.Coordinator.Ends does.
 	Ends func(ctx context.Context, region crdt.RegionID, topics []string) (map[crdt.Source]int64, error)
-	// Demand passes one on to the region's workers.
+	// Demand asks the region's workers to flush some records at once.
 	Demand  func(context.Context, flush.Demand)
 	Logger  hclog.Logger
 	Metrics *Metrics // nil: nothing is shown

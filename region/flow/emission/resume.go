@@ -279,7 +279,7 @@ type replay struct {
 	points       crdt.Frontier // of a consistent job, when it had read the records again; nil before
 }
 
-// awaitsCut follows goesOn. It reports whether records that were read again still wait for a cut.
+// awaitsCut reports whether records that were read again still wait for a cut. It is called once goesOn has stopped waiting.
 func (p *replay) awaitsCut(g *shard.Generation) bool {
 	if !g.Plan.Consistent {
 		return false

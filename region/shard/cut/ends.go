@@ -8,8 +8,8 @@ import (
 	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
-// Ends is where a job's logs have ended at one moment. A record that was sent after another one was acknowledged is not before its end
-// unless that one is too, whatever their timestamps say. So the ends are a cut.
+// Ends is where a job's logs have ended at one moment. If the ends include a record, they include all that were acknowledged before it
+// was sent, whatever the timestamps say. So the ends are a cut.
 type Ends struct {
 	// Offsets are those of the regions that were asked. They include partitions that the shards don't know yet.
 	Offsets catalog.Offsets
