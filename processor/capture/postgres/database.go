@@ -93,6 +93,9 @@ const (
 	lockNotGranted = "55P03"
 )
 
+// The classes of SQLSTATEs that it tells apart.
+const dataException, invalidStatement = "22", "42"
+
 var advice = map[string]string{
 	wrongPassword: "correct the target's secret; the node reads it again at each try",
 	unauthorized:  "check the target's role, and its line in pg_hba.conf",

@@ -152,6 +152,15 @@ var days = map[string]func(w *world){
 		w.equal(words)
 		a.hasRead(words, 3000)
 	},
+	"an extension orders the key": func(w *world) {
+		w.admin(`CREATE EXTENSION citext`)
+		w.exec(`CREATE TABLE words (id citext COLLATE "C" PRIMARY KEY);
+			INSERT INTO words SELECT CASE WHEN n % 2 = 0 THEN 'k' ELSE 'K' END || md5(n::text) FROM generate_series(1, 200) n`)
+		words := declare("words", "id text")
+		a := w.region("a").start(words)
+		w.equal(words)
+		a.hasRead(words, 200)
+	},
 	"a transaction is older than the table's publication": func(w *world) {
 		a := w.capturing()
 		w.exec(`CREATE TABLE later (id int PRIMARY KEY)`)

@@ -104,7 +104,8 @@ func (p publication) problem(t *table, m *membership) string {
 	case m == nil && p.isReady():
 		return fmt.Sprintf("the publication lacks %s: %s ADD TABLE %[1]s;", t.name, alter)
 	case m == nil && !t.owned:
-		return fmt.Sprintf("only the owner of %s can publish it. As that role: CREATE PUBLICATION %s FOR TABLE %[1]s WITH (%[3]s);", t.name, readyPublication, viaRoot)
+		return fmt.Sprintf("only the owner of %s can publish it. As that role: CREATE PUBLICATION %s FOR TABLE %[1]s WITH (%[3]s); "+
+			"also name every table that is captured already, since that publication replaces the capture's own", t.name, readyPublication, viaRoot)
 	case m != nil && (m.Filtered || slices.ContainsFunc(t.columns, func(c column) bool { return !slices.Contains(m.Columns, c.name) })):
 		return fmt.Sprintf("the publication leaves out rows or columns of %s: %s DROP TABLE %[1]s; %[2]s ADD TABLE %[1]s;", t.name, alter)
 	}

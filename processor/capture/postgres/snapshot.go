@@ -143,7 +143,10 @@ func (r *reader) Chunk(ctx context.Context, topic string, after []byte, row func
 			return err
 		})
 	})
-	if code := codeOf(err); code == lockNotGranted || strings.HasPrefix(code, "42") { // the next look finds what has changed about the table
+	switch code := codeOf(err); {
+	case strings.HasPrefix(code, dataException): // the message may quote the last key, as after a change of its type
+		err = fmt.Errorf("PostgreSQL can't convert one of the table's values (SQLSTATE %s)", code)
+	case code == lockNotGranted, strings.HasPrefix(code, invalidStatement): // the next look finds what has changed about the table
 		s.waits, s.pause = fmt.Sprintf("the table to be readable (%v)", err), time.Now().Add(lockedPause)
 		err = r.db.step(ctx, r.db.rollBack)
 	}
@@ -161,8 +164,11 @@ func (d *Database) rollBack(ctx context.Context) (err error) {
 
 // beginChunk locks the table before the transaction's snapshot is taken. One that is rewritten in between would seem empty.
 func beginChunk(t *table) pgx.TxOptions {
-	return pgx.TxOptions{BeginQuery: `BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET LOCAL lock_timeout = '100ms';
-		LOCK TABLE ` + t.only() + ` IN ACCESS SHARE MODE`}
+	begin := `BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET LOCAL lock_timeout = '100ms'; LOCK TABLE ` + t.only() + ` IN ACCESS SHARE MODE`
+	if t.keySchemas != "" {
+		begin += `; SET LOCAL search_path = pg_catalog, ` + t.keySchemas
+	}
+	return pgx.TxOptions{BeginQuery: begin}
 }
 
 // forgetSeen leaves among the unseen transactions those that a transaction does not see.

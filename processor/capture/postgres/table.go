@@ -24,6 +24,7 @@ type table struct {
 	owned       bool
 	columns     []column // the declared ones
 	key         []int    // among those, in the order of the index
+	keySchemas  string   // for SQL: those of the extensions whose operators order the key, or ""
 	shape       string   // see capture.Standing
 	rows        int64
 }
@@ -121,7 +122,25 @@ func (d *Database) inspect(ctx context.Context, wanted captured.Table) (*table, 
 	t.key = lists.Map(key, func(name string) int {
 		return slices.IndexFunc(t.columns, func(c column) bool { return c.name == name })
 	})
+	if err := d.findKeySchemas(ctx, t); err != nil {
+		return nil, err
+	}
 	return t, d.inspectStorage(ctx, t)
+}
+
+// findKeySchemas finds the schemas that must be in the search path for > to compare keys as ORDER BY does. Without its own operators
+// a citext is compared as a text, and a snapshot would skip rows.
+func (d *Database) findKeySchemas(ctx context.Context, t *table) error {
+	var role string
+	var reaches bool
+	err := d.conn.QueryRow(ctx, `SELECT coalesce(string_agg(DISTINCT opcnamespace::regnamespace::text, ', '), ''),
+			coalesce(bool_and(has_schema_privilege(opcnamespace, 'USAGE')), true), quote_ident(current_user)
+		FROM pg_index JOIN pg_opclass c ON c.oid = ANY (indclass)
+		WHERE indrelid = $1 AND indisprimary AND opcnamespace <> 'pg_catalog'::regnamespace`, t.oid).Scan(&t.keySchemas, &reaches, &role)
+	if err == nil && !reaches {
+		return refuse("the role may not use the operators that order the primary key of %s: GRANT USAGE ON SCHEMA %s TO %s;", t.name, t.keySchemas, role)
+	}
+	return err
 }
 
 // storage is a table, or one of its partitions.
