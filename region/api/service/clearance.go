@@ -33,7 +33,7 @@ func (g *grants) clearance(name string) (c redact.Clearance) {
 		}
 		onlyLogs = onlyLogs && generation.Plan.Forwards() == ""
 		for _, in := range generation.Plan.UserSources() {
-			readsTopics = readsTopics && needSource(g.Rights, in) == nil
+			readsTopics = readsTopics && mayRead(g.Rights, in)
 			onlyLogs = onlyLogs && in.Process == nil
 		}
 	}

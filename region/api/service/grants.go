@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"regexp"
+	"strings"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/captured"
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/strict"
@@ -127,15 +129,33 @@ func (g *grants) needJob(name string) error {
 // grantedTopic returns the topic on which a source needs a grant. For the copy of a compacted topic that is the original.
 func grantedTopic(in plan.Input) string { return cmp.Or(in.CopyOf, in.Topic) }
 
-// needSource refuses a caller who may not read a source. A captured table needs a grant on its target, and its tally no further one.
-func needSource(rights *access.Rights, in plan.Input) error {
+// sourceGrant returns on what the reader of a source needs a grant. A captured table needs one on its target, and its tally no further
+// one. A capture's topic that is read by its name may be of any table.
+func sourceGrant(in plan.Input) (on access.Scope, name string, needed bool) {
+	topic := grantedTopic(in)
 	switch {
 	case in.Capture != nil:
-		return rights.Need(secure.Reader, access.Targets, in.Capture.Grant())
+		return access.Targets, in.Capture.Grant(), true
 	case in.TalliesCapture:
-		return nil
+		return on, "", false
+	case strings.HasPrefix(topic, captured.TopicPrefix):
+		return access.Targets, captured.Postgres + ":*", true
 	}
-	return rights.Need(secure.Reader, access.Topics, grantedTopic(in))
+	return access.Topics, topic, true
+}
+
+// mayRead reports whether a caller may read a source. Unlike needSource, it neither counts nor logs a refusal.
+func mayRead(rights *access.Rights, in plan.Input) bool {
+	on, name, needed := sourceGrant(in)
+	return !needed || rights.Has(secure.Reader, on, name)
+}
+
+// needSource refuses a caller who may not read a source.
+func needSource(rights *access.Rights, in plan.Input) error {
+	if on, name, needed := sourceGrant(in); needed {
+		return rights.Need(secure.Reader, on, name)
+	}
+	return nil
 }
 
 // checkStage refuses a read of an intermediate stage unless the caller may read all topics of its job. Such rows may be whole records.
@@ -163,7 +183,9 @@ func (s *Server) checkFile(ctx context.Context, j *plan.Plan) (err error) {
 	}
 	need(rights.Least, access.Jobs, j.Name)
 	for _, in := range j.UserSources() {
-		err = cmp.Or(err, needSource(rights, in))
+		if on, name, needed := sourceGrant(in); needed {
+			need(secure.Reader, on, name)
+		}
 		if in.CopyOf != "" {
 			need(secure.Writer, access.Topics, in.Topic)
 		}
