@@ -42,7 +42,13 @@ func (c *Captures) Describe(ctx context.Context, target captured.Target, table s
 // Check asks the databases about the tables of a job that is about to be applied. It fails if one that is not captured yet can't be.
 // before will be applied first.
 func (c *Captures) Check(ctx context.Context, j *plan.Plan, before ...*plan.Plan) (warnings []string, _ error) {
-	for _, topic := range j.Topics() {
+	written := j.Topics()
+	for _, in := range j.Sources() {
+		if in.CopyOf != "" {
+			written = append(written, in.Topic)
+		}
+	}
+	for _, topic := range written {
 		if strings.HasPrefix(topic, captured.TopicPrefix) {
 			return nil, fmt.Errorf("topic %s is reserved for captures, as are all that begin with %s: choose another topic", topic, captured.TopicPrefix)
 		}

@@ -331,12 +331,12 @@ func (c *Coordinator) Check(ctx context.Context, j *plan.Plan, before ...*plan.P
 			return nil, errors.New(why)
 		}
 	}
-	if !here {
-		return []string{fmt.Sprintf("its topics and targets were not checked, since it runs in %s and not in %s", j.Scope.Where(), c.o.Region)}, nil
-	}
 	ofCaptures, err := c.checkCaptures(ctx, j, before)
 	if err != nil {
 		return nil, err
+	}
+	if !here {
+		return []string{fmt.Sprintf("its topics and targets were not checked, since it runs in %s and not in %s", j.Scope.Where(), c.o.Region)}, nil
 	}
 	warnings, err = c.checkInLog(ctx, j, before)
 	return append(warnings, ofCaptures...), err
