@@ -389,6 +389,17 @@ func TestAKeyWhoseMatchesCannotBeFoundIsNamedAndTheOthersGoOn(t *testing.T) {
 	}
 }
 
+func TestACachedSearchLooksNoFurtherBackThanANewOne(t *testing.T) {
+	stage := patternOf(t, `pattern: "p{2}", within: 3s, lookback: 20s`, "a: v, b: v", false)
+	state := rowstest.DeltasOf(stage, rowstest.Steady(0, 7, 60, 0, 1000))
+	reader := readerOfOver(stage, state)
+	reader.CacheFrames(over.NewFrameCache(stage, 0, nil), 1)
+	cached := rowstest.Collect(t, func(emit func(*rows.Row) error) error { return reader.Rows(rows.Everything(), emit) })
+	if want, withheld := readMatches(t, stage, state); !withheld || !maps.Equal(cached, want) {
+		t.Errorf("with a cache there are %d rows, and without one %d; withheld: %t", len(cached), len(want), withheld)
+	}
+}
+
 func TestARecordForWhichAConditionFailsIsNamedAndDoesNotSatisfyIt(t *testing.T) {
 	arrivals := rowstest.Steady(0, 7, 2, 0, 1)
 	arrivals[1].V = 1

@@ -108,7 +108,8 @@ var forms = []form{
 	{name: "sorted running total", query: "SELECT sum(v) OVER (PARTITION BY k ORDER BY id) AS x FROM clicks"},
 	{name: "over all before", scale: manyAppends, query: "SELECT sum(v) OVER (PARTITION BY k ORDER BY ts) AS x FROM clicks"},
 
-	{name: "pattern", scale: map[string]int{"appends/" + longerTime: 64}, query: matches + "PATTERN (a{2,} b) WITHIN $size" + defined},
+	// Matches are rare, so the constant read-ahead of a change cache falls into only some phases.
+	{name: "pattern", scale: manyAppends, spikes: true, query: matches + "PATTERN (a{2,} b) WITHIN $size" + defined},
 	{name: "pattern with a lookback", query: matches + "PATTERN (a{2,} b) WITHIN $size" + defined, options: "WITH (over.lookback = '1d')"},
 	{name: "pattern from every row", query: matches + "AFTER MATCH SKIP TO NEXT ROW PATTERN (a b) WITHIN $size" + defined},
 	{name: "pattern whose matches never part", scale: manyAppends, query: matches + "PATTERN (a{2} b))"},
