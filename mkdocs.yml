@@ -168,5 +168,6 @@ nav:
   - Project:
       - CHANGELOG.md
       - bench/RESULTS.md
+      - bench/ESTIMATES.md
       - ARCHITECTURE.md
       - CONTRIBUTING.md

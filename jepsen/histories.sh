@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The partition tests of owned tables alone: linearizable histories, and every acknowledged value accounted for.
-# docs/operations/partition-tests.md describes the command that this script calls.
+# jepsen/README.md describes the command that this script calls.
 #
 #   jepsen/histories.sh [--runs N | --for TIME] [--variants LIST] [--rounds N] [--seed N] [--keep DIR]
 #   jepsen/histories.sh --check FILE...

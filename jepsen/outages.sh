@@ -10,7 +10,7 @@
 #   WATERSHED_BINARY   the build to test (default that of this checkout)
 #
 # It needs PostgreSQL. Exit status 1 for a violation; 2 if a schedule is undecided, or the effect of one of its faults was not seen.
-# docs/operations/partition-tests.md is the manual.
+# jepsen/README.md is the manual.
 set -euo pipefail
 case ${1:-} in -h | --help) sed -n '2,/^set/s/^# \{0,1\}//p' "$0" && exit ;; esac
 root=$(dirname "$0")/..

@@ -5,7 +5,7 @@
 #   jepsen/schedules.sh [FIRST [LAST]]   seeds 1 to 300 if none are named; about three hours, or less with PARALLEL=N
 #
 # It needs a C compiler, Java, Maven, PostgreSQL and Valkey. It exits as the worst of its parts: 1 for a violation, 2 for undecided.
-# docs/operations/partition-tests.md is the manual.
+# jepsen/README.md is the manual.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 source .ci/flags.sh

@@ -12,7 +12,7 @@
 #   jepsen/simulations.sh long                    26 hours
 #   jepsen/simulations.sh e2e [TEST...]           the end-to-end tests that jepsen/e2e/simulated.txt lists
 #
-# Several series can follow each other. docs/operations/partition-tests.md is the manual.
+# Several series can follow each other. jepsen/README.md is the manual.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 source .ci/flags.sh

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The partition tests of sinks alone, while nodes, leaders, the broker and the sinks' servers are killed with SIGKILL in turn.
-# docs/operations/partition-tests.md describes the command that this script calls.
+# jepsen/README.md describes the command that this script calls.
 #
 #   jepsen/sinks.sh [--kills N] [--sinks LIST] [--seed N]
 #
