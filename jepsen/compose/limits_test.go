@@ -19,7 +19,7 @@ const limitsPage = "docs/reference/sql-limits.md"
 // ofCombinations is the heading of the limits that only combinations of operators meet. The others have examples.
 const ofCombinations = "Combinations"
 
-// limit is a row of a table on the page. Its first cell has a part of an error's text, in backquotes.
+// limit is a part of an error's text. It stands in backquotes, in the first cell of a table's row on the page.
 type limit struct {
 	section, subsection string
 	message             string
@@ -52,8 +52,10 @@ func readLimits(t *testing.T) *rejections {
 		} else if heading, ok := strings.CutPrefix(line, "### "); ok {
 			subsection = heading
 		} else if row, ok := strings.CutPrefix(line, "| `"); ok {
-			message, _, _ := strings.Cut(row, "`")
-			r.limits = append(r.limits, &limit{section: section, subsection: subsection, message: message})
+			messages, _, _ := strings.Cut(row, "` |")
+			for message := range strings.SplitSeq(messages, "`, `") {
+				r.limits = append(r.limits, &limit{section: section, subsection: subsection, message: message})
+			}
 		}
 	}
 	return r
@@ -125,18 +127,43 @@ var examples = map[string][]string{
 		`SELECT id, lag(v) OVER () AS n FROM events`,
 		`SELECT id FROM events e WHERE EXISTS (SELECT e.v FROM clicks c GROUP BY c.k HAVING max(c.v) > e.v)`,
 		`SELECT e.id FROM events e JOIN LATERAL (SELECT k FROM clicks) c USING (k)`,
-		`SELECT sum(DISTINCT v) AS s, avg(id) AS a FROM events`,
 		`SELECT n FROM generate_series(1, 3) AS n`,
 		`SELECT id, now() AS at FROM events`,
 		`SELECT id, random() AS r FROM events`,
-		`SELECT k FROM events INTERSECT ALL SELECT k FROM clicks`,
-		`SELECT k FROM events EXCEPT ALL SELECT k FROM clicks`,
-		`SELECT id, count(*) OVER (ORDER BY ts GROUPS 1 PRECEDING) AS n FROM events`,
 		`SELECT count(*) AS n FROM events GROUP BY v > (SELECT max(v) FROM clicks)`,
 		`SELECT id, (SELECT v FROM clicks c WHERE c.id = e.id) AS v FROM events e`,
 		`SELECT e.id FROM events e JOIN clicks c ON e.v < c.v`,
-		`SELECT id FROM events WHERE (k, v) NOT IN (SELECT k, v FROM clicks)`,
-		`SELECT id, count(*) OVER (ORDER BY ts ROWS BETWEEN CURRENT ROW AND UNBOUNDED FOLLOWING) AS n FROM events`,
+		`SELECT row_number() OVER () AS n FROM events`,
+		`SELECT ARRAY(SELECT v FROM clicks c WHERE c.k = e.k) AS l FROM events e`,
+		`SELECT ARRAY(SELECT v FROM clicks c WHERE c.k = e.k LIMIT 2) AS l FROM events e`,
+		`SELECT e.id FROM events e JOIN (SELECT k, count(*) AS n FROM clicks GROUP BY k) FOR SYSTEM_TIME AS OF e.ts AS g ON g.k = e.k`,
+		`SELECT e.id FROM events e JOIN users u ON u.bonus = (SELECT max(v) FROM clicks) FULL JOIN clicks c ON c.k = e.k`,
+		`SELECT id FROM events e WHERE v IN (SELECT * FROM (SELECT v FROM clicks) c WHERE c.v < e.v ORDER BY v LIMIT 2)`,
+		`SELECT e.id, t.r FROM events e, LATERAL (SELECT sum(v) OVER (ORDER BY ts) AS r FROM clicks c WHERE c.k = e.k) t`,
+		`SELECT id, (k, v) IN (SELECT k, v FROM clicks) AS listed FROM events`,
+		`SELECT * FROM (SELECT k FROM events) e GROUP BY k HAVING count(*) > (SELECT count(*) FROM users)`,
+		`SELECT DISTINCT 1 AS n FROM events HAVING count(*) > 1`,
+		`SELECT 5 AS a, count(*) AS n FROM events GROUP BY ROLLUP (k, 1)`,
+		`SELECT id, count(*) OVER (ORDER BY ts RANGE INTERVAL '1' MONTH PRECEDING) AS n FROM events`,
+		`SELECT id, count(*) OVER (ORDER BY ts ROWS 1 PRECEDING EXCLUDE TIES) AS n FROM events`,
+		`SELECT id, lag(v, 2) IGNORE NULLS OVER (ORDER BY ts) AS n FROM events`,
+		`SELECT id, nth_value(v, 2) IGNORE NULLS OVER (ORDER BY ts) AS n FROM events`,
+		`SELECT id, collect(v, 2) OVER (ORDER BY ts ROWS BETWEEN CURRENT ROW AND UNBOUNDED FOLLOWING) AS l FROM events`,
+		`SELECT id, x FROM events LEFT JOIN unnest(ARRAY[v]) AS t(x) ON x > 1`,
+		`SELECT id, x FROM events LEFT JOIN LATERAL (SELECT v + 1 AS x) t ON x > 1`,
+		`SELECT id, x FROM events LEFT JOIN LATERAL (SELECT v + 1 AS x WHERE v > 1) t ON true`,
+		`SELECT unnest(ARRAY[unnest(ARRAY[v])]) AS x FROM events`,
+		`SELECT unnest(ARRAY[ARRAY[v]]) AS x FROM events`,
+		`SELECT e.id FROM events e JOIN users u ON u.k = e.k WHERE EXISTS (SELECT 1 FROM unnest(ARRAY[e.v, e.id]) AS t(x) WHERE x > 1)`,
+		`SELECT id FROM (SELECT id, ARRAY[v] AS l FROM events) e WHERE EXISTS (SELECT 1 FROM unnest(l) AS t(x) WHERE x > 1)`,
+		`SELECT id, to_jsonb(u) AS j FROM events LEFT JOIN users u USING (k)`,
+		`SELECT id FROM events NATURAL LEFT JOIN (SELECT bonus FROM users) u`,
+		`SELECT e.id FROM events e ASOF JOIN clicks c ON c.k = e.k AND c.ts <= e.ts AND c.v > e.v`,
+		`SELECT e.id FROM events e LEFT JOIN clicks c ON c.k = e.k AND e.ts > now()`,
+		`SELECT id, window_start FROM SESSION(TABLE events PARTITION BY k, DESCRIPTOR(ts), INTERVAL '1' HOUR)`,
+		`SELECT x, count(*) AS n FROM SESSION(events, ts, INTERVAL '1' HOUR) s, unnest(ARRAY[v]) AS t(x) GROUP BY window_start, x`,
+		`SELECT count(*) AS n FROM SESSION(TABLE events PARTITION BY k, DESCRIPTOR(ts), INTERVAL '1' HOUR) GROUP BY window_start, k, v`,
+		`SELECT k, sum(DISTINCT v) AS n FROM SESSION(events, ts, INTERVAL '1' HOUR) GROUP BY window_start, k`,
 		`SELECT k, count(*) AS n FROM TUMBLE(events, ts, INTERVAL '1' HOUR) GROUP BY k`,
 		`WITH all_rows AS (SELECT k, ts FROM events UNION ALL SELECT k, ts FROM clicks)
 			SELECT k, count(*) AS n FROM (SELECT * FROM SESSION(all_rows, ts, INTERVAL '1' HOUR)) s GROUP BY window_start, k`,

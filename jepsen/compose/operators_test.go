@@ -49,6 +49,7 @@ var operators = [][]operator{{
 	{name: "total", sql: `SELECT count(*) AS id, min(k) AS k, max(v) AS v, max(ts) AS ts FROM {in} i`},
 	{name: "local_day", sql: `SELECT max(id) AS id, k, count(DISTINCT v) AS v, date_trunc('day', ts) AS ts FROM {in} i GROUP BY k, date_trunc('day', ts)`},
 	{name: "having", ties: true, sql: `SELECT count(*) AS id, max(k) AS k, v, min(ts) AS ts FROM {in} i GROUP BY v HAVING sum(id) > 2`},
+	{name: "distinct_sums", sql: `SELECT sum(DISTINCT id % 4)::bigint AS id, k, (sum(DISTINCT v) + count(DISTINCT id))::bigint AS v, max(ts) AS ts FROM {in} i GROUP BY k`},
 	{name: "rollup", ties: true, sql: `SELECT count(*) AS id, k, max(v) AS v, min(ts) AS ts FROM {in} i GROUP BY ROLLUP (k)`},
 }, {
 	{name: "distinct", ties: true, sql: `SELECT DISTINCT id % 2 AS id, k, v, ts FROM {in} i`},
@@ -87,6 +88,9 @@ var operators = [][]operator{{
 	{name: "running_sum", sql: `SELECT id, k, (sum(v) OVER (PARTITION BY k ORDER BY ts))::bigint AS v, ts FROM {in} i`},
 	{name: "lag", ties: true, sql: `SELECT id, k, lag(v) OVER (PARTITION BY k ORDER BY ts{ties}) AS v, ts FROM {in} i`},
 	{name: "range_frame", sql: `SELECT id, k, count(*) OVER (PARTITION BY k ORDER BY ts RANGE INTERVAL '2' HOUR PRECEDING) AS v, ts FROM {in} i`},
+	{name: "rest_of_frame", ties: true, sql: `SELECT id, k,
+		first_value(v) OVER (PARTITION BY k ORDER BY ts{ties} ROWS BETWEEN 1 FOLLOWING AND UNBOUNDED FOLLOWING) AS v, ts FROM {in} i`},
+	{name: "groups_frame", sql: `SELECT id, k, count(*) OVER (PARTITION BY k ORDER BY v GROUPS 1 PRECEDING) AS v, ts FROM {in} i`},
 	{name: "partition_total", sql: `SELECT id, k, max(v) OVER (PARTITION BY k) - v AS v, ts FROM {in} i`},
 	{name: "rank", sql: `SELECT id, k, rank() OVER (PARTITION BY k ORDER BY v) AS v, ts FROM {in} i`},
 }, {
@@ -109,6 +113,7 @@ var operators = [][]operator{{
 }, {
 	{name: "exists", sql: `SELECT * FROM {in} i WHERE EXISTS (SELECT 1 FROM clicks c WHERE c.k = i.k AND c.id >= i.id)`},
 	{name: "not_in", sql: `SELECT * FROM {in} i WHERE v NOT IN (SELECT bonus FROM users)`},
+	{name: "row_not_in", sql: `SELECT * FROM {in} i WHERE (k, v) NOT IN (SELECT k, v FROM clicks WHERE id < 12)`},
 	{name: "within_in", ties: true, sql: `SELECT * FROM clicks WHERE v IN (SELECT v FROM {in} i)`},
 	{name: "within_value", ties: true, sql: `SELECT id, k, (SELECT count(*) FROM {in} i WHERE i.k = c.k) AS v, ts FROM clicks c`},
 	{name: "own_maximum", sql: `SELECT * FROM {in} i WHERE v >= (SELECT max(v) FROM {in} m WHERE m.k = i.k) - 2`},
@@ -119,8 +124,12 @@ var operators = [][]operator{{
 	{name: "union", ties: true, sql: `SELECT * FROM clicks UNION SELECT * FROM {in} i`},
 	{name: "intersect", sql: `SELECT * FROM {in} a INTERSECT SELECT * FROM {in} b WHERE id % 3 <> 0`},
 	{name: "except", sql: `SELECT * FROM {in} i EXCEPT SELECT * FROM clicks`},
+	{name: "intersect_all", ties: true, sql: `SELECT id % 2 AS id, k, 1::bigint AS v, date_bin('6 hours', ts, TIMESTAMPTZ '2026-01-01 00:00Z') AS ts FROM {in} a
+		INTERSECT ALL SELECT id % 2, k, 1, date_bin('6 hours', ts, TIMESTAMPTZ '2026-01-01 00:00Z') FROM {in} b WHERE id % 3 <> 0`},
+	{name: "except_all", ties: true, sql: `SELECT * FROM {in} a UNION ALL SELECT * FROM clicks EXCEPT ALL SELECT * FROM clicks WHERE id % 2 = 0`},
 }, {
 	{name: "unnest", ties: true, sql: `SELECT id, k, e AS v, ts FROM {in} i, unnest(ARRAY[v, id]) AS u(e)`},
+	{name: "unnest_groups", ties: true, sql: `SELECT count(*) AS id, k, unnest(ARRAY[min(v), max(v)]) AS v, max(ts) AS ts FROM {in} i GROUP BY k`},
 	{name: "json_elements", ties: true, sql: `SELECT id, k, e::bigint AS v, ts FROM {in} i, jsonb_array_elements_text(jsonb_build_array(v, 1)) AS u(e)`},
 	{name: "values", ties: true, sql: `SELECT id, k, v * n AS v, ts FROM {in} i CROSS JOIN (VALUES (1), (2)) AS f(n)`},
 }}

@@ -18,11 +18,11 @@ type Over struct {
 	Base Name // the window that it names; Text is "" without
 }
 
-// Frame is ROWS or RANGE BETWEEN From AND To.
+// Frame is ROWS, RANGE or GROUPS BETWEEN From AND To.
 type Frame struct {
 	Pos
 	Range    bool
-	Groups   bool // it counts runs of equal rows; only in reads
+	Groups   bool // it counts runs of equal rows; not in scripts
 	From, To Bound
 }
 
@@ -65,7 +65,7 @@ func (p *parser) windowParts(o *Over) {
 		o.PartitionBy = list(p, p.expr)
 	}
 	o.OrderBy = p.orderBy()
-	if p.seesAny("rows", "range") || (p.reading && p.sees("groups")) {
+	if p.seesAny("rows", "range") || ((p.reading || p.script == nil) && p.sees("groups")) {
 		o.Frame = p.frame()
 	}
 	if t := p.next(); !p.take("exclude", "no", "others") && p.seesAny("groups", "exclude") {

@@ -73,7 +73,7 @@ func TestWhatWouldHaveNoCertainRowsIsRejected(t *testing.T) {
 		"id, n, count(*) FROM t GROUP BY id":                                                 "must appear in the GROUP BY",
 		"t.n, s.k, count(*) FROM t JOIN s USING (id) GROUP BY t.id, t.part":                  `"k" must appear in the GROUP BY`,
 		"b.n, count(*) FROM t a JOIN t b ON a.n = b.id GROUP BY a.id, a.part":                "must appear in the GROUP BY",
-		"unnest(ARRAY[id]) AS x, count(*) FROM s GROUP BY k":                                 "unnest beside aggregates",
+		"unnest(ARRAY[id]) AS x, count(*) FROM s GROUP BY k":                                 "must appear in the GROUP BY",
 		"unnest(ARRAY[id]) AS x, unnest(ARRAY[ARRAY[k]]) AS y FROM s":                        "beside another unnest",
 		"to_jsonb(t) AS x FROM s LEFT JOIN t USING (id)":                                     "a whole row beside an outer join",
 		"ARRAY(SELECT n FROM t WHERE t.id = s.id) AS x FROM s":                               "without an order",

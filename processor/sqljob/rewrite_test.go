@@ -59,6 +59,7 @@ func TestRewritesKeepTheWindowsOfTheirPartitions(t *testing.T) {
 	for _, query := range []string{
 		"SELECT k, count(*) AS n" + hours + "ROLLUP (k)",
 		"SELECT k, sum(DISTINCT x) AS n" + hours + "k",
+		"SELECT k, sum(DISTINCT x) AS n, avg(id) AS mean" + hours + "k",
 		"SELECT k, sum(count(*)) OVER (PARTITION BY window_start) AS n" + hours + "k",
 		"SELECT k, count(*) AS n" + hours + "k QUALIFY dense_rank() OVER (PARTITION BY window_start ORDER BY count(*) DESC) <= 2",
 	} {

@@ -27,11 +27,32 @@ func (o *operand) explode(list sql.Expr) (element sql.Expr, _ error) {
 	if o.lost != nil {
 		return nil, o.lost
 	}
+	if err := o.leaveSessions(&list); err != nil {
+		return nil, err
+	}
 	err := o.advance(func(s *stage) (rows *stage, err error) {
 		rows, element, err = o.explodeStage(s, list)
 		return rows, err
 	})
 	return element, err
+}
+
+// leaveSessions makes the bounds of grouped sessions values like others, since a session has only one row. It rewrites an expression to be
+// over the new stage.
+func (o *operand) leaveSessions(e *sql.Expr) error {
+	s := o.rows
+	if s.windows == nil || s.windows.call.Kind != logical.Session || (s.cuts() && !s.combines()) {
+		return nil
+	}
+	if s.combines() {
+		if err := o.advance(func(s *stage) (*stage, error) { return s.close(e) }); err != nil {
+			return err
+		}
+	}
+	rows, move := o.rows.fork(nil)
+	o.rows, *e = rows, move(*e)
+	o.move(move)
+	return nil
 }
 
 // explodeStage returns a row for each element of a list in each row of a stage, and that element. A topic's records are exploded as they
@@ -41,7 +62,7 @@ func (p *planner) explodeStage(s *stage, list sql.Expr) (_ *stage, element sql.E
 	case p.inPipe:
 		return nil, nil, sql.Errorf(list, sql.Unsupported, sourcemap.ViewAndSink, "a pipe writes at most one record for each that it reads")
 	case s.windows != nil && s.windows.call.Kind == "session":
-		return nil, nil, sql.Errorf(list, sql.Unsupported, "a second job that reads the sessions", "several rows for one of a session are not supported")
+		return nil, nil, sql.Errorf(list, sql.Unsupported, "UNNEST in the query that SESSION reads, or after GROUP BY", "UNNEST between SESSION and its GROUP BY is not supported")
 	case s.readsTopic() && !s.in.table && !s.in.explodes:
 		x, err := scalar.Translate(list, sqltype.Type{}, s.in.scope)
 		s.in.setExplode(mapping(list, "explode", formula(list, "of", x)))

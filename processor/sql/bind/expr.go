@@ -117,6 +117,9 @@ func (sc *scope) call(c *sql.Call) sql.Expr {
 	if sc.inQuery() {
 		return sc.callInQuery(c)
 	}
+	if reframed := sc.reframed(c); reframed != nil {
+		return sc.expr(reframed)
+	}
 	if composed := scalar.ComposedInJob(c); composed != nil {
 		return sc.expr(composed)
 	}

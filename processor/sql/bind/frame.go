@@ -126,7 +126,7 @@ func (w windowFunctions) neighbour() sql.Expr {
 	}
 	of := logical.Frame{From: away, To: away, Unbounded: call.Over.IgnoreNulls}
 	if of.Unbounded && away != -1 {
-		refuse(call, "LAG(x) IGNORE NULLS, of one row back", "this IGNORE NULLS is not supported")
+		refuse(call, "LAG(x) or LEAD(x) before IGNORE NULLS, without an offset", "this IGNORE NULLS is not supported")
 	}
 	value := w.function(&logical.Function{Frame: of, Aggregate: sql.CallAt(call, "last", call.Args[0])})
 	switch {
@@ -161,7 +161,7 @@ func frameOf(f *sql.Frame) logical.Frame {
 func distance(b sql.Bound, of logical.Frame) int64 {
 	switch {
 	case b.Side > 0 && b.Distance == nil:
-		refuse(b, "the reverse order, with UNBOUNDED PRECEDING; or ROWS with a number before FOLLOWING", "a frame that ends here is not supported")
+		fail(sql.Errorf(b, sql.WrongValue, "an earlier bound, such as CURRENT ROW", "frame start cannot be UNBOUNDED FOLLOWING"))
 	case b.Distance == nil:
 		return 0
 	case of.ByNumber:

@@ -37,6 +37,9 @@ func groupsFirst(q *sql.Select) *sql.Select {
 	if !joinsGroups(q) {
 		return q
 	}
+	if selectsStar(q) {
+		refuse(q, "the columns by name", "SELECT * beside both aggregates and a subquery is not supported")
+	}
 	inner := *q
 	inner.With = nil
 	inner.Items = slices.Clone(q.Items) // GROUP BY may name them by position or alias
@@ -71,7 +74,7 @@ func groupsFirst(q *sql.Select) *sql.Select {
 // name, dot included, so the subqueries find it in the reader of the groups too.
 func namedKeys(q *sql.Select) (items []sql.Item) {
 	keys := lists.Map(q.GroupBy, func(key sql.Expr) sql.Expr {
-		if _, isPosition := sql.WholeNumber(key); isPosition {
+		if isPosition(key) {
 			return itemOr(key, q)
 		}
 		return key

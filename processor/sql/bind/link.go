@@ -23,7 +23,7 @@ type link struct {
 	isValue  bool              // EXISTS or IN is a value, so each outer row may have one partner
 	seeks    bool              // on has logical.NearestOf
 	hasViews bool              // its WITH may hide what the outer query reads
-	nullable sql.Expr          // a side of IN that may be null, where that matters; else nil
+	nullable []int             // the positions in on of the comparisons of IN that may be null, where that matters
 }
 
 // countKeys returns the number of keys. l may be nil.
@@ -109,13 +109,18 @@ func (l *link) requireEqualities() {
 
 // reaches reports whether a subquery reads nothing but a further one, whose WHERE names a relation of the outer query.
 func (l *link) reaches(f *sql.From) bool {
-	if f.Query == nil || f.Window != nil || f.AsOf != nil || f.Query.Compound != nil {
-		return false
+	return f.Query != nil && f.Window == nil && f.AsOf == nil && f.Query.Compound == nil && l.outer.isNamedIn(f.Query)
+}
+
+// isNamedIn reports whether the WHERE of a subquery, or of one of its branches, names a relation of the operand.
+func (o *operand) isNamedIn(q *sql.Select) bool {
+	if c := q.Compound; c != nil {
+		return o.isNamedIn(c.Left) || o.isNamedIn(c.Right)
 	}
-	return sql.HasPart(f.Query.Where, func(e sql.Expr) bool {
+	return sql.HasPart(q.Where, func(e sql.Expr) bool {
 		name, ok := e.(*sql.Column)
-		return ok && len(name.Path) > 1 && !hasAlias(f.Query.From, name.Path[0]) &&
-			slices.ContainsFunc(l.outer.names.having(e), func(r *relation) bool { return slices.Contains(r.names, name.Path[0].Text) })
+		return ok && len(name.Path) > 1 && !hasAlias(q.From, name.Path[0]) &&
+			slices.ContainsFunc(o.names.having(e), func(r *relation) bool { return slices.Contains(r.names, name.Path[0].Text) })
 	})
 }
 

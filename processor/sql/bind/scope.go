@@ -250,7 +250,7 @@ func (b *binder) find(name *sql.Column, n namespace, around []namespace) sql.Ite
 	case b.inQuery():
 		fail(noColumnInQuery(name, n, around))
 	case slices.Concat(around...).having(name) != nil:
-		refuse(name, "it in the WHERE of a subquery of its own query, without UNION", "a column of an outer query can't be used here")
+		refuse(name, "it in the WHERE of a subquery of its own query", "a column of an outer query can't be used here")
 	case last == logical.WindowStart || last == logical.WindowEnd:
 		fail(MisplacedBound(name, last))
 	}

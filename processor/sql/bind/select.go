@@ -101,7 +101,11 @@ func (o *operand) selectFrom(q *sql.Select) logical.Node {
 	sc := o.scope()
 	list := &selectList{scope: sc, query: q, grouped: q.Distinct || groups(q), overs: &overs{binder: o.binder}}
 	items := list.bind()
-	keys := lists.Map(q.GroupBy, func(e sql.Expr) sql.Expr { return sc.record(o.selected(e, q.Items)) })
+	written := q.Items
+	if slices.ContainsFunc(q.GroupBy, isPosition) {
+		written = o.withoutStars(written)
+	}
+	keys := lists.Map(q.GroupBy, func(e sql.Expr) sql.Expr { return sc.record(o.selected(e, written)) })
 	having := list.aliasing(len(q.Items)).expr(q.Having)
 	// rowsOf returns the rows, or their groups, with some items.
 	rowsOf := func(items []logical.Item) logical.Node {
@@ -117,6 +121,23 @@ func (o *operand) selectFrom(q *sql.Select) logical.Node {
 		return rowsOf(items)
 	}
 	return list.overs.over(q, items, rowsOf)
+}
+
+// withoutStars returns some items with the columns of each * in its place, as positions count them.
+func (o *operand) withoutStars(written []sql.Item) (items []sql.Item) {
+	for _, item := range written {
+		if star, ok := item.Expr.(*sql.Star); ok {
+			items = append(items, o.names.all(star)...)
+		} else {
+			items = append(items, item)
+		}
+	}
+	return items
+}
+
+func isPosition(key sql.Expr) bool {
+	_, ok := sql.WholeNumber(key)
+	return ok
 }
 
 // selected returns the item of a SELECT that GROUP BY names by its position or alias, or else the expression itself.
@@ -151,7 +172,7 @@ func (s *selectList) bind() (items []logical.Item) {
 	for i, item := range s.query.Items {
 		s.checkWidth(items)
 		if star, ok := item.Expr.(*sql.Star); ok {
-			for _, item := range s.star(star) {
+			for _, item := range s.names.all(star) {
 				s.count(item.Expr)
 				items = append(items, s.newItem(item.As, item.Expr))
 			}
@@ -181,19 +202,6 @@ func (s *selectList) checkWidth(items []logical.Item) {
 	if s.inQuery() && len(items) > MaxSelected {
 		fail(sql.Errorf(items[MaxSelected].Expr, sql.TooComplex, "", "the select list has more than %d columns", MaxSelected))
 	}
-}
-
-// star returns the columns that a * stands for. Beside aggregates only t.* may stand, as it can if the query groups by the key of t.
-// Positions would count it as one item.
-func (s *selectList) star(star *sql.Star) []sql.Item {
-	isPosition := func(key sql.Expr) bool {
-		_, ok := sql.WholeNumber(key)
-		return ok
-	}
-	if s.grouped && !s.query.Distinct && (star.Of.Text == "" || slices.ContainsFunc(s.query.GroupBy, isPosition)) {
-		refuse(star, "the columns of GROUP BY, and aggregates", "SELECT * is not supported beside aggregates")
-	}
-	return s.names.all(star)
 }
 
 // item returns the bound expression of an item, or nil if that is being bound.

@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/logical"
@@ -11,9 +12,6 @@ import (
 
 // compound returns the plan of UNION, INTERSECT or EXCEPT.
 func (b *binder) compound(c *sql.Compound, env environment) logical.Node {
-	if c.All && c.Op != "UNION" && !b.inQuery() {
-		refuse(c, c.Op+" without ALL; or count(*) on both sides, and a join of those", "%s ALL is not supported", c.Op)
-	}
 	var branches []logical.Node
 	for i, q := range queriesOf(c) {
 		if i == job.MaxSources && !b.inQuery() {
@@ -22,7 +20,46 @@ func (b *binder) compound(c *sql.Compound, env environment) logical.Node {
 		branches = append(branches, b.nested(q, env, nil))
 		checkWidth(q, c, branches[0], branches[i])
 	}
+	if c.All && c.Op != "UNION" && !b.inQuery() {
+		return b.counted(c, branches)
+	}
 	return b.united(c, branches)
+}
+
+// counted returns the plan of INTERSECT ALL or EXCEPT ALL. Equal rows of all branches are one partition, in which those of the first
+// branch come last. The nth of those stays if each other branch has n rows, or for EXCEPT if all others together have fewer.
+func (b *binder) counted(c *sql.Compound, branches []logical.Node) logical.Node {
+	var tagged []logical.Node
+	for i, branch := range branches {
+		items := b.copies(branch, branch.Columns())
+		for n, item := range selectedBy(branch) {
+			items[n].Expr = item.At(item.Expr)
+		}
+		tag := b.newItem(sql.NameAt(c, "branch"), sql.Whole(c, int64(i)))
+		tagged = append(tagged, &logical.Project{Pos: branch.Place(), Input: branch, Items: append(items, tag)})
+	}
+	all := b.united(c, tagged)
+	all.Op = "UNION"
+	own, tag := all.Own[:len(all.Own)-1], all.Own[len(all.Own)-1].At(c)
+
+	b.countTimed(c)
+	over := &logical.Over{Pos: c.Pos, Input: all, Partition: refsTo(c, own), Order: []sql.Order{{Expr: tag, Descending: true, NullsFirst: true}}}
+	count := func(op string, branch int) sql.Expr {
+		rows := sql.CallAt(c, "count")
+		rows.Filter = sql.Infix(tag, op, sql.Whole(c, int64(branch)))
+		result := b.newColumn(sql.Name{Pos: c.Pos}, sqltype.Of(sqltype.Int))
+		over.Functions = append(over.Functions, &logical.Function{Column: result, Frame: logical.Frame{Unbounded: true}, Aggregate: rows, Called: "count"})
+		return result.At(c)
+	}
+	var kept sql.Expr = sql.Infix(tag, "=", sql.Whole(c, 0))
+	if place := count("=", 0); c.Op == "EXCEPT" {
+		kept = sql.And(kept, sql.Infix(place, ">", count(">", 0)))
+	} else {
+		for i := 1; i < len(branches); i++ {
+			kept = sql.And(kept, sql.Infix(place, "<=", count("=", i)))
+		}
+	}
+	return &logical.Project{Pos: c.Pos, Input: &logical.Filter{Pos: c.Pos, Input: over, Where: kept}, Items: b.copies(c, own)}
 }
 
 // checkWidth checks that a branch, which stands at some place, has as many columns as the first.
@@ -33,7 +70,7 @@ func checkWidth(at sql.Node, c *sql.Compound, first, branch logical.Node) {
 }
 
 // united returns the node that combines some branches.
-func (b *binder) united(c *sql.Compound, branches []logical.Node) logical.Node {
+func (b *binder) united(c *sql.Compound, branches []logical.Node) *logical.Union {
 	u := &logical.Union{Pos: c.Pos, Op: c.Op, All: c.All, Branches: branches}
 	columns := lists.Map(branches, logical.Node.Columns)
 	for i, first := range columns[0] {

@@ -2,6 +2,7 @@ package bind
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
@@ -56,7 +57,8 @@ func (o *operand) unnest(f *sql.From, r *relation, padded bool) {
 // selectedElement names the element of an unnest in a SELECT's list. No text has a name with a zero in it.
 const selectedElement = "\x00element"
 
-func isUnnest(e sql.Expr) bool { return sql.IsCall(e, "unnest") }
+func isUnnest(e sql.Expr) bool  { return sql.IsCall(e, "unnest") }
+func hasUnnest(e sql.Expr) bool { return sql.HasPart(e, isUnnest) }
 
 // unnestAfterFrom returns a query whose unnest(x) stands after FROM, and no longer among its items. Other queries stay.
 // Several of them go side by side, as in PostgreSQL: the query takes the positions of the longest array apart.
@@ -71,8 +73,12 @@ func unnestAfterFrom(q *sql.Select) *sql.Select {
 	if calls == nil {
 		return q
 	}
-	if !mayUnnest(q, calls) {
-		refuse(calls[0], "it after FROM: FROM t, UNNEST(t.items) AS item", "unnest beside aggregates, OVER or another unnest is not supported")
+	switch {
+	case mayUnnest(q, calls):
+	case unnestsLast(q, calls):
+		return unnestAfterFrom(arraysFirst(q))
+	default:
+		refuse(calls[0], "it after FROM: FROM t, UNNEST(t.items) AS item", "unnest is not supported here")
 	}
 	call := calls[0].(*sql.Call)
 	at := call.Pos
@@ -108,7 +114,6 @@ func unnestAfterFrom(q *sql.Select) *sql.Select {
 
 // mayUnnest reports whether the calls among a query's items give the same rows after FROM. With aggregates it must group by all of them.
 func mayUnnest(q *sql.Select, calls []sql.Expr) bool {
-	hasUnnest := func(e sql.Expr) bool { return sql.HasPart(e, isUnnest) }
 	isPlain := func(e sql.Expr) bool {
 		args := e.(*sql.Call).Args
 		return (len(calls) == 1 || len(args) == 1) && !slices.ContainsFunc(args, hasUnnest)
@@ -118,6 +123,41 @@ func mayUnnest(q *sql.Select, calls []sql.Expr) bool {
 	}
 	aggregated := sql.HasPart(sql.Conjunction(sql.Expressions(q.Items)), func(e sql.Expr) bool { return scalar.Aggregates(e) && hasUnnest(e) })
 	return !groups(q) || (!aggregated && lists.All(calls, func(call sql.Expr) bool { return groupsBy(q, call) }))
+}
+
+// unnestsLast reports whether the calls among a query's items take arrays apart after its aggregates and window functions.
+func unnestsLast(q *sql.Select, calls []sql.Expr) bool {
+	isEarly := func(e sql.Expr) bool { return (scalar.Aggregates(e) || sql.HasOver(e)) && hasUnnest(e) }
+	return (groups(q) || q.SelectsOver()) && !selectsStar(q) && !sql.HasPart(sql.Conjunction(sql.Expressions(q.Items)), isEarly) &&
+		!slices.ContainsFunc(calls, func(call sql.Expr) bool { return groupsBy(q, call) })
+}
+
+// arraysFirst splits such a query: one computes the arrays and all other values, and another reads them.
+func arraysFirst(q *sql.Select) *sql.Select {
+	inner := *q
+	inner.With = nil
+	inner.Items = slices.Clone(q.Items) // GROUP BY may name them by position or alias
+	hoist := func(e sql.Expr) sql.Expr {
+		if hasUnnest(e) || !sql.HasPart(e, func(e sql.Expr) bool { return isName(e) || isSubquery(e) || scalar.Aggregates(e) || sql.HasOver(e) }) {
+			return nil
+		}
+		name := sql.Name{Pos: e.Place(), Text: fmt.Sprint("computed value ", len(inner.Items))}
+		inner.Items = append(inner.Items, sql.Item{Expr: e, As: name})
+		return sql.Reference(name)
+	}
+	reader := sql.AllOf(&inner)
+	reader.Items = nil
+	for i, item := range q.Items {
+		if hasUnnest(item.Expr) {
+			inner.Items[i] = sql.Item{Expr: sql.True(item.Expr)}
+		}
+		if item.As.Text == "" {
+			name, _ := namespace{}.itemName(item.Expr)
+			item.As = sql.Name{Pos: item.Expr.Place(), Text: cmp.Or(name, sql.Anonymous)}
+		}
+		reader.Items = append(reader.Items, sql.Item{Expr: sql.Rewrite(item.Expr, hoist), As: item.As})
+	}
+	return reader
 }
 
 // groupsBy reports whether an expression is part of a key of GROUP BY, or of an item that a key names.

@@ -11,7 +11,7 @@ import (
 type Union struct {
 	sql.Pos
 	Op       string // in upper case
-	All      bool   // in a job only UNION can have it
+	All      bool   // in the plan of a job, only UNION has it
 	Branches []Node
 	// Own has a column for each position among those of a branch.
 	Own []*Column

@@ -25,6 +25,11 @@ func (u *Unnest) sources(note func(*Column, sql.Expr)) { note(u.Element, u.List)
 
 func (u *Unnest) derive(d *Deriver) *Properties {
 	p := d.read(u.Input)
+	if p.Window != nil && p.Window.Call.Kind == Session && !p.Ungrouped { // a session has one row
+		p.leaveWindows()
+		p.keepTimes(none)
+		p.Updating = true
+	}
 	p.explode()
 	return p
 }
