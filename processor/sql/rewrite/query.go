@@ -55,7 +55,7 @@ func (b *Binder) query(q *sql.Select, with *withQuery, outer *Scope) Rows {
 		return out
 	}
 	switch {
-	case outer != nil: // a view can't name the columns of another query
+	case outer != nil && q.SelectsOver(): // those rewrites add a view, which can't name the columns of another query
 	case slices.ContainsFunc(q.Items, b.joinsRank) && !HasTotals(q) && !q.Distinct && q.DistinctOn == nil && !q.Limited():
 		out = sc.joinDenseRank(q, out)
 	case HasTotals(q):
