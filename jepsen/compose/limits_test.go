@@ -142,6 +142,7 @@ var examples = map[string][]string{
 		`SELECT e.id, t.r FROM events e, LATERAL (SELECT sum(v) OVER (ORDER BY ts) AS r FROM clicks c WHERE c.k = e.k) t`,
 		`SELECT id, (k, v) IN (SELECT k, v FROM clicks) AS listed FROM events`,
 		`SELECT * FROM (SELECT k FROM events) e GROUP BY k HAVING count(*) > (SELECT count(*) FROM users)`,
+		`SELECT sum(DISTINCT v) AS s, rank() OVER (ORDER BY k) AS place FROM events GROUP BY k`,
 		`SELECT DISTINCT 1 AS n FROM events HAVING count(*) > 1`,
 		`SELECT 5 AS a, count(*) AS n FROM events GROUP BY ROLLUP (k, 1)`,
 		`SELECT id, count(*) OVER (ORDER BY ts RANGE INTERVAL '1' MONTH PRECEDING) AS n FROM events`,
