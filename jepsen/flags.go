@@ -67,7 +67,7 @@ func newFlags() *flags {
 
 func (f *flags) help(w io.Writer) {
 	fmt.Fprint(w, `Test Watershed under faults. Each schedule starts a deployment of real processes, puts load on it, breaks it, mends it, and
-checks from outside what it promises. docs/operations/partition-tests.md is the manual.
+checks from outside what it promises. jepsen/README.md is the manual.
 
 Usage:
   go run ./jepsen [flags]

@@ -1,5 +1,5 @@
 // Command jepsen tests Watershed under faults. It plays seeded schedules against real processes, checks every promise from outside,
-// and writes a report. docs/operations/partition-tests.md is its manual.
+// and writes a report. README.md is its manual.
 package main
 
 import (

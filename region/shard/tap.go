@@ -126,7 +126,8 @@ func (t *Tap) noteVirtual(g *Generation, v *invalidation) {
 		id := stageID{g.ID, of.Number}
 		t.all = t.all || v.of(id).rewound
 		for deltas := range v.changes(id) {
-			if t.all = t.all || hasSweep(deltas); t.all {
+			t.all = t.all || hasSweep(deltas)
+			if t.all {
 				break
 			}
 			for mark := range marksOf(last, of, deltas) {
