@@ -12,6 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/flush"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -33,6 +34,9 @@ type question struct {
 // cutsAtEnds is plan.Plan.CutsAtEnds for a job in a deployment. A pipe writes its partitions at different paces, so only the
 // timestamps tell the order of its records. first is the state of shard 0.
 func cutsAtEnds(p *plan.Plan, first *shard.State) bool {
+	if first.Format < format.Newest { // a stepper of the previous release would take a step's time for one that all partitions have passed
+		return false
+	}
 	return p.CutsAtEnds() && !slices.ContainsFunc(first.Generations(), func(g *shard.Generation) bool {
 		return !g.Plan.Needs().Shards && slices.ContainsFunc(p.Sources(), func(in plan.Input) bool {
 			return slices.ContainsFunc(g.Plan.Outputs, func(o plan.Output) bool { return o.Topic == in.Topic })
@@ -40,9 +44,20 @@ func cutsAtEnds(p *plan.Plan, first *shard.State) bool {
 	})
 }
 
-// askEnds asks the regions that a cut waits for where their logs end. It leaves out those that are known to be unreachable.
-func (s *stepper) askEnds(ctx context.Context, st *shard.State, v cut.Survey) (cut.Ends, error) {
+// topicsToAsk returns all the job's topics for each region that a cut waits for. The shards don't know a topic that its first record has
+// only just created.
+func topicsToAsk(v cut.Survey, sources []plan.Input) map[crdt.RegionID][]string {
+	names := lists.Map(sources, func(in plan.Input) string { return in.Topic })
 	topics := v.Topics()
+	for region, known := range topics {
+		topics[region] = slices.Compact(slices.Sorted(slices.Values(slices.Concat(known, names))))
+	}
+	return topics
+}
+
+// askEnds asks the regions that a cut waits for where their logs end. It leaves out those that are known to be unreachable.
+func (s *stepper) askEnds(ctx context.Context, st *shard.State, g *shard.Generation, v cut.Survey) (cut.Ends, error) {
+	topics := topicsToAsk(v, g.Plan.Sources())
 	maps.DeleteFunc(topics, func(region crdt.RegionID, _ []string) bool { return slices.Contains(st.Unreachable, region) })
 
 	// A region that has died does not answer, and must hold the cut no longer than it takes to excuse it.
@@ -83,14 +98,20 @@ func (s *stepper) askEnds(ctx context.Context, st *shard.State, v cut.Survey) (c
 	return ends, err
 }
 
+// isStranded reports whether a job has no cut to show and reaches no end, since it is paused. Only times can give its copied state a cut.
+func isStranded(st *shard.State, g *shard.Generation, v cut.Survey) bool {
+	_, agreed := v.Agreed()
+	return !agreed && st.Paused(g)
+}
+
 // ask finds the ends for the next cut.
 func (s *stepper) ask(ctx context.Context, st *shard.State, g *shard.Generation, v cut.Survey) error {
 	s.question = nil
-	if _, agreed := v.Agreed(); !agreed && st.Paused(g) { // it reaches no end, so only times can give its copied state a cut
+	if isStranded(st, g, v) {
 		s.question = &question{}
 		return nil
 	}
-	ends, err := s.askEnds(ctx, st, v)
+	ends, err := s.askEnds(ctx, st, g, v)
 	if err != nil {
 		return err
 	}
@@ -104,12 +125,16 @@ func (s *stepper) ask(ctx context.Context, st *shard.State, g *shard.Generation,
 // chase helps the shards to the ends that they lack. No point passes the markers after a log's last record, and a region finds those
 // only when it is asked again.
 func (s *stepper) chase(ctx context.Context, st *shard.State, g *shard.Generation, v cut.Survey) error {
+	if isStranded(st, g, v) { // the question is from before the pause or the copy
+		s.question = nil
+		return nil
+	}
 	q := s.question
 	if time.Now().Before(q.recheckAt) {
 		return nil
 	}
 	s.demand(ctx, g, v)
-	later, err := s.askEnds(ctx, st, v)
+	later, err := s.askEnds(ctx, st, g, v)
 	q.recheckAt = time.Now().Add(q.recheck.Next())
 	if err != nil {
 		return err

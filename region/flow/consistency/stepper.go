@@ -126,7 +126,7 @@ func (s *stepper) try(ctx context.Context, st *shard.State, g *shard.Generation)
 		return r
 	case r.verdict == takeStep && !aim.atEnds && !aim.stops && !aim.pauses:
 		// No time waits for a partition that the shards don't know. One that is added after this question has no record for this cut.
-		ends, err := s.askEnds(ctx, st, survey)
+		ends, err := s.askEnds(ctx, st, g, survey)
 		r.lacking, r.err = survey.Unknown(ends), err
 		if err != nil || len(r.lacking) > 0 {
 			r.verdict = await

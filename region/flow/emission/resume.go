@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -159,7 +160,7 @@ func (r *runner) resumeRepairing(ctx context.Context, st *shard.State, g *shard.
 	if ask.Causes.Has(outbox.OldState) && last != nil && r.replay.goesOn(recordsRead(g), last.Read, feedGrace(g), r.e.now()) {
 		return errReplaying
 	}
-	if ask.Causes.Has(outbox.OldState) && last != nil && r.replay.awaitsCut(g.Generation) {
+	if ask.Causes.Has(outbox.OldState) && last != nil && r.replay.awaitsCut(st, r.e.c.Replica.Config(), g.Generation) {
 		return errReplaying
 	}
 	if read := recordsRead(g); e.unsure(g) && read < e.legacy.read() && r.replay.goesOn(read, e.legacy.read(), 0, r.e.now()) {
@@ -280,14 +281,20 @@ type replay struct {
 }
 
 // awaitsCut reports whether records that were read again still wait for a cut. It is called once goesOn has stopped waiting.
-func (p *replay) awaitsCut(g *shard.Generation) bool {
+func (p *replay) awaitsCut(st *shard.State, c *shard.Config, g *shard.Generation) bool {
 	if !g.Plan.Consistent {
 		return false
 	}
 	if p.points == nil {
 		p.points = g.Points()
 	}
-	return !g.CutHas(p.points)
+	awaited := maps.Clone(p.points)
+	for _, origin := range st.Standing(c, g).Origins {
+		if origin.Excused { // no cut may have its last records until it returns
+			maps.DeleteFunc(awaited, func(s crdt.Source, _ crdt.Point) bool { return s.Region == origin.Holder.Region })
+		}
+	}
+	return !g.CutHas(awaited)
 }
 
 // goesOn takes the records that the shard has read and those that the sink reflects, and reports whether to wait.

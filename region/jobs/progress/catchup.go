@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/region/jobs/switching"
 	"github.com/watershed-db/watershed/region/shard"
 	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/cut"
 )
 
 // Under load two generations are never at the same offsets. So one has caught up if it reaches, within catchUpWithin, what the serving
@@ -38,11 +39,15 @@ type reading struct {
 func (t *Tracker) Of(ctx context.Context, l catalog.Lineage, g catalog.Generation) *watershedv1.Progress {
 	out := &watershedv1.Progress{CaughtUp: true}
 	if serving := l.Serving(); g.ID != serving.ID && !t.Router.State(0).Generation(g.ID).Dormant() {
-		out = t.watch(ctx, serving, g)
+		var answers bool
+		out, answers = t.watch(ctx, serving, g)
 		for _, c := range l.InheritanceOf(g.ID).Copiers {
 			if !c.Done && !t.Router.State(0).Regions().Removed(c.By) && !slices.Contains(out.Behind, string(c.By)) {
 				out.CaughtUp, out.Behind = false, append(out.Behind, string(c.By))
 			}
+		}
+		if !answers && len(out.Behind) > 0 && !slices.Contains(out.Behind, t.Region) { // so no switch is made without the other regions
+			out.Behind = append(out.Behind, t.Region)
 		}
 		if !out.CaughtUp {
 			out.Copy = t.copyProgress(ctx, g)
@@ -58,20 +63,21 @@ func (t *Tracker) Of(ctx context.Context, l catalog.Lineage, g catalog.Generatio
 	return out
 }
 
-// watch looks at a generation until it has caught up, for at most catchUpWithin.
-func (t *Tracker) watch(ctx context.Context, serving, g catalog.Generation) *watershedv1.Progress {
+// watch looks at a generation until it has caught up, for at most catchUpWithin. answers says that it was found as wouldAnswer wants it.
+func (t *Tracker) watch(ctx context.Context, serving, g catalog.Generation) (_ *watershedv1.Progress, answers bool) {
 	began, lead, first := time.Now(), t.reading(ctx, serving), t.reading(ctx, g)
 	goal, now, served := goalOf(first, lead), first, t.Router.States()
 	for {
 		_, behind := now.lacks(goal, lead)
 		behind = withInherited(behind, g.ID, t.Router.States())
-		if len(behind) == 0 && stagesFollow(g.ID, serving.ID, t.Router.States(), served) {
-			return &watershedv1.Progress{CaughtUp: true}
+		answers = answers || t.wouldAnswer(g.ID, serving.ID, served, len(behind) > 0)
+		if len(behind) == 0 && answers && stagesFollow(g.ID, serving.ID, t.Router.States(), served) {
+			return &watershedv1.Progress{CaughtUp: true}, true
 		}
 		if g.Rate == 0 || time.Since(began) >= catchUpWithin || !clock.Sleep(ctx, catchUpWithin/catchUpLooks) {
 			before, _ := first.lacks(goal, lead)
 			left, _ := now.lacks(goalOf(now, t.reading(ctx, serving)), lead)
-			return measured(before, left, now.since(first), time.Since(began), behind)
+			return measured(before, left, now.since(first), time.Since(began), behind), answers
 		}
 		now = t.reading(ctx, g)
 	}
@@ -92,8 +98,37 @@ func withInherited(regions []string, id crdt.GenerationID, states []*shard.State
 	return regions
 }
 
+// wouldAnswer reports whether a job would go on answering after a switch, as far as this node's replicas tell. A consistent generation
+// must have computed a cut. It shows nothing until it has passed the serving one's, which a missing region can prevent.
+func (t *Tracker) wouldAnswer(id, serving crdt.GenerationID, earlier []*shard.State, lags bool) bool {
+	c := t.Router.Replica(0).Config()
+	for i, st := range t.Router.States() {
+		if st == nil || earlier[i] == nil {
+			continue
+		}
+		g, served := st.Generation(id), earlier[i].Generation(serving)
+		if g == nil || g.Keyless || !g.Plan.Consistent {
+			continue
+		}
+		if !g.HasRows() {
+			return false
+		}
+		if (lags || len(st.Unreachable) > 0) && served != nil && !canPass(st.Standing(c, g), earlier[i].Standing(c, served).Step) {
+			return false
+		}
+	}
+	return true
+}
+
+// canPass reports whether a shard has passed another generation's cut, or can do so without the ends of any log.
+func canPass(s *cut.Standing, other cut.Cut) bool {
+	v := cut.Survey{s}
+	next, ok := v.Latest()
+	return v.Passes(s.Step, other) || (ok && v.Holder().Reached >= v.Least().Times.Latest() && v.Passes(next, other))
+}
+
 // stagesFollow reports whether a generation's last stage, in this node's replicas, has closed the windows that the serving one had closed
-// in earlier states, as far as its first stage allows. A consistent generation must have computed a cut, or the job would stop answering.
+// in earlier states, as far as its first stage allows.
 func stagesFollow(id, serving crdt.GenerationID, now, earlier []*shard.State) bool {
 	for i, st := range now {
 		if st == nil || earlier[i] == nil {
@@ -102,9 +137,6 @@ func stagesFollow(id, serving crdt.GenerationID, now, earlier []*shard.State) bo
 		g, served := st.Generation(id), earlier[i].Generation(serving).Result()
 		if g == nil || served == nil || g.Keyless {
 			continue
-		}
-		if g.Plan.Consistent && !g.HasRows() {
-			return false
 		}
 		if g.Plan.Consistent || g.Stages() == 1 { // the watermarks of a consistent job mean nothing
 			continue

@@ -302,7 +302,17 @@ func (w *Runner) checkProgress(ctx context.Context, l catalog.Lineage, h catalog
 		return out.GetJob().GetProgress(), err
 	})
 	all = true
+	g := w.Router.State(0).Generation(h.To)
+	needsCut := g != nil && g.Plan != nil && g.Plan.Consistent && !l.Rescaling() // a rescale takes a last cut of its own
 	for i, p := range answers {
+		if needsCut && lacksCut(p, regions[i].Name) {
+			how := fmt.Sprintf("%s has not computed its rows as far as %s in region %s, so the job would stop answering",
+				to.Label(), l.Serving().Label(), regions[i].Name)
+			if len(h.Without) > 0 {
+				how += " (a consistent job waits for a lost region, unless it has emit.unreachable.partial)"
+			}
+			return false, w.lags(ctx, l, h, how)
+		}
 		if p != nil && p.GetRecordsLeft() == 0 && len(p.GetBehind()) == 0 {
 			continue // at most its later stages lag, which awaitStages waits for
 		}
@@ -316,6 +326,11 @@ func (w *Runner) checkProgress(ctx context.Context, l catalog.Lineage, h catalog
 		}
 	}
 	return all, err
+}
+
+// lacksCut reports whether a region's answer about a consistent generation says that it has read its records, and could not show them.
+func lacksCut(p *watershedv1.Progress, region string) bool {
+	return p != nil && !p.GetCaughtUp() && p.GetRecordsLeft() == 0 && (len(p.GetBehind()) == 0 || slices.Contains(p.GetBehind(), region))
 }
 
 // lags returns the refusal of a switch to a generation that is behind. It resumes one that was paused after it was replaced.
