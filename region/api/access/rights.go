@@ -27,6 +27,7 @@ const (
 	Tables     Scope = "table"
 	Topics     Scope = "topic"
 	Targets    Scope = "target"
+	Captures   Scope = "capture"
 	Deployment Scope = "deployment"
 	Shared     Scope = "shared"
 )
@@ -44,6 +45,8 @@ func (s Scope) patterns(g config.Grant) []string {
 		return g.Topics
 	case s == Targets:
 		return g.Targets
+	case s == Captures:
+		return g.Captures
 	case s == Shared, s == Deployment && g.Deployment:
 		return anyName
 	}

@@ -58,13 +58,14 @@ func TestTheGuidesTeamsAreValidAndMistakesAreNamed(t *testing.T) {
 	_, err = config.ParseTokens("tokens.yaml", regexp.MustCompile("(?s)```yaml\n(.*?)```").FindSubmatch(page)[1])
 	must(t, err)
 	for grant, want := range map[string]string{
-		"role: editor":                            "grants access to nothing",
-		"role: node, jobs: [a]":                   `role is "node"`,
-		"role: editor, jobs: [pay_*]":             "expected dashes",
-		"role: editor, topics: ['^pay.+']":        "matches any characters",
-		"role: editor, targets: [main]":           "KIND:TARGET",
-		"role: reader, targets: ['files:*']":      "only written",
-		"role: writer, targets: ['files:**/pay']": "as the last part",
+		"role: editor":                              "grants access to nothing",
+		"role: node, jobs: [a]":                     `role is "node"`,
+		"role: editor, jobs: [pay_*]":               "expected dashes",
+		"role: editor, topics: ['^pay.+']":          "matches any characters",
+		"role: editor, targets: [main]":             "KIND:TARGET",
+		"role: reader, captures: ['postgres:shop']": "SCHEMA.TABLE",
+		"role: reader, targets: ['files:*']":        "only written",
+		"role: writer, targets: ['files:**/pay']":   "as the last part",
 	} {
 		_, err := config.ParseTokens("tokens.yaml", []byte("teams: [{name: pay, grants: [{"+grant+"}]}]"))
 		must(t, says(err, want))
@@ -152,5 +153,18 @@ func TestOnlyAGrantOnAllTopicsReadsTheDeadLetterTopic(t *testing.T) {
 				t.Errorf("a grant on %s reads %s: %t", pattern, topic, got)
 			}
 		}
+	}
+}
+
+func TestOnlyAGrantOnCapturesReadsATableOfATarget(t *testing.T) {
+	reads := func(g config.Grant) bool {
+		r := &Rights{caller: caller{teams: []*config.Team{{Grants: []config.Grant{g}}}}}
+		return r.Has(secure.Reader, Captures, "postgres:shop/public.orders")
+	}
+	if reads(config.Grant{Role: secure.Operator, Jobs: anyName, Tables: anyName, Topics: anyName, Targets: anyName, Deployment: true}) {
+		t.Error("a grant without captures reads it")
+	}
+	if !reads(config.Grant{Role: secure.Reader, Captures: []string{"postgres:shop/public.*"}}) {
+		t.Error("a grant on its schema does not read it")
 	}
 }

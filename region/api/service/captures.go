@@ -86,7 +86,7 @@ func (s catalogService) DescribeTable(ctx context.Context, in *watershedv1.Descr
 		return nil, status.Error(codes.InvalidArgument, "a table of a database needs both postgres.target and postgres.table")
 	}
 	table := captured.Table{Target: captured.Target{Kind: captured.Postgres, Name: in.GetTarget()}, Name: captured.Qualified(in.GetTable())}
-	if err := access.RightsOf(ctx).Need(secure.Reader, access.Targets, table.Grant()); err != nil {
+	if err := access.RightsOf(ctx).Need(secure.Reader, access.Captures, table.Grant()); err != nil {
 		return nil, err
 	}
 	elements, err := s.o.Captures.Describe(ctx, table.Target, table.Name)

@@ -129,17 +129,17 @@ func (g *grants) needJob(name string) error {
 // grantedTopic returns the topic on which a source needs a grant. For the copy of a compacted topic that is the original.
 func grantedTopic(in plan.Input) string { return cmp.Or(in.CopyOf, in.Topic) }
 
-// sourceGrant returns on what the reader of a source needs a grant. A captured table needs one on its target, and its tally no further
-// one. A capture's topic that is read by its name may be of any table.
+// sourceGrant returns on what the reader of a source needs a grant. The tally of captured tables needs no further one.
+// A capture's topic that is read by its name may be of any table, and so may a mirror's copy of it.
 func sourceGrant(in plan.Input) (on access.Scope, name string, needed bool) {
 	topic := grantedTopic(in)
 	switch {
 	case in.Capture != nil:
-		return access.Targets, in.Capture.Grant(), true
+		return access.Captures, in.Capture.Grant(), true
 	case in.TalliesCapture:
 		return on, "", false
-	case strings.HasPrefix(topic, captured.TopicPrefix):
-		return access.Targets, captured.Postgres + ":*", true
+	case strings.Contains("."+topic, "."+captured.TopicPrefix):
+		return access.Captures, captured.Postgres + ":*", true
 	}
 	return access.Topics, topic, true
 }

@@ -29,6 +29,8 @@ type Grant struct {
 	Tables  []string    `yaml:"tables,omitempty"`
 	Topics  []string    `yaml:"topics,omitempty"`
 	Targets []string    `yaml:"targets,omitempty"` // KIND:TARGET
+	// Captures are the tables of targets that jobs may read. No grant on Targets allows that.
+	Captures []string `yaml:"captures,omitempty"`
 	// Deployment stands for nodes, regions and owners. It includes no row.
 	Deployment bool `yaml:"deployment,omitempty"`
 }
@@ -65,8 +67,8 @@ func (k *checker) teams(teams []Team) map[string]bool {
 
 func (k *checker) grant(at string, g Grant) {
 	k.refuse(!g.Role.Includes(secure.Reader), at+".role", "reader, writer, editor or operator", "is %q", g.Role)
-	k.refuse(!g.Deployment && len(g.Jobs)+len(g.Tables)+len(g.Topics)+len(g.Targets) == 0, at,
-		"jobs, tables, topics, targets, or deployment: true", "grants access to nothing")
+	k.refuse(!g.Deployment && len(g.Jobs)+len(g.Tables)+len(g.Topics)+len(g.Targets)+len(g.Captures) == 0, at,
+		"jobs, tables, topics, targets, captures, or deployment: true", "grants access to nothing")
 	for field, patterns := range map[string][]string{"jobs": g.Jobs, "tables": g.Tables, "topics": g.Topics} {
 		for i, p := range patterns {
 			path := fmt.Sprintf("%s.%s[%d]", at, field, i)
@@ -79,7 +81,11 @@ func (k *checker) grant(at string, g Grant) {
 		path := fmt.Sprintf("%s.targets[%d]", at, i)
 		known := sinks.Named(kind).Settings != nil && target != ""
 		k.refuse(p != "*" && !known, path, "KIND:TARGET, such as postgres:main/pay.*; those of Kafka are topics", "is %q", p)
-		k.refuse(g.Role == secure.Reader && known && kind != captured.Postgres, path, "the role writer: targets other than PostgreSQL are only written", "is for a reader")
+		k.refuse(g.Role == secure.Reader && known, path, "the role writer: targets are only written, and captures are read", "is for a reader")
 		k.refuse(strings.Contains(strings.TrimSuffix(p, "/**"), "**"), path, "** only as the last part, as in files:lake/pay/**", "is %q", p)
+	}
+	for i, p := range g.Captures {
+		known := p == "*" || p == captured.Postgres+":*" || (strings.HasPrefix(p, captured.Postgres+":") && strings.Contains(p, "/"))
+		k.refuse(!known, fmt.Sprintf("%s.captures[%d]", at, i), "postgres:TARGET/SCHEMA.TABLE, such as postgres:shop/public.*", "is %q", p)
 	}
 }
