@@ -30,6 +30,8 @@ type Declaration struct {
 	Name  string
 	SQL   string // without passwords
 	Topic string // of a source
+	// Captured says that it is a table of a database.
+	Captured bool
 }
 
 // ParseDeclaration reads a text that has one. It checks only the syntax, and its errors quote no password.
@@ -49,7 +51,14 @@ func ParseDeclaration(text string) (d Declaration, _ error) {
 	if e := CheckSecrets(statements[0]); e != nil {
 		return d, e
 	}
-	return Declaration{name.Text, dialect.Redact(text), topicOf(statements[0])}, nil
+	return Declaration{name.Text, dialect.Redact(text), topicOf(statements[0]), isCaptured(statements[0])}, nil
+}
+
+func isCaptured(s sql.Statement) (is bool) {
+	if source, ok := s.(*sql.CreateSource); ok {
+		_, _, is = source.Captured()
+	}
+	return is
 }
 
 // CheckSecrets returns an error if the value of an option has a password, as a connection string may. Other errors could quote that.
@@ -66,10 +75,7 @@ func CheckSecrets(s sql.Statement) *sql.Error {
 // topicOf returns the topic of a source, and "" for a captured table and for other statements.
 func topicOf(s sql.Statement) string {
 	source, ok := s.(*sql.CreateSource)
-	if !ok {
-		return ""
-	}
-	if _, _, isCaptured := source.Captured(); isCaptured {
+	if !ok || isCaptured(s) {
 		return ""
 	}
 	if o, ok := lists.Find(source.Options, func(o sql.Option) bool { return slices.Equal(o.Path, []string{"topic"}) }); ok {

@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/region/api/access"
 	"github.com/watershed-db/watershed/region/api/answer"
 	"github.com/watershed-db/watershed/region/jobs/lifecycle"
+	"github.com/watershed-db/watershed/region/jobs/workflow"
 	"github.com/watershed-db/watershed/region/shard"
 	"github.com/watershed-db/watershed/region/shard/catalog"
 )
@@ -125,6 +126,11 @@ func (s catalogService) Declare(ctx context.Context, in *watershedv1.DeclareRequ
 	declared, err := checkDeclaration(ctx, in)
 	if err != nil {
 		return nil, err
+	}
+	if declared.Captured { // a node of the previous release can't read the statement
+		if raised, _ := s.Workflows.Raised(ctx); !raised {
+			return nil, workflow.ErrNotRaised
+		}
 	}
 	command := &catalog.Declare{Name: in.GetName(), SQL: []byte(declared.SQL)}
 	command.Expected, err = digestOf(in.GetName(), in.GetExpected())
