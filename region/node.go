@@ -325,6 +325,7 @@ func (n *Node) newCoordinator(first *replica.Replica) (leads *coordinator.Coordi
 	n.captures = capturing.New(capturing.Options{
 		Deployment: c.Deployment, Region: c.RegionID(), Founders: c.RegionIDs(), State: first.State, Changed: first.Reconfigured,
 		Databases: n.o.Parts.Databases, Topics: n.o.Parts.CaptureTopics, Created: func() { leads.LookAgain() },
+		Rules: n.rules, Regions: n.allRegions,
 		TakeoverAfter: c.Peers.TakeoverAfter.D(), Logger: n.o.Logger.Named("capture"),
 	})
 	return coordinator.New(coordinator.Options{

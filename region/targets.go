@@ -5,6 +5,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/base/residency"
 )
 
@@ -15,6 +16,9 @@ func (n *Node) rules() residency.Rules {
 	}
 	return residency.OfConfig(n.o.Parts.InForce())
 }
+
+// allRegions returns what all regions report of themselves, with their rules.
+func (n *Node) allRegions(ctx context.Context) []*watershedv1.Region { return n.server.AllRegions(ctx) }
 
 // checkSink returns why the parts can't write to a sink, as far as they know without calling anybody.
 func (p Parts) checkSink(sink sinks.Sink) error {

@@ -177,7 +177,7 @@ var may = map[string][]string{
 	"region/jobs/coordinator": {"region/jobs/backfill", "region/base/overload", "processor/inherit", "internal/sinks", "region/jobs/switching", "internal/strict", "region/jobs/sharing", "processor/plan", "region/base/stall", "crdt", "keyspace", "log", "processor/job", "proto", "region/shard/catalog",
 		"region/shard"},
 	"processor/inherit":     {"processor/sourcemap", "crdt", "internal/recordformat", "internal/strict", "keyspace", "processor/decimal", "processor/expr", "processor/plan", "processor/record", "processor/rows"},
-	"region/jobs/capturing": {"crdt", "processor/capture", "processor/plan", "region/base/stall", "region/shard"},
+	"region/jobs/capturing": {"crdt", "processor/capture", "processor/job", "processor/plan", "proto", "region/base/residency", "region/base/stall", "region/shard", "region/shard/catalog"},
 	"region/jobs/backfill":  {"crdt", "keyspace", "processor/inherit", "processor/plan", "region/shard/catalog", "region/jobs/switching", "region/shard"},
 	"region/jobs/switching": {"internal/sinks", "processor/plan", "region/shard", "region/jobs/sharing", "crdt", "keyspace", "processor/job", "region/shard/catalog"},
 	"region/jobs/workflow": {"region/jobs/autoscale", "processor/plan", "region/jobs/switching", "processor/job", "crdt", "failover/ownedtable", "failover/election", "keyspace", "keyspace/table", "proto", "region/base/config", "region/raft/reassignment",

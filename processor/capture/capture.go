@@ -14,6 +14,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/captured"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -35,6 +36,10 @@ type Config struct {
 	Database           Database
 	Topics             Topics
 	Role               func() Role
+	// Tags returns distinct random texts that no other deployment has, at least one. None ever leaves the list, and the first names a new slot.
+	Tags func() []string
+	// Permit returns why the region must not read some tables, or nil.
+	Permit func([]Wanted) error
 	// Unread reports whether no job has read a record of a topic, in any region.
 	Unread func(topic string) bool
 	// Created is called when a topic has been created.
@@ -57,9 +62,10 @@ type Wanted struct {
 // Capture captures one target in one region, or stands by while another region does. It is safe for concurrent use.
 type Capture struct {
 	Config
-	name string // see NameOf
 
 	// Only Run uses these.
+	name     string // see NameOf
+	blocked  blockage
 	election election
 	renewed  time.Time     // when it has last created a slot
 	renewals clock.Backoff // between two of those
@@ -73,10 +79,16 @@ type Capture struct {
 	status   Status
 }
 
+// blockage is a slot whose next change can't be read. Each further try would make the database decode that change again.
+type blockage struct {
+	slot string
+	err  error
+}
+
 // New returns a Capture that wants no table yet.
 func New(c Config) *Capture {
 	c.Look = cmp.Or(c.Look, 5*time.Second)
-	return &Capture{Config: c, name: NameOf(c.Deployment, c.Target), election: election{after: c.TakeoverAfter},
+	return &Capture{Config: c, election: election{after: c.TakeoverAfter},
 		renewals: clock.Backoff{First: c.Look, Last: longPause * c.Look}}
 }
 
@@ -141,7 +153,7 @@ func (c *Capture) attempt(parent context.Context) (done bool, err error) {
 	ctx, cancel := context.WithCancel(parent)
 	defer cancel()
 	c.mu.Lock()
-	idle := len(c.wanted) == 0
+	wanted, idle := c.wanted, len(c.wanted) == 0
 	c.released = cancel
 	c.mu.Unlock()
 
@@ -154,7 +166,17 @@ func (c *Capture) attempt(parent context.Context) (done bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	epoch := c.election.epoch(time.Now(), highest(claims), c.Role())
+	top := highest(claims)
+	c.name = cmp.Or(top.capture, c.names()[0])
+	if top.Name != c.blocked.slot {
+		c.blocked = blockage{}
+	}
+	epoch := c.election.epoch(time.Now(), top, c.Role())
+	if !idle && (epoch > 0 || !top.Active) {
+		if err := cmp.Or(c.Permit(wanted), c.blocked.err); err != nil {
+			return false, err
+		}
+	}
 	switch {
 	case idle && (epoch > 0 || claims == nil):
 		err = c.dropSlots(ctx, claims, "")
@@ -175,17 +197,25 @@ func (c *Capture) attempt(parent context.Context) (done bool, err error) {
 // errSuperseded says that another region has begun to capture.
 var errSuperseded = errors.New("another region has taken over")
 
-// claims lists the capture's slots, and notes the one that counts.
+// names returns all that the capture may have had. The first tag can change when two sides of a forked catalog are merged.
+func (c *Capture) names() []string {
+	return lists.Map(c.Tags(), func(tag string) string { return NameOf(c.Deployment, c.Target, tag) })
+}
+
+// claims lists the capture's slots, and notes the one that counts. It leaves out those of other deployments with the same name.
 func (c *Capture) claims(ctx context.Context) ([]claim, error) {
-	slots, err := c.Database.Slots(ctx, c.name)
+	slots, err := c.Database.Slots(ctx, prefixOf(c.Deployment, c.Target))
 	if err != nil {
 		return nil, err
 	}
-	claims := claimsOf(c.name, slots)
+	var claims []claim
+	for _, name := range c.names() {
+		claims = append(claims, claimsOf(name, slots)...)
+	}
 	top := highest(claims)
 	region := regionOf(top, c.Role().Regions)
 	if region == c.Region && top.holder != c.election.self {
-		region = "" // another deployment has the same names, or the region has had another cluster
+		region = "" // the region has had another cluster, or the deployment is a restored copy
 	}
 	c.update(func(s *Status) { s.Slot, s.Region = top.Slot, region })
 	return claims, nil
@@ -198,6 +228,11 @@ func (c *Capture) dropSlots(ctx context.Context, claims []claim, except string) 
 		}
 		if err := c.Database.DropSlot(ctx, old.Name); err != nil {
 			return fmt.Errorf("drop the slot %s: %w", old.Name, err)
+		}
+		if old.capture != c.name {
+			if err := c.Database.Release(ctx, old.capture); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -251,7 +286,12 @@ func (c *Capture) capture(ctx context.Context, epoch uint64, claims []claim) err
 		return err
 	}
 	defer s.reader.Close()
-	return s.run(ctx)
+	err = s.run(ctx)
+	if _, oversized := errors.AsType[Oversized](err); oversized {
+		err = fmt.Errorf("%w. Undeclared columns count too, so move such values to a table that is not captured. Then drop the slot %s, which starts new snapshots", err, s.slot)
+		c.blocked = blockage{s.slot, err}
+	}
+	return err
 }
 
 // makeTopics creates those of some topics that are missing, and describes all.

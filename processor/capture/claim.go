@@ -13,8 +13,13 @@ import (
 
 // This file decides which region captures. The names of the slots tell: NAME_EPOCH_REGION_CLUSTER.
 
-// NameOf returns what begins the names of all that a deployment's capture creates in a database.
-func NameOf(deployment string, t captured.Target) string {
+// NameOf returns what begins the names of all that a deployment's capture creates in a database. tag is one of Config.Tags.
+func NameOf(deployment string, t captured.Target, tag string) string {
+	return prefixOf(deployment, t) + tagOf(tag)
+}
+
+// prefixOf returns the part of NameOf that all deployments of one name share.
+func prefixOf(deployment string, t captured.Target) string {
 	return "watershed_" + tagOf(deployment+" "+t.String())
 }
 
@@ -27,19 +32,24 @@ type holder struct{ region, cluster string }
 type claim struct {
 	Slot
 	holder
-	epoch uint64
+	epoch   uint64
+	capture string // see NameOf
 }
 
 func slotName(name string, epoch uint64, h holder) string {
 	return fmt.Sprintf("%s_%x_%s_%s", name, epoch, h.region, h.cluster)
 }
 
-// claimsOf leaves out the slots that no capture has named.
+// claimsOf leaves out the slots that no capture of that name has created.
 func claimsOf(name string, slots []Slot) (claims []claim) {
 	for _, s := range slots {
-		parts := strings.Split(strings.TrimPrefix(s.Name, name+"_"), "_")
+		rest, ok := strings.CutPrefix(s.Name, name+"_")
+		if !ok {
+			continue
+		}
+		parts := strings.Split(rest, "_")
 		if epoch, err := strconv.ParseUint(parts[0], 16, 55); err == nil && len(parts) == 3 {
-			claims = append(claims, claim{s, holder{parts[1], parts[2]}, epoch})
+			claims = append(claims, claim{s, holder{parts[1], parts[2]}, epoch, name})
 		}
 	}
 	return claims

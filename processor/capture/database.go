@@ -2,6 +2,7 @@ package capture
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/watershed-db/watershed/internal/captured"
@@ -14,8 +15,8 @@ type Database interface {
 	Check(ctx context.Context, name string, tables []captured.Table) (warnings []string, _ error)
 	// Describe returns what stands between the parentheses of a table's declaration in SQL. It may fail with a Refusal.
 	Describe(ctx context.Context, table string) (elements []string, _ error)
-	// Slots lists the capture's slots, whichever region has created them.
-	Slots(ctx context.Context, name string) ([]Slot, error)
+	// Slots lists the slots whose names have a prefix.
+	Slots(ctx context.Context, prefix string) ([]Slot, error)
 	// CreateSlot returns the position at which the new slot begins, and the database's time in ms.
 	CreateSlot(ctx context.Context, name, slot string) (position string, time int64, _ error)
 	// DropSlot ends the connection that holds a slot, and drops the slot.
@@ -37,6 +38,16 @@ func (r Refusal) Error() string { return r.Why }
 type Gap struct{ Why string }
 
 func (g Gap) Error() string { return g.Why }
+
+// MaxMessage bounds what a Reader takes from a database at once. A change may have an old and a new row, with all their columns.
+const MaxMessage = 4 * MaxRow
+
+// Oversized says that a Reader has refused a change or a row above MaxMessage. After a change, it can't read on.
+type Oversized struct{ Bytes int }
+
+func (o Oversized) Error() string {
+	return fmt.Sprintf("the database has sent a row of %d bytes, and the limit is %d", o.Bytes, MaxMessage)
+}
 
 // Slot is what makes a database keep its log for a capture.
 type Slot struct {

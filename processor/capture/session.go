@@ -217,8 +217,7 @@ func (s *session) advance(to int64) {
 // write adds a record of a table, unless its row is too large.
 func (s *session) write(t *table, op Op, row []byte) {
 	if len(row) > MaxRow {
-		s.stop(t, fmt.Sprintf("a row has %d bytes in JSON, and the limit is %d: leave its large columns out of the table's declaration", len(row), MaxRow))
-		t.retry = time.Now().Add(longPause * s.Look)
+		s.stopForSize(t, fmt.Sprintf("a row has %d bytes in JSON, and the limit is %d", len(row), MaxRow))
 		return
 	}
 	t.count, t.announced = t.count+1, false

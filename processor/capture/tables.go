@@ -3,6 +3,7 @@ package capture
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -48,6 +49,9 @@ func (s *session) look(ctx context.Context) error {
 	s.changed, s.looked = false, time.Now()
 	s.mu.Unlock()
 
+	if err := s.Permit(wanted); err != nil {
+		return err
+	}
 	claims, err := s.claims(ctx)
 	if err != nil {
 		return err
@@ -141,6 +145,12 @@ func (s *session) stop(t *table, why string) {
 	t.waits = why
 }
 
+// stopForSize stops a table for a long pause, since only another snapshot can tell whether its row is still too large.
+func (s *session) stopForSize(t *table, why string) {
+	s.stop(t, why+": leave its large columns out of the table's declaration")
+	t.retry = time.Now().Add(longPause * s.Look)
+}
+
 // request makes a table wait for a new snapshot.
 func (s *session) request(t *table, why string) {
 	if t.phase != waiting {
@@ -201,6 +211,10 @@ func (s *session) snapshot(ctx context.Context, t *table) error {
 		}
 		return s.out.spill(ctx)
 	})
+	if oversized, ok := errors.AsType[Oversized](err); ok {
+		s.stopForSize(t, oversized.Error())
+		return nil
+	}
 	switch {
 	case err != nil || t.phase != reading:
 	case chunk.Done:

@@ -16,6 +16,7 @@ type server struct {
 	version                      int
 	role, database               string // for SQL
 	walLevel, keeps, synchronous string
+	idle                         string // the slots of other captures that nothing reads
 	standby                      bool
 	replicates, creates          bool
 	hasSlot, hasRoom             bool
@@ -34,6 +35,10 @@ func (d *Database) Check(ctx context.Context, name string, tables []captured.Tab
 		if s.keeps == "-1" && !s.hasSlot {
 			warnings = append(warnings, "the database keeps its log without a limit while Watershed is down, which may fill its disk. A limit is safe, "+
 				"since a lost slot only costs a snapshot: ALTER SYSTEM SET max_slot_wal_keep_size = '10GB'; SELECT pg_reload_conf();")
+		}
+		if s.idle != "" {
+			warnings = append(warnings, "nothing reads these slots of other captures, and they hold the database's log. "+
+				"If their deployment is gone, drop them with pg_drop_replication_slot: "+s.idle)
 		}
 		p, err := d.publication(ctx, name)
 		if err != nil {
@@ -66,8 +71,10 @@ func (d *Database) server(ctx context.Context, name string) (s server, err error
 			has_database_privilege(current_database(), 'CREATE'),
 			EXISTS (SELECT FROM pg_replication_slots WHERE starts_with(slot_name, $1)),
 			(SELECT count(*) FROM pg_replication_slots) < current_setting('max_replication_slots')::int
-				AND (SELECT count(*) FROM pg_stat_replication) < current_setting('max_wal_senders')::int`, name).
-		Scan(&s.version, &s.role, &s.database, &s.walLevel, &s.keeps, &s.synchronous, &s.standby, &s.replicates, &s.creates, &s.hasSlot, &s.hasRoom)
+				AND (SELECT count(*) FROM pg_stat_replication) < current_setting('max_wal_senders')::int,
+			array_to_string(ARRAY(SELECT slot_name FROM pg_replication_slots WHERE database = current_database() AND NOT active
+				AND starts_with(slot_name, 'watershed_') AND NOT starts_with(slot_name, $1) ORDER BY 1 LIMIT 10), ', ')`, name).
+		Scan(&s.version, &s.role, &s.database, &s.walLevel, &s.keeps, &s.synchronous, &s.standby, &s.replicates, &s.creates, &s.hasSlot, &s.hasRoom, &s.idle)
 	return s, err
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/watershed-db/watershed/processor/capture"
 )
@@ -52,6 +53,7 @@ func (d *Database) config(settings map[string]string) (*pgx.ConnConfig, error) {
 	maps.Copy(c.RuntimeParams, printing)
 	maps.Copy(c.RuntimeParams, settings)
 	c.DefaultQueryExecMode = pgx.QueryExecModeCacheStatement
+	c.MaxProtocolMessageBodyLen = capture.MaxMessage
 	return c, nil
 }
 
@@ -113,6 +115,9 @@ func codeOf(err error) string {
 
 // explain adds advice to an error, and puts it on one line. A login that the server rejects becomes a capture.Refusal.
 func explain(err error) error {
+	if long, ok := errors.AsType[*pgproto3.ExceededMaxBodyLenErr](err); ok {
+		return capture.Oversized{Bytes: long.ActualBodyLen}
+	}
 	refusal, _ := errors.AsType[*pgconn.PgError](err)
 	_, connects := errors.AsType[*pgconn.ConnectError](err)
 	switch code := codeOf(err); {

@@ -275,6 +275,44 @@ var days = map[string]func(w *world){
 		a.Snapshot([]string{orders.Topic()})
 		w.equal(orders)
 	},
+	"a value is too large to be received": func(w *world) {
+		a := w.capturing()
+		w.exec(fmt.Sprintf(`ALTER TABLE orders ADD scan text; UPDATE orders SET cents = 0, scan = repeat('x', %d) WHERE id = 30`, capture.MaxMessage))
+		a.says("Then drop the slot")
+		w.awaitRows(`SELECT active`+ownSlots, "f")
+		w.exec(`SELECT pg_drop_replication_slot(slot_name)` + ownSlots)
+		w.equal(orders)
+		a.want(1, orders, declare("orders", "id int", "scan text"))
+		a.says(fmt.Sprintf("the limit is %d: leave its large columns out", capture.MaxMessage))
+		w.exec(`UPDATE orders SET cents = 0 WHERE id = 31`)
+		w.equal(orders)
+	},
+	"a rule of residency comes and goes": func(w *world) {
+		a := w.capturing()
+		a.kept.Store(true)
+		a.says("Capturing:false Problem:it must stay")
+		w.awaitRows(`SELECT active`+ownSlots, "f")
+		w.exec(`DELETE FROM orders WHERE id % 4 = 0`)
+		a.kept.Store(false)
+		w.equal(orders)
+		a.hasRead(orders, 500)
+	},
+	"another deployment has the same name": func(w *world) {
+		a, other := w.capturing(), w.region("a")
+		a.stop()
+		w.logs, other.tags = w.logs[:1], []string{"other"}
+		other.role.Store(a.role.Load())
+		other.start(orders).says("Capturing:true")
+		other.Want(nil)
+		if err := clock.Await(w.Context(), other.ended); err != nil {
+			w.Fatal(err)
+		}
+		w.exec(`DELETE FROM orders WHERE id % 4 = 0`)
+		a.tags = []string{"merged", "own"}
+		a.start(orders)
+		w.equal(orders)
+		a.hasRead(orders, 500)
+	},
 	"the capturing region is lost, and returns": func(w *world) {
 		a, b := w.capturing(), w.region("b").start(orders)
 		b.role.Store(&capture.Role{Epoch: 2 << 16, Regions: []string{"a", "b"}}) // a flip alone moves nothing

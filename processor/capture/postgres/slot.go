@@ -38,7 +38,7 @@ func parsePosition(text string) (p position, _ error) {
 }
 
 // Slots implements capture.Database.
-func (d *Database) Slots(ctx context.Context, name string) (slots []capture.Slot, err error) {
+func (d *Database) Slots(ctx context.Context, prefix string) (slots []capture.Slot, err error) {
 	err = d.step(ctx, func(ctx context.Context) error {
 		var standby bool
 		if err := d.conn.QueryRow(ctx, `SELECT pg_is_in_recovery()`).Scan(&standby); err != nil {
@@ -49,7 +49,7 @@ func (d *Database) Slots(ctx context.Context, name string) (slots []capture.Slot
 			return errors.New(onStandby)
 		}
 		rows, _ := d.conn.Query(ctx, `SELECT slot_name::text, active, coalesce(pg_current_wal_lsn() - confirmed_flush_lsn, 0)::bigint,
-			coalesce(pg_current_wal_lsn() - restart_lsn, 0)::bigint FROM pg_replication_slots WHERE starts_with(slot_name, $1)`, name)
+			coalesce(pg_current_wal_lsn() - restart_lsn, 0)::bigint FROM pg_replication_slots WHERE starts_with(slot_name, $1)`, prefix)
 		slots, err = pgx.CollectRows(rows, pgx.RowToStructByPos[capture.Slot])
 		return err
 	})

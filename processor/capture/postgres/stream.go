@@ -59,7 +59,7 @@ func (s *stream) receive(ctx context.Context) error {
 		m, err := s.conn.Frontend().Receive()
 		switch m := m.(type) {
 		case nil:
-			return fmt.Errorf("the connection to PostgreSQL was lost: %w", err)
+			return explain(fmt.Errorf("the connection to PostgreSQL was lost: %w", err))
 		case *pgproto3.ErrorResponse:
 			return pgconn.ErrorResponseToPgError(m)
 		case *pgproto3.CopyDone, *pgproto3.CommandComplete:

@@ -3,6 +3,7 @@ package postgres_test
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -60,7 +61,7 @@ func newWorld(t *testing.T, s *server.Server) *world {
 	t.Cleanup(func() { // after the captures have ended
 		db := w.open()
 		defer db.Close()
-		slots, _ := db.Slots(context.Background(), w.name())
+		slots, _ := db.Slots(context.Background(), "watershed_")
 		for _, slot := range slots {
 			_ = db.DropSlot(context.Background(), slot.Name)
 		}
@@ -68,7 +69,7 @@ func newWorld(t *testing.T, s *server.Server) *world {
 	return w
 }
 
-func (w *world) name() string { return capture.NameOf(w.database, shop) }
+func (w *world) name() string { return capture.NameOf(w.database, shop, "own") }
 
 func (w *world) dsn(role, password string) string {
 	return strings.TrimSuffix(w.server.Load().As(role, password), "postgres") + w.database
@@ -174,13 +175,15 @@ type region struct {
 	world *world
 	name  string
 	role  atomic.Pointer[capture.Role]
+	tags  []string
+	kept  atomic.Bool // the rules of residency forbid the capture
 	stop  func()
 	ended chan struct{}
 }
 
 // region returns one that does not run yet. The first is the owner.
 func (w *world) region(name string) *region {
-	r := &region{kafka: newKafka(), world: w, name: name}
+	r := &region{kafka: newKafka(), world: w, name: name, tags: []string{"own"}}
 	r.role.Store(&capture.Role{Regions: []string{"a", "b"}})
 	if len(w.logs) == 0 {
 		r.role.Store(&capture.Role{Epoch: 1 << 16, First: true, Regions: []string{"a", "b"}})
@@ -198,6 +201,7 @@ func (r *region) start(tables ...captured.Table) *region {
 	r.Capture = capture.New(capture.Config{
 		Deployment: r.world.database, Region: r.name, Target: shop, Database: r.world.open(), Topics: r.kafka,
 		Role: func() capture.Role { return *r.role.Load() }, Unread: func(string) bool { return true }, Created: func() {},
+		Tags: func() []string { return r.tags }, Permit: r.permit,
 		Logger: hclog.New(&hclog.LoggerOptions{Name: r.name, Output: r.world.Output()}), TakeoverAfter: time.Second, Look: 200 * time.Millisecond,
 	})
 	r.want(1, tables...)
@@ -208,6 +212,13 @@ func (r *region) start(tables ...captured.Table) *region {
 	})
 	r.world.Cleanup(r.stop)
 	return r
+}
+
+func (r *region) permit([]capture.Wanted) error {
+	if r.kept.Load() {
+		return errors.New("it must stay")
+	}
+	return nil
 }
 
 // says waits until the status has a text.

@@ -72,6 +72,26 @@ func (r Rules) Keeps(topic string) bool { return r.topics.Keeps(topic) }
 // CheckTopics returns why the region must not read for a job.
 func (r Rules) CheckTopics(p *plan.Plan) error { return p.CheckResidency(r.region, r.topics.Keeps) }
 
+// CheckCapture returns why the region must not capture a target to some topics. Every region would get the rows, so the rules of each
+// count. others has those that are known of the other regions, and regions names all. The region of the target must be among the known.
+func (r Rules) CheckCapture(target string, topics []string, others []Rules, regions []string) error {
+	all := append([]Rules{r}, others...)
+	for _, of := range all {
+		if topic, stays := lists.Find(topics, of.Keeps); stays {
+			return fmt.Errorf("data residency: topic %s must stay in %s, but every region would get the rows of %s. "+
+				"Add the topic to residency.except there, or delete the jobs that read it", topic, of.region, target)
+		}
+	}
+	for _, of := range all {
+		at := of.regionOf(target)
+		if slices.Contains(regions, at) && !slices.ContainsFunc(all, func(known Rules) bool { return string(known.region) == at }) {
+			return fmt.Errorf("data residency: the target %s is in %s, which has not said whether its data may leave. "+
+				"Wait for that region, or remove `region` from the target in the nodes' files", target, at)
+		}
+	}
+	return nil
+}
+
 // CheckSinks returns why the region must not send to one of some sinks of a job. For a global job it reads no topic that must stay, so
 // the rows of such a job may go anywhere.
 func (r Rules) CheckSinks(p *plan.Plan, to []sinks.Sink) error {

@@ -94,3 +94,22 @@ func TestTargetsThatMayBeElsewhereAreDoubted(t *testing.T) {
 		}
 	}
 }
+
+func TestNoRegionCapturesWhatMustStayOrMayHaveTo(t *testing.T) {
+	for _, c := range []struct {
+		own          Rules
+		others       []Rules
+		target, want string
+	}{
+		{rulesIn("eu", "watershed-capture.*"), nil, "postgres:here", "must stay in eu"},
+		{rulesIn("eu"), []Rules{rulesIn("us", "*")}, "postgres:anywhere", "must stay in us"},
+		{rulesIn("eu"), nil, "postgres:there", "is in us, which has not said"},
+		{rulesIn("eu"), []Rules{rulesIn("us", "orders")}, "postgres:there", "<nil>"},
+		{rulesIn("eu"), nil, "postgres:here", "<nil>"},
+	} {
+		err := c.own.CheckCapture(c.target, []string{"watershed-capture.shop.orders"}, c.others, []string{"eu", "us"})
+		if !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%s: %v, want %s", c.target, err, c.want)
+		}
+	}
+}

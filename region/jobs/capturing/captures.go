@@ -17,6 +17,8 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/capture"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/base/residency"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -39,6 +41,9 @@ type Options struct {
 	// Databases and Topics are nil in a node that captures nothing.
 	Databases Databases
 	Topics    capture.Topics
+	// Rules returns the node's rules of residency, and Regions what all regions report of themselves.
+	Rules   func() residency.Rules
+	Regions func(context.Context) []*watershedv1.Region
 	// Created is called when a topic has been created.
 	Created       func()
 	TakeoverAfter time.Duration
@@ -50,6 +55,7 @@ type Captures struct {
 	o       Options
 	mu      sync.Mutex
 	running map[captured.Target]*runner
+	heard   map[crdt.RegionID]residency.Rules // of the other regions
 }
 
 // runner is a capture with the tables that it was last given.
@@ -59,7 +65,9 @@ type runner struct {
 }
 
 // New returns Captures that do nothing until Run is called.
-func New(o Options) *Captures { return &Captures{o: o, running: map[captured.Target]*runner{}} }
+func New(o Options) *Captures {
+	return &Captures{o: o, running: map[captured.Target]*runner{}, heard: map[crdt.RegionID]residency.Rules{}}
+}
 
 // followEvery is how often the captures are compared with the jobs at least.
 const followEvery = 5 * time.Second
@@ -71,17 +79,26 @@ func (c *Captures) Run(ctx context.Context) {
 	}
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
-	ended := make(chan struct{}, 1)
+	defer clock.Beside(ctx, c.keepHearing)()
+	ended, past := make(chan struct{}, 1), newHistory()
 	for sought := false; ; {
 		changed := c.o.Changed()
-		if c.o.State().Removed() {
+		state := c.o.State()
+		if state.Removed() {
 			return
 		}
-		wanted, known := wantedBy(c.o.State())
+		wanted, known := wantedBy(state)
 		if known && !sought {
 			sought = c.addFormer(ctx, wanted)
 		}
-		for _, r := range c.follow(wanted, known) {
+		if known && c.role().Epoch > 0 {
+			c.addPast(past, state, wanted)
+		}
+		begun := c.follow(wanted, known)
+		if begun != nil {
+			c.hear(ctx)
+		}
+		for _, r := range begun {
 			tasks.Go(func() {
 				r.Run(ctx)
 				c.mu.Lock()
@@ -145,6 +162,17 @@ func (c *Captures) addFormer(ctx context.Context, wanted map[captured.Target]map
 	return err == nil
 }
 
+// addPast adds the targets that any job has once read, without tables. Only the owner of shard 0 drops another region's slot.
+func (c *Captures) addPast(past *history, state *shard.State, wanted map[captured.Target]map[string]capture.Wanted) {
+	for _, t := range c.o.Databases.Targets() {
+		past.read(state.Catalog())
+		if past.unsought[t] && wanted[t] == nil {
+			wanted[t] = map[string]capture.Wanted{}
+		}
+		delete(past.unsought, t)
+	}
+}
+
 // follow tells each capture its tables, if those are known. It returns the captures that are new.
 func (c *Captures) follow(wanted map[captured.Target]map[string]capture.Wanted, known bool) (begun []*runner) {
 	c.mu.Lock()
@@ -167,6 +195,7 @@ func (c *Captures) follow(wanted map[captured.Target]map[string]capture.Wanted, 
 func (c *Captures) newCapture(target captured.Target) *capture.Capture {
 	return capture.New(capture.Config{
 		Deployment: c.o.Deployment, Region: string(c.o.Region), Target: target, Database: c.o.Databases.Open(target), Topics: c.o.Topics,
+		Tags: c.tags, Permit: func(tables []capture.Wanted) error { return c.permit(target, tables) },
 		Role: c.role, Unread: c.unread, Created: c.o.Created, TakeoverAfter: c.o.TakeoverAfter, Logger: c.o.Logger.With("target", target.String()),
 	})
 }

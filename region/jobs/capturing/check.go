@@ -86,7 +86,7 @@ func (c *Captures) checkTables(ctx context.Context, target captured.Target, tabl
 	defer db.Close()
 	ctx, cancel := context.WithTimeout(ctx, checkWithin)
 	defer cancel()
-	return db.Check(ctx, capture.NameOf(c.o.Deployment, target), tables)
+	return db.Check(ctx, capture.NameOf(c.o.Deployment, target, c.tags()[0]), tables)
 }
 
 // topicsOf returns those of the tables that some jobs read of a target.

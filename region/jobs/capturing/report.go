@@ -21,7 +21,7 @@ func (s Shown) Trouble() string {
 	case s.Slot.Name == "":
 		return "it has no slot yet, which the region that owns shard 0 creates"
 	case s.Region == "":
-		return fmt.Sprintf("the slot %s is of another Kafka cluster, or of another deployment with the same name. It is replaced once nothing reads it", s.Slot.Name)
+		return fmt.Sprintf("the slot %s is of another Kafka cluster, or of a restored copy of this deployment. It is replaced once nothing reads it", s.Slot.Name)
 	}
 	return fmt.Sprintf("region %s does not read its slot. The region that owns shard 0 takes over after peers.takeover_after", s.Region)
 }
