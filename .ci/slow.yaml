@@ -46,7 +46,7 @@ steps:
   - name: engine
     seconds: 130
     packages: [processor/worker, processor/bounded, processor/job, processor/remote, processor/rows, processor/rows/join, processor/rows/over,
-      processor/sql/transpile, processor/sql/query, processor/sql/scalar, processor/sqljob, region/api/pgwire, jepsen/cases]
+      processor/sql/dialect, processor/sql/transpile, processor/sql/query, processor/sql/scalar, processor/sqljob, region/api/pgwire, jepsen/cases]
     paths: [processor/expr, processor/plan, processor/decode]
   - name: compose
     seconds: 320

@@ -184,7 +184,7 @@ var may = map[string][]string{
 		"region/jobs/coordinator", "region/raft/group", "region/wan/owner", "region/wan/peer", "region/raft/replica", "region/raft/router", "region/shard/ownedlog",
 		"region/shard/catalog", "region/shard/seals", "region/shard", "region/shard/verdict"},
 	"region/jobs/progress": {"crdt", "crdt/wire", "keyspace", "processor/apivalue", "proto", "region/jobs/switching", "region/jobs/workflow",
-		"region/raft/replica", "region/raft/router", "region/shard", "region/shard/catalog", "region/wan/peer"},
+		"region/raft/replica", "region/raft/router", "region/shard", "region/shard/catalog", "region/shard/cut", "region/wan/peer"},
 	"region/jobs/lifecycle": {"crdt", "internal/sinks", "internal/strict", "keyspace", "processor/apivalue", "processor/emit", "processor/job",
 		"processor/migrate/retired", "processor/plan", "processor/sourcemap", "processor/sqljob", "processor/sqljob/project", "proto", "region/base/config",
 		"region/base/residency", "region/jobs/autoscale", "region/jobs/backfill", "region/jobs/coordinator", "region/jobs/progress", "region/jobs/sharing",
