@@ -2,7 +2,9 @@ package query
 
 import (
 	"cmp"
+	"slices"
 	"sort"
+	"strconv"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/sqltype"
@@ -69,6 +71,7 @@ type partition struct {
 	peers  span  // the rows that tie with it
 	ranks  int   // the runs of peers so far
 	starts []int // of all runs, and their end; only for GROUPS
+	valued []int // the places at which the first argument is not null; only for IGNORE NULLS
 
 	// For an aggregate:
 	last   span // the frame of the row before
@@ -137,13 +140,56 @@ func (p *partition) neighbour(direction int64) (v crdt.Value, err error) {
 			return v, err
 		}
 	}
-	switch place := int64(p.at) + direction*distance.Int(); { // a sum that wraps is far outside too
+	place, err := p.placeAway(direction * distance.Int())
+	switch {
+	case err != nil:
+		return v, err
 	case place >= 0 && place < int64(len(p.rows)):
 		return args[0].eval(p.row(int(place)))
 	case len(args) > 2:
 		return args[2].eval(p.row(p.at))
 	}
 	return v, nil
+}
+
+// placeAway returns the place that lies some rows after the current one, or before it for a negative number. It may be outside the
+// partition, as a sum that wraps is. With IGNORE NULLS, only the rows count whose first argument is not null.
+func (p *partition) placeAway(rows int64) (int64, error) {
+	if !p.call.at.Over.IgnoreNulls || rows == 0 {
+		return int64(p.at) + rows, nil
+	}
+	if err := p.findValued(); err != nil {
+		return 0, err
+	}
+	index, isValued := slices.BinarySearch(p.valued, p.at)
+	if rows > 0 && !isValued {
+		index--
+	}
+	if target := int64(index) + rows; target >= 0 && target < int64(len(p.valued)) {
+		return int64(p.valued[target]), nil
+	}
+	return -1, nil
+}
+
+// findValued sets valued, unless that is done.
+func (p *partition) findValued() error {
+	if p.valued != nil {
+		return nil
+	}
+	if err := p.memory.take(len(p.rows) * strconv.IntSize / 8); err != nil {
+		return err
+	}
+	p.valued = make([]int, 0, len(p.rows))
+	for place := range p.rows {
+		v, err := p.call.args[0].eval(p.row(place))
+		if err = cmp.Or(err, p.of.tick()); err != nil {
+			return err
+		}
+		if !v.IsNull() {
+			p.valued = append(p.valued, place)
+		}
+	}
+	return nil
 }
 
 func (p *partition) nth() (crdt.Value, error) {

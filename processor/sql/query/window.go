@@ -56,14 +56,15 @@ func (w *windowing) add(c *sql.Call) (scalar.Expr, error) {
 		return scalar.Expr{}, sql.Errorf(c, sql.WrongWindow, "it in the select list of a subquery", "window function %s is not allowed here", c.Name)
 	case c.OrderBy != nil || (c.Distinct && c.Name != "count"):
 		return scalar.Expr{}, sql.Errorf(c, sql.Unsupported, "GROUP BY in a subquery", "DISTINCT, ORDER BY and WITHIN GROUP are not supported before OVER")
-	case c.Over.IgnoreNulls && c.Name != "first_value" && c.Name != "last_value":
-		return scalar.Expr{}, sql.Errorf(c, sql.Unsupported, "first_value or last_value", "IGNORE NULLS is not supported for %s", c.Name)
+	case c.Over.IgnoreNulls && !sql.IsCall(c, "first_value", "last_value", "lag", "lead"):
+		return scalar.Expr{}, sql.Errorf(c, sql.Unsupported, "first_value, last_value, lag or lead", "IGNORE NULLS is not supported for %s", c.Name)
 	}
 	over, err := w.window(c.Over)
 	if err != nil {
 		return scalar.Expr{}, err
 	}
-	if f, ok := windowFunctions[c.Name]; ok && !c.Over.IgnoreNulls {
+	isAggregateOfValues := c.Over.IgnoreNulls && sql.IsCall(c, "first_value", "last_value")
+	if f, ok := windowFunctions[c.Name]; ok && !isAggregateOfValues {
 		args, err := w.windowArguments(c, f)
 		if err != nil {
 			return scalar.Expr{}, err
@@ -71,7 +72,8 @@ func (w *windowing) add(c *sql.Call) (scalar.Expr, error) {
 		if f.gives.Kind == sqltype.Unknown {
 			f.gives = args[0].Type
 		}
-		return w.place(&windowCall{window: over, at: c, args: args, value: f.value}, c.Name+idOf(args), f.gives), nil
+		id := fmt.Sprint(c.Name, idOf(args), c.Over.IgnoreNulls)
+		return w.place(&windowCall{window: over, at: c, args: args, value: f.value}, id, f.gives), nil
 	}
 	if !isAggregate(&sql.Call{Name: c.Name}) {
 		return scalar.Expr{}, sql.Errorf(c, sql.UnknownFunction, "an aggregate, or one of "+strings.Join(lists.SortedKeys(windowFunctions), ", "),
