@@ -331,3 +331,16 @@ func TestACancelledBatchEndsAlthoughItsStageIsNotFed(t *testing.T) {
 		}
 	}
 }
+
+// A repair tells the outbox how far batches have gone, but only the cursor knows how far the sink may have rows.
+func TestACursorRemembersHowFarTheSinkMayHaveRows(t *testing.T) {
+	last := cursor{Epoch: 1, Staged: true, Shown: 30, Sent: 20}
+	for _, known := range []int64{10, 20} {
+		next := cursor{Epoch: 1}
+		next.countOn(&last, known)
+		if next.Shown != 30 || !next.SinkAhead {
+			t.Errorf("the outbox knows rows up to %d, and the next cursor is %+v", known, next)
+		}
+		last = next
+	}
+}
