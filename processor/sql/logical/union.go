@@ -44,7 +44,7 @@ func (u *Union) sources(note func(*Column, sql.Expr)) {
 }
 
 func (u *Union) derive(d *Deriver) *Properties {
-	p := &Properties{Window: d.Of(u.Branches[0]).Window, Updating: u.Op == "EXCEPT", facts: map[*Column]Fact{}}
+	p := &Properties{Window: d.Of(u.Branches[0]).Window, Updating: u.Op != "UNION", facts: map[*Column]Fact{}}
 	for n, branch := range u.Branches {
 		rows := d.Of(branch)
 		p.Updating, p.Waits, p.Global = p.Updating || rows.Updating, p.Waits || rows.Waits, p.Global || rows.Global
