@@ -51,7 +51,8 @@ func (g *Generation) BetweenCuts() bool {
 // HasRows reports whether a consistent job has computed a cut that covers its copied state, and so could answer.
 func (g *Generation) HasRows() bool { return g.steps.at() != 0 && g.Result().Fed() }
 
-// CutHas reports whether the first stages of a consistent job have merged the records before some points, but for excused regions.
+// CutHas reports whether a consistent job's current cut includes every record before the given points.
+// It skips the partitions of excused regions, since the job does not wait for those.
 func (g *Generation) CutHas(at crdt.Frontier) bool {
 	for s, p := range at {
 		inCut := g.steps.merged && g.steps.cut.Has(s, p.Offset-1, g.newestAt(s, p))

@@ -46,7 +46,7 @@ func (k *link) origins() origins {
 // bind sets the arguments for a run.
 func (k *link) bind(row []crdt.Value) error { return evalAll(k.values, k.args, row) }
 
-// outerColumn translates a column that is none of the level's own.
+// outerColumn translates a subquery's reference to a column of the query around it. It fails if no query surrounds this one.
 func (l *level) outerColumn(c *sql.Ref) (scalar.Expr, error) {
 	k := l.outer
 	switch name := logical.ColumnOf(c).Name.Text; {

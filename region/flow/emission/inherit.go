@@ -125,8 +125,8 @@ func (h *successor) take(ctx context.Context) error {
 }
 
 // sentUnnoticed reports whether this region went on sending rows after it had lost ownership, beyond the cursor in the handover.
-// Such a handover is refused. Some of those rows may fail `having` by now and need a retraction, and the repair after a flip
-// can't be relied on to send it, since the sink may be unreadable.
+// The new owner then refuses the handover. If it accepted, nobody might retract the extra rows that `having` now hides:
+// a repair finds such rows only in a sink that it can read.
 func (h *successor) sentUnnoticed(a *shard.Handover) bool {
 	st := h.e.c.Replica.State()
 	g := h.in(st)
