@@ -19,7 +19,8 @@ import (
 type sustainRun struct {
 	testbed
 	baseline      string
-	nodes, shards int // nodes is 0 for the default of each job
+	consistent    []string // this build has a turn with each of these values of the option
+	nodes, shards int      // nodes is 0 for the default of each job
 	backends      []peers.Setting
 	guarantee     string // Flink's
 	jobs          []sustain.Job
@@ -70,6 +71,7 @@ func parseSustainFlags(args []string) (*sustainRun, error) {
 	r := &sustainRun{}
 	f := r.flags("sustain")
 	f.StringVar(&r.baseline, "baseline", "", "another binary of watershed, which runs in turn")
+	consistent := f.String("consistent", "default", "default, true or false, with commas: this build runs each job with each of these values of the option")
 	f.IntVar(&r.nodes, "nodes", 0, "Watershed's nodes (default 3; 1 for the large job)")
 	f.IntVar(&r.shards, "shards", 2, "Watershed's shards, except for the small jobs; Flink's parallelism is 2")
 	backends := f.String("flink", "heap,rocksdb", "Flink's state backends, with commas, or none")
@@ -97,7 +99,11 @@ func parseSustainFlags(args []string) (*sustainRun, error) {
 	case r.fill && (r.overload > 0 || r.profiles != ""):
 		return nil, errors.New("--overload and --profiles need a sustained rate: leave out --fill")
 	}
-	err := r.chooseJobs(*names)
+	var err error
+	if r.consistent, err = chosen([]string{"default", "true", "false"}, *consistent, func(value string) string { return value }); err != nil {
+		return nil, fmt.Errorf("--consistent: %w", err)
+	}
+	err = r.chooseJobs(*names)
 	if err == nil && !r.embedded && !r.fill && *backends != "none" {
 		r.backends, err = chosen(peers.Backends(), *backends, func(s peers.Setting) string { return s.Name })
 	}
@@ -119,18 +125,26 @@ func (r *sustainRun) chooseJobs(names string) error {
 	return err
 }
 
-// builds returns this build, and then the baseline. Both get the same deployment, which shares regionMiB unless it has flags.
+// builds returns the turns of this build, and then the baseline. All get the same deployment, which shares regionMiB unless it has flags.
 func (r *sustainRun) builds(like watershedEngine) []namedEngine {
 	like.broker, like.nodes = r.broker, cmp.Or(r.nodes, like.nodes, nodes)
 	if like.flags == nil {
 		like.flags = []string{"--memory", fmt.Sprint(regionMiB/like.nodes, "MiB")}
 	}
-	ours, baseline := like, like
-	ours.binary, baseline.binary = r.watershed, r.baseline
-	if r.baseline == "" {
-		return []namedEngine{{engine: &ours, name: "Watershed"}}
+	builds := lists.Map(r.consistent, func(value string) namedEngine {
+		ours := like
+		ours.binary = r.watershed
+		if value == "default" {
+			return namedEngine{engine: &ours, name: "Watershed"}
+		}
+		ours.consistent = value
+		return namedEngine{engine: &ours, name: "Watershed with consistent = " + value}
+	})
+	if r.baseline != "" {
+		like.binary = r.baseline
+		builds = append(builds, namedEngine{engine: &like, name: "baseline"})
 	}
-	return []namedEngine{{engine: &ours, name: "Watershed"}, {engine: &baseline, name: "baseline"}}
+	return builds
 }
 
 // flinks returns a Flink for each backend, with room for so many jobs at once. Slots divide RocksDB's memory, so none is spare.
@@ -188,7 +202,7 @@ func (r *sustainRun) table(ctx context.Context) (failed error) {
 	for _, job := range r.jobs {
 		var ours sustain.Result
 		for i, e := range r.engines(job, flinks) {
-			turn := &sustainTurn{run: r, job: job, engine: e.engine, ours: ours, name: job.Name + "-" + strings.ReplaceAll(e.name, " ", "-")}
+			turn := &sustainTurn{run: r, job: job, engine: e.engine, ours: ours, name: job.Name + "-" + strings.NewReplacer(" = ", "-", " ", "-").Replace(e.name)}
 			cells, err := turn.measure(ctx)
 			if ctx.Err() != nil {
 				return ctx.Err()
