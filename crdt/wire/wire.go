@@ -111,15 +111,19 @@ func (r *Reader) Done() error {
 }
 
 // Byte reads one byte.
-func (r *Reader) Byte() byte {
+func (r *Reader) Byte() (c byte) {
 	if len(r.B) == 0 {
-		r.Fail("cut short")
-		return 0
+		r.cutShort()
+	} else {
+		c, r.B = r.B[0], r.B[1:]
 	}
-	c := r.B[0]
-	r.B = r.B[1:]
-	return c
+	return
 }
+
+// cutShort is a call without arguments, which leaves Byte just small enough to be inlined.
+//
+//go:noinline
+func (r *Reader) cutShort() { r.Fail("cut short") }
 
 // Bool reads what AppendBool wrote.
 func (r *Reader) Bool() bool {
@@ -183,7 +187,7 @@ func (r *Reader) Varint() int64 {
 // Take reads n bytes.
 func (r *Reader) Take(n int) []byte {
 	if n < 0 || n > len(r.B) {
-		r.Fail("cut short")
+		r.cutShort()
 		return nil
 	}
 	b := r.B[:n:n]
@@ -218,7 +222,7 @@ func (r *Reader) Fixed64() uint64 {
 func (r *Reader) Size() int {
 	u := r.Uvarint()
 	if u > uint64(len(r.B)) {
-		r.Fail("cut short")
+		r.cutShort()
 		return 0
 	}
 	return int(u)
