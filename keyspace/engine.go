@@ -243,9 +243,7 @@ func (e *engine) write(tables []*memtable) error {
 	if err != nil {
 		return fmt.Errorf("merge tables: %w", err)
 	}
-	if large, err := e.ingests(t); err != nil {
-		return fmt.Errorf("merge tables: %w", err)
-	} else if large {
+	if e.ingests(t) {
 		return e.ingest(t)
 	}
 	b := dbOf(e).NewBatchWithSize(int(min(1<<10+t.bytes, 1<<26)))

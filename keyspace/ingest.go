@@ -23,15 +23,12 @@ const defaultIngestBytes = 1 << 20
 const maxSublevels = 36
 
 // ingests reports whether a frozen memtable is to be ingested.
-func (e *engine) ingests(t *memtable) (bool, error) {
+func (e *engine) ingests(t *memtable) bool {
 	size := int64(0)
 	for _, ct := range t.copies {
 		size += ct.size()
 	}
-	if size < e.ingestBytes || len(t.dropped) > 0 {
-		return false, nil
-	}
-	return t.mergesTo(e.ingestBytes)
+	return size >= e.ingestBytes && len(t.dropped) == 0 && t.mergesTo(e.ingestBytes)
 }
 
 // awaitCompactions returns when level 0 has room. The database makes only batches wait for that, and a batch in place of an ingestion
@@ -56,32 +53,16 @@ func depthOf(files []tableFile) (most int) {
 	return most
 }
 
-// mergesTo reports whether the slots of a frozen memtable still have a size once their runs are merged. Merging copies them, so it
-// merges only until it can tell.
-func (t *memtable) mergesTo(size int64) (bool, error) {
+// mergesTo reports whether the slots of a frozen memtable still have about a size once their runs are merged.
+func (t *memtable) mergesTo(size int64) bool {
 	for _, ct := range t.copies {
 		for _, tt := range ct.times {
-			largest, _ := tt.sizes()
-			size -= largest
+			if size -= tt.mergedSize(); size <= 0 {
+				return true
+			}
 		}
 	}
-	for _, ct := range t.copies {
-		for _, tt := range ct.times {
-			if size <= 0 {
-				return true, nil
-			}
-			largest, _ := tt.sizes()
-			r, err := tt.mergedBelow(size + largest)
-			if errors.Is(err, errRunLimit) {
-				return true, nil
-			}
-			if err != nil {
-				return false, err
-			}
-			size -= r.size() - largest
-		}
-	}
-	return size <= 0, nil
+	return false
 }
 
 // ingest writes a frozen memtable and its position into files, and has the database ingest them atomically. The slots are in
@@ -189,7 +170,7 @@ func (f *sstableWriter) addCopy(c Copy, ct *copyTable) error {
 	}
 	held := enough // by the current file; the deletion overlaps all older files, so it stays alone
 	for _, time := range slices.Sorted(maps.Keys(ct.times)) {
-		_, size := ct.times[time].sizes()
+		size := ct.times[time].size()
 		// Files must not overlap each other, so none ends within the deletion.
 		if own && (held >= enough || size >= enough) && (!ct.isCut || time > ct.cut) {
 			if err := f.end(); err != nil {

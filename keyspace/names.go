@@ -84,7 +84,7 @@ func (m *metaTable) named(key []byte) (value []byte, ok bool) {
 	}
 	name := key[len(m.folders[i].prefix):]
 	for _, r := range slices.Backward(m.folders[i].runs) {
-		if at := r.search(name); at < len(r.summands) && bytes.Equal(r.tail(at), name) {
+		if at := r.place(name); at >= 0 {
 			return bytes.Clone(r.cell(at)), true
 		}
 	}

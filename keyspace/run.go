@@ -2,15 +2,14 @@ package keyspace
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"sort"
 	"sync"
 	"sync/atomic"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 // run is slots of one time in ascending order of their tails, each once. It never changes. Its summands hold no pointers,
@@ -119,6 +118,14 @@ func (r *run) search(tail []byte) int {
 	return sort.Search(len(r.summands), func(i int) bool { return bytes.Compare(r.tail(i), tail) >= 0 })
 }
 
+// place returns the number of the summand that has a tail, or -1.
+func (r *run) place(tail []byte) int {
+	if i := r.search(tail); i < len(r.summands) && bytes.Equal(r.tail(i), tail) {
+		return i
+	}
+	return -1
+}
+
 // timeTable is what a memtable holds of one copy's slots of one time: a run for each command, until a reader merges them. A
 // command's slots are already sorted, so adding one costs a copy and no look-up. Frozen memtables may share a timeTable.
 type timeTable struct {
@@ -142,16 +149,11 @@ func (tt *timeTable) noteRead() {
 }
 
 // merged returns all of a frozen timeTable as one run.
-func (tt *timeTable) merged() (run, error) { return tt.mergedBelow(math.MaxInt64) }
-
-var errRunLimit = errors.New("the merged run has reached its limit")
-
-// mergedBelow is merged, but gives up with errRunLimit as soon as a merge reaches a size.
-func (tt *timeTable) mergedBelow(limit int64) (run, error) {
+func (tt *timeTable) merged() (run, error) {
 	tt.mu.Lock()
 	defer tt.mu.Unlock()
 	if len(tt.runs) > 1 {
-		r, err := mergeRuns(tt.runs, limit)
+		r, err := mergeRuns(tt.runs)
 		if err != nil {
 			return run{}, err
 		}
@@ -160,13 +162,33 @@ func (tt *timeTable) mergedBelow(limit int64) (run, error) {
 	return tt.runs[0], nil
 }
 
-// sizes returns the size of a frozen timeTable's largest run, and that of all. Merged, they have about a size between these.
-func (tt *timeTable) sizes() (largest, all int64) {
+// size returns that of all runs of a frozen timeTable.
+func (tt *timeTable) size() (all int64) {
 	for _, r := range tt.all() {
-		largest = max(largest, r.size())
 		all += r.size()
 	}
-	return largest, all
+	return all
+}
+
+// mergedSize estimates the size of a frozen timeTable's runs once they are merged, from how many of them have the slots of a sample.
+// Merging them to find out would be in vain for an ingestion, which merges them as it writes.
+func (tt *timeTable) mergedSize() int64 {
+	const mostSamples, comparisonsOfASearch = 32, 8
+	runs, summands := tt.all(), 0
+	for i := range runs {
+		summands += len(runs[i].summands)
+	}
+	samples := min(max(summands/(comparisonsOfASearch*len(runs)), 1), mostSamples)
+	var share float64
+	for sample := range samples {
+		from, at := 0, (2*sample+1)*summands/(2*samples)
+		for ; at >= len(runs[from].summands); from++ {
+			at -= len(runs[from].summands)
+		}
+		tail := runs[from].tail(at)
+		share += 1 / float64(lists.Count(runs, func(r run) bool { return r.place(tail) >= 0 }))
+	}
+	return int64(float64(tt.size()) * share / float64(samples))
 }
 
 // find returns the sum of a slot in a frozen timeTable. It merges no runs: a read of one slot does not pay for all others.
@@ -174,7 +196,7 @@ func (tt *timeTable) find(tail []byte) (o operand, ok bool, err error) {
 	tt.noteRead()
 	var sum adder
 	for _, r := range tt.all() {
-		if i := r.search(tail); i < len(r.summands) && bytes.Equal(r.tail(i), tail) {
+		if i := r.place(tail); i >= 0 {
 			if err := sum.add(r.operand(i)); err != nil {
 				return o, false, err
 			}
@@ -224,14 +246,12 @@ func (a *adder) result() operand {
 }
 
 // mergeRuns returns one run that is equivalent to several, which are given oldest first.
-func mergeRuns(runs []run, limit int64) (run, error) {
+func mergeRuns(runs []run) (run, error) {
 	size, count := 0, 0
 	for i := range runs {
 		size += len(runs[i].data) + runs[i].lentBytes
 		count += len(runs[i].summands)
 	}
-	size = int(min(int64(size), limit))
-	count = int(min(int64(count), limit/summandBytes))
 	out := run{data: make([]byte, 0, size), summands: make([]summand, 0, count), spans: make([]indexSpan, 0, count)}
 	err := eachSum(runs, func(tail []byte, o operand) error {
 		at := summandAt(len(out.data), len(tail))
@@ -241,9 +261,6 @@ func mergeRuns(runs []run, limit int64) (run, error) {
 		out.summands = append(out.summands, at)
 		out.spans = append(out.spans, indexSpan{o.lo, o.hi})
 		out.data = append(append(out.data, tail...), o.cell...)
-		if out.size() >= limit {
-			return errRunLimit
-		}
 		return nil
 	})
 	if err != nil {

@@ -64,6 +64,25 @@ func wideDeltas(n int) []crdt.Delta {
 	return deltas
 }
 
+func TestTheSizeOfMergedRunsIsEstimatedWithinAQuarter(t *testing.T) {
+	const commands, slots = 20, 1000
+	for _, shift := range []int{0, slots / 10, slots} {
+		var tt timeTable
+		for command := range commands {
+			deltas := make([]crdt.Delta, slots)
+			for i := range deltas {
+				deltas[i] = crdt.Delta{Slot: crdt.Slot{Key: fmt.Appendf(nil, "%06d", command*shift+i)}, Cell: cellOf(1)}
+			}
+			tt.runs = append(tt.runs, runOf(deltas, &Writes{Index: uint64(command + 1)}, 0))
+		}
+		estimate := tt.mergedSize()
+		merged, err := tt.merged()
+		if size := merged.size(); err != nil || estimate < size*3/4 || estimate > size*5/4 {
+			t.Errorf("runs that are %d keys apart are estimated at %d bytes, and take %d (%v)", shift, estimate, size, err)
+		}
+	}
+}
+
 func TestAMemtableKeepsOnlyWideCellsThatAreLent(t *testing.T) {
 	for _, c := range []struct {
 		name         string
