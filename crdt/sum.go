@@ -112,6 +112,52 @@ func mergePlainColumn(dst []byte, column byte, r, s *reader) (_ []byte, ok bool)
 	return nil, false
 }
 
+// DifferIn reports whether two encoded cells of one schema are certain to have different results in one of some ascending columns. It
+// looks no further than the first column that has anything but counts and integers.
+func DifferIn(a, b []byte, columns []int) bool {
+	r, s := open(a), open(b)
+	n, spans := r.cellHead()
+	s.cellHead()
+	head := Cell{spans: spans}
+	head.mergeHead(&r)
+	head.mergeHead(&s)
+	for i := 0; i < n && len(columns) > 0; i++ {
+		x, y := r.integerColumn(), s.integerColumn()
+		if x == nil || y == nil {
+			return false
+		}
+		if i != columns[0] {
+			continue
+		}
+		if !bytes.Equal(x, y) {
+			return true
+		}
+		columns = columns[1:]
+	}
+	return false
+}
+
+// integerColumn returns the encoding of the next column, if that is a count, or the sum or an extreme of integers. Otherwise it returns nil.
+func (r *reader) integerColumn() []byte {
+	whole := r.B
+	switch op := Op(r.Byte()); {
+	case op == OpRecords || op == OpCount:
+		r.count()
+	case op == OpSum && len(r.B) > 0 && r.B[0] <= partInts:
+		if r.Byte() == partInts {
+			r.wide(128)
+		}
+	case (op == OpMin || op == OpMax) && Kind(r.Byte()) == KindInt:
+		r.Varint()
+	default:
+		return nil
+	}
+	if r.Failed() {
+		return nil
+	}
+	return whole[:len(whole)-len(r.B)]
+}
+
 // mergeIntSums merges two sums that have only integers.
 func mergeIntSums(dst []byte, r, s *reader) (_ []byte, ok bool) {
 	var sum int128

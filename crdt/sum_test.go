@@ -32,6 +32,26 @@ func TestASumHasTheBytesOfTheCellOfAllItsRecords(t *testing.T) {
 	})
 }
 
+func TestCellsDifferInAColumnOnlyIfItsResultsDo(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		s := &Schema{Ops: rapid.SliceOfN(rapid.SampledFrom(plainOps), 1, 3).Draw(t, "ops"), Spans: rapid.Bool().Draw(t, "spans")}
+		values := rapid.SampledFrom([]*rapid.Generator[Value]{rapid.Map(rapid.Int64Range(-2, 2), Int), genNested(1)}).Draw(t, "values")
+		records := genRecordsOf(s.Ops, values).Draw(t, "records")
+		was, now := fold(s, records[:rapid.IntRange(0, len(records)).Draw(t, "earlier records")]), fold(s, records)
+		column := rapid.IntRange(0, len(s.Ops)-1).Draw(t, "column")
+		if !DifferIn(was.AppendTo(nil), now.AppendTo(nil), []int{column}) {
+			return
+		}
+		if Compare(was.Result(column), now.Result(column)) == 0 {
+			t.Fatalf("the results of %s are both %v", s.Ops[column], now.Result(column))
+		}
+	})
+	counted := func(n byte) []byte { return []byte{cellVersion, 4, n, byte(OpSum), 0, byte(OpRecords), n} }
+	if !DifferIn(counted(1), counted(2), []int{0, 1}) || DifferIn(counted(1), counted(2), []int{0}) {
+		t.Error("a higher count after a sum of zero is missed, or is taken for the sum's")
+	}
+}
+
 // encodedVersion returns the cell of a table's row, with a patch's header or none.
 func encodedVersion(offset int64, p Patch) []byte {
 	c := NewCell(&Schema{Ops: []Op{OpFirst}})
@@ -63,6 +83,9 @@ func FuzzASumAgreesWithMergeCells(f *testing.F) {
 	f.Add(encodedVersion(1, Patch{Items: []Value{Int(1)}}), encodedVersion(2, Patch{Items: []Value{Int(2)}}))
 	f.Add([]byte{cellVersion, 2, 1, byte(OpSum), partInts, 2}, []byte{cellVersion, 2, 1, byte(OpSum), partInts, 1})
 	f.Fuzz(func(t *testing.T, a, b []byte) {
+		if DifferIn(a, b, []int{0, 1}) && bytes.Equal(a, b) {
+			t.Errorf("%x differs from itself", a)
+		}
 		var sum Sum
 		sum.Reset(a)
 		failed := sum.Add(b)

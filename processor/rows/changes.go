@@ -67,6 +67,8 @@ type Changes struct {
 	// Ignores may be nil, and need not be asked. Given both cells of a row that has a single slot, it reports whether their difference is of
 	// no concern. Neither version of the row is then made.
 	Ignores func(was, now []byte) (bool, error)
+	// Upserts says that a row which is certain to differ from its former version may be added without withdrawing that.
+	Upserts bool
 }
 
 // Past is an earlier state of a join's slots.

@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/rows"
+	"github.com/watershed-db/watershed/region/shard/changecache"
 	"github.com/watershed-db/watershed/region/shard/outbox"
 )
 
@@ -118,11 +119,32 @@ func (s *Snapshot) Changes(past Past, g *StageView, marks []rows.ChangeMark, to 
 	return nil
 }
 
-// withoutIgnored returns the marks of the changes that their reader does not ignore, as far as memory tells that.
-func (s *Snapshot) withoutIgnored(past Past, g *StageView, marks []rows.ChangeMark, to rows.Changes) (left []rows.ChangeMark, _ error) {
+// carriedSince returns the present side of a stage's Source, if memory has its changes since an exact past.
+func (s *Snapshot) carriedSince(past Past, g *StageView) (changecache.Side, bool) {
 	pass := g.Carried[g.Spec.Source().Number]
 	side, carried := pass.At(s.Index)
-	if _, both := pass.At(past.Index); to.Ignores == nil || !carried || !both || !past.Exact || marks[0].Versions {
+	_, both := pass.At(past.Index)
+	return side, carried && both && past.Exact
+}
+
+// CertainToDiffer returns a test of whether memory alone proves that the row of a key, in a global stage of aggregates, is not that of
+// the past. It returns nil for any other stage, and if memory lacks the changes.
+func (s *Snapshot) CertainToDiffer(past Past, g *StageView) func(key []byte) bool {
+	side, carried := s.carriedSince(past, g)
+	if !carried || g.Spec.Virtual != nil || g.Spec.Window.Kind != keyspace.Global || g.Spec.Keys().Sorted || g.Spec.Keys().Dated {
+		return nil
+	}
+	columns := g.Spec.VerbatimAggregates()
+	return func(key []byte) bool {
+		was, now, ok := side.Replaced(key)
+		return ok && crdt.DifferIn(was, now, columns)
+	}
+}
+
+// withoutIgnored returns the marks of the changes that their reader does not ignore, as far as memory tells that.
+func (s *Snapshot) withoutIgnored(past Past, g *StageView, marks []rows.ChangeMark, to rows.Changes) (left []rows.ChangeMark, _ error) {
+	side, carried := s.carriedSince(past, g)
+	if to.Ignores == nil || !carried || marks[0].Versions {
 		return marks, nil
 	}
 	for _, m := range marks {

@@ -2,6 +2,7 @@ package shard
 
 import (
 	"github.com/watershed-db/watershed/internal/budget"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
@@ -42,6 +43,15 @@ func (h *HeldBack) put(key []byte, version *rows.Row) {
 		version = version.Clone()
 	}
 	h.rows[string(key)] = version
+}
+
+// has reports whether the row that a driving row gives a stage is remembered.
+func (h *HeldBack) has(stage *plan.Stage, driving *rows.Row) bool {
+	if h == nil || len(h.rows) == 0 {
+		return false
+	}
+	_, known := h.rows[string(stage.KeyOfDriving(driving.Key))]
+	return known
 }
 
 // take returns what put has remembered, and forgets it.

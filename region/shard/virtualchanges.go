@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/relay"
 	"github.com/watershed-db/watershed/processor/rows"
 )
@@ -21,6 +22,9 @@ func (s *Snapshot) virtualChanges(past Past, g *StageView, marks []rows.ChangeMa
 	c.to.Withdraw, c.to.Add = g.setComplete(to.Withdraw), g.setComplete(to.Add)
 	c.partners = s.partners(g, g.Spec.Virtual.Lookups, &open)
 	c.formerPartners = c.partners
+	if to.Upserts {
+		c.verbatim = g.Spec.VerbatimOfDriver()
+	}
 	if marks[0].Versions {
 		c.formerPartners = past.partners(past.Stage, past.Stage.Spec.Virtual.Lookups, &open)
 	}
@@ -59,6 +63,7 @@ type comparison struct {
 	work                     func() error
 	to                       rows.Changes
 	old                      keptRows
+	verbatim                 []plan.Verbatim // nil if each former row has to be withdrawn
 }
 
 // compareUpTo compares the former rows up to a present one, or all that are left for nil.
@@ -87,15 +92,18 @@ func (c *comparison) compareUpTo(now *rows.Row) error {
 }
 
 // compare tells what two versions of a driving row give. One may be nil.
-func (c *comparison) compare(was, now *rows.Row) error {
-	old, err := c.formerRow(was)
-	if err != nil {
-		return err
-	}
-	var row *rows.Row
+func (c *comparison) compare(was, now *rows.Row) (err error) {
+	var old, row *rows.Row
 	var pending bool
-	if now != nil {
+	differs := c.areCertainToDiffer(was, now)
+	if !differs {
+		old, err = c.formerRow(was)
+	}
+	if now != nil && err == nil {
 		row, pending, err = c.chain.Row(now, c.partners, false)
+	}
+	if differs && row == nil && err == nil {
+		old, err = c.formerRow(was)
 	}
 	if pending && c.holdsBack() {
 		if old == nil || !old.Hidden {
@@ -116,6 +124,13 @@ func (c *comparison) compare(was, now *rows.Row) error {
 		return err
 	}
 	return c.to.Settle()
+}
+
+// areCertainToDiffer reports whether the readers lack the row that the present version of a driving row gives, if it gives any. Of a row that
+// is held back, they may have an earlier version than the former one.
+func (c *comparison) areCertainToDiffer(was, now *rows.Row) bool {
+	return was != nil && now != nil && !c.g.HeldBack.has(c.g.Spec, now) &&
+		slices.ContainsFunc(c.verbatim, func(v plan.Verbatim) bool { return v.Differs(was.Values[v.Place], now.Values[v.Place]) })
 }
 
 // holdsBack reports whether the stage's readers keep their version of a row that is pending.

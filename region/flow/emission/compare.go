@@ -141,15 +141,30 @@ func (w *writer) lookBack(run []rows.Row, each func(row, old *rows.Row) error) e
 	return err
 }
 
-// pastRows calls each with the rows that the last batch's view has for the keys of a run, as far as they can matter.
+// onlyUpserts reports whether a row that is certain to differ is sent alike whatever version the sinks have.
+func (w *writer) onlyUpserts() bool {
+	return !w.g.Delivery.Once && !w.g.Delivery.Holds && !w.g.Plan.Expires()
+}
+
+// pastRows calls each with the rows that the last batch's view has for the keys of a run, as far as they can matter. A row
+// that is certain to differ from its version there is Corrected instead.
 func (w *writer) pastRows(run []rows.Row, each func(*rows.Row) error) error {
 	end := min(run[0].End, outbox.GlobalEnd)
 	if w.origin == fromRepair || end > w.g.Outbox.Partial {
 		return nil
 	}
 	_, shown := w.g.Outbox.Release.Times()
+	var differs func(key []byte) bool
+	body := w.g.Spec.Aggregation()
+	if w.origin == fromMarks && w.onlyUpserts() && body.Having == nil && body.Trigger.Count == 0 { // each earlier row was sent
+		differs = w.present.CertainToDiffer(*w.past, w.g.StageView)
+	}
 	keys := make([][]byte, 0, len(run))
 	for i := range run {
+		if differs != nil && !run[i].Hidden && differs(run[i].Key) {
+			run[i].Change = rows.Corrected
+			continue
+		}
 		// The Due of a row that is not stored never changes, and what its marks change is known already.
 		if w.g.Spec.Computed == nil || (w.origin != fromMarks && !(w.g.Delivery.Holds && run[i].Due > shown)) {
 			keys = append(keys, run[i].Key)
@@ -179,7 +194,7 @@ func (w *writer) judge(row, old *rows.Row) (sends bool, err error) {
 		return false, nil
 	}
 	switch {
-	case w.origin == fromMarks && w.g.Spec.Computed != nil:
+	case w.origin == fromMarks && (w.g.Spec.Computed != nil || row.Change == rows.Corrected):
 	case min(row.End, outbox.GlobalEnd) > o.Partial:
 		row.Change = rows.Added
 	case w.past.Exact || w.g.Spec.Computed != nil:

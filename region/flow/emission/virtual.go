@@ -22,6 +22,7 @@ func (w *writer) correctVirtual(snap *shard.Snapshot, from int64) error {
 		}
 		return w.putStaged(*row)
 	})
+	corrections.Upserts = w.onlyUpserts()
 	return snap.ChangeMarks(snap.Generation(w.g.ID).For(o.Outlet), o.Planned(), func(marks []rows.ChangeMark) error {
 		return snap.Changes(*w.past, w.g.StageView, marks, corrections)
 	})

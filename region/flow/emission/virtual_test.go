@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/watershed-db/watershed/processor/job"
@@ -18,9 +19,9 @@ const keyedLookup = `stages: {
 		join: {type: inner}, window: {global: true}, select: {id: a.k, n: b.v}}},
 	sources: [{stage: y, key: {k: id}, aggregates: {n: last(n)}}], window: {global: true}`
 
-// lookupBench returns a sink of keyedLookup, and what writes a record to its topic.
-func lookupBench(t *testing.T) (*stagedBench, func(time int64, side, k, v int) *shard.Advance) {
-	file := computedFile("consistent: false, " + keyedLookup)
+// lookupBench returns a sink of keyedLookup with an expression for n, and what writes a record to its topic.
+func lookupBench(t *testing.T, n string) (*stagedBench, func(time int64, side, k, v int) *shard.Advance) {
+	file := computedFile("consistent: false, " + strings.Replace(keyedLookup, "n: b.v", "n: "+n, 1))
 	begun, err := job.Begin("counts", []byte(file), plan.Stored{})
 	if err != nil || begun.Last().Virtual == nil {
 		t.Fatalf("the result is stored, or: %v", err)
@@ -32,7 +33,7 @@ func lookupBench(t *testing.T) (*stagedBench, func(time int64, side, k, v int) *
 }
 
 func TestASinkOfALookupGetsEachChangeOnce(t *testing.T) {
-	b, next := lookupBench(t)
+	b, next := lookupBench(t, "b.v")
 	var got []string
 	put := func(side, k, v int) {
 		b.must(next(int64(len(got)), side, k, v))
@@ -56,9 +57,29 @@ func TestASinkOfALookupGetsEachChangeOnce(t *testing.T) {
 	}
 }
 
+func TestAChangedValueOfADrivingRowIsSentOnlyIfTheResultShowsIt(t *testing.T) {
+	for n, want := range map[string][]string{
+		"a.v":            {"100", "101", "", "102", "gone", "100"},
+		"int(a.v / 102)": {"0", "", "", "1", "gone", "0"},
+	} {
+		b, next := lookupBench(t, n)
+		for partner := range 3 {
+			b.must(next(0, 1, 100+partner, 5))
+		}
+		var got []string
+		for i, foreignKey := range []int{100, 101, 101, 102, 103, 100} {
+			b.must(next(int64(1+i), 0, 1, foreignKey))
+			got = append(got, b.values())
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%s: the sink gets %q, want %q", n, got, want)
+		}
+	}
+}
+
 func TestASinkOfALookupGetsTheSameRowsFromMemoryAsFromTheStore(t *testing.T) {
-	carried, nextOfCarried := lookupBench(t)
-	stored, nextOfStored := lookupBench(t)
+	carried, nextOfCarried := lookupBench(t, "b.v")
+	stored, nextOfStored := lookupBench(t, "b.v")
 	random, sent := rand.New(rand.NewPCG(1, 2)), 0
 	for batch := range int64(150) {
 		for range 1 + random.IntN(4) {
