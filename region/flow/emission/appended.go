@@ -30,21 +30,22 @@ func looksUp(g *shard.OutletView) bool {
 type appendIndex struct {
 	topicIndex
 	asked uint64 // of the pending repair when it was loaded
-	// vanished has the rows that have vanished since. They may have been appended after the read, or never, so only another read tells.
-	vanished *nameSet
-	// forBatch is 0, or the number of the batch with contested rows for whose next try it is read.
+	// unsure has the rows that have vanished since, and those that siblings have sent. They may have been appended after the read, or
+	// never, so only another read tells.
+	unsure *nameSet
+	// forBatch is 0, or the number of the batch with contested rows that waits for its turn.
 	forBatch uint64
 }
 
 func (a *appendIndex) drop() {
 	a.topicIndex.drop()
-	a.vanished, a.forBatch = nil, 0
+	a.unsure, a.forBatch = nil, 0
 }
 
 // outdated reports whether the index can't be trusted any more. A new repair means that the topic may have lost rows, or that the
 // outbox has forgotten some that it has appended since the read.
 func (a *appendIndex) outdated(g *shard.OutletView) bool {
-	return a.loaded && (g.Outbox.PendingRepair.Asked > a.asked || g.Spec != a.stage || a.vanished.isFull())
+	return a.loaded && (g.Outbox.PendingRepair.Asked > a.asked || g.Spec != a.stage || a.unsure.isFull())
 }
 
 // due reports whether batches wait for the index. A repair of missing rows always needs it.
@@ -56,7 +57,7 @@ func (a *appendIndex) due(g *shard.OutletView) bool {
 // ended, nothing else tells the next leader that those windows need lookups.
 func (r *runner) loadAppended(ctx context.Context, g *shard.OutletView) error {
 	a := &r.appended
-	a.asked, a.vanished = g.Outbox.PendingRepair.Asked, newNameSet(0)
+	a.asked, a.unsure = g.Outbox.PendingRepair.Asked, r.listen(g)
 	var last windowsUpTo
 	err := r.load(ctx, g, &a.topicIndex, indexRules{
 		covers: func(sink sinks.Sink) bool { return sinks.TraitsOf(sink).Once },
@@ -132,7 +133,7 @@ func (w *writer) lookUp(row *rows.Row) (found bool, _ error) {
 		}
 	}
 	switch {
-	case lacks && a.vanished.has(&name):
+	case lacks && a.unsure.has(&name):
 		return false, errTopicUnread
 	case lacks:
 		row.Intact |= has

@@ -15,7 +15,7 @@ const nameBytes, retractionBytes = 24, 80
 // charge counts what the runner keeps between its steps.
 func (r *runner) charge() {
 	bytes := r.watchers.bytes() + r.retracted.bytes()
-	bytes += r.appended.vanished.bytes() + r.appended.bytes() + r.upserted.bytes()
+	bytes += r.appended.unsure.bytes() + r.appended.bytes() + r.upserted.bytes()
 	r.held.Hold(bytes)
 }
 
@@ -70,4 +70,6 @@ func (w *writer) chargeWrite() {
 	w.charge()
 }
 
-func (w *writer) charge() { w.held.memory.Hold(w.held.dirty + w.held.written + w.vanishing.bytes()) }
+func (w *writer) charge() {
+	w.held.memory.Hold(w.held.dirty + w.held.written + w.vanishing.bytes() + w.appending.bytes())
+}

@@ -67,6 +67,25 @@ func TestARowThatMovesAcrossASwitchIsAppendedOnce(t *testing.T) {
 	b.want(11, 2, 12)
 }
 
+func TestLateRowsFromBeforeASwitchShareOneReadOfTheTopic(t *testing.T) {
+	b := newRuleBench(t, firstsByTime, "n > 10")
+	b.pass(1000)
+	b.switchTo(b.v2, b.v1.job.Last().Window.NextEnd(2000))
+	const later = 600_000
+	b.pass(later)
+	b.pay(500, 7, 2, b.from, b.to)
+	reads := b.topic.reads
+	for i := range 2 {
+		b.pay(int64(2+2*i)*later, 20+i, 11+i, b.from, b.to)
+		b.pass(int64(3+2*i) * later)
+		b.pay(500, 8+i, 3+i, b.from, b.to)
+	}
+	b.want(2, 11, 3, 12, 4)
+	if reads == 0 || b.topic.reads != reads {
+		t.Errorf("the first late row took %d reads, and the next ones %d", reads, b.topic.reads-reads)
+	}
+}
+
 const globalFirsts = `sources: [{` + disordered + `, where: "side < 2", aggregates: {n: first(v)}}], having: "n > 0", window: {global: true, every: change}`
 
 func TestALateRowIsAppendedOnceWhileTheReplacedGenerationYields(t *testing.T) {

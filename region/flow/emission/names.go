@@ -55,11 +55,13 @@ func (s *nameSet) has(n *repair.Name) bool {
 	return ok
 }
 
-// merge adds the names of a set that nobody else uses.
+// merge adds the names of a set that nobody changes any more. A full set takes none.
 func (s *nameSet) merge(other *nameSet) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	maps.Copy(s.hashes, other.hashes)
+	if len(s.hashes) < maxNames {
+		maps.Copy(s.hashes, other.hashes)
+	}
 }
 
 // isFull reports whether the set may lack names that were added.

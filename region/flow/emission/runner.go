@@ -64,6 +64,7 @@ type runner struct {
 	repairing
 	takingOver
 	appended appendIndex
+	exchange exchange
 	upserted upsertIndex
 	guessing
 	trouble

@@ -133,6 +133,7 @@ func (r *runner) batch(ctx context.Context) error {
 			r.calendar.follows = outboxVersion{}
 			return err
 		}
+		r.exchange.appending.Store(nil)
 		r.extentLags = r.cursor.Extent != ""
 		r.worked(g, planCommands+commitCommands)
 		r.countBatch(g, w.sent, arrived)
@@ -222,6 +223,8 @@ type writer struct {
 	doubtful   windowsUpTo
 	appended   *appendIndex
 	vanishing  *nameSet
+	appending  *nameSet     // nil without siblings; see runner.announce
+	outOfTurn  bool         // see runner.isOutOfTurn
 	superseded *nameSet     // nil, or the rows that have moved to another name
 	upserted   *upsertIndex // stands in for a past that is not exact
 	sorts      bool
@@ -444,6 +447,7 @@ func (w *writer) handOver() error {
 	if w.watchers != nil {
 		w.watchers.note(w.g, w.rows)
 	}
+	w.noteAppending()
 	w.chargeWrite()
 	defer w.work.Set(w.work.Set(meter.Blocked))
 	began := time.Now()

@@ -69,14 +69,19 @@ func (x *topicIndex) request(g *shard.OutletView) {
 func (x *topicIndex) awaited() bool { return x.requested && !x.loaded }
 
 func (r *runner) dropIndexes() {
-	r.appended.drop()
+	r.dropAppended()
 	r.upserted.drop()
+}
+
+func (r *runner) dropAppended() {
+	r.appended.drop()
+	r.exchange.unsure.Store(nil)
 }
 
 // awaitsIndex drops outdated indexes, and reports whether one must be loaded before the next batch.
 func (r *runner) awaitsIndex(g *shard.OutletView) bool {
 	if r.appended.outdated(g) {
-		r.appended.drop()
+		r.dropAppended()
 	}
 	if r.upserted.outdated(g) {
 		r.upserted.drop()
@@ -124,7 +129,7 @@ func (r *runner) load(ctx context.Context, g *shard.OutletView, x *topicIndex, r
 	return nil
 }
 
-// writeBatch writes the rows of a batch, and reports whether it may be committed. If not, and there is no error, it needs an index.
+// writeBatch writes the rows of a batch, and reports whether it may be committed. If not, and there is no error, it needs an index or its turn.
 func (r *runner) writeBatch(w *writer, snap *shard.Snapshot) (written bool, err error) {
 	w.g.Working = w.ctx.Err
 	siblings := r.siblingDoubt(snap.State, w.g)
@@ -134,6 +139,9 @@ func (r *runner) writeBatch(w *writer, snap *shard.Snapshot) (written bool, err 
 	w.appended, w.upserted = &r.appended, &r.upserted
 	if looksUp(w.g) {
 		w.doubt(siblings)
+	}
+	if w.g.Delivery.Once && len(r.siblingRunners(w.g)) > 0 {
+		w.appending, w.outOfTurn = newNameSet(0), r.isOutOfTurn(r.e.c.Replica.State(), w.g)
 	}
 	w.sorts = w.g.Plan.SortsBatches(w.g.Outbox.Outlet)
 	if w.sorts {
@@ -148,16 +156,18 @@ func (r *runner) writeBatch(w *writer, snap *shard.Snapshot) (written bool, err 
 	}
 	if err == nil {
 		if r.appended.loaded && w.vanishing != nil {
-			r.appended.vanished.merge(w.vanishing)
+			r.appended.unsure.merge(w.vanishing)
 		}
+		r.announce(w)
 		return true, nil
 	}
 	r.retracted = nil // it includes the retractions of the aborted batch
 	r.outlet.Close()
 	if errors.Is(err, errContested) {
 		r.appended.forBatch = w.g.Outbox.Last
+		return false, nil
 	}
-	if errors.Is(err, errTopicUnread) || errors.Is(err, errContested) {
+	if errors.Is(err, errTopicUnread) {
 		r.appended.request(w.g)
 		return false, nil
 	}
