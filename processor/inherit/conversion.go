@@ -111,16 +111,19 @@ func (c *Conversion) convert(group []*Match, slot crdt.Slot, cell []byte) ([]crd
 func InOrder(deltas []crdt.Delta) (merged []crdt.Delta, err error) {
 	slices.SortFunc(deltas, func(a, b crdt.Delta) int { return crdt.CompareSlots(a.Slot, b.Slot) })
 	merged = deltas[:0]
-	for _, d := range deltas {
-		last := len(merged) - 1
-		if last < 0 || crdt.CompareSlots(merged[last].Slot, d.Slot) != 0 {
-			merged = append(merged, d)
-			continue
+	var sum crdt.Sum
+	for next := 0; next < len(deltas); {
+		d, first := deltas[next], next
+		sum.Reset(d.Cell)
+		for next++; next < len(deltas) && crdt.CompareSlots(deltas[next].Slot, d.Slot) == 0; next++ {
+			if err := sum.Add(deltas[next].Cell); err != nil {
+				return nil, err
+			}
 		}
-		merged[last].Cell, err = crdt.MergeCells(nil, merged[last].Cell, d.Cell)
-		if err != nil {
-			return nil, err
+		if next-first > 1 {
+			d.Cell = slices.Clone(sum.Encoded())
 		}
+		merged = append(merged, d)
 	}
 	return merged, nil
 }

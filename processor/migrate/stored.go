@@ -25,6 +25,7 @@ func Stored(pins Pins) plan.Stored {
 		TextExtremes:     before("aggregate.min", 2) || before("aggregate.max", 2),
 		TextDecimals:     before("envelope", 2),
 		ValueFields:      before("expression", 2) && pins["record"] == 0,
+		UnbundledCuts:    pins["consistent"] > 0,
 
 		// Shards never got the pins of a sink that was added to a running job, and wrote it in its first form.
 		RowInNames: pins["sink.valkey"] < 2,

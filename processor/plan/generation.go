@@ -39,6 +39,7 @@ type Stored struct {
 	TextExtremes     bool // min and max hold the texts of CSV's untyped columns, and not the numbers that these spell
 	TextDecimals     bool // the same for the decimals that Debezium writes as texts
 	ValueFields      bool // $key and the like are fields of a record's value
+	UnbundledCuts    bool // the job is Consistent, and no input Bundles
 
 	// These say the same of a sink, and pass to a replay that shares it.
 
@@ -53,7 +54,7 @@ func (s *Stored) byName() map[string]*bool {
 		"partition_times": &s.PartitionTimes, "whole_rows": &s.WholeRows, "untagged_rows": &s.UntaggedRows, "unranked_topics": &s.UnrankedTopics,
 		"unranked_upserts": &s.UnrankedUpserts, "unordered_upserts": &s.UnorderedUpserts, "short_rankings": &s.ShortRankings,
 		"untyped_connect": &s.UntypedConnect, "float_decimals": &s.FloatDecimals, "untyped_numbers": &s.UntypedNumbers,
-		"text_extremes": &s.TextExtremes, "text_decimals": &s.TextDecimals, "value_fields": &s.ValueFields,
+		"text_extremes": &s.TextExtremes, "text_decimals": &s.TextDecimals, "value_fields": &s.ValueFields, "unbundled_cuts": &s.UnbundledCuts,
 		"row_in_names": &s.RowInNames, "hashed_keys": &s.HashedKeys,
 	}
 }

@@ -83,15 +83,18 @@ func (j *Join) Reach() int64 {
 
 // Bundles reports whether small records of an input share slots (record.Bundle). They do in a join, unless repeats or versions have to meet
 // in a slot.
-// With a ttl they expire one by one. In a Consistent job they are merged one by one, and the points don't tell which.
+// With a ttl they expire one by one. OVER finds a bundle's new records by their offsets, so it needs an input that OnlyGrows.
 func (s *Stage) Bundles(input int) bool {
 	in := &s.Inputs[input]
-	oneByOne := s.TTL > 0 || (s.Plan != nil && s.Plan.Consistent)
+	oneByOne := s.TTL > 0 || (s.takesSteps() && (s.Over() != nil || s.Plan.Stored.UnbundledCuts))
 	return s.Body.Needs().Pairs && in.Unique == nil && in.Distinct == nil && !in.Table && !in.Staged && !oneByOne
 }
 
-// OnlyGrows reports whether a join's records of an input never change or go, and have their offsets in their names.
-func (s *Stage) OnlyGrows(input int) bool { return s.Bundles(input) }
+// OnlyGrows reports whether a join's records of an input never change or go, and have their offsets in their names, so that the points
+// tell which it had. In a Consistent job they don't.
+func (s *Stage) OnlyGrows(input int) bool { return s.Bundles(input) && !s.takesSteps() }
+
+func (s *Stage) takesSteps() bool { return s.Plan != nil && s.Plan.Consistent }
 
 // Broadcasts reports whether the stage is a lookup whose table lies on all shards.
 func (s *Stage) Broadcasts() bool { return s.Join() != nil && s.Join().Broadcast }

@@ -47,6 +47,9 @@ var ofState = []kept{
 	{"text_decimals", "min and max compare the decimals that Debezium writes as texts as such",
 		hasSpelledExtreme(func(in *plan.Input) bool { return plan.HasImages(in.Envelope) })},
 	{"value_fields", "", anySource(readsMetadata)},
+	{"unbundled_cuts", "", func(s *plan.Stage) bool {
+		return s.Plan.Consistent && s.Join() != nil && s.Over() == nil && (s.Bundles(0) || s.Bundles(1))
+	}},
 }
 
 // keptState returns those of ofState that a job has, and that concern it.

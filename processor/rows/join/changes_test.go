@@ -26,17 +26,20 @@ func TestChangesTakeTheRowsOfAJoinFromOneStateToAnother(t *testing.T) {
 		if seed%5 == 0 {
 			stage.Body.(*plan.Select).Join.Type = []plan.JoinType{plan.Semi, plan.Anti}[rng.IntN(2)]
 		}
+		stage.Plan.Consistent = seed%3 == 0 // its bundles are compared by their records
 		rng.Shuffle(len(arrivals), func(i, j int) { arrivals[i], arrivals[j] = arrivals[j], arrivals[i] })
 		earlier := slices.Clone(arrivals[:rng.IntN(len(arrivals)+1)])
 		for i := range earlier {
-			if a := &earlier[i]; !stage.OnlyGrows(a.Input) && rng.IntN(8) == 0 { // it changes, or goes
+			if a := &earlier[i]; !stage.Bundles(a.Input) && rng.IntN(8) == 0 { // it changes, or goes
 				a.V++
 				a.ID += 10_000 * rng.Int64N(2)
 			}
 		}
 		was, is := rowstest.DeltasOf(stage, earlier), rowstest.DeltasOf(stage, arrivals)
 		past := rows.Past{Prefix: rowstest.PrefixOf(len(earlier)), Store: rowstest.StoreOf(was, new(int))}
-		if seed%4 == 3 {
+		if stage.Plan.Consistent {
+			past.Prefix = rowstest.PrefixOf(len(arrivals))
+		} else if seed%4 == 3 {
 			past.Store = nil
 		}
 		marks := rowstest.MarksOf(stage, was, is)
