@@ -59,6 +59,8 @@ type fed struct {
 	evaluated    evaluator.Results
 	time         int64 // see noteTime
 
+	bulkEnd, bulkUpTo int64 // see StampInBulk
+
 	cutover     int64        // earlier records are the predecessor's
 	predecessor *predecessor // nil until one of them is read
 }

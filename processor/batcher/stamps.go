@@ -13,6 +13,13 @@ import (
 // It must precede the first record.
 func (f *Batcher) StampRecords() { f.stamps = true }
 
+// StampInBulk gives a source's next records a record.BulkStamp, if they are before an offset and no later than a time.
+func (f *Batcher) StampInBulk(source crdt.Source, end, upTo int64) {
+	if i, ok := f.find(source); ok {
+		f.sources[i].bulkEnd, f.sources[i].bulkUpTo = end, upTo
+	}
+}
+
 // noteTime sets the time by which cuts take the last judged record, given its own. It is a function of the log's prefix, and lies within
 // what the source's point tells: a late record gets the earliest time that is still to come, and one without a time that of the one before.
 func (s *fed) noteTime(own int64) {
@@ -32,6 +39,9 @@ func (s *fed) noteTime(own int64) {
 // stamped returns a slot of the last judged record with its stamp. The key is valid until the next call.
 func (f *Batcher) stamped(s *fed, offset int64, slot crdt.Slot) crdt.Slot {
 	stamp := record.StampOf(&s.source, offset, s.time)
+	if offset < s.bulkEnd && s.time <= s.bulkUpTo {
+		stamp = record.BulkStamp(&s.source, s.bulkEnd, s.bulkUpTo)
+	}
 	slot = stamp.On(slot, f.stampedKey[:0])
 	f.stampedKey = slot.Key
 	return slot
@@ -48,7 +58,7 @@ func (f *Batcher) keep(s *fed, offset int64, kept *batch.Record, to shardBatch) 
 	f.bytes += stamped.Into(to[s.batch])
 }
 
-// addStamped adds the last judged record to the aggregates of a slot of its own. No lookup can hit, so it does not wait for one.
+// addStamped adds the last judged record to the aggregates of its stamped slot. That is mostly new, so it does not wait for a lookup.
 func (f *Batcher) addStamped(s *fed, offset int64, keyHash uint64, to *batch.Batch) {
 	var c batch.Contribution
 	s.op.Contribute(&c, keyHash)

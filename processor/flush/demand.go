@@ -29,6 +29,8 @@ type Demand struct {
 	Remote bool
 	// Below names the records that are waited for, which may be unread yet.
 	Below Offsets
+	// BulkUpTo is 0, or says that a consistent job's next cut has all records of Below up to this time; see record.BulkStamp.
+	BulkUpTo int64
 	// Without any of those, Keys names the records by their keys, which are sorted. None stands for all.
 	Keys [][]byte
 }

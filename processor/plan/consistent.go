@@ -8,8 +8,8 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 )
 
-// commitDisorder is by how many ms a database's commit times may go back in its log. It reads the clock before it writes a commit.
-const commitDisorder = 100
+// CommitDisorder is by how many ms a database's commit times may go back in its log. It reads the clock before it writes a commit.
+const CommitDisorder = 100
 
 // CanCut reports whether the job can be Consistent. The rows of any other are single events, or final by the watermark.
 func (p *Plan) CanCut() bool {
@@ -36,6 +36,8 @@ func (p *Plan) CutsAtEnds(piped bool) bool {
 	case p.cutsEventTime: // its quiet partitions are idle only after a long time
 		return true
 	case p.OnlyCaptures() && p.TalliesCommits():
+		return true
+	case lists.All(sources, func(in Input) bool { return in.ByCommit }): // they are CommitTopics, so times still keep a transaction together
 		return true
 	case lists.All(sources, func(in Input) bool { return in.ByCommit || in.Envelope == Debezium }):
 		return false
@@ -68,7 +70,7 @@ func (p *Plan) GoesByTimestamps() bool {
 // CutDelay returns how far behind its watermark a record of the input may still come in time for its cut.
 func (in *Input) CutDelay() int64 {
 	if in.ByCommit {
-		return commitDisorder
+		return CommitDisorder
 	}
 	return 0
 }

@@ -23,6 +23,13 @@ func StampOf(source *crdt.Source, offset, time int64) Stamp {
 	return Stamp{Time: time, Offset: offset, Input: source.Input, Partition: source.Partition, Incarnation: source.Incarnation}
 }
 
+// BulkStamp returns the stamp that a source's records share if the next cut is sure to have them: those before an offset, and up to a time.
+// Their cells add up as in any other job, and pass the inbox by.
+func BulkStamp(source *crdt.Source, end, upTo int64) Stamp { return StampOf(source, -end, upTo) }
+
+// Bulk returns the offset of a BulkStamp. ok is false for the stamp of a single record.
+func (s *Stamp) Bulk() (end int64, ok bool) { return -s.Offset, s.Offset < 0 }
+
 // Source returns the record's source, given what all stamps of its origin and input share.
 func (s *Stamp) Source(origin crdt.RegionID, topic string) crdt.Source {
 	return crdt.Source{Input: s.Input, Region: origin, Topic: topic, Partition: s.Partition, Incarnation: s.Incarnation}

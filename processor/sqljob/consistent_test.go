@@ -125,7 +125,7 @@ func TestACutWaitsForTimesOnlyIfTheyAreOnOneScale(t *testing.T) {
 		{", ttl = '1d'", ledger, true, true},
 		{"", refunded, true, true},
 		{", consistent = true", refunded, false, false},
-		{"", "SELECT l.id, o.total FROM lines l JOIN orders o ON o.id = l.order_id", false, false},
+		{"", "SELECT l.id, o.total FROM lines l JOIN orders o ON o.id = l.order_id", false, true},
 		{"", "SELECT t.payer, o.total FROM transfers t LEFT JOIN orders o ON o.id = t.payer", false, true},
 	} {
 		if got := deployed(t, viewWithSink(c.options, c.query)).CutsAtEnds(c.piped); got != c.atEnds {

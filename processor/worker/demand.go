@@ -106,6 +106,9 @@ func (t *task) demanded(d demand, now time.Time) bool {
 		return to.read
 	}
 	for s, offset := range d.Below {
+		if d.BulkUpTo != 0 {
+			t.feed.StampInBulk(s, offset, d.BulkUpTo)
+		}
 		// The least offset stays, so one that never comes hides no other. Those who wait for more ask again.
 		if sent, ok := t.feed.Sent(to.shard, s); ok && sent < offset && (to.wanted[s] == 0 || offset < to.wanted[s]) {
 			to.wanted[s] = offset

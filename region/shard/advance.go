@@ -125,7 +125,7 @@ func (a *applier) advance(c *Advance) {
 	case Applied:
 		g = a.edit(g.ID)
 		if g.Plan.Consistent {
-			c = a.park(g, c)
+			c = a.takeStamped(g, c)
 		}
 		if c = g.carry(c); !g.Plan.Consistent {
 			judged = c

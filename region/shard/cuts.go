@@ -135,6 +135,7 @@ func (s *State) Standing(c *Config, g *Generation) *cut.Standing {
 		origin := g.reachedBy(region)
 		// Another region takes a lost one's capture over, and the tally tells which cuts are whole.
 		origin.Excused = origin.Excused || (slices.Contains(s.Unreachable, region) && g.Plan.OnlyCaptures())
+		origin.Excused = origin.Excused && len(members) > 1 // nothing would go on without it, and times would take the place of its ends
 		x.Origins = append(x.Origins, origin)
 	}
 	for _, region := range g.Origins() {
@@ -143,6 +144,20 @@ func (s *State) Standing(c *Config, g *Generation) *cut.Standing {
 		}
 	}
 	return x
+}
+
+// TakesBulk reports whether the shards of a consistent job may merge a backlog as it comes, and show nothing until they have all of it.
+// Beside other regions they could be left with a part for good. A rescale needs a cut of its own, and a rate limit would hide the rows for long.
+func (s *State) TakesBulk(c *Config, g *Generation) bool {
+	alone := len(g.Among(s.Members(c))) == 1
+	return g.Plan.Consistent && s.Format >= format.Newest && alone && !s.Rescale(g).Underway() && s.RateLimit(g) == 0 && !s.Paused(g)
+}
+
+// Outruns reports whether a backlog has come since the shard began the step that it is still computing. More of it is better left in the logs,
+// from which the next cut takes it in bulk.
+func (s *State) Outruns(c *Config, g *Generation) bool {
+	computes := g.steps.id != 0 && g.steps.cut.Covers(g.steps.needs) && (!g.steps.merged || (g.steps.at() != 0 && g.ShownCut() == 0))
+	return computes && s.TakesBulk(c, g) && cut.Beyond(g.leastOffsets(), g.steps.cut.Offsets) >= cut.Backlog
 }
 
 // ExpiresInSteps reports whether the shard's steps remove the events that a ttl expires. Those that a job Freezes change no row of a sink.

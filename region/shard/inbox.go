@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/inherit"
 	"github.com/watershed-db/watershed/processor/record"
@@ -33,6 +34,51 @@ const (
 
 func (g *Generation) inbox(origin crdt.RegionID) keyspace.Copy {
 	return keyspace.Copy{Generation: g.ID, Origin: origin, Number: inboxCopy}
+}
+
+// takeStamped parks the single records of an Advance, and returns it with the cells that are merged at once: those with a record.BulkStamp.
+// Nothing tells their records apart, so the edited generation shows no cut that lacks any.
+func (a *applier) takeStamped(g *Generation, c *Advance) *Advance {
+	if !slices.ContainsFunc(c.Deltas, isBulk) {
+		return a.park(g, c)
+	}
+	single, bulk, stamps := *c, make([]crdt.Delta, 0, len(c.Deltas)), map[record.Stamp]bool{}
+	single.Deltas = nil
+	for _, d := range c.Deltas {
+		slot, stamp, _ := record.CutStamp(d.Slot) // it was validated
+		if _, ok := stamp.Bulk(); ok {
+			bulk, stamps[stamp] = append(bulk, crdt.Delta{Slot: slot, Cell: d.Cell}), true
+		} else {
+			single.Deltas = append(single.Deltas, d)
+		}
+	}
+	merged := *a.park(g, &single)
+	next := g.steps
+	for stamp := range stamps { // Max does not depend on their order
+		next.needs = next.needs.Max(g.cutWith(stamp, c))
+	}
+	a.setSteps(g, next)
+	var err error
+	if merged.Deltas, err = inherit.InOrder(bulk); err != nil {
+		a.Fail(fmt.Errorf("merge the records of a backlog: %w", err))
+	}
+	return &merged
+}
+
+func isBulk(d crdt.Delta) bool {
+	_, stamp, _ := record.CutStamp(d.Slot)
+	_, ok := stamp.Bulk()
+	return ok
+}
+
+// cutWith returns the least cut that is sure to have the records of an Advance which share a record.BulkStamp.
+func (g *Generation) cutWith(stamp record.Stamp, c *Advance) cut.Cut {
+	source, time := stamp.Source(c.Origin, g.Plan.Sources()[stamp.Input].Topic), stamp.Time
+	end, _ := stamp.Bulk()
+	if x, ok := lists.Find(c.Ranges, func(x crdt.Range) bool { return x.Source == source }); ok {
+		end, time = min(end, x.To.Offset), min(time, g.newestAt(source, x.To))
+	}
+	return cut.Cut{Offsets: catalog.Offsets{{Log: catalog.LogOf(source), Offset: end}}, Times: cut.Times{{Origin: c.Origin, At: time}}}
 }
 
 // park puts the deltas of an Advance into the inbox of an edited generation, and returns the Advance without them.

@@ -51,7 +51,7 @@ type steps struct {
 	held   bool // until a Step says that the cut is Whole
 	// follows is zero, or the generation that has served before, until a Step Follows it.
 	follows crdt.GenerationID
-	// needs is what the slots have got without a Step. No cut that lacks it can be shown.
+	// needs is what the slots have got without a Step, from a copy or in bulk. No cut that lacks it can be shown.
 	needs cut.Cut
 	// oldest has a time at or before all records of each inbox that may have any. Walks begin there, and so pass few deleted slots.
 	oldest cut.Times

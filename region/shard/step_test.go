@@ -23,6 +23,8 @@ import (
 type steppedShard struct {
 	fedShard
 	points map[string]crdt.Point
+	// Records before bulkEnd share a stamp, unless they are later than bulkUpTo.
+	bulkEnd, bulkUpTo int64
 }
 
 // timedKey is a record.
@@ -46,7 +48,7 @@ func newSteppedShardOf(t *testing.T, file []byte) *steppedShard {
 	if err != nil {
 		t.Fatal(err)
 	}
-	x := &steppedShard{fedShard{TB: t, fs: vfs.NewMem(), id: catalog.GenerationOf(1, 1), job: p}, map[string]crdt.Point{}}
+	x := &steppedShard{fedShard: fedShard{TB: t, fs: vfs.NewMem(), id: catalog.GenerationOf(1, 1), job: p}, points: map[string]crdt.Point{}}
 	x.m = openMachine(t, twoRegions(), x.fs)
 	t.Cleanup(func() { closeMachine(t, x.m) })
 	x.do(Applied, &AddGeneration{ID: x.id, Name: "count", File: file, Meaning: p.Meaning(), Pinned: job.PinsOf(p)})
@@ -62,6 +64,9 @@ func (x *steppedShard) arrive(region string, records ...timedKey) {
 	c, watermark := &Advance{crdt.Advance{Generation: x.id, Origin: source.Region}}, from.Watermark
 	for i, r := range records {
 		stamp := record.StampOf(&source, from.Offset+int64(i), r.time)
+		if stamp.Offset < x.bulkEnd && r.time <= x.bulkUpTo {
+			stamp = record.BulkStamp(&source, x.bulkEnd, x.bulkUpTo)
+		}
 		slot := stamp.On(crdt.Slot{Time: crdt.MaxTime, Key: keyOf(r.key)}, nil)
 		c.Deltas, watermark = append(c.Deltas, crdt.Delta{Slot: slot, Cell: cellOf(x, x.job.Last(), r.time)}), max(watermark, r.time)
 	}
@@ -215,6 +220,25 @@ func TestACopiedStateIsShownOnlyByACutThatCoversIt(t *testing.T) {
 	x.do(Refused, x.stepAt(0, 3, 20))
 	x.finish(x.stepAt(0, 3, 30))
 	x.shows("k=3")
+}
+
+func TestRecordsInBulkAreShownOnlyByACutThatHasThemAll(t *testing.T) {
+	x := newSteppedShard(t)
+	x.arrive("a", timedKey{"k", 10}, timedKey{"k", 20})
+	x.finish(x.stepAt(1, 0, 20))
+
+	x.bulkEnd, x.bulkUpTo = 5, 100
+	x.arrive("a", timedKey{"k", 30})
+	x.shows("k=1")
+	x.arrive("a", timedKey{"l", 40}, timedKey{"m", 50}, timedKey{"k", 50})
+	x.shows("k=1")
+	x.restart()
+	x.do(Refused, x.stepAt(4, 0, 50))
+	x.do(Refused, x.stepAt(5, 0, 49))
+	x.finish(x.stepAt(5, 0, 50))
+	x.shows("k=3 l=1 m=1")
+	x.finish(x.stepAt(6, 0, 50))
+	x.shows("k=4 l=1 m=1")
 }
 
 func TestAStepDecodesToItself(t *testing.T) {

@@ -83,7 +83,7 @@ func (s shardService) unflushed(ctx context.Context, in *regionv1.UnflushedReque
 
 func (s shardService) fromRead(one *regionv1.UnflushedRequest_Read) (d flush.Demand, err error) {
 	d = flush.Demand{Shard: int(one.GetShard()), Watch: one.GetWatch(), Follow: one.GetFollow(), Remote: one.GetRemote(),
-		Keys: one.GetKeys(), Below: flush.Offsets{}}
+		Keys: one.GetKeys(), Below: flush.Offsets{}, BulkUpTo: one.GetBulkUpTo()}
 	d.Generation, err = generationID(one.GetGeneration())
 	if err != nil {
 		return d, err

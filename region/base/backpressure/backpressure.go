@@ -28,6 +28,8 @@ const (
 	betweenBatches = 250 * time.Millisecond
 	// maxWait is how long an Advance waits before it is refused. Its worker then tries again, and makes the next ones smaller.
 	maxWait = 200 * time.Millisecond
+	// trickleEvery is how often an Advance passes although it outruns a step, which may be waiting for just that one.
+	trickleEvery = time.Second
 )
 
 // Input is that of a generation on a shard.
@@ -42,11 +44,13 @@ type Gate struct {
 
 	mu    sync.Mutex
 	holds map[Input]map[string]time.Time // by outlet: until when it counts as at work
+	// trickles has the time at which the next Advance passes, for the inputs that outrun their steps.
+	trickles map[Input]time.Time
 }
 
 // New returns an open Gate. short reports whether the node is short of CPU.
 func New(short func() bool) *Gate {
-	return &Gate{short: short, holds: map[Input]map[string]time.Time{}}
+	return &Gate{short: short, holds: map[Input]map[string]time.Time{}, trickles: map[Input]time.Time{}}
 }
 
 // Hold is the say of one feeder or sink in a Gate. It must be released. Its zero value has none, and it is not safe for concurrent use.
@@ -138,16 +142,42 @@ func (g *Gate) Closed(in Input, marks func(outlet string) int) bool {
 // Await returns nil when an Advance may be proposed. Otherwise it fails with a *limit.Exhausted. changed returns a channel that is closed
 // when the marks may have changed.
 func (g *Gate) Await(ctx context.Context, in Input, marks func(outlet string) int, changed func() <-chan struct{}) error {
-	if !g.Closed(in, marks) {
+	closed := func() bool { return g.Closed(in, marks) }
+	return await(ctx, closed, changed, "the node is short of CPU, and emits the job's rows before it takes more records")
+}
+
+// AwaitStep is Await for a consistent job, whose records wait in an inbox and make no marks. outruns reports whether that is full, and
+// the job still computes its last cut.
+func (g *Gate) AwaitStep(ctx context.Context, in Input, outruns func() bool, changed func() <-chan struct{}) error {
+	closed := func() bool { return g != nil && !g.passes(in, outruns(), time.Now()) }
+	return await(ctx, closed, changed, "the job computes its last cut before it takes more records")
+}
+
+func (g *Gate) passes(in Input, outruns bool, now time.Time) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	next, held := g.trickles[in]
+	if outruns && !held {
+		g.trickles[in] = now.Add(trickleEvery)
+	}
+	if outruns && (!held || now.Before(next)) {
+		return false
+	}
+	delete(g.trickles, in)
+	return true
+}
+
+func await(ctx context.Context, closed func() bool, changed func() <-chan struct{}, why string) error {
+	if !closed() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, maxWait)
 	defer cancel()
-	for next := changed(); g.Closed(in, marks); next = changed() {
+	for next := changed(); closed(); next = changed() {
 		select {
 		case <-next:
 		case <-ctx.Done():
-			return &limit.Exhausted{What: "the node is short of CPU, and emits the job's rows before it takes more records", Wait: time.Millisecond}
+			return &limit.Exhausted{What: why, Wait: time.Millisecond}
 		}
 	}
 	return nil

@@ -89,3 +89,22 @@ func TestABurstOfRecordsIsNoBackfill(t *testing.T) {
 		t.Error("a backfill after an idle time holds input back")
 	}
 }
+
+func TestOneAdvanceASecondPassesWhileTheInputOutrunsAStep(t *testing.T) {
+	g, began := New(nil), time.Now()
+	for _, c := range []struct {
+		after           time.Duration
+		outruns, passes bool
+	}{
+		{0, false, true},
+		{0, true, false},
+		{trickleEvery - 1, true, false},
+		{trickleEvery, true, true},
+		{trickleEvery, true, false},
+		{trickleEvery, false, true},
+	} {
+		if got := g.passes(Input{}, c.outruns, began.Add(c.after)); got != c.passes {
+			t.Errorf("%+v: %t", c, got)
+		}
+	}
+}

@@ -96,8 +96,12 @@ func (g goal) next(v cut.Survey) (verdict, cut.Cut) {
 	case len(v.Lacks(*g.ends)) > 0:
 		return chase, next
 	default:
-		next, ok = v.AtEnds(*g.ends, g.timestamps, g.now)
-		if ok && g.ends.CommitTopics != nil && v.SplitsCommits(next, *g.ends) {
+		ends := *g.ends
+		if v.CommitsStand(ends, g.now) {
+			ends.CommitTopics = nil
+		}
+		next, ok = v.AtEnds(ends, g.timestamps, g.now)
+		if ok && ends.CommitTopics != nil && v.SplitsCommits(next, ends) {
 			return chase, next
 		}
 	}

@@ -84,6 +84,63 @@ func TestACutAtTheEndsWaitsForTheRestOfACommit(t *testing.T) {
 	}
 }
 
+func TestCommitTimesThatStandStillHoldACutOnlyIfAClockMayHaveSetThem(t *testing.T) {
+	const day = 24 * 60 * 60 * 1000
+	for name, c := range map[string]struct {
+		reached, shown, asked, waited int64
+		want                          verdict
+	}{
+		"a large transaction":           {899, 5, 2000, 60_000, chase},
+		"a connector catches up":        {899, 5, 2 * day, 100, chase},
+		"a partition is behind":         {800, 5, 2 * day, 60_000, chase},
+		"no clock has set them":         {899, 5, 2 * day, 200, takeStep},
+		"the last cut has found it out": {899, 1000, 2 * day, 0, takeStep},
+	} {
+		v := cut.Survey{showing(1000, 5, func(s *cut.Standing) {
+			s.Commits, s.Step.Times = &cut.Commits{Reached: c.reached, Newest: 1000}, at(c.shown).Times
+			s.Oldest = at(1000).Times
+		})}
+		ends := &cut.Ends{Offsets: at(700).Offsets, CommitTopics: []string{log.Topic}, UpTo: 1000, Asked: c.asked, Answered: c.asked}
+		got, step := decide(v, goal{atEnds: true, ends: ends, now: c.asked + c.waited})
+		if got != c.want || (got == takeStep && !reflect.DeepEqual(step.Offsets, ends.Offsets)) {
+			t.Errorf("%s: verdict %d with %+v, want %d", name, got, step, c.want)
+		}
+	}
+}
+
+func TestALaterQuestionServesAsSoonAsItsCommitsAreWhole(t *testing.T) {
+	var later []*question
+	for _, time := range []int64{6, 7, 9} {
+		later = append(later, &question{Ends: cut.Ends{Offsets: at(time).Offsets, CommitTopics: []string{log.Topic}, UpTo: time}})
+	}
+	for reached, want := range map[int64]int{5: 0, 8: 1, 9: 2} {
+		v := cut.Survey{showing(9, 5, func(s *cut.Standing) { s.Commits = &cut.Commits{Reached: reached, Newest: 9} })}
+		if got, rest := takeLater(later, v, goal{atEnds: true}); got != later[want] || len(rest) != 2-want {
+			t.Errorf("at %d it takes the cut up to %d, and leaves %d", reached, got.UpTo, len(rest))
+		}
+	}
+}
+
+func TestABacklogOfASingleLogIsTakenInBoundedCuts(t *testing.T) {
+	for end, want := range map[int64]int64{5 + cut.Backlog - 1: 0, 5 + cut.Backlog: 5 + cut.Backlog, 1 << 30: 5 + 1<<20} {
+		ends := cut.Survey{showing(5, 5)}.InBulk(cut.Ends{Offsets: at(end).Offsets})
+		if ends.Bulk != (want > 0) {
+			t.Fatalf("the end %d gives %+v", end, ends)
+		}
+		if !ends.Bulk {
+			continue
+		}
+		if got, _ := decide(cut.Survey{showing(want-1, 5)}, goal{atEnds: true, ends: &ends}); got != chase {
+			t.Errorf("before %d the verdict is %d", want, got)
+		}
+		merged := func(s *cut.Standing) { s.Shown, s.Needs = false, at(want) }
+		got, step := decide(cut.Survey{showing(want+9, 5, merged)}, goal{atEnds: true, ends: &ends})
+		if got != takeStep || !reflect.DeepEqual(step.Offsets, at(want).Offsets) {
+			t.Errorf("after %d the verdict is %d with %+v", want, got, step)
+		}
+	}
+}
+
 func TestAWatermarkAloneIsWorthAStep(t *testing.T) {
 	v := cut.Survey{showing(5, 5, func(s *cut.Standing) {
 		s.Step.Events, s.Offers = &cut.EventTime{}, &cut.EventTime{Watermark: 4, Partial: 4}

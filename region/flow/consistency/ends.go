@@ -24,11 +24,39 @@ import (
 // The pauses between the questions about ends that the shards don't reach.
 const firstRecheck, lastRecheck = 30 * time.Millisecond, time.Second
 
-// question is the one whose answer the next cut is made of.
+// maxLater bounds the questions that wait behind the one of the next cut.
+const maxLater = 32
+
+// question is one whose answer a cut is made of.
 type question struct {
 	cut.Ends
 	recheckAt time.Time
 	recheck   clock.Backoff
+}
+
+func newQuestion(ends cut.Ends) *question {
+	q := &question{Ends: ends, recheck: clock.Backoff{First: firstRecheck, Last: lastRecheck}}
+	q.recheckAt = time.Now().Add(q.recheck.Next())
+	return q
+}
+
+// noteReached fixes the cut's time once the shards have its ends. The rest of a commit is then awaited, and later ones must not put it off.
+func (q *question) noteReached(v cut.Survey) {
+	if q.UpTo == 0 && len(v.Lacks(q.Ends)) == 0 {
+		q.UpTo = v.Newest()
+	}
+}
+
+// takeLater returns the last of some questions that has a cut, or else the first, and the ones after it.
+func takeLater(later []*question, v cut.Survey, aim goal) (*question, []*question) {
+	chosen := 0
+	for i, q := range later {
+		aim.ends = &q.Ends
+		if found, _ := aim.next(v); found == takeStep {
+			chosen = i
+		}
+	}
+	return later[chosen], later[chosen+1:]
 }
 
 // cutsAtEnds is plan.Plan.CutsAtEnds for a job in a deployment. A pipe writes its partitions at different paces, so only the
@@ -124,11 +152,31 @@ func (s *stepper) ask(ctx context.Context, st *shard.State, g *shard.Generation,
 	if err != nil {
 		return err
 	}
-	q := &question{Ends: ends, recheck: clock.Backoff{First: firstRecheck, Last: lastRecheck}}
-	q.recheckAt = time.Now().Add(q.recheck.Next())
-	s.question = q
+	if st.TakesBulk(s.Replica.Config(), g) {
+		ends = v.InBulk(ends)
+	}
+	s.question = newQuestion(ends)
 	s.demand(ctx, g, v)
 	return nil
+}
+
+// askAhead asks for a later cut while the next one waits for the rest of a commit. That takes a second beside a quiet table, and a change
+// that comes meanwhile would otherwise wait twice.
+func (s *stepper) askAhead(ctx context.Context, st *shard.State, g *shard.Generation, v cut.Survey) error {
+	last := s.question
+	for _, last = range s.later {
+		last.noteReached(v)
+	}
+	if last.UpTo == 0 || last.UpTo >= v.Newest() || len(s.later) >= maxLater || time.Since(time.UnixMilli(last.Asked)) < slowestPace {
+		return nil
+	}
+	ends, err := s.askEnds(ctx, st, g, v)
+	if err == nil {
+		q := newQuestion(ends)
+		q.noteReached(v)
+		s.later = append(s.later, q)
+	}
+	return err
 }
 
 // chase helps the shards to the ends that they lack. No point passes the markers after a log's last record, and a region finds those
@@ -139,11 +187,9 @@ func (s *stepper) chase(ctx context.Context, st *shard.State, g *shard.Generatio
 		return nil
 	}
 	q := s.question
-	if q.UpTo == 0 && len(v.Lacks(q.Ends)) == 0 { // the rest of a commit is awaited, and later ones must not put the cut off
-		q.UpTo = v.Newest()
-	}
+	q.noteReached(v)
 	if time.Now().Before(q.recheckAt) {
-		return nil
+		return s.askAhead(ctx, st, g, v)
 	}
 	s.demand(ctx, g, v)
 	later, err := s.askEnds(ctx, st, g, v)
@@ -153,14 +199,14 @@ func (s *stepper) chase(ctx context.Context, st *shard.State, g *shard.Generatio
 	}
 	q.Ends = q.Lower(later.Offsets)
 	if !v.Told(later) { // a log has stopped, was sealed, or can't be reached
-		s.question = nil
+		s.question, s.later = nil, nil
 	}
 	return nil
 }
 
 // demand has this region's workers flush the records before the ends at once.
 func (s *stepper) demand(ctx context.Context, g *shard.Generation, v cut.Survey) {
-	lacking := v.Lacks(s.question.Ends)
+	lacking, bulkUpTo := v.Lacks(s.question.Ends), s.question.BulkUpTo(g.Plan.GoesByTimestamps())
 	for i, id := range g.Shards.IDs() {
 		below := flush.Offsets{}
 		for st := range g.Sources(s.Replica.Config().Self) {
@@ -170,7 +216,7 @@ func (s *stepper) demand(ctx context.Context, g *shard.Generation, v cut.Survey)
 			}
 		}
 		if len(below) > 0 {
-			s.Demand(ctx, flush.Demand{Generation: s.generation, Shard: int(id), Below: below})
+			s.Demand(ctx, flush.Demand{Generation: s.generation, Shard: int(id), Below: below, BulkUpTo: bulkUpTo})
 		}
 	}
 }

@@ -38,8 +38,9 @@ type stepper struct {
 	began time.Time // the last step
 	shown time.Time // when a survey first found it shown; zero before
 
-	following goal      // after a switch, until all shards have reached it
-	question  *question // nil, unless the next cut is at the ends that it has found
+	following goal        // after a switch, until all shards have reached it
+	question  *question   // nil, unless the next cut is at the ends that it has found
+	later     []*question // see askAhead
 
 	steps  atomic.Int64 // proposals of steps that all shards have taken
 	report atomic.Pointer[report]
@@ -118,6 +119,11 @@ func (s *stepper) try(ctx context.Context, st *shard.State, g *shard.Generation)
 		s.began = time.Now()
 	}
 	switch {
+	case r.verdict == ask && len(s.later) > 0:
+		s.question, s.later = takeLater(s.later, survey, aim)
+		return r
+	case r.verdict == rest:
+		s.later = nil
 	case r.verdict == ask:
 		r.err = s.ask(ctx, st, g, survey)
 		return r

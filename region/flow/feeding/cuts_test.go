@@ -1,12 +1,14 @@
 package feeding
 
 import (
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -63,22 +65,13 @@ func (w *graphWorld) stepTo(ends cut.Ends) {
 func TestACutWithEventTimeHasTheRowsOfItsRecordsAlone(t *testing.T) {
 	for name, stage := range timedStages {
 		t.Run(name, func(t *testing.T) {
-			expires, life := strings.Contains(name, "ttl"), "retention: forever"
-			if expires {
-				life = "ttl: 6s"
-			}
-			file := inGraphs.Replace("name: a\n" + life + "\nstages: {x: " + stage + "}\n" +
-				"sources: [{stage: x, key: [g], aggregates: {v: sum(v), n: count()}}]\nwindow: {global: true}\n")
-			world := func(file string) *graphWorld {
-				return &graphWorld{region: newRegion(t, 3, file, usualLimits), rng: rand.New(rand.NewPCG(1, 3))}
-			}
 			write := func(w *graphWorld, round int64) {
 				for i := range int64(20) {
 					w.record(100_000 + 5000*round + 250*i)
 				}
 				w.flush()
 			}
-			consistent, ordinary := world(file+"consistent: true"), world(file)
+			consistent, ordinary, expires := worldsOf(t, name, stage)
 			write(consistent, 0)
 			for round := range int64(5) {
 				before := consistent.survey()
@@ -92,14 +85,71 @@ func TestACutWithEventTimeHasTheRowsOfItsRecordsAlone(t *testing.T) {
 					ordinary.hide()
 				}
 				ordinary.pass(time.Minute)
-				for _, stage := range []int{consistent.job.Last().Number, consistent.job.Queried(consistent.job.Last().Number).Number} {
-					got, want := consistent.sorted(consistent.job.StageAt(stage), false), ordinary.sorted(ordinary.job.StageAt(stage), false)
-					if !slices.Equal(got, want) || (round > 1 && len(want) == 0) {
-						t.Fatalf("in round %d stage %d has\n%s\nin place of\n%s", round, stage, strings.Join(got, "\n"), strings.Join(want, "\n"))
-					}
-				}
+				wantSameRows(consistent, ordinary, round)
 			}
 		})
+	}
+}
+
+// Each round begins with single records, as it does before a worker has heard of the ends.
+func TestABacklogInBulkHasTheRowsOfAnOrdinaryJob(t *testing.T) {
+	stages := maps.Clone(timedStages)
+	stages["join"] = `{sources: [{as: a, topic: a, EVENTS}, {as: b, topic: b, EVENTS}], join: {type: left}, window: {global: true}, BOTH}`
+	for name, stage := range stages {
+		t.Run(name, func(t *testing.T) {
+			consistent, ordinary, expires := worldsOf(t, name, stage)
+			for round := range int64(4) {
+				for i := range int64(40) {
+					ordinary.record(100_000 + 5000*round + 125*i)
+				}
+				for i := range int64(40) {
+					consistent.record(100_000 + 5000*round + 125*i)
+					if i%10 == 5 {
+						for source, end := range ordinary.offsets {
+							consistent.worker.StampInBulk(source, end, crdt.MaxTime-1)
+						}
+					} else if i%10 == 9 {
+						consistent.flush()
+					}
+				}
+				ordinary.flush()
+				v := consistent.survey()
+				if !v.Least().Covers(cut.Cut{Offsets: v[0].Offsets}) {
+					t.Fatalf("no records came in bulk: %+v", v.Least())
+				}
+				if expires {
+					consistent.age()
+					ordinary.hide()
+				}
+				consistent.stepTo(cut.Ends{Offsets: v[0].Offsets, Offered: v.Offered()})
+				ordinary.pass(time.Minute)
+				wantSameRows(consistent, ordinary, round)
+			}
+		})
+	}
+}
+
+// worldsOf returns a consistent and an ordinary job that begin with a stage, and get the same records.
+func worldsOf(t *testing.T, name, stage string) (consistent, ordinary *graphWorld, expires bool) {
+	expires, life := strings.Contains(name, "ttl"), "retention: forever"
+	if expires {
+		life = "ttl: 6s"
+	}
+	file := inGraphs.Replace("name: a\n" + life + "\nstages: {x: " + stage + "}\n" +
+		"sources: [{stage: x, key: [g], aggregates: {v: sum(v), n: count()}}]\nwindow: {global: true}\n")
+	world := func(file string) *graphWorld {
+		return &graphWorld{region: newRegion(t, 3, file, usualLimits), rng: rand.New(rand.NewPCG(1, 3))}
+	}
+	return world(file + "consistent: true"), world(file), expires
+}
+
+func wantSameRows(consistent, ordinary *graphWorld, round int64) {
+	consistent.t.Helper()
+	for _, stage := range []int{consistent.job.Last().Number, consistent.job.Queried(consistent.job.Last().Number).Number} {
+		got, want := consistent.sorted(consistent.job.StageAt(stage), false), ordinary.sorted(ordinary.job.StageAt(stage), false)
+		if !slices.Equal(got, want) || (round > 1 && len(want) == 0) {
+			consistent.t.Fatalf("in round %d stage %d has\n%s\nin place of\n%s", round, stage, strings.Join(got, "\n"), strings.Join(want, "\n"))
+		}
 	}
 }
 

@@ -97,7 +97,7 @@ func (r *Router) FollowForPeer(ctx context.Context, id keyspace.ShardID, generat
 
 func toRead(d flush.Demand) *regionv1.UnflushedRequest_Read {
 	read := &regionv1.UnflushedRequest_Read{Shard: uint32(max(d.Shard, 0)), AllShards: d.Shard == flush.AllShards, Generation: d.Generation[:],
-		Watch: d.Watch, Follow: d.Follow, Remote: d.Remote}
+		Watch: d.Watch, Follow: d.Follow, Remote: d.Remote, BulkUpTo: d.BulkUpTo}
 	size := 0
 	for _, k := range d.Keys {
 		size += len(k)

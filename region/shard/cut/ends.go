@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
@@ -24,6 +25,46 @@ type Ends struct {
 	CommitTopics []string
 	// UpTo is 0, or the time of the newest record once the shards had reached the ends. It is set while the cut SplitsCommits.
 	UpTo int64
+	// Bulk says that the shards merge the records before the ends as they come, so no earlier cut is possible.
+	Bulk bool
+}
+
+const (
+	// Backlog is the number of records from which a cut is worth taking in bulk.
+	Backlog = 1 << 15
+	// longestBulk bounds such a cut of a single log, whose job thus shows rows while it catches up.
+	longestBulk = 1 << 20
+)
+
+// Beyond returns how many offsets some logs have after earlier ones.
+func Beyond(offsets, earlier catalog.Offsets) (sum int64) {
+	for _, at := range offsets {
+		before, _ := earlier.Of(at.Log)
+		sum += max(at.Offset-before, 0)
+	}
+	return sum
+}
+
+// InBulk returns the ends for a job that can take a Backlog in bulk.
+func (v Survey) InBulk(e Ends) Ends {
+	written, common := v.written(e), v.offsets()
+	backlog := Beyond(written, common)
+	e.Bulk = backlog >= Backlog && v.Told(e) && len(v.Unknown(e)) == 0
+	if e.Bulk && len(written) == 1 && backlog > longestBulk && e.CommitTopics == nil {
+		return e.Lower(catalog.Offsets{{Log: written[0].Log, Offset: written[0].Offset - backlog + longestBulk}})
+	}
+	return e
+}
+
+// BulkUpTo returns 0, or a time up to which AtEnds has all records before the ends. timestamps is as there.
+func (e Ends) BulkUpTo(timestamps bool) int64 {
+	switch {
+	case !e.Bulk:
+		return 0
+	case timestamps:
+		return e.Asked - 1
+	}
+	return crdt.MaxTime - 1
 }
 
 // Lower returns the ends as a later answer corrects them. A log that ended with an open transaction may now be known to have no record there.
@@ -105,7 +146,7 @@ func (v Survey) Unknown(e Ends) catalog.Offsets {
 // Lacks returns the ends that some shard has to reach before they are a cut. Every prefix of a single log is one.
 func (v Survey) Lacks(e Ends) catalog.Offsets {
 	written, common := v.written(e), v.offsets()
-	if len(written) == 1 {
+	if len(written) == 1 && !e.Bulk {
 		return v.Unknown(e)
 	}
 	return lists.Filter(written, func(end catalog.LogOffset) bool {
@@ -158,17 +199,39 @@ const commitsReach = 10_000
 // SplitsCommits reports whether the cut at some ends may have some changes of a database's transaction, while others are on their way.
 // A wrong timestamp can take its time where no commit gets for years. It then waits only for those before the question.
 func (v Survey) SplitsCommits(c Cut, e Ends) bool {
-	reached, newest := int64(crdt.MaxTime), int64(crdt.MinTime)
-	for _, s := range v {
-		if s.Commits != nil {
-			reached, newest = min(reached, s.Commits.Reached), max(newest, s.Commits.Newest)
-		}
-	}
+	reached, newest := v.commits()
 	time := c.Times.Latest()
 	if time > max(e.Answered, newest)+commitsReach {
 		time = e.Answered
 	}
 	return reached < min(time, newest)
+}
+
+// commits returns the Commits of all shards together.
+func (v Survey) commits() (reached, newest int64) {
+	reached, newest = crdt.MaxTime, crdt.MinTime
+	for _, s := range v {
+		if s.Commits != nil {
+			reached, newest = min(reached, s.Commits.Reached), max(newest, s.Commits.Newest)
+		}
+	}
+	return reached, newest
+}
+
+// Changes that keep coming with one commit time are a large transaction, and a cut waits for its end. If that time is more than staleCommit ms
+// ago, no clock has set it, or a connector catches up and soon passes it. The cut then waits for standingFor ms.
+const staleCommit, standingFor = 24 * 60 * 60 * 1000, 200
+
+// CommitsStand reports whether the commit times have turned out to tell no transactions apart, so that the ends alone make the cut.
+func (v Survey) CommitsStand(e Ends, now int64) bool {
+	reached, newest := v.commits()
+	switch {
+	case newest == crdt.MinTime || newest >= now-staleCommit:
+		return false
+	case newest == v[0].Step.Times.Latest() && reached < newest: // the last cut has some changes of that time, and more have come
+		return true
+	}
+	return e.UpTo != 0 && now >= e.Answered+standingFor && reached < min(e.UpTo, newest) && reached+plan.CommitDisorder+1 >= min(e.UpTo, newest)
 }
 
 // timesAt gives all origins one time, and no earlier ones than least. An excused origin goes only as far as all its partitions have come.

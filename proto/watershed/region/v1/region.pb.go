@@ -4081,6 +4081,7 @@ type UnflushedRequest_Read struct {
 	AllShards     bool                   `protobuf:"varint,7,opt,name=all_shards,json=allShards,proto3" json:"all_shards,omitempty"` // of a watch, or with follow
 	Follow        bool                   `protobuf:"varint,8,opt,name=follow,proto3" json:"follow,omitempty"`
 	Remote        bool                   `protobuf:"varint,9,opt,name=remote,proto3" json:"remote,omitempty"`
+	BulkUpTo      int64                  `protobuf:"varint,10,opt,name=bulk_up_to,json=bulkUpTo,proto3" json:"bulk_up_to,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4176,6 +4177,13 @@ func (x *UnflushedRequest_Read) GetRemote() bool {
 		return x.Remote
 	}
 	return false
+}
+
+func (x *UnflushedRequest_Read) GetBulkUpTo() int64 {
+	if x != nil {
+		return x.BulkUpTo
+	}
+	return 0
 }
 
 // Flush says that a shard has the records of a read once it has reached an offset of a source.
@@ -4313,12 +4321,12 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x05index\x18\x03 \x01(\x04R\x05index\";\n" +
 	"\rChainResponse\x12\x14\n" +
 	"\x05known\x18\x01 \x01(\bR\x05known\x12\x14\n" +
-	"\x05chain\x18\x02 \x01(\fR\x05chain\"\xe6\x02\n" +
+	"\x05chain\x18\x02 \x01(\fR\x05chain\"\x84\x03\n" +
 	"\x10UnflushedRequest\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +
 	"deployment\x12@\n" +
-	"\x05reads\x18\x02 \x03(\v2*.watershed.region.v1.UnflushedRequest.ReadR\x05reads\x1a\xe9\x01\n" +
+	"\x05reads\x18\x02 \x03(\v2*.watershed.region.v1.UnflushedRequest.ReadR\x05reads\x1a\x87\x02\n" +
 	"\x04Read\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x1e\n" +
 	"\n" +
@@ -4331,7 +4339,10 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\n" +
 	"all_shards\x18\a \x01(\bR\tallShards\x12\x16\n" +
 	"\x06follow\x18\b \x01(\bR\x06follow\x12\x16\n" +
-	"\x06remote\x18\t \x01(\bR\x06remoteJ\x04\b\x03\x10\x04\"\xa8\x01\n" +
+	"\x06remote\x18\t \x01(\bR\x06remote\x12\x1c\n" +
+	"\n" +
+	"bulk_up_to\x18\n" +
+	" \x01(\x03R\bbulkUpToJ\x04\b\x03\x10\x04\"\xa8\x01\n" +
 	"\x11UnflushedResponse\x12F\n" +
 	"\aflushes\x18\x01 \x03(\v2,.watershed.region.v1.UnflushedResponse.FlushR\aflushes\x1aK\n" +
 	"\x05Flush\x12\x12\n" +
