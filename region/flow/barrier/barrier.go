@@ -20,6 +20,9 @@ import (
 func Note(st *shard.State, sink *shard.OutletView) *mirrorv1.NoteResponse {
 	g := sink.Generation
 	out := &mirrorv1.NoteResponse{Progress: &mirrorv1.Progress{Lineage: lineage(st, g), Expired: expired(g)}}
+	if g.Plan.Consistent {
+		out.Progress.Expired, out.Progress.ExpiredInCut = g.CutTimes().Latest(), expired(g)
+	}
 	for _, origin := range g.Origins() {
 		for at := range g.Sources(origin) {
 			s := at.Source
@@ -45,12 +48,8 @@ func lineage(st *shard.State, g *shard.Generation) []byte {
 	return nil
 }
 
-// expired returns the time up to which a ttl has removed events, which changes rows without any record. So does the time of a
-// consistent job's cut, which takes its place.
+// expired returns the time up to which a ttl has removed events, which changes rows without any record.
 func expired(g *shard.Generation) int64 {
-	if g.Plan.Consistent {
-		return g.CutTimes().Latest()
-	}
 	if g.Plan.TTL == 0 {
 		return crdt.MinTime
 	}
@@ -105,7 +104,9 @@ func Join(id crdt.GenerationID, outlet string, notes []*mirrorv1.NoteResponse) *
 		for i := range min(len(note.GetSources()), len(p.GetOffsets())) {
 			offsets[places[sourceOf(note.Sources[i])]] = p.Offsets[i]
 		}
-		b.Shards = append(b.Shards, &mirrorv1.Progress{Lineage: p.GetLineage(), Offsets: offsets, Expired: p.GetExpired(), Cursors: p.GetCursors()})
+		b.Shards = append(b.Shards, &mirrorv1.Progress{
+			Lineage: p.GetLineage(), Offsets: offsets, Expired: p.GetExpired(), ExpiredInCut: p.GetExpiredInCut(), Cursors: p.GetCursors(),
+		})
 	}
 	return b
 }
@@ -131,11 +132,14 @@ func MissingInput(st *shard.State, g *shard.Generation, sources []*mirrorv1.Sour
 			return fmt.Sprintf("records of %s/%s/%d", s.GetRegion(), s.GetTopic(), s.GetPartition())
 		}
 	}
+	removed := goal.GetExpired()
 	if g.Plan.Consistent {
 		if !g.HasMerged(goal.GetExpired()) {
 			return "a cut with the same records"
 		}
-	} else if expired(g) < goal.GetExpired() {
+		removed = goal.GetExpiredInCut()
+	}
+	if g.Plan.TTL > 0 && expired(g) < removed {
 		return "events to expire"
 	}
 	return ""

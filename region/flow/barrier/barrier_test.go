@@ -4,8 +4,15 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/job"
 	mirrorv1 "github.com/watershed-db/watershed/proto/watershed/mirror/v1"
+	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/shard/cut"
 	"github.com/watershed-db/watershed/region/shard/outbox"
 )
 
@@ -44,5 +51,42 @@ func TestShardsThatKnowDifferentSourcesShareOneList(t *testing.T) {
 	})
 	if len(got.Sources) != 2 || !slices.Equal(got.Shards[0].Offsets, []int64{1, 0}) || !slices.Equal(got.Shards[1].Offsets, []int64{3, 2}) {
 		t.Errorf("the barrier is %v", got)
+	}
+}
+
+// A group that moved any sooner would skip the deletes of the expired rows, and keep those rows for good.
+func TestAConsistentJobPassesOnlyOnceTheSameEventsHaveExpired(t *testing.T) {
+	j, err := job.LoadJob("a.yaml", []byte(`{name: a, consistent: true, ttl: 12s, window: {global: true}, emit: {sinks: [{kafka: {topic: out}}]},
+		sources: [{topic: t, format: json, time: ts, unique: id, key: [k], aggregates: {n: count()}}]}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	fatal := func(err error) { t.Errorf("fatal: %v", err) }
+	store, err := keyspace.Open(keyspace.Options{Dir: "store", FS: vfs.NewMem(), Fatal: fatal})
+	if err != nil {
+		t.Fatal(err)
+	}
+	m, err := shard.Open(shard.Options{Store: store, Fatal: fatal, Config: shard.Config{Self: "a", Regions: []crdt.RegionID{"a"}, Shards: 1}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer m.Close()
+	apply := func(c shard.Command) *shard.State {
+		if res := m.Apply(m.State().Index+1, shard.Encode(c)).(shard.Result); res.Code != shard.Applied {
+			t.Fatalf("%T: %+v", c, res)
+		}
+		return m.State()
+	}
+	id := catalog.GenerationOf(1, 1)
+	apply(&shard.AddGeneration{ID: id, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.PinsOf(j)})
+	behind := apply(&shard.Step{Generation: id, Cut: cut.Cut{Events: &cut.EventTime{Expired: 1000}}})
+	ahead := apply(&shard.Step{Generation: id, Cut: cut.Cut{Events: &cut.EventTime{Expired: 2000}}})
+
+	b := Join(id, "kafka", []*mirrorv1.NoteResponse{Note(ahead, ahead.Generation(id).For("kafka"))})
+	if got := MissingInput(behind, behind.Generation(id), b.Sources, b.Shards[0]); got != "events to expire" {
+		t.Errorf("a shard that has expired fewer events waits for %q", got)
+	}
+	if got := MissingInput(ahead, ahead.Generation(id), b.Sources, b.Shards[0]); got != "" {
+		t.Errorf("a shard that has expired the same events waits for %q", got)
 	}
 }

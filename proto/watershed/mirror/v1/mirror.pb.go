@@ -658,10 +658,11 @@ type Progress struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Lineage       []byte                 `protobuf:"bytes,1,opt,name=lineage,proto3" json:"lineage,omitempty"`         // the version of the job's lineage
 	Offsets       []int64                `protobuf:"varint,2,rep,packed,name=offsets,proto3" json:"offsets,omitempty"` // by source
-	Expired       int64                  `protobuf:"zigzag64,3,opt,name=expired,proto3" json:"expired,omitempty"`      // the time up to which a ttl has removed events
+	Expired       int64                  `protobuf:"zigzag64,3,opt,name=expired,proto3" json:"expired,omitempty"`      // the time up to which a ttl has removed events; for a consistent job, the time of its cut
 	Cursors       []*Cursor              `protobuf:"bytes,4,rep,name=cursors,proto3" json:"cursors,omitempty"`
-	Index         uint64                 `protobuf:"varint,5,opt,name=index,proto3" json:"index,omitempty"`   // in the other region's Raft log, at which the present stage had all its input; 0 before that
-	Passed        bool                   `protobuf:"varint,6,opt,name=passed,proto3" json:"passed,omitempty"` // the present stage
+	Index         uint64                 `protobuf:"varint,5,opt,name=index,proto3" json:"index,omitempty"`                                       // in the other region's Raft log, at which the present stage had all its input; 0 before that
+	Passed        bool                   `protobuf:"varint,6,opt,name=passed,proto3" json:"passed,omitempty"`                                     // the present stage
+	ExpiredInCut  int64                  `protobuf:"zigzag64,7,opt,name=expired_in_cut,json=expiredInCut,proto3" json:"expired_in_cut,omitempty"` // the time up to which a ttl has removed events of a consistent job
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -736,6 +737,13 @@ func (x *Progress) GetPassed() bool {
 		return x.Passed
 	}
 	return false
+}
+
+func (x *Progress) GetExpiredInCut() int64 {
+	if x != nil {
+		return x.ExpiredInCut
+	}
+	return 0
 }
 
 // Cursor is that of an outbox, with its open batch.
@@ -1201,14 +1209,15 @@ const file_watershed_mirror_v1_mirror_proto_rawDesc = "" +
 	"\x06region\x18\x02 \x01(\tR\x06region\x12\x14\n" +
 	"\x05topic\x18\x03 \x01(\tR\x05topic\x12\x1c\n" +
 	"\tpartition\x18\x04 \x01(\x05R\tpartition\x12 \n" +
-	"\vincarnation\x18\x05 \x01(\rR\vincarnation\"\xbd\x01\n" +
+	"\vincarnation\x18\x05 \x01(\rR\vincarnation\"\xe3\x01\n" +
 	"\bProgress\x12\x18\n" +
 	"\alineage\x18\x01 \x01(\fR\alineage\x12\x18\n" +
 	"\aoffsets\x18\x02 \x03(\x03R\aoffsets\x12\x18\n" +
 	"\aexpired\x18\x03 \x01(\x12R\aexpired\x125\n" +
 	"\acursors\x18\x04 \x03(\v2\x1b.watershed.mirror.v1.CursorR\acursors\x12\x14\n" +
 	"\x05index\x18\x05 \x01(\x04R\x05index\x12\x16\n" +
-	"\x06passed\x18\x06 \x01(\bR\x06passed\"\x90\x01\n" +
+	"\x06passed\x18\x06 \x01(\bR\x06passed\x12$\n" +
+	"\x0eexpired_in_cut\x18\a \x01(\x12R\fexpiredInCut\"\x90\x01\n" +
 	"\x06Cursor\x12\x16\n" +
 	"\x06outlet\x18\x01 \x01(\tR\x06outlet\x12\x14\n" +
 	"\x05stage\x18\x02 \x01(\rR\x05stage\x12\x12\n" +
