@@ -36,6 +36,7 @@ type Job struct {
 	rounds int // that fill the state
 	// waits is how many rounds get their rows together when the watermark passes them, or 0 if rows don't wait for it.
 	waits       int
+	windowed    bool // a key has one row for those rounds
 	races       bool // its event time keeps the pace of the history, so that windows close often
 	newEvery    int  // one of so many visitors is new after the preload
 	miniBatches bool // Flink gains from them, since a key has many updates in a moment
@@ -56,7 +57,7 @@ var Jobs = []Job{
 		value: func(e event) int { return e.sumSince(0) },
 	},
 	{
-		Name: "hopping", Title: "hopping window of an hour", Fills: true, keys: 200, rounds: hour, waits: 3, races: true,
+		Name: "hopping", Title: "hopping window of an hour", Fills: true, keys: 200, rounds: hour, waits: 3, windowed: true, races: true,
 		tables: []table{purchases}, columns: "card BIGINT",
 		query: `SELECT card, MAX(n), SUM(amount)
 FROM TABLE(HOP(TABLE purchases, DESCRIPTOR(ts), INTERVAL '30' SECOND, INTERVAL '1' HOUR))
@@ -78,7 +79,7 @@ FROM purchases`,
 	},
 	{
 		// Every eighth round ends a run, and each event of the run begins a match. So n is a match's first event.
-		Name: "pattern", Title: "`MATCH_RECOGNIZE`", keys: 200, rounds: 8, waits: 8,
+		Name: "pattern", Title: "`MATCH_RECOGNIZE`", keys: 200, rounds: 400, waits: 8,
 		tables: []table{purchases}, columns: "card BIGINT",
 		query: `SELECT card, n, v FROM purchases MATCH_RECOGNIZE (
   PARTITION BY card ORDER BY ts

@@ -78,8 +78,11 @@ func (l *ledger) receive(row []byte, at time.Duration) error {
 	}
 
 	// An update stands for all earlier events of its key, and a window's row for those since the previous window.
-	oldest := 0
-	if !updates {
+	oldest := n
+	switch {
+	case updates:
+		oldest = 0
+	case l.job.windowed:
 		oldest = n - n%l.job.group()
 	}
 	for ; n >= oldest && l.arrivals[n] == 0; n -= l.job.keys {

@@ -2,6 +2,7 @@ package sustain
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -34,6 +35,14 @@ func TestARowAnswersOnlyTheEventsThatItStandsFor(t *testing.T) {
 	}
 }
 
+func TestMatchesThatEndTogetherMayArriveInAnyOrder(t *testing.T) {
+	l := ledger{job: small("pattern")}
+	l.add(16)
+	if err := errors.Join(l.receive(row(14, 7), 1), l.receive(row(12, 6+7), 1)); err != nil || l.progress().answered != 2 {
+		t.Errorf("%+v, %v", l.progress(), err)
+	}
+}
+
 func TestAWrongRowIsRefused(t *testing.T) {
 	l := ledger{job: small("over")}
 	l.add(6)
@@ -53,6 +62,15 @@ func TestARowIsExpectedOnceItsReleaserIsProduced(t *testing.T) {
 			if r := job.releaser(n); job.released(r) > n || job.released(r+1) <= n {
 				t.Fatalf("%s: event %d has the releaser %d", job.Name, n, r)
 			}
+		}
+	}
+}
+
+// The first burst is as large as a second of the preload. If starting the job has preloaded it all, that rate has no bound.
+func TestMostOfAPreloadIsTimed(t *testing.T) {
+	for _, job := range Jobs {
+		if untimed := job.releaser(partitions-1) + 1; untimed > job.keys*job.rounds/2 {
+			t.Errorf("%s: its start takes %d events", job.Name, untimed)
 		}
 	}
 }
