@@ -400,6 +400,21 @@ func TestACachedSearchLooksNoFurtherBackThanANewOne(t *testing.T) {
 	}
 }
 
+func TestACachedSearchForIndependentMatchesGoesOnInTheNextSlice(t *testing.T) {
+	stage := patternOf(t, `pattern: "p+", skip: to next row, within: 10s, lookback: 10s`, "a: v, b: v", true)
+	state := rowstest.DeltasOf(stage, rowstest.Steady(0, 7, 600, 0, 100))
+	read := func(cache *over.FrameCache) (all map[string]rowstest.Row, moves int) {
+		reader := over.NewReader(stage, rowstest.StoreOf(state, &moves), nil)
+		reader.CacheFrames(cache, 1)
+		all = rowstest.Collect(t, func(emit func(*rows.Row) error) error { return reader.Rows(rows.Everything(), emit) })
+		return all, moves
+	}
+	got, few := read(over.NewFrameCache(stage, 0, nil))
+	if want, many := read(nil); len(want) != 600 || !maps.Equal(got, want) || few > many*2/3 {
+		t.Errorf("with a cache %d rows take %d moves, and without one %d take %d", len(got), few, len(want), many)
+	}
+}
+
 func TestARecordForWhichAConditionFailsIsNamedAndDoesNotSatisfyIt(t *testing.T) {
 	arrivals := rowstest.Steady(0, 7, 2, 0, 1)
 	arrivals[1].V = 1

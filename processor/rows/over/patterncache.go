@@ -26,13 +26,16 @@ func savedBefore(saved []savedWalk, time int64) []savedWalk {
 }
 
 // resume starts from the last saved walk at or before a time, and reports whether there is one. What a walk has learnt from before the
-// floor does not count, or a window's rows would depend on the cache.
+// floor does not count, or a window's rows would depend on the cache. Independent attempts learn nothing from there.
 func (w *patternWalk) resume(time int64) bool {
 	w.saved = savedBefore(w.cache.walksOf(w.view, w.in.Key), time)
-	if len(w.saved) == 0 || w.saved[0].basis < w.floor() {
+	if len(w.saved) == 0 {
 		return false
 	}
 	last := w.saved[len(w.saved)-1]
+	if last.until < w.floor() || (last.basis < w.floor() && !w.Pattern.Independent()) {
+		return false
+	}
 	w.search.Resume(last.Snapshot)
 	w.basis, w.until, w.passed = last.basis, last.until, last.passed
 	w.open(last.until)
