@@ -38,19 +38,29 @@ func (s *script) chooseLookbacks() (found bool) {
 }
 
 // lookbackOf returns the lookback of a pattern that can have one. Where each match depends on the one before, it is a limit. A view that
-// keeps all records anyway has none.
+// keeps all records anyway has none. Nor has a pattern by default that any key with steady events would take to that limit.
 func (s *script) lookbackOf(m *logical.Match) int64 {
 	options := cmp.Or(m.Owner, s.view).Options
 	retention := optionAt(options, "retention")
+	delivers := (retention != nil && retention.Text == plan.ForDelivery) || (m.Owner == nil && s.delivers)
 	switch set := optionAt(options, lookbackOption); {
 	case set != nil:
 		return millisOf(set)
 	case m.Rules.Independent():
 		return m.Rules.LeastLookback()
-	case millisOf(retention) > 0, retention != nil && retention.Text == plan.ForDelivery, m.Owner == nil && s.delivers:
+	case millisOf(retention) > 0, delivers && !matchesAnyRows(m):
 		return max(defaultLookback, lookbackSpans*(m.Rules.Within/1000))
 	}
 	return 0
+}
+
+// matchesAnyRows reports whether the variables without a condition suffice for a match. Only a pause in its events then gives a key a break.
+func matchesAnyRows(m *logical.Match) bool {
+	return m.Rules.Pattern.MatchesWith(func(variable string) bool {
+		test := m.Define[slices.Index(m.Rules.Variables, variable)]
+		constant, _ := test.(*sql.Literal)
+		return test == nil || (constant != nil && constant.Text == "true")
+	})
 }
 
 // match returns the matches of a pattern.
@@ -128,10 +138,14 @@ func (s *stage) writePattern(over *node) error {
 // patternNotes warns of each pattern whose records stay although its job only feeds sinks.
 func (s *script) patternNotes() (notes []dialect.Note) {
 	for _, own := range s.stages {
-		if s.delivers && own.over != nil && own.over.match != nil && !own.over.forgets() && !own.over.hasOption && !s.anyViewHas("ttl") {
-			notes = append(notes, dialect.Note{Pos: own.over.Pos, Text: fmt.Sprintf("cost: %s keeps all records of this pattern forever. To free them, "+
-				"give it a WITHIN, and no PREV that reads before a match; or SKIP TO NEXT ROW, and give the view a ttl", s.result)})
+		if !s.delivers || own.over == nil || own.over.match == nil || own.over.forgets() || own.over.hasOption || s.anyViewHas("ttl") {
+			continue
 		}
+		remedy := "give it a WITHIN, and no PREV that reads before a match; or SKIP TO NEXT ROW, and give the view a ttl"
+		if r := &own.over.match.Rules; r.Within > 0 && r.Back() == 0 {
+			remedy = "use SKIP TO NEXT ROW; or set the view's " + lookbackOption + " to a time within which the events of every key pause for as long as its WITHIN"
+		}
+		notes = append(notes, dialect.Note{Pos: own.over.Pos, Text: fmt.Sprintf("cost: %s keeps all records of this pattern forever. To free them, %s", s.result, remedy)})
 	}
 	return notes
 }
