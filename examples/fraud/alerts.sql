@@ -17,7 +17,7 @@ SELECT 'blocked card', id, card, customer, ts FROM payments WHERE blocked;
 
 CREATE SINK FROM alerts WITH (kafka.topic = 'alerts', kafka.form = 'append', kafka.key = 'card');
 
--- A thief tries a card with small amounts, and then spends. This is a job of its own, since a union with a pattern waits for its WITHIN.
+-- A thief tries a card with small amounts, and then spends.
 CREATE MATERIALIZED VIEW card_testing AS
 SELECT 'card testing' AS rule, id, card, customer, ts
 FROM payments MATCH_RECOGNIZE (

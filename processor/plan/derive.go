@@ -20,6 +20,7 @@ func (p *Plan) Derive() {
 		s.settleTables()
 	}
 	p.finishWiring()
+	p.settleDelays()
 	for _, s := range slices.Backward(p.Stages) {
 		s.settleEventOrder()
 		s.ClosedBy = s.countingWindow()

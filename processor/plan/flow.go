@@ -15,7 +15,7 @@ type Flow struct {
 	ForQueries bool
 	// OnDemand says that it passes on open sessions, or overlapping windows beyond the first, once the job has been queried.
 	OnDemand bool
-	// Exact says that the watermark is not rounded down to the end of a window. The rows are single events, which no slice delays.
+	// Exact says that the watermark is not rounded down to the end of a window. The rows are single events, or have a Due.
 	Exact bool
 	// Tick is 0, or says that each multiple of so many ms that the watermark passes may close something behind the fed stage.
 	Tick int64
@@ -41,7 +41,7 @@ func (p *Plan) planFlows() {
 		reachesGlobal[e.To] = intoGlobal
 		reachesGlobal[e.From] = reachesGlobal[e.From] || intoGlobal
 		feedsWindows[e.From] = feedsWindows[e.From] || feedsWindows[e.To] || to.WaitsForWindow
-		p.flows[i] = p.flowFrom(from, intoGlobal)
+		p.flows[i] = p.flowBetween(from, to, intoGlobal)
 		p.flows[i].Tick = p.tickOf(feedsWindows[e.To] && !to.WaitsForWindow)
 	}
 	p.planPreviews(reachesGlobal)
@@ -56,7 +56,7 @@ func (p *Plan) planFlows() {
 	}
 }
 
-func (p *Plan) flowFrom(from *Stage, intoGlobal bool) (f Flow) {
+func (p *Plan) flowBetween(from, to *Stage, intoGlobal bool) (f Flow) {
 	if last := p.Last(); !last.EachChange { // a longer time would add up along the edges
 		f.Every = min(last.Trigger.Every, DefaultEvery)
 	}
@@ -68,6 +68,8 @@ func (p *Plan) flowFrom(from *Stage, intoGlobal bool) (f Flow) {
 	case !from.WaitsForWindow:
 		f.Ahead = true
 		f.Exact = true
+	case to.DatesRowsOf(from) && p.Last().WaitsForRowTime:
+		f.Ahead, f.Exact, f.Every = true, true, DefaultEvery
 	case p.SendsEarly():
 		f.Ahead = true
 	case intoGlobal: // it could not tell open windows from closed ones

@@ -32,8 +32,11 @@ type Edge struct {
 	From, To int // the numbers of the stages
 	Input    int // of To
 	// Lag is how far a row's event time may lie before its window in From, in ms. It comes from an interval join, whose row has the time
-	// of its first record, and may belong to a later slice. A select that keeps those slices has the same lag.
+	// of its first record, and may belong to a later slice. A select that keeps those slices has the same lag. So has a match that only a
+	// later record makes certain.
 	Lag int64
+	// Delay is how far the watermark that the edge gives to To stays behind that of From, in ms. Each row's Due moves back as far.
+	Delay int64
 	// LikeTable says that the rows stand for no events: they are aggregates, or made of tables alone.
 	LikeTable bool
 }

@@ -2,7 +2,9 @@ package plan
 
 import (
 	"fmt"
+	"slices"
 
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/pattern"
 )
@@ -27,6 +29,30 @@ func (o *Over) Wait() int64 {
 
 // hasPattern reports whether the stage finds matches.
 func (s *Stage) hasPattern() bool { return s.Over() != nil && s.Over().Pattern != nil }
+
+// projects reports whether the stage is a select or a union.
+func (s *Stage) projects() bool { return s.Selection() != nil && s.Join() == nil }
+
+// unitesMatches reports whether the stage is a union of which some rows are made of matches.
+func (s *Stage) unitesMatches() bool {
+	return s.projects() && len(s.Edges) > 1 && slices.ContainsFunc(s.Upstream(), (*Stage).hasPattern)
+}
+
+// datesWindows works out Properties.DatesWindows, given the stages after this one. Only selects are sure to keep each row's Due.
+func (s *Stage) datesWindows(later []*Stage) bool {
+	mayLoseDues := func(next *Stage) bool { return !next.projects() && slices.Contains(next.Upstream(), s) }
+	return s.unitesMatches() && !slices.ContainsFunc(later, mayLoseDues) && !slices.ContainsFunc(s.Inputs, func(in Input) bool { return in.ByStart })
+}
+
+// DatesRowsOf reports whether the stage gives the rows of one that it reads the ends of their windows as their Dues.
+func (s *Stage) DatesRowsOf(from *Stage) bool {
+	return s.DatesWindows && from.endsWindows(from.Properties)
+}
+
+// endsWindows reports whether the stage's rows, which have some Properties, are final when their own windows end.
+func (s *Stage) endsWindows(p Properties) bool {
+	return p.WaitsForWindow && s.Window.Kind != keyspace.Global
+}
 
 func (p *Pattern) describe(d *description, frames []Frame) {
 	d.meaning("over.pattern", "%s %t", p.Pattern, p.Shortest)

@@ -32,6 +32,9 @@ type Properties struct {
 	WaitsForRowTime bool
 	// CopiesWindows says that some rows of a global stage are made of closed windows, and have no Due that waits for the end of those.
 	CopiesWindows bool
+	// DatesWindows says that the stage is a union in which each row of a window has the window's end as its Due. Its matches then wait
+	// for no window.
+	DatesWindows bool
 }
 
 // PropertiesOf derives the Properties of each of a job's stages.
@@ -41,8 +44,13 @@ func PropertiesOf(stages []*Stage) []Properties {
 	for i, s := range stages {
 		p := s.ownProperties(byArrival, stages[len(stages)-1].gathersGlobalRows())
 		dates := p.WaitsForRowTime // each row, by the time of its own record
+		p.DatesWindows = s.datesWindows(stages[i+1:])
 		for _, e := range s.Edges {
-			p.inherit(all[e.From], s)
+			from := all[e.From]
+			if p.DatesWindows && stages[e.From].endsWindows(from) {
+				from.WaitsForWindow, from.WaitsForRowTime = false, true
+			}
+			p.inherit(from, s)
 		}
 		p.CopiesWindows = p.CopiesWindows && !dates
 		if p.Updating {
@@ -78,7 +86,7 @@ func (p *Properties) inherit(from Properties, s *Stage) {
 func (s *Stage) ownProperties(byArrival, gathered bool) (p Properties) {
 	join := s.Join()
 	global := s.Window.Kind == keyspace.Global
-	projects := s.Selection() != nil && join == nil
+	projects := s.projects()
 	p.Stateless = projects && !HasUnique(s.Inputs)
 	p.UsesEventTime = (!projects && !global) || (join != nil && join.Over != nil && !join.Over.Sorted())
 	p.HasEventTime = true

@@ -22,12 +22,41 @@ func (s *Stage) lag() int64 {
 		return s.Over().Wait()
 	}
 	lag := s.Join().Reach()
-	if s.Selection() != nil && s.Inherits {
+	if s.Selection() != nil && s.keepsWatermark() {
 		for _, e := range s.Edges {
 			lag = max(lag, e.Lag)
 		}
 	}
 	return lag
+}
+
+// keepsWatermark reports whether the stage has the watermark of those that it reads, whatever their lag. Any other goes by the times of
+// their rows, and must wait for all that have one.
+func (s *Stage) keepsWatermark() bool {
+	if s.Window.Kind == keyspace.Global {
+		return (s.Inherits && !s.PicksRecords()) || s.unitesMatches()
+	}
+	return s.Inherits
+}
+
+// settleDelays sets the Delay of each edge. A stage's watermark is the least that its edges give. So in a union of matches all give the
+// same, or each row would wait for the WITHIN of the pattern.
+func (p *Plan) settleDelays() {
+	behind := make([]int64, len(p.Stages)) // the watermark of the topics, by stage
+	for _, s := range p.Stages {
+		for i, e := range s.Edges {
+			if !s.keepsWatermark() {
+				s.Edges[i].Delay = e.Lag
+			}
+			behind[s.Number] = max(behind[s.Number], behind[e.From]+s.Edges[i].Delay)
+		}
+		// A switch divides the rows of a global stage by their Dues, which must therefore mean the same in all generations.
+		if s.unitesMatches() && s.Window.Kind != keyspace.Global {
+			for i, e := range s.Edges {
+				s.Edges[i].Delay = behind[s.Number] - behind[e.From]
+			}
+		}
+	}
 }
 
 // feeders returns the stages that this one reads, one for each edge.

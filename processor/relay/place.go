@@ -124,12 +124,14 @@ func (r *Relay) order(row *rows.Row, rank int) {
 // dueOf returns the watermark of the next stage from which a row is final.
 func (r *Relay) dueOf(row *rows.Row) int64 {
 	switch {
+	case r.dueAtEnd:
+		return row.End - r.delay
 	case !r.getsDue:
 		return crdt.MinTime
 	case row.Due == crdt.MinTime || row.Due == rows.Never:
 		return row.Due
 	}
-	return row.Due - r.lag
+	return row.Due - r.delay
 }
 
 // columnsOf returns a row's values, followed by its key's members. That is valid until the next call.

@@ -60,9 +60,10 @@ type Relay struct {
 	timed    bool      // the next stage has over, or reads by event time, so even global rows have times
 	keys     plan.Keys // of the fed stage
 
-	// keepsDue says that the next stage keeps the Due of each row, and getsDue that the rows have one. Its watermark is behind by lag.
-	keepsDue, getsDue bool
-	lag               int64
+	// keepsDue says that the next stage keeps the Due of each row, getsDue that the rows have one, and dueAtEnd that their windows' ends
+	// serve as that. Its watermark is behind by delay.
+	keepsDue, getsDue, dueAtEnd bool
+	delay                       int64
 
 	sorter *sorter // nil unless the next stage Sorts
 
@@ -153,9 +154,7 @@ func New(p *plan.Plan, e plan.Edge, fromShard keyspace.ShardID, shards int) *Rel
 	r.positioner = newPositioner(to, e.Input)
 	r.keys = to.Keys()
 	r.keepsDue, r.getsDue = to.TellsDue && to.Selection() != nil, from.TellsDue
-	if !to.Inherits {
-		r.lag = e.Lag
-	}
+	r.dueAtEnd, r.delay = to.DatesRowsOf(from), e.Delay
 	r.joins, r.strict = to.Needs().Pairs, p.SQLNulls && e.LikeTable
 	r.given.Column = in.FirstAggregate
 	if w := from.Cells().Window; w.Kind == keyspace.Session {

@@ -9,7 +9,7 @@ import (
 // link converts times between a stage and the one that it feeds.
 type link struct {
 	from, to keyspace.Window
-	lag      int64 // how far a row's time may lie before the window that has it
+	delay    int64 // see plan.Edge
 	exact    bool  // see plan.Flow
 	session  int64 // how far a session that the horizon has cut may end after it
 }
@@ -17,10 +17,7 @@ type link struct {
 // linkOf returns the link of an edge.
 func linkOf(p *plan.Plan, e plan.Edge) link {
 	from, to := p.StageAt(e.From), p.StageAt(e.To)
-	l := link{from: from.Window, to: to.Window, exact: p.FlowOf(e.Number).Exact}
-	if !to.Inherits {
-		l.lag = e.Lag
-	}
+	l := link{from: from.Window, to: to.Window, delay: e.Delay, exact: p.FlowOf(e.Number).Exact}
 	if l.from.Kind == keyspace.Session {
 		l.session = from.Plan.MaxSession + l.from.Size
 	}
@@ -40,7 +37,7 @@ func (l link) watermark(t int64) int64 {
 	if !l.exact {
 		t = l.closed(t)
 	}
-	return saturatingSub(t, l.lag)
+	return saturatingSub(t, l.delay)
 }
 
 // after returns how far a whole Feed takes a part with a horizon.

@@ -51,6 +51,7 @@ type machine struct {
 	outlet  string // that generation returns; "" for Kafka
 	store   *keyspace.Store
 	buffers budgettest.Memory
+	told    [8][2]int64 // by edge: the watermarks that feed has last given to a union
 }
 
 func (m *machine) Propose(_ context.Context, c shard.Command) (shard.Result, error) {

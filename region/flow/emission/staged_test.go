@@ -51,25 +51,38 @@ func stagedText(spec emit.Spec, row *rows.Row) string {
 	return string(spec.AppendShard(rows.NewJSON(spec.Stage).AppendSent(nil, row), row))
 }
 
-// feed gives the second stage, if there is one, all that the first has. It reports whether that was anything new.
-func (m *machine) feed(id crdt.GenerationID) bool {
-	outlet := shard.FeederOutlet(1)
+// feed gives each stage all that those have which it reads. It reports whether that was anything new.
+func (m *machine) feed(id crdt.GenerationID) (news bool) {
+	if g := m.State().Generation(id); g != nil {
+		for _, e := range g.Plan.Edges() {
+			news = m.feedAlong(id, e.Number) || news
+		}
+	}
+	return news
+}
+
+func (m *machine) feedAlong(id crdt.GenerationID, edge int) bool {
+	outlet := shard.FeederOutlet(edge)
 	g := m.State().Generation(id).For(outlet)
 	if g == nil {
 		return false
 	}
-	before := m.State().Generation(id).Result()
+	before := m.State().Generation(id).Stage(g.Edge(edge).To)
 	plan := &outbox.Batch{Generation: id, N: g.Outbox.Last + 1, To: g.Spec.Window.LastEnd(g.Partial)}
 	if g.Spec.Window.Kind == keyspace.Global {
 		plan.To = outbox.GlobalEnd
 	}
-	if g.Plan.FlowOf(1).Ahead {
+	if g.Plan.FlowOf(edge).Ahead {
 		plan.To = max(plan.To, g.Outbox.Full, g.NewestEnd())
 	}
 	watermark, partial := g.Tells(plan.To)
 	told := before.Watermark >= watermark && before.Partial >= partial
+	if len(before.Spec.Edges) > 1 { // another edge may keep its watermarks back
+		told = m.told[edge] == [...]int64{watermark, partial}
+		m.told[edge] = [...]int64{watermark, partial}
+	}
 	if before.Fed() && g.Outbox.Pending == 0 && g.Outbox.Full == plan.To && told &&
-		before.Horizon == m.State().HorizonOf(m.State().Generation(id), 1) {
+		before.Horizon == m.State().HorizonOf(m.State().Generation(id), before.Number()) {
 		return false
 	}
 	m.must(outbox.To(outlet, plan))
@@ -79,14 +92,14 @@ func (m *machine) feed(id crdt.GenerationID) bool {
 	}
 	defer snap.Close()
 	g = snap.Generation(id).For(outlet)
-	relay, feed := relay.New(g.Plan, g.Edge(1), 0, 1), snap.NewFeed(g)
+	relay, feed := relay.New(g.Plan, g.Edge(edge), 0, 1), snap.NewFeed(g)
 	if err := snap.Rows(g.StageView, outbox.SpanOf(crdt.MinTime, plan.To), func(row *rows.Row) error { relay.Add(row); return nil }); err != nil {
 		m.t.Fatal(err)
 	}
-	asked, _ := m.Propose(context.Background(), &shard.Feed{Generation: id, Edge: 1})
+	asked, _ := m.Propose(context.Background(), &shard.Feed{Generation: id, Edge: edge})
 	feed.After, feed.Replace, feed.Deltas = asked.Cursor, []shard.SlotRange{shard.AllSlots()}, relay.Drain(0)
 	m.must(&feed)
-	m.must(&shard.FeedDone{Generation: id, Edge: 1, N: plan.N, Cursor: feed.Cursor, Floor: crdt.MinTime})
+	m.must(&shard.FeedDone{Generation: id, Edge: edge, N: plan.N, Cursor: feed.Cursor, Floor: crdt.MinTime})
 	return true
 }
 
