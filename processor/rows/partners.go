@@ -72,6 +72,9 @@ type Partners struct {
 	sought []byte
 	name   []byte
 	values []crdt.Value
+
+	remembered map[string]*Partner  // by foreign key
+	hasRoom    func(bytes int) bool // nil unless more are to be remembered
 }
 
 // NewPartners returns those of a lookup, on one of so many shards.
@@ -86,10 +89,29 @@ func NewPartners(l *plan.KeyLookup, slots PartnerSlots, own keyspace.ShardID, sh
 	return p
 }
 
+// Remember has Find keep the partners that it reads, until hasRoom first refuses the bytes of one.
+func (p *Partners) Remember(hasRoom func(bytes int) bool) {
+	p.remembered, p.hasRoom = map[string]*Partner{}, hasRoom
+}
+
+func (p *Partners) rememberFound() {
+	const entry = 160
+	if !p.hasRoom(entry + len(p.key) + len(p.found.Name) + SizeOfValues(p.found.Values)) {
+		p.hasRoom = nil
+		return
+	}
+	kept := p.found
+	kept.Name, kept.Values = bytes.Clone(kept.Name), cloneValues(kept.Values)
+	p.remembered[string(p.key)] = &kept
+}
+
 // Find returns the partner of a foreign key without nulls. It is valid until the next call.
 func (p *Partners) Find(foreignKey []byte) (_ *Partner, err error) {
 	if p.known && bytes.Equal(p.key, foreignKey) {
 		return &p.found, nil
+	}
+	if kept := p.remembered[string(foreignKey)]; kept != nil {
+		return kept, nil
 	}
 	p.key, p.found = append(p.key[:0], foreignKey...), Partner{}
 	if home := keyspace.ShardOf(foreignKey, p.shards); home == p.own {
@@ -98,6 +120,9 @@ func (p *Partners) Find(foreignKey []byte) (_ *Partner, err error) {
 		err = p.readCopy(home)
 	}
 	p.known = err == nil
+	if p.known && p.hasRoom != nil {
+		p.rememberFound()
+	}
 	return &p.found, err
 }
 

@@ -57,6 +57,8 @@ type Span struct {
 	// Horizon hides rows that end at or below it, and sessions that may have lost their first cells to it. It is the
 	// shard's; crdt.MinTime where nothing has expired.
 	Horizon int64
+	// Keys lets the walk leave out the rows outside a range of keys.
+	Keys KeyRange
 	// Hidden asks for the rows that having hides or a limit withholds too, with Row.Hidden set.
 	Hidden bool
 	// AnyOrder says that the rows of a key and window need not be sorted by their names.
@@ -79,6 +81,9 @@ type Span struct {
 	// LeftOut, if set, is told of each row of a join for which an expression fails, unless it is withheld. It must not keep the key.
 	LeftOut func(key []byte, end int64, why error)
 }
+
+// KeyRange has the least and the greatest beginning of some keys, encoded. Each is nil for no bound.
+type KeyRange struct{ Least, Greatest []byte }
 
 // Everything is the Span of all rows that having lets through, with nothing expired.
 func Everything() Span { return Span{From: crdt.MinTime, To: crdt.MaxTime, Horizon: crdt.MinTime} }

@@ -65,6 +65,7 @@ func (s *Snapshot) computedRows(g *StageView, keys [][]byte, span rows.Span, eac
 			return r.RowsOf(from, span, project)
 		})
 	case keys == nil:
+		span.Keys = rows.KeyRange{} // the source has other keys
 		return s.Rows(source, span, project)
 	}
 	return s.RowsOfKeys(source, from, span, project)

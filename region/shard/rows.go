@@ -47,7 +47,13 @@ func (s *Snapshot) Rows(g *StageView, span rows.Span, each func(*rows.Row) error
 		}
 		return s.endingSessions(g, nil, span, each)
 	}
-	return s.rows(g, span, each, func(it *keyspace.Iter, _, _ int64) rows.Stream { return it })
+	return s.rows(g, span, each, func(it *keyspace.Iter, _, last int64) rows.Stream {
+		if keys := span.Keys; g.Spec.Window.Kind == keyspace.Global && (keys.Least != nil || keys.Greatest != nil) {
+			it.EndAfter(keys.Greatest)
+			it.SkipTo(crdt.Slot{Time: last, Key: keys.Least})
+		}
+		return it
+	})
 }
 
 // RowsOf is Rows for a single key. It skips the slots of other keys. The key of a select may lack its last member, `row`.

@@ -9,6 +9,7 @@ import (
 	"sort"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -74,9 +75,13 @@ func (s *Snapshot) chain(g *StageView, span rows.Span) *relay.Chain {
 	return relay.NewChain(g.Spec, span)
 }
 
-// drivingRows calls each with the driver's rows of some sorted keys, or with all for nil. One that is withheld counts as a withheld row
-// of the virtual stage, if tells is set.
+// drivingRows calls each with the driver's rows of some sorted keys. One that is withheld counts as a withheld row of the virtual stage,
+// if tells is set.
 func (s *Snapshot) drivingRows(g *StageView, keys [][]byte, tells bool, each func(*rows.Row) error) error {
+	return s.RowsOfKeys(s.driverOf(g, tells), keys, rows.Everything(), each)
+}
+
+func (s *Snapshot) driverOf(g *StageView, tells bool) *StageView {
 	driver := g.Source()
 	driver.unnoted = true
 	driver.Withholds = func(w rows.Withheld) {
@@ -88,10 +93,7 @@ func (s *Snapshot) drivingRows(g *StageView, keys [][]byte, tells bool, each fun
 			s.NoteWithheld(g, w)
 		}
 	}
-	if keys == nil {
-		return s.Rows(driver, rows.Everything(), each)
-	}
-	return s.RowsOfKeys(driver, keys, rows.Everything(), each)
+	return driver
 }
 
 // drivingKeys returns those of some keys of a virtual last stage. The beginning of a key stays as it is.
@@ -143,7 +145,7 @@ func (s *Snapshot) drive(g *StageView, keys [][]byte, span rows.Span, each func(
 	defer open.closeInto(&err)
 	partners := s.partners(g, g.Spec.Virtual.Lookups, &open)
 	chain, work := s.chain(g, span), workOf(g)
-	return s.drivingRows(g, keys, true, func(driving *rows.Row) error {
+	give := func(driving *rows.Row) error {
 		row, pending, err := chain.Row(driving, partners, false)
 		if pending && keys == nil {
 			g.HeldBack.put(g.Spec.KeyOfDriving(driving.Key), nil)
@@ -152,7 +154,30 @@ func (s *Snapshot) drive(g *StageView, keys [][]byte, span rows.Span, each func(
 			return cmp.Or(err, work())
 		}
 		return each(row)
-	})
+	}
+	if keys != nil {
+		return s.drivingRows(g, keys, true, give)
+	}
+	// The driver's order scatters the foreign keys, so each row would cost a seek for each partner.
+	kept := budget.In(s.memory)
+	defer kept.Release()
+	for _, p := range partners {
+		p.Remember(func(bytes int) bool { return kept.Bytes() < s.partnerBytes(g) && kept.Grow(bytes) })
+	}
+	all := rows.Everything()
+	if g.Spec.Join() == nil { // it has the driver's key
+		all.Keys = span.Keys
+	}
+	return s.Rows(s.driverOf(g, true), all, give)
+}
+
+// partnerBytes returns how much a walk over all driving rows may remember of their partners. A query reads all shards at once.
+func (s *Snapshot) partnerBytes(g *StageView) int64 {
+	const most, partOfMemory = 16 << 20, 8
+	if s.memory == nil {
+		return most
+	}
+	return min(s.memory.Most()/int64(partOfMemory*g.Shards.Count), most)
 }
 
 // silentRows is after how many driving rows that give no row a read tells that it is working.

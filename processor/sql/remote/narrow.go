@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sqltype"
 	"github.com/watershed-db/watershed/processor/apivalue"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -26,7 +27,27 @@ func (j *job) selection(s query.Scan, key []*watershedv1.KeyFilter) *watershedv1
 	if ms, ok := query.Millis(bounds[windowEnd].Low); ok {
 		sel.EndsAfterMs = new(ms - 1)
 	}
+	isGiven := len(key) > 0 && key[0].GetName() == j.listed.GetKey()[0]
+	if !isGiven && j.sortsByFirstMember() {
+		sel.LeastKey, sel.GreatestKey = boundMessage(bounds[firstKey].Low), boundMessage(bounds[firstKey].High)
+	}
 	return sel
+}
+
+// sortsByFirstMember reports whether the node holds the first member of the key as a query compares it.
+func (j *job) sortsByFirstMember() bool {
+	if len(j.listed.GetKey()) == 0 || j.isUntyped(firstKey) || len(j.listed.GetKeyTypes()) == 0 {
+		return false
+	}
+	kind := j.columns[firstKey].Type.Kind
+	return kind == sqltype.Int || kind == sqltype.Text
+}
+
+func boundMessage(v crdt.Value) *watershedv1.Value {
+	if v.IsNull() {
+		return nil
+	}
+	return message(v)
 }
 
 // stored returns the values that member i of the key can have within bounds, as the node stores them. It returns nil for any.

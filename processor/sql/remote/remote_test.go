@@ -66,6 +66,9 @@ func (n *node) note(call string, s *watershedv1.Selection) {
 			call += fmt.Sprint(" ", []string{"from", "to", "after"}[i], " ", *ms)
 		}
 	}
+	if s.LeastKey != nil || s.GreatestKey != nil {
+		call += fmt.Sprintf(" keys %q to %q", s.GetLeastKey().GetText(), s.GetGreatestKey().GetText())
+	}
 	n.asked = append(n.asked, call)
 }
 
@@ -218,10 +221,12 @@ func TestANodeOfAnOlderBuildIsReadWithoutTypes(t *testing.T) {
 
 func TestConditionsOnKeyAndWindowReachTheNode(t *testing.T) {
 	for where, want := range map[string]string{
-		`city = 'Basel' AND zone = 'north'`:            `get city="Basel" zone="north"`,
-		`city IN ('b', 'a', 'b') AND zone = '07'`:      `get city="a" zone="07"; get city="b" zone="07"`,
-		`city = 'a' AND zone IN ('7', 'true')`:         `get city="a" zone="7"; get city="a" zone=7; get city="a" zone="true"; get city="a" zone=true`,
-		`city = 'a' AND zone = '18446744073709551617'`: `get city="a" zone="18446744073709551617"; get city="a" zone=18446744073709551617`,
+		`city = 'Basel' AND zone = 'north'`:                      `get city="Basel" zone="north"`,
+		`city IN ('b', 'a', 'b') AND zone = '07'`:                `get city="a" zone="07"; get city="b" zone="07"`,
+		`city BETWEEN 'a' AND 'c'`:                               `scan keys "a" to "c"`,
+		`city > 'a'`:                                             `scan keys "a" to ""`,
+		`city = 'a' AND zone IN ('7', 'true')`:                   `get city="a" zone="7"; get city="a" zone=7; get city="a" zone="true"; get city="a" zone=true`,
+		`city = 'a' AND zone = '18446744073709551617'`:           `get city="a" zone="18446744073709551617"; get city="a" zone=18446744073709551617`,
 		`zone = '1.5'`:                                           `scan zone~"1.5"`,
 		`city = 'a' AND zone > '7'`:                              `scan city="a"`,
 		`city IN ('a', 'b') OR zone = '7'`:                       `scan`,

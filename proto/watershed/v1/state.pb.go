@@ -1291,6 +1291,9 @@ type Selection struct {
 	// For a regional job: the region whose rows are wanted. A node of another region fails with FAILED_PRECONDITION and the reason
 	// "other region", as does one that does not run the job. It means nothing for a global job. Older builds ignore it.
 	Region string `protobuf:"bytes,14,opt,name=region,proto3" json:"region,omitempty"`
+	// Inclusive bounds of the key's first part, in the order of keys; absent for none. Older builds send other rows too.
+	LeastKey    *Value `protobuf:"bytes,15,opt,name=least_key,json=leastKey,proto3" json:"least_key,omitempty"`
+	GreatestKey *Value `protobuf:"bytes,16,opt,name=greatest_key,json=greatestKey,proto3" json:"greatest_key,omitempty"`
 	// For Get and Scan of a job with `retention: delivery`: the rows that it still has will do. Otherwise a selection that reaches past them
 	// fails with FAILED_PRECONDITION and the reason "dropped".
 	OnlyRetained  bool `protobuf:"varint,30,opt,name=only_retained,json=onlyRetained,proto3" json:"only_retained,omitempty"`
@@ -1424,6 +1427,20 @@ func (x *Selection) GetRegion() string {
 		return x.Region
 	}
 	return ""
+}
+
+func (x *Selection) GetLeastKey() *Value {
+	if x != nil {
+		return x.LeastKey
+	}
+	return nil
+}
+
+func (x *Selection) GetGreatestKey() *Value {
+	if x != nil {
+		return x.GreatestKey
+	}
+	return nil
 }
 
 func (x *Selection) GetOnlyRetained() bool {
@@ -3461,7 +3478,7 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"\x06unsent\x18\x06 \x01(\x04R\x06unsent\x12\x18\n" +
 	"\arefused\x18\a \x01(\x04R\arefused\x12!\n" +
 	"\flast_refusal\x18\b \x01(\tR\vlastRefusal\x12\x18\n" +
-	"\awarning\x18\t \x01(\tR\awarning\"\xbc\x04\n" +
+	"\awarning\x18\t \x01(\tR\awarning\"\xa6\x05\n" +
 	"\tSelection\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12)\n" +
 	"\x03key\x18\x02 \x03(\v2\x17.watershed.v1.KeyFilterR\x03key\x12\x1c\n" +
@@ -3479,7 +3496,9 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"\x05stage\x18\f \x01(\tR\x05stage\x12\x1d\n" +
 	"\n" +
 	"edges_only\x18\r \x01(\bR\tedgesOnly\x12\x16\n" +
-	"\x06region\x18\x0e \x01(\tR\x06region\x12#\n" +
+	"\x06region\x18\x0e \x01(\tR\x06region\x120\n" +
+	"\tleast_key\x18\x0f \x01(\v2\x13.watershed.v1.ValueR\bleastKey\x126\n" +
+	"\fgreatest_key\x18\x10 \x01(\v2\x13.watershed.v1.ValueR\vgreatestKey\x12#\n" +
 	"\ronly_retained\x18\x1e \x01(\bR\fonlyRetainedB\n" +
 	"\n" +
 	"\b_from_msB\b\n" +
@@ -3704,63 +3723,65 @@ var file_watershed_v1_state_proto_depIdxs = []int32{
 	0,  // 14: watershed.v1.Selection.consistency:type_name -> watershed.v1.Consistency
 	7,  // 15: watershed.v1.Selection.seen:type_name -> watershed.v1.SourcePoint
 	14, // 16: watershed.v1.Selection.complete:type_name -> watershed.v1.Completeness
-	2,  // 17: watershed.v1.KeyFilter.value:type_name -> watershed.v1.Value
-	13, // 18: watershed.v1.GetRequest.selection:type_name -> watershed.v1.Selection
-	5,  // 19: watershed.v1.GetResponse.columns:type_name -> watershed.v1.Columns
-	4,  // 20: watershed.v1.GetResponse.rows:type_name -> watershed.v1.Row
-	8,  // 21: watershed.v1.GetResponse.shard:type_name -> watershed.v1.ShardState
-	8,  // 22: watershed.v1.GetResponse.other_shards:type_name -> watershed.v1.ShardState
-	13, // 23: watershed.v1.ScanRequest.selection:type_name -> watershed.v1.Selection
-	5,  // 24: watershed.v1.ScanResponse.columns:type_name -> watershed.v1.Columns
-	20, // 25: watershed.v1.ScanResponse.rows:type_name -> watershed.v1.Rows
-	21, // 26: watershed.v1.ScanResponse.summary:type_name -> watershed.v1.ScanSummary
-	8,  // 27: watershed.v1.ScanResponse.shard:type_name -> watershed.v1.ShardState
-	4,  // 28: watershed.v1.Rows.rows:type_name -> watershed.v1.Row
-	8,  // 29: watershed.v1.ScanSummary.shards:type_name -> watershed.v1.ShardState
-	13, // 30: watershed.v1.WatchRequest.selection:type_name -> watershed.v1.Selection
-	5,  // 31: watershed.v1.WatchResponse.columns:type_name -> watershed.v1.Columns
-	4,  // 32: watershed.v1.WatchResponse.rows:type_name -> watershed.v1.Row
-	8,  // 33: watershed.v1.WatchResponse.shard:type_name -> watershed.v1.ShardState
-	24, // 34: watershed.v1.WatchResponse.synced:type_name -> watershed.v1.Synced
-	25, // 35: watershed.v1.OpenSessionResponse.session:type_name -> watershed.v1.WriteSession
-	25, // 36: watershed.v1.OperationID.session:type_name -> watershed.v1.WriteSession
-	2,  // 37: watershed.v1.WriteRequest.key:type_name -> watershed.v1.Value
-	25, // 38: watershed.v1.WriteRequest.session:type_name -> watershed.v1.WriteSession
-	31, // 39: watershed.v1.WriteRequest.compare_and_set:type_name -> watershed.v1.CompareAndSet
-	32, // 40: watershed.v1.WriteRequest.delete:type_name -> watershed.v1.Delete
-	28, // 41: watershed.v1.WriteRequest.observed:type_name -> watershed.v1.OperationID
-	29, // 42: watershed.v1.CompareAndSet.version:type_name -> watershed.v1.Version
-	29, // 43: watershed.v1.WriteResponse.version:type_name -> watershed.v1.Version
-	2,  // 44: watershed.v1.GetValueRequest.key:type_name -> watershed.v1.Value
-	0,  // 45: watershed.v1.GetValueRequest.consistency:type_name -> watershed.v1.Consistency
-	36, // 46: watershed.v1.GetValueResponse.value:type_name -> watershed.v1.TableValue
-	28, // 47: watershed.v1.GetValueResponse.observed:type_name -> watershed.v1.OperationID
-	2,  // 48: watershed.v1.TableValue.key:type_name -> watershed.v1.Value
-	2,  // 49: watershed.v1.TableValue.count:type_name -> watershed.v1.Value
-	37, // 50: watershed.v1.TableValue.elements:type_name -> watershed.v1.Elements
-	29, // 51: watershed.v1.TableValue.version:type_name -> watershed.v1.Version
-	2,  // 52: watershed.v1.ScanTableRequest.from:type_name -> watershed.v1.Value
-	0,  // 53: watershed.v1.ScanTableRequest.consistency:type_name -> watershed.v1.Consistency
-	36, // 54: watershed.v1.ScanTableResponse.values:type_name -> watershed.v1.TableValue
-	16, // 55: watershed.v1.StateService.Get:input_type -> watershed.v1.GetRequest
-	18, // 56: watershed.v1.StateService.Scan:input_type -> watershed.v1.ScanRequest
-	22, // 57: watershed.v1.StateService.Watch:input_type -> watershed.v1.WatchRequest
-	26, // 58: watershed.v1.StateService.OpenSession:input_type -> watershed.v1.OpenSessionRequest
-	30, // 59: watershed.v1.StateService.Write:input_type -> watershed.v1.WriteRequest
-	34, // 60: watershed.v1.StateService.GetValue:input_type -> watershed.v1.GetValueRequest
-	38, // 61: watershed.v1.StateService.ScanTable:input_type -> watershed.v1.ScanTableRequest
-	17, // 62: watershed.v1.StateService.Get:output_type -> watershed.v1.GetResponse
-	19, // 63: watershed.v1.StateService.Scan:output_type -> watershed.v1.ScanResponse
-	23, // 64: watershed.v1.StateService.Watch:output_type -> watershed.v1.WatchResponse
-	27, // 65: watershed.v1.StateService.OpenSession:output_type -> watershed.v1.OpenSessionResponse
-	33, // 66: watershed.v1.StateService.Write:output_type -> watershed.v1.WriteResponse
-	35, // 67: watershed.v1.StateService.GetValue:output_type -> watershed.v1.GetValueResponse
-	39, // 68: watershed.v1.StateService.ScanTable:output_type -> watershed.v1.ScanTableResponse
-	62, // [62:69] is the sub-list for method output_type
-	55, // [55:62] is the sub-list for method input_type
-	55, // [55:55] is the sub-list for extension type_name
-	55, // [55:55] is the sub-list for extension extendee
-	0,  // [0:55] is the sub-list for field type_name
+	2,  // 17: watershed.v1.Selection.least_key:type_name -> watershed.v1.Value
+	2,  // 18: watershed.v1.Selection.greatest_key:type_name -> watershed.v1.Value
+	2,  // 19: watershed.v1.KeyFilter.value:type_name -> watershed.v1.Value
+	13, // 20: watershed.v1.GetRequest.selection:type_name -> watershed.v1.Selection
+	5,  // 21: watershed.v1.GetResponse.columns:type_name -> watershed.v1.Columns
+	4,  // 22: watershed.v1.GetResponse.rows:type_name -> watershed.v1.Row
+	8,  // 23: watershed.v1.GetResponse.shard:type_name -> watershed.v1.ShardState
+	8,  // 24: watershed.v1.GetResponse.other_shards:type_name -> watershed.v1.ShardState
+	13, // 25: watershed.v1.ScanRequest.selection:type_name -> watershed.v1.Selection
+	5,  // 26: watershed.v1.ScanResponse.columns:type_name -> watershed.v1.Columns
+	20, // 27: watershed.v1.ScanResponse.rows:type_name -> watershed.v1.Rows
+	21, // 28: watershed.v1.ScanResponse.summary:type_name -> watershed.v1.ScanSummary
+	8,  // 29: watershed.v1.ScanResponse.shard:type_name -> watershed.v1.ShardState
+	4,  // 30: watershed.v1.Rows.rows:type_name -> watershed.v1.Row
+	8,  // 31: watershed.v1.ScanSummary.shards:type_name -> watershed.v1.ShardState
+	13, // 32: watershed.v1.WatchRequest.selection:type_name -> watershed.v1.Selection
+	5,  // 33: watershed.v1.WatchResponse.columns:type_name -> watershed.v1.Columns
+	4,  // 34: watershed.v1.WatchResponse.rows:type_name -> watershed.v1.Row
+	8,  // 35: watershed.v1.WatchResponse.shard:type_name -> watershed.v1.ShardState
+	24, // 36: watershed.v1.WatchResponse.synced:type_name -> watershed.v1.Synced
+	25, // 37: watershed.v1.OpenSessionResponse.session:type_name -> watershed.v1.WriteSession
+	25, // 38: watershed.v1.OperationID.session:type_name -> watershed.v1.WriteSession
+	2,  // 39: watershed.v1.WriteRequest.key:type_name -> watershed.v1.Value
+	25, // 40: watershed.v1.WriteRequest.session:type_name -> watershed.v1.WriteSession
+	31, // 41: watershed.v1.WriteRequest.compare_and_set:type_name -> watershed.v1.CompareAndSet
+	32, // 42: watershed.v1.WriteRequest.delete:type_name -> watershed.v1.Delete
+	28, // 43: watershed.v1.WriteRequest.observed:type_name -> watershed.v1.OperationID
+	29, // 44: watershed.v1.CompareAndSet.version:type_name -> watershed.v1.Version
+	29, // 45: watershed.v1.WriteResponse.version:type_name -> watershed.v1.Version
+	2,  // 46: watershed.v1.GetValueRequest.key:type_name -> watershed.v1.Value
+	0,  // 47: watershed.v1.GetValueRequest.consistency:type_name -> watershed.v1.Consistency
+	36, // 48: watershed.v1.GetValueResponse.value:type_name -> watershed.v1.TableValue
+	28, // 49: watershed.v1.GetValueResponse.observed:type_name -> watershed.v1.OperationID
+	2,  // 50: watershed.v1.TableValue.key:type_name -> watershed.v1.Value
+	2,  // 51: watershed.v1.TableValue.count:type_name -> watershed.v1.Value
+	37, // 52: watershed.v1.TableValue.elements:type_name -> watershed.v1.Elements
+	29, // 53: watershed.v1.TableValue.version:type_name -> watershed.v1.Version
+	2,  // 54: watershed.v1.ScanTableRequest.from:type_name -> watershed.v1.Value
+	0,  // 55: watershed.v1.ScanTableRequest.consistency:type_name -> watershed.v1.Consistency
+	36, // 56: watershed.v1.ScanTableResponse.values:type_name -> watershed.v1.TableValue
+	16, // 57: watershed.v1.StateService.Get:input_type -> watershed.v1.GetRequest
+	18, // 58: watershed.v1.StateService.Scan:input_type -> watershed.v1.ScanRequest
+	22, // 59: watershed.v1.StateService.Watch:input_type -> watershed.v1.WatchRequest
+	26, // 60: watershed.v1.StateService.OpenSession:input_type -> watershed.v1.OpenSessionRequest
+	30, // 61: watershed.v1.StateService.Write:input_type -> watershed.v1.WriteRequest
+	34, // 62: watershed.v1.StateService.GetValue:input_type -> watershed.v1.GetValueRequest
+	38, // 63: watershed.v1.StateService.ScanTable:input_type -> watershed.v1.ScanTableRequest
+	17, // 64: watershed.v1.StateService.Get:output_type -> watershed.v1.GetResponse
+	19, // 65: watershed.v1.StateService.Scan:output_type -> watershed.v1.ScanResponse
+	23, // 66: watershed.v1.StateService.Watch:output_type -> watershed.v1.WatchResponse
+	27, // 67: watershed.v1.StateService.OpenSession:output_type -> watershed.v1.OpenSessionResponse
+	33, // 68: watershed.v1.StateService.Write:output_type -> watershed.v1.WriteResponse
+	35, // 69: watershed.v1.StateService.GetValue:output_type -> watershed.v1.GetValueResponse
+	39, // 70: watershed.v1.StateService.ScanTable:output_type -> watershed.v1.ScanTableResponse
+	64, // [64:71] is the sub-list for method output_type
+	57, // [57:64] is the sub-list for method input_type
+	57, // [57:57] is the sub-list for extension type_name
+	57, // [57:57] is the sub-list for extension extendee
+	0,  // [0:57] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_state_proto_init() }

@@ -39,6 +39,8 @@ type selection struct {
 	endsAfter *int64
 	// allowed holds the allowed values of each part of the public key, or nil for any.
 	allowed [][]crdt.Value
+	// least and greatest bound its first part, and are null for no bound.
+	least, greatest crdt.Value
 	// keys are the only keys that can match, encoded and sorted, if the request gives every part of the key. Otherwise it is
 	// nil. The keys of a select lack `row`, unless that is all they have.
 	keys [][]byte
@@ -77,7 +79,45 @@ func newSelection(stage *plan.Stage, secret rowid.Secret, in *watershedv1.Select
 		s.allowed[i] = filterValues(v, f.GetExact(), public.KeyColumns()[i].Type)
 	}
 	s.keys = s.enumerate(s.allowedInState(secret))
-	return s, nil
+	return s, s.setKeyBounds(in)
+}
+
+// setKeyBounds takes those of a request, or else those of the values that its filter allows.
+func (s *selection) setKeyBounds(in *watershedv1.Selection) error {
+	if len(s.allowed) > 0 && s.allowed[0] != nil {
+		s.least, s.greatest = slices.MinFunc(s.allowed[0], crdt.Compare), slices.MaxFunc(s.allowed[0], crdt.Compare)
+	}
+	for _, bound := range []struct {
+		given *watershedv1.Value
+		value *crdt.Value
+	}{{in.GetLeastKey(), &s.least}, {in.GetGreatestKey(), &s.greatest}} {
+		if bound.given == nil {
+			continue
+		}
+		if len(s.allowed) == 0 {
+			return status.Errorf(codes.InvalidArgument, "the request bounds the key, and job %s has none", s.spec.Plan.Name)
+		}
+		v, err := filterValue(bound.given)
+		if err != nil {
+			return status.Errorf(codes.InvalidArgument, "a bound of the key: %v", err)
+		}
+		*bound.value = v
+	}
+	return nil
+}
+
+// keyRange returns the bounds for the keys that shards store, which may begin with another part than the public key.
+func (s *selection) keyRange() (keys rows.KeyRange) {
+	if shown := s.spec.ShownMembers(); s.spec.Opaque && (len(shown) == 0 || shown[0] != 0) {
+		return keys
+	}
+	if !s.least.IsNull() {
+		keys.Least = s.least.AppendKey(nil)
+	}
+	if !s.greatest.IsNull() {
+		keys.Greatest = s.greatest.AppendKey(nil)
+	}
+	return keys
 }
 
 // filterValue converts the value of a key filter. Unlike the key of a table, it may be a decimal.
@@ -193,6 +233,7 @@ func (s *selection) homeOf(key []byte) []byte {
 // span returns the window ends to read in a shard.
 func (s *selection) span(g *shard.StageView) rows.Span {
 	span := rows.Everything()
+	span.Keys = s.keyRange()
 	switch w := s.spec.Window; w.Kind {
 	case keyspace.Tumbling, keyspace.Hopping, keyspace.Cumulative:
 		span.From, span.To = lastBefore(w, s.from), lastBefore(w, s.to)
@@ -225,6 +266,10 @@ func (s *selection) wants(r *rows.Row) bool {
 }
 
 func (s *selection) wantsKey(r *rows.Row) bool {
+	below := !s.least.IsNull() && crdt.Compare(r.KeyValues[0], s.least) < 0
+	if below || (!s.greatest.IsNull() && crdt.Compare(r.KeyValues[0], s.greatest) > 0) {
+		return false
+	}
 	for i, values := range s.allowed {
 		if values != nil && !slices.ContainsFunc(values, func(v crdt.Value) bool { return crdt.Compare(v, r.KeyValues[i]) == 0 }) {
 			return false

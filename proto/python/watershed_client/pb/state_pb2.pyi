@@ -645,6 +645,8 @@ class Selection(_message.Message):
     STAGE_FIELD_NUMBER: _builtins.int
     EDGES_ONLY_FIELD_NUMBER: _builtins.int
     REGION_FIELD_NUMBER: _builtins.int
+    LEAST_KEY_FIELD_NUMBER: _builtins.int
+    GREATEST_KEY_FIELD_NUMBER: _builtins.int
     ONLY_RETAINED_FIELD_NUMBER: _builtins.int
     job: _builtins.str
     """NAME follows the job's timeline; NAME-v2 reads one generation"""
@@ -687,6 +689,12 @@ class Selection(_message.Message):
     def complete(self) -> Global___Completeness:
         """for Get and Scan; the read is then linearizable"""
 
+    @_builtins.property
+    def least_key(self) -> Global___Value:
+        """Inclusive bounds of the key's first part, in the order of keys; absent for none. Older builds send other rows too."""
+
+    @_builtins.property
+    def greatest_key(self) -> Global___Value: ...
     def __init__(
         self,
         *,
@@ -704,11 +712,13 @@ class Selection(_message.Message):
         stage: _builtins.str = ...,
         edges_only: _builtins.bool = ...,
         region: _builtins.str = ...,
+        least_key: Global___Value | None = ...,
+        greatest_key: Global___Value | None = ...,
         only_retained: _builtins.bool = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_ends_after_ms", b"_ends_after_ms", "_from_ms", b"_from_ms", "_to_ms", b"_to_ms", "complete", b"complete", "ends_after_ms", b"ends_after_ms", "from_ms", b"from_ms", "to_ms", b"to_ms"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_ends_after_ms", b"_ends_after_ms", "_from_ms", b"_from_ms", "_to_ms", b"_to_ms", "complete", b"complete", "ends_after_ms", b"ends_after_ms", "from_ms", b"from_ms", "greatest_key", b"greatest_key", "least_key", b"least_key", "to_ms", b"to_ms"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_ends_after_ms", b"_ends_after_ms", "_from_ms", b"_from_ms", "_to_ms", b"_to_ms", "closed", b"closed", "complete", b"complete", "consistency", b"consistency", "edges_only", b"edges_only", "ends_after_ms", b"ends_after_ms", "from_ms", b"from_ms", "job", b"job", "key", b"key", "omit_points", b"omit_points", "only_retained", b"only_retained", "region", b"region", "seen", b"seen", "stage", b"stage", "timeline", b"timeline", "to_ms", b"to_ms"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_ends_after_ms", b"_ends_after_ms", "_from_ms", b"_from_ms", "_to_ms", b"_to_ms", "closed", b"closed", "complete", b"complete", "consistency", b"consistency", "edges_only", b"edges_only", "ends_after_ms", b"ends_after_ms", "from_ms", b"from_ms", "greatest_key", b"greatest_key", "job", b"job", "key", b"key", "least_key", b"least_key", "omit_points", b"omit_points", "only_retained", b"only_retained", "region", b"region", "seen", b"seen", "stage", b"stage", "timeline", b"timeline", "to_ms", b"to_ms"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__ends_after_ms: _TypeAlias = _typing.Literal["ends_after_ms"]  # noqa: Y015
     _WhichOneofArgType__ends_after_ms: _TypeAlias = _typing.Literal["_ends_after_ms", b"_ends_after_ms"]  # noqa: Y015
