@@ -27,6 +27,8 @@ const (
 type event struct {
 	job           *Job
 	n, round, key int
+	// committed is the time of a database's change, in ms. It is that of the clock, since a consistent job waits for later commits.
+	committed int
 }
 
 // event returns the event n. A large job is preloaded in the order of its ids, like the snapshot of a table, which spares the store
@@ -198,7 +200,7 @@ func appendChange(b []byte, e event, appendRow func([]byte, event) []byte) []byt
 		b = appendRow(append(b, `{"op":"u","before":`...), e.earlier(1))
 	}
 	b = appendRow(append(b, `,"after":`...), e)
-	b = appendObject(append(b, `,"source":`...), field{"ts_ms", e.millis()})
+	b = appendObject(append(b, `,"source":`...), field{"ts_ms", e.committed})
 	return append(b, '}')
 }
 

@@ -5,6 +5,7 @@ package sustain
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/watershed-db/watershed/bench/internal/script"
 )
@@ -31,6 +32,8 @@ type Job struct {
 	Unsteady bool
 	// Large says that its state is ten times LargeMemory.
 	Large bool
+	// Slack is added to the bound of its latency.
+	Slack time.Duration
 
 	keys   int // a multiple of partitions, so that a key stays in one partition
 	rounds int // that fill the state

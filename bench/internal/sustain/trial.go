@@ -62,6 +62,7 @@ func (t *Trial) produceUntil(ctx context.Context, end int) {
 	now := time.Now()
 	for n := first; n < end; n++ {
 		e := t.job.event(n)
+		e.committed = int(now.UnixMilli())
 		for i, table := range t.job.tables {
 			if table.constant && e.round > 0 {
 				continue
