@@ -38,7 +38,7 @@ type Flat struct {
 	// Zone is that of the columns of the type timestamp, where a database's column wants an instant; "" is UTC.
 	Zone string `json:",omitzero"`
 
-	// Only Kafka has the rest, but for the Times of files.
+	// Files use only Times of the following fields, and Kafka all of them.
 	Timestamp *FlatColumn `json:",omitempty"` // the column that is the record's timestamp, and not in its value; nil without
 
 	KeyFormat    string // json, avro, text or raw

@@ -130,7 +130,7 @@ func newSource(c *sql.CreateSource, inPipe bool, prefix ...string) (*source, err
 	return s, cmp.Or(s.refuseOwnEnvelope(), s.setTime(c.Watermark), s.setKey(c.Key), s.settleKeyFields(), s.setUnique())
 }
 
-// dropRegistryOptions leaves out of the job file what has only said where the columns are. Package inferred has declared those by now.
+// dropRegistryOptions removes the options that name a registry's subject. Package inferred has already turned that into columns.
 func (s *source) dropRegistryOptions() error {
 	for _, o := range optionsUnder(s.create.Options, "registry") {
 		if len(o.Path) != 2 || !slices.Contains([]string{"subject", "key_subject", "message"}, o.Path[1]) {

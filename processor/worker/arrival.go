@@ -157,7 +157,7 @@ func alignedPause(j *plan.Plan, clock time.Time, pause time.Duration) time.Durat
 
 // awaitsIdleness reports whether the job's rows are final as soon as its sources are known to be read to their ends.
 func (f *feeder) awaitsIdleness() bool {
-	// A cut at the ends asks the logs itself, but for the rest of a database's commit.
+	// A cut at the ends needs to hear of quiet partitions only while it waits for the rest of a database's commit.
 	if f.job.Consistent && (!f.job.CutsAtEnds(len(f.upstream()) > 0) || f.job.CommitTopics() != nil) {
 		return true
 	}

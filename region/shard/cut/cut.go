@@ -54,7 +54,7 @@ func (c Cut) Without(origin crdt.RegionID) Cut {
 	return Cut{lists.Filter(c.Offsets, func(at catalog.LogOffset) bool { return at.Log.Region != origin }), c.Times.Without(origin), c.Events}
 }
 
-// AppendTo appends the encoding, but for the Events; see AppendEventTimes.
+// AppendTo appends the offsets and the times. AppendEventTimes appends the Events.
 func (c Cut) AppendTo(b []byte) []byte { return c.Times.AppendTo(c.Offsets.AppendTo(b)) }
 
 // Read decodes what AppendTo wrote.
