@@ -58,10 +58,11 @@ func (a *applier) takeStamped(g *Generation, c *Advance) *Advance {
 		next.needs = next.needs.Max(g.cutWith(stamp, c))
 	}
 	a.setSteps(g, next)
-	var err error
-	if merged.Deltas, err = inherit.InOrder(bulk); err != nil {
+	deltas, err := inherit.InOrder(bulk)
+	if err != nil {
 		a.Fail(fmt.Errorf("merge the records of a backlog: %w", err))
 	}
+	merged.Deltas = deltas
 	return &merged
 }
 

@@ -133,7 +133,6 @@ func (r *runner) batch(ctx context.Context) error {
 			r.calendar.follows = outboxVersion{}
 			return err
 		}
-		r.exchange.appending.Store(nil)
 		r.extentLags = r.cursor.Extent != ""
 		r.worked(g, planCommands+commitCommands)
 		r.countBatch(g, w.sent, arrived)

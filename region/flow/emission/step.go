@@ -127,6 +127,7 @@ func (r *runner) commit(ctx context.Context, c cursor) error {
 	}
 	r.cursor, r.stored, r.committed = c, c, r.e.now()
 	r.extentLags = false
+	r.exchange.appending.Store(nil)
 	r.chargeTransaction()
 	return nil
 }
