@@ -72,7 +72,10 @@ const (
 )
 
 // csvOptions are those that only CSV has.
-var csvOptions = []string{"header", "separator", "decimal", "thousands", "encoding", "null", "empty"}
+var csvOptions = []string{"header", "separator", "decimal", "thousands", "encoding", "null", "empty", Totals}
+
+// Totals is the option that says whether to skip or keep a last row that is labelled as the totals of the others.
+const Totals = "totals"
 
 // NotNull is the option that lists, between commas, the columns that each row of a file must have.
 const NotNull = "not_null"
@@ -105,6 +108,8 @@ func checkFiles(t Table) error {
 		return errors.New("header must be true or false")
 	case !slices.Contains([]string{"", "null", "text"}, t.Options["empty"]):
 		return errors.New("empty must be null or text")
+	case !slices.Contains([]string{"", "skip", "keep"}, t.Options[Totals]):
+		return errors.New(Totals + " must be skip or keep")
 	case separator != `\t` && (len(separator) > 1 || strings.ContainsAny(separator, "\"\r\n")):
 		return errors.New(`separator must be one character of ASCII, or \t`)
 	}

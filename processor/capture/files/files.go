@@ -111,11 +111,11 @@ func (s *Source) list(ctx context.Context, name string) (all []entry, _ error) {
 			return nil, capture.Refuse("the target has no file %s. If that is a directory, end the path with a slash", name)
 		}
 	}
-	listed := 0
+	listed, depth := 0, strings.Count(capture.Outline(name), "/")
 	err = from.List(ctx, prefix, func(info objects.Info) bool {
 		matches, _ := path.Match(name, info.Key) // the job's parser has checked the pattern
 		// A class such as [^x] would match a slash, which the * of a grant does not.
-		matches = matches && strings.Count(info.Key, "/") == strings.Count(name, "/")
+		matches = matches && strings.Count(info.Key, "/") == depth
 		if (matches || special < 0) && !isHidden(strings.TrimPrefix(info.Key, prefix)) {
 			all = append(all, entry{info.Key, info.Size, info.Tag})
 		}

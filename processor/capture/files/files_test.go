@@ -5,8 +5,11 @@ import (
 	"context"
 	"encoding/json/jsontext"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -77,6 +80,11 @@ func TestAFileGivesItsRowsOrThePlaceOfItsMistake(t *testing.T) {
 		{"t.csv", "kind,cents\nday,1\nnight\n", tariffs, "t.csv, line 3: malformed record: 1 fields, want 2"},
 		{"t.csv", "kind,cents\nday,\n", tariffs + " not_null=cents", "t.csv, line 2: the column cents has no value"},
 		{"t.csv", "cents\n1.0\n2\n1.00\n", "cents:number", "rows 1 and 3 of t.csv have the same primary key (cents)"},
+		{"t.csv", "kind,cents\nday,1.50\nnight,\nTotal,1.50\n,\n", tariffs, "t.csv, line 4: the last row looks like the totals"},
+		{"t.csv", "kind;cents\n1;2\n\"Summe:\";2\n", "kind:int cents:int", "t.csv, line 3: the last row looks like the totals"},
+		{"t.csv", "kind,cents\nsum,1\ntotal,2\nTotal Wine,3\n", tariffs, "{kind:sum,cents:1}{kind:total,cents:2}{kind:Total Wine,cents:3}"},
+		{"t.csv", "kind,cents\nday,1\ntotal,1\n", tariffs + " totals=keep", "{kind:day,cents:1}{kind:total,cents:1}"},
+		{"t.csv", "kind,cents\nday,1\ntotal,secret\n", tariffs + " totals=skip", "{kind:day,cents:1}"},
 		{"t.csv", "", tariffs, "t.csv: the file is empty"},
 		{"t.json", `{"other":"secret"}`, tariffs, "t.json, line 1: the row has none of the table's columns"},
 		{"t.json", `{"at":1772701200}`, "at:timestamp", "t.json, line 1: the column at has a value where it needs a time"},
@@ -116,6 +124,52 @@ func TestParquetIsReadByItsLogicalTypes(t *testing.T) {
 		`{id:0,price:0.00,at:1970-01-01T00:00:00.000Z,day:1970-01-01,note:null,raw:\\x,tags:[],ratio:0}`
 	if got := rowsOf(t, s, tableOf("t.parquet", parquetColumns)); got != want {
 		t.Errorf("the rows are\n%s\nwant\n%s", got, want)
+	}
+}
+
+func parquetOf[Row any](t *testing.T, rows []Row, options ...parquet.WriterOption) []byte {
+	var b bytes.Buffer
+	if err := parquet.Write(&b, rows, options...); err != nil {
+		t.Fatal(err)
+	}
+	return b.Bytes()
+}
+
+func TestListsOfParquetSpanBatchesPagesAndRowGroups(t *testing.T) {
+	type row struct {
+		ID   int      `parquet:"id"`
+		Tags []string `parquet:"tags,list"`
+	}
+	rows, want := make([]row, 300), ""
+	for i := range rows {
+		rows[i] = row{i, slices.Repeat([]string{strconv.Itoa(i)}, i%150)}
+		want += fmt.Sprintf("{id:%d,tags:[%s]}", i, strings.Join(rows[i].Tags, ","))
+	}
+	s, _ := sourceOf(t, map[string]string{"t.parquet": string(parquetOf(t, rows, parquet.PageBufferSize(512), parquet.MaxRowsPerRowGroup(130)))})
+	if got := rowsOf(t, s, tableOf("t.parquet", "id:int tags:text[]")); got != want {
+		t.Errorf("the rows are %.300s", got)
+	}
+}
+
+func TestTheMemoryForParquetIsBoundedOverAllDeclaredColumns(t *testing.T) {
+	type row struct {
+		ID     int      `parquet:"id"`
+		A      string   `parquet:"a,plain"`
+		B      string   `parquet:"b,dict"`
+		Copies []string `parquet:"copies,dict"`
+	}
+	large := strings.Repeat("x", 600<<10)
+	body := parquetOf(t, []row{{1, large, large, slices.Repeat([]string{large}, 15)}})
+	for declared, want := range map[string]string{
+		"id:int a:text":        "<nil>",
+		"id:int b:text":        "<nil>",
+		"id:int a:text b:text": "t.parquet has pages that need",
+		"id:int copies:text[]": "t.parquet, row 1: the row has more than",
+	} {
+		r := newRows(tableOf("t.parquet", declared), false, func([]byte) error { return nil })
+		if got := fmt.Sprint(r.readParquet("t.parquet", body, 1<<20)); !strings.HasPrefix(got, want) {
+			t.Errorf("%s gives %s, want %s", declared, got, want)
+		}
 	}
 }
 
@@ -176,7 +230,9 @@ func TestANameWithAnExtensionIsADirectoryOnlyWithASlash(t *testing.T) {
 
 func TestAClassInAPatternMatchesNoSlash(t *testing.T) {
 	s, _ := sourceOf(t, map[string]string{"d/private-a.csv": "n\n1\n", "d/private/a.csv": "n\n2\n"})
-	if got := rowsOf(t, s, tableOf("d/private[^x]*.csv", "n:int")); got != "{n:1}" {
-		t.Errorf("the rows are %s", got)
+	for _, path := range []string{"d/private[^x]*.csv", "d/private[^/]*.csv", `[^/]/private[/\-]a.csv`} {
+		if got := rowsOf(t, s, tableOf(path, "n:int")); got != "{n:1}" {
+			t.Errorf("%s gives %s", path, got)
+		}
 	}
 }

@@ -24,11 +24,8 @@ import (
 	"github.com/watershed-db/watershed/processor/capture"
 )
 
-// maxChunkBytes bounds one column of one row group when it is decompressed.
-const maxChunkBytes = 256 << 20
-
-// maxPageValues bounds the values of one page, of which most take 8 bytes.
-const maxPageValues = maxChunkBytes / 8
+// maxPageBytes bounds the pages that are decoded at once: for each declared column its dictionary, and one page of values.
+const maxPageBytes = 256 << 20
 
 // leaf is a declared column in a file of Parquet: a value, or a list of values.
 type leaf struct {
@@ -38,7 +35,7 @@ type leaf struct {
 	filled, present int
 }
 
-func (r *rows) readParquet(name string, body []byte) (err error) {
+func (r *rows) readParquet(name string, body []byte, pageBytes int64) (err error) {
 	defer func() { // the library panics over some damaged files
 		if p := recover(); p != nil {
 			err = errDamaged(name, fmt.Errorf("%v", p))
@@ -56,13 +53,17 @@ func (r *rows) readParquet(name string, body []byte) (err error) {
 	}
 	at := place{name, "row", 0}
 	for n, group := range f.RowGroups() {
-		for _, chunk := range f.Metadata().RowGroups[n].Columns {
-			if chunk.MetaData.TotalUncompressedSize > maxChunkBytes {
-				return capture.Refuse("%s has a row group in which one column has more than %d MiB: write smaller row groups", name, maxChunkBytes>>20)
-			}
-			if err := checkPages(body, &chunk.MetaData); err != nil {
+		var held int64
+		for _, l := range leaves {
+			size, err := heldBytes(body, &f.Metadata().RowGroups[n].Columns[l.Index()].MetaData)
+			if err != nil {
 				return errDamaged(name, err)
 			}
+			held += size
+		}
+		if held > pageBytes {
+			return capture.Refuse("%s has pages that need %d MiB for one row, and the limit is %d MiB: write smaller pages, or declare fewer columns",
+				name, held>>20, pageBytes>>20)
 		}
 		if err := r.readGroup(group, leaves, &at); err != nil {
 			return err
@@ -71,26 +72,33 @@ func (r *rows) readParquet(name string, body []byte) (err error) {
 	return nil
 }
 
-// checkPages refuses a page that claims more than its chunk holds, since the library allocates what a page claims.
-func checkPages(body []byte, chunk *format.ColumnMetaData) error {
+// heldBytes returns the most memory that reading a column of a row group takes. The library allocates what a page's header claims,
+// and about 8 bytes for each of its values.
+func heldBytes(body []byte, chunk *format.ColumnMetaData) (int64, error) {
 	start := cmp.Or(chunk.DictionaryPageOffset, chunk.DataPageOffset)
 	if start < 0 || chunk.TotalCompressedSize < 0 || chunk.TotalCompressedSize > int64(len(body))-start {
-		return errors.New("a column lies outside the file")
+		return 0, errors.New("a column lies outside the file")
 	}
+	var dictionary, largest int64
 	for rest := body[start : start+chunk.TotalCompressedSize]; len(rest) > 0; {
 		var page format.PageHeader
 		reader := new(thrift.CompactProtocol).NewReaderFromBytes(rest)
 		if err := thrift.NewDecoder(reader).Decode(&page); err != nil {
-			return err
+			return 0, err
 		}
 		rest = rest[reader.BytesRead():]
-		values := max(page.DataPageHeader.V.NumValues, page.DataPageHeaderV2.V.NumValues, page.DictionaryPageHeader.V.NumValues)
-		if page.CompressedPageSize < 0 || int(page.CompressedPageSize) > len(rest) || page.UncompressedPageSize > maxChunkBytes || values > maxPageValues {
-			return errors.New("a page claims more than it can hold")
+		if page.CompressedPageSize < 0 || int(page.CompressedPageSize) > len(rest) || page.UncompressedPageSize < 0 {
+			return 0, errors.New("a page claims more than it can hold")
 		}
 		rest = rest[page.CompressedPageSize:]
+		values := max(0, page.DataPageHeader.V.NumValues, page.DataPageHeaderV2.V.NumValues, page.DictionaryPageHeader.V.NumValues)
+		if size := int64(page.UncompressedPageSize) + 8*int64(values); page.Type == format.DictionaryPage {
+			dictionary += size
+		} else {
+			largest = max(largest, size)
+		}
 	}
-	return nil
+	return dictionary + largest, nil
 }
 
 func errDamaged(name string, err error) error {
@@ -120,48 +128,83 @@ func leafOf(name string, f *parquet.File, c captured.Column) (l leaf, _ error) {
 	return l, nil
 }
 
+// readGroup reads only the declared columns, side by side.
 func (r *rows) readGroup(group parquet.RowGroup, leaves []leaf, at *place) error {
-	reader := group.Rows()
-	defer reader.Close()
-	values := make([]jsontext.Value, len(leaves))
-	for batch := make([]parquet.Row, 64); ; {
-		n, failed := reader.ReadRows(batch)
-		for _, row := range batch[:n] {
-			at.number++
-			clear(values)
-			for index, own := range row.Range {
-				for i, l := range leaves {
-					if l.Index() == index {
-						values[i] = l.all(own)
-					}
-				}
+	columns, values := make([]column, len(leaves)), make([]jsontext.Value, len(leaves))
+	for i, l := range leaves {
+		reader := parquet.NewColumnChunkValueReader(group.ColumnChunks()[l.Index()])
+		defer reader.Close()
+		columns[i] = column{leaf: l, reader: reader}
+	}
+	for range group.NumRows() {
+		at.number++
+		room := capture.MaxRow
+		for i := range columns {
+			var err error
+			if values[i], err = columns[i].next(room); err != nil {
+				return errDamaged(at.file, err)
 			}
-			if err := r.add(*at, values); err != nil {
-				return err
+			if room -= len(values[i]); room < 0 {
+				return errOversized(*at)
 			}
 		}
-		switch {
-		case errors.Is(failed, io.EOF):
-			return nil
-		case failed != nil:
-			return errDamaged(at.file, failed)
-		case n == 0:
-			return errDamaged(at.file, io.ErrNoProgress)
+		if err := r.add(*at, values); err != nil {
+			return err
 		}
 	}
+	return nil
 }
 
-// all returns the values that the column has in one row, as JSON.
-func (l leaf) all(values []parquet.Value) jsontext.Value {
-	switch level := values[0].DefinitionLevel(); {
-	case l.filled == 0:
-		return l.one(values[0])
-	case level < l.present:
+// column reads the values of a leaf in one row group.
+type column struct {
+	leaf
+	reader parquet.ValueReader
+	batch  [64]parquet.Value
+	unread []parquet.Value // of the batch
+}
+
+// fill reads on if no value is unread, which ends the life of the earlier ones. It fails with io.EOF after the last.
+func (c *column) fill() error {
+	if len(c.unread) > 0 {
 		return nil
-	case level < l.filled:
-		return jsontext.Value("[]")
 	}
-	return append(append(jsontext.Value("["), bytes.Join(lists.Map(values, func(v parquet.Value) []byte { return l.one(v) }), []byte(","))...), ']')
+	n, err := c.reader.ReadValues(c.batch[:])
+	if c.unread = c.batch[:n]; n > 0 {
+		return nil
+	}
+	return cmp.Or(err, io.ErrNoProgress)
+}
+
+func (c *column) take() (v parquet.Value) {
+	v, c.unread = c.unread[0], c.unread[1:]
+	return v
+}
+
+// next returns what the column has in the next row, as JSON. A list is cut off once it has more than so many bytes, since a few bytes
+// of a page can repeat a large value for ever.
+func (c *column) next(room int) (jsontext.Value, error) {
+	if err := c.fill(); err != nil {
+		return nil, err
+	}
+	first := c.take()
+	switch level := first.DefinitionLevel(); {
+	case c.filled == 0:
+		return c.one(first), nil
+	case level < c.present:
+		return nil, nil
+	case level < c.filled:
+		return jsontext.Value("[]"), nil
+	}
+	list := append(jsontext.Value("["), c.one(first)...)
+	for len(list) <= room {
+		if err := c.fill(); errors.Is(err, io.EOF) || (err == nil && c.unread[0].RepetitionLevel() == 0) {
+			break
+		} else if err != nil {
+			return nil, err
+		}
+		list = append(append(list, ','), c.one(c.take())...)
+	}
+	return append(list, ']'), nil
 }
 
 // one returns a value as JSON, by its logical type.

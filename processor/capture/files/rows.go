@@ -41,7 +41,7 @@ func newRows(t captured.Table, quotes bool, out func([]byte) error) *rows {
 func (r *rows) read(name string, body []byte) error {
 	switch r.table.Format() {
 	case captured.Parquet:
-		return r.readParquet(name, body)
+		return r.readParquet(name, body, maxPageBytes)
 	case captured.CSV:
 		return r.readCSV(name, body)
 	}
@@ -55,6 +55,10 @@ type place struct {
 }
 
 func (p place) String() string { return fmt.Sprintf("%s, %s %d", p.file, p.unit, p.number) }
+
+func errOversized(at place) error {
+	return capture.Refuse("%s: the row has more than %d bytes", at, capture.MaxRow)
+}
 
 // add gives one row. A value that is nil is null.
 func (r *rows) add(at place, values []jsontext.Value) error {

@@ -38,7 +38,7 @@ func (r *rows) eachRecord(name string, body []byte, options file.Options, each f
 		case err != nil:
 			return r.unreadable(err)
 		case record.Oversized:
-			return capture.Refuse("%s: the row has more than %d bytes", at, capture.MaxRow)
+			return errOversized(at)
 		default:
 			if err := each(at, record.Value); err != nil {
 				return err
@@ -132,7 +132,8 @@ func (r *rows) readCSV(name string, body []byte) error {
 		return framing, err
 	}
 	row, values := decode.NewRow(len(r.columns)), make([]jsontext.Value, len(r.columns))
-	err = r.eachRecord(name, body, file.Options{Format: file.CSV, Encoding: encoding, Recognize: recognize}, func(at place, record []byte) error {
+	records := totals{option: r.table.Options[captured.Totals], headless: r.table.Options["header"] == "false"}
+	records.data = func(at place, record []byte) error {
 		if err := decoder.Decode(record, row); err != nil {
 			return capture.Refuse("%s: %s. Check its quotes, and files.separator", at, asOptions.Replace(err.Error()))
 		}
@@ -146,7 +147,11 @@ func (r *rows) readCSV(name string, body []byte) error {
 			return errDecimals(at.String())
 		}
 		return r.add(at, values)
-	})
+	}
+	err = r.eachRecord(name, body, file.Options{Format: file.CSV, Encoding: encoding, Recognize: recognize}, records.add)
+	if err == nil {
+		err = records.end()
+	}
 	if err == nil && layout.Dialect.Decimals.Err(true) != nil {
 		return errDecimals(name)
 	}

@@ -159,7 +159,7 @@ func captureGrant(t captured.Table) string {
 	case capture.MayBeDirectory(t.Name):
 		t.Name = path.Join(t.Name, "**")
 	default:
-		t.Name = strings.TrimSuffix(t.Name, "/") // as it is read
+		t.Name = capture.Outline(strings.TrimSuffix(t.Name, "/")) // as it is read
 	}
 	return t.Grant()
 }
