@@ -141,6 +141,25 @@ func TestABacklogOfASingleLogIsTakenInBoundedCuts(t *testing.T) {
 	}
 }
 
+func TestACutOfCapturesDoesNotWaitForTheirLastMarker(t *testing.T) {
+	other := catalog.LogOffset{Log: crdt.Source{Region: log.Region, Topic: "u"}, Offset: 3}
+	for name, c := range map[string]struct {
+		has    int64
+		marked []string
+		want   verdict
+	}{
+		"the last offset may be a record": {8, nil, chase},
+		"it is taken for a marker":        {8, []string{log.Topic}, takeStep},
+		"a record is missing":             {7, []string{log.Topic}, chase},
+	} {
+		v := cut.Survey{showing(c.has, 5, func(s *cut.Standing) { s.Offsets = append(s.Offsets, other) })}
+		ends := &cut.Ends{Offsets: append(at(9).Offsets, other), MarkedTopics: c.marked}
+		if got, _ := decide(v, goal{atEnds: true, ends: ends}); got != c.want {
+			t.Errorf("%s: verdict %d, want %d", name, got, c.want)
+		}
+	}
+}
+
 func TestAWatermarkAloneIsWorthAStep(t *testing.T) {
 	v := cut.Survey{showing(5, 5, func(s *cut.Standing) {
 		s.Step.Events, s.Offers = &cut.EventTime{}, &cut.EventTime{Watermark: 4, Partial: 4}

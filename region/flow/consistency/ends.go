@@ -112,6 +112,9 @@ func (s *stepper) askEnds(ctx context.Context, st *shard.State, g *shard.Generat
 	})
 
 	ends := cut.Ends{Least: v.Least(), Offered: v.Offered(), CommitTopics: topicsByTime(g.Plan, v), Asked: time.Now().UnixMilli()}
+	if ends.CommitTopics == nil { // only a tally lets a cut do without their times
+		ends.MarkedTopics = g.Plan.CommitTopics()
+	}
 	var mu sync.Mutex
 	var asking errgroup.Group
 	for region, names := range topics {

@@ -23,6 +23,9 @@ type Ends struct {
 	Offered *EventTime
 	// CommitTopics have a database's changes, of which the ends may split a transaction. A cut takes those by their time instead.
 	CommitTopics []string
+	// MarkedTopics have only transactions, so they most likely end with a marker, which no point passes. Only a cut in Bulk waits
+	// for their last offset. That is right only for a job whose tally finds out if it was a record after all.
+	MarkedTopics []string
 	// UpTo is 0, or the time of the newest record once the shards had reached the ends. It is set while the cut SplitsCommits.
 	UpTo int64
 	// Bulk says that the shards merge the records before the ends as they come, so no earlier cut is possible.
@@ -148,6 +151,11 @@ func (v Survey) Lacks(e Ends) catalog.Offsets {
 	written, common := v.written(e), v.offsets()
 	if len(written) == 1 && !e.Bulk {
 		return v.Unknown(e)
+	}
+	for i, end := range written {
+		if !e.Bulk && slices.Contains(e.MarkedTopics, end.Log.Topic) {
+			written[i].Offset--
+		}
 	}
 	return lists.Filter(written, func(end catalog.LogOffset) bool {
 		offset, known := common.Of(end.Log)
