@@ -4,12 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
-	"regexp"
-	"strconv"
 
 	"github.com/watershed-db/watershed/failover/workload"
+	"github.com/watershed-db/watershed/jepsen/child"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -57,19 +55,15 @@ func measureMemory(ctx context.Context, args []string) error {
 	return err
 }
 
-var peakLine = regexp.MustCompile(`VmHWM:\s*(\d+) kB`)
-
 // peaks returns the most memory that each node has had resident, in MiB.
 func (d *deployment) peaks() (list []int, _ error) {
 	pids, err := d.endpoints()
 	for _, pid := range pids {
-		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-		m := peakLine.FindSubmatch(status)
-		if m == nil {
-			return nil, errors.Join(fmt.Errorf("process %d does not tell its memory", pid), err)
+		_, most, err := child.ResidentMiB(pid)
+		if err != nil {
+			return nil, err
 		}
-		kib, _ := strconv.Atoi(string(m[1])) // digits
-		list = append(list, kib>>10)
+		list = append(list, most)
 	}
 	return list, err
 }

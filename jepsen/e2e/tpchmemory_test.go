@@ -3,10 +3,7 @@ package e2e
 import (
 	"flag"
 	"fmt"
-	"os"
 	"path/filepath"
-	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/watershed-db/watershed/jepsen/child"
 )
 
 var (
@@ -66,14 +65,9 @@ func (f *tpchFeed) send() {
 
 // residentMiB returns the memory that a process has resident, and the most that it has had.
 func residentMiB(t *testing.T, pid int) (now, most int) {
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	now, most, err := child.ResidentMiB(pid)
 	noError(t, err)
-	field := func(name string) int {
-		kib, err := strconv.Atoi(string(regexp.MustCompile(name + `:\s*(\d+)`).FindSubmatch(status)[1]))
-		noError(t, err)
-		return kib >> 10
-	}
-	return field("VmRSS"), field("VmHWM")
+	return now, most
 }
 
 // bench/RESULTS.md has the command for an hour.
