@@ -130,7 +130,25 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "The database {{ $labels.target }} keeps more than 5 GB of its log for a capture."
-          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-capture-holds-the-databases-log
+          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-capture-is-behind
+
+      - alert: WatershedCaptureBehind
+        expr: max by (job, target) (watershed_capture_lag_bytes) > 1e9
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The capture of {{ $labels.target }} is more than 1 GB behind the database's log."
+          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-capture-is-behind
+
+      - alert: WatershedSnapshotWaits
+        expr: >-
+          sum by (job, target) (watershed_capture_tables{state="snapshot"}) > 0
+          and sum by (job, target) (rate(watershed_capture_snapshot_rows_total[5m])) == 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "A snapshot of {{ $labels.target }} reads no rows."
+          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-capture-is-behind
 
       - alert: WatershedClocksDiffer
         expr: max by (job, region, origin) (abs(watershed_job_clock_offset_seconds)) > 30

@@ -505,7 +505,31 @@ tests:
           - exp_labels: {severity: page, job: w, target: "postgres:shop"}
             exp_annotations:
               summary: "The database postgres:shop keeps more than 5 GB of its log for a capture."
-              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-capture-holds-the-databases-log
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-capture-is-behind
+
+  - name: a capture that lags is told of, and a snapshot only once it reads no more rows
+    interval: 1m
+    input_series:
+      - {series: 'watershed_capture_lag_bytes{job="w", region="a", target="mysql:shop"}', values: "100 2000000000x40"}
+      - {series: 'watershed_capture_tables{job="w", region="a", target="mysql:shop", state="snapshot"}', values: "1x41"}
+      - {series: 'watershed_capture_snapshot_rows_total{job="w", region="a", target="mysql:shop"}', values: "0+100x20 2000x20"}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: WatershedCaptureBehind}
+      - {eval_time: 25m, alertname: WatershedSnapshotWaits}
+      - eval_time: 20m
+        alertname: WatershedCaptureBehind
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: w, target: "mysql:shop"}
+            exp_annotations:
+              summary: "The capture of mysql:shop is more than 1 GB behind the database's log."
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-capture-is-behind
+      - eval_time: 40m
+        alertname: WatershedSnapshotWaits
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: w, target: "mysql:shop"}
+            exp_annotations:
+              summary: "A snapshot of mysql:shop reads no rows."
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-capture-is-behind
 
   - name: a wrong clock is told of, and a tick's delay is not
     interval: 1m
