@@ -136,9 +136,12 @@ func (t *transactor) Commit(_ context.Context, c log.Cursor) error {
 
 // Records returns those that a topic still has.
 func (k *Kafka) Records(topic string) (records []Record) {
-	k.With(func() { records = k.Topics[topic][k.Starts[topic]:] })
+	k.With(func() { records = k.kept(topic) })
 	return records
 }
+
+// kept is Records for a caller that has the lock.
+func (k *Kafka) kept(topic string) []Record { return k.Topics[topic][k.Starts[topic]:] }
 
 // Count returns how many records of a topic have an op.
 func (k *Kafka) Count(topic, op string) (n int) {

@@ -58,15 +58,18 @@ func (t *replica) rows() (rows []map[string]json.RawMessage) {
 // Replay returns a table's rows in JSON, sorted, and whether they are announced as whole.
 func Replay(table captured.Table, logs ...*Kafka) (rows []string, whole bool) {
 	t, announced := &replica{key: table.Key, versions: map[string]version{}}, ""
+	topic := table.Topic()
 	for _, k := range logs {
-		for _, end := range k.Records(table.Target.Topic()) {
+		var ends, records []Record
+		k.With(func() { ends, records = k.kept(table.Target.Topic()), k.kept(topic) }) // no commit may come between them
+		for _, end := range ends {
 			for _, a := range end.Tables {
-				if a.Topic == table.Topic() {
+				if a.Topic == topic {
 					announced = max(announced, a.Position)
 				}
 			}
 		}
-		for _, r := range k.Records(table.Topic()) {
+		for _, r := range records {
 			t.apply(r)
 		}
 	}
