@@ -123,7 +123,11 @@ func (c *Coordinator) remoteTopics(jobs []*plan.Plan, known map[string]log.Topic
 
 // remoteSet follows the remote topics from one look at the log to the next. A topic must be remote at two looks in a row, since people
 // create a topic in one region after the other, and a broker may hear of it late.
-type remoteSet struct{ latest, confirmed map[string]bool }
+type remoteSet struct {
+	latest, confirmed map[string]bool
+	// awaitedSince is zero, or when the topic of a capture was first found in no region. Its capture is about to create it.
+	awaitedSince time.Time
+}
 
 func (r *remoteSet) update(now map[string]bool) {
 	r.confirmed = map[string]bool{}
@@ -135,9 +139,20 @@ func (r *remoteSet) update(now map[string]bool) {
 	r.latest = now
 }
 
+// await notes whether some jobs lack the topic of a capture.
+func (r *remoteSet) await(jobs []*plan.Plan, known map[string]log.Topic, now time.Time) {
+	isAwaited := func(in plan.Input) bool { return in.OfCapture() && notFound(known[in.Topic]) && !r.latest[in.Topic] }
+	switch {
+	case !slices.ContainsFunc(jobs, func(j *plan.Plan) bool { return slices.ContainsFunc(j.Sources(), isAwaited) }):
+		r.awaitedSince = time.Time{}
+	case r.awaitedSince.IsZero():
+		r.awaitedSince = now
+	}
+}
+
 // lookEvery returns how long the last look at the log's topics counts.
 func (c *Coordinator) lookEvery() time.Duration {
-	if len(c.remote.confirmed) < len(c.remote.latest) {
+	if len(c.remote.confirmed) < len(c.remote.latest) || time.Since(c.remote.awaitedSince) < c.o.Look {
 		return min(c.o.Tick, c.o.Look)
 	}
 	return c.o.Look

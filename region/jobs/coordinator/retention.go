@@ -110,6 +110,8 @@ func historyNeeded(j *plan.Plan, in *plan.Input) (needed int64) {
 	switch {
 	case !j.Needs().Shards, j.Last().Stateless, in.CopyOf != "":
 		return 0
+	case in.OfCapture(): // a new generation gets a snapshot
+		return 0
 	case in.Table, j.Needs().Owner:
 		return plan.Forever
 	case j.Last().Window.Kind == keyspace.Global:

@@ -105,6 +105,7 @@ func (c *Coordinator) decide(ctx context.Context, reg *catalog.Catalog) {
 	}
 	if fresh {
 		c.remote.update(c.remoteTopics(plans, known, func(topics []string) []RegionTopics { return c.o.Elsewhere(ctx, topics) }))
+		c.remote.await(plans, known, time.Now())
 	}
 	var read []catalog.Decided // by any job: one source of each topic and id
 	seen, begun := map[[2]string]bool{}, map[crdt.GenerationID]bool{}
