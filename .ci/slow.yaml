@@ -35,7 +35,7 @@ steps:
     paths: [processor/internal/column, processor/decode, processor/sqljob/databasetypes.go, processor/emit/mysql, processor/emit/postgres, processor/emit/internal/rounding,
       processor/encode, docs/reference/types.md]
   - name: captures
-    seconds: 430
+    seconds: 580
     packages: [processor/capture/postgres, jepsen/internal/captures]
     paths: [processor/capture, region/jobs/capturing, internal/captured, processor/plan/capture.go, processor/job/capture.go, processor/rows/truncates.go,
       docs/guides/capture.md, docs/guides/tables.md, region/jobs/writing, region/api/dml]

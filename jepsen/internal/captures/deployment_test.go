@@ -27,7 +27,10 @@ type deployment struct {
 	*devcluster.Cluster
 	server  *postgres.Server // nil with another database
 	shop    string           // the DSN of its owner
-	regions map[string]struct{ GRPC, SQL []string }
+	regions map[string]struct {
+		GRPC, SQL, Kafka []string
+		PIDs             []int
+	}
 }
 
 // guide returns the blocks of SQL in the manual's page.

@@ -30,6 +30,21 @@ func TestASlotThatTheServerInvalidatesIsReplaced(t *testing.T) {
 	w.equal(orders)
 }
 
+// After an upgrade or a restore from a dump, the server has another system identifier. Its slot has the old name, and could begin at the cursor.
+func TestAnotherServerGetsASnapshot(t *testing.T) {
+	w, other := newWorld(t, serve(t)), serve(t)
+	a := w.capturing()
+	a.Stop()
+	slot := w.admin(`SELECT slot_name` + ownSlots)[0]
+	other.Query(t, `CREATE DATABASE `+w.Deployment+` OWNER app`)
+	w.server.Store(other)
+	w.exec(`SELECT pg_create_logical_replication_slot('` + slot + `', 'pgoutput')`)
+	w.withOrders().exec(`DELETE FROM orders WHERE id % 4 = 0; CREATE PUBLICATION ` + w.name() + ` FOR TABLE orders;
+		CREATE TABLE beyond_the_cursor AS SELECT generate_series(1, 50000)`)
+	a.Start(orders)
+	w.equal(orders)
+}
+
 // standbyWithSlot gives a standby all commits and a copy of the slot, as failover slots or Patroni do. It then no longer follows.
 func (w *world) standbyWithSlot(standby *server.Server) {
 	primary := w.server.Load()
