@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -21,23 +22,27 @@ const (
 	captureColumns = "id BIGINT PRIMARY KEY, customer BIGINT, cents BIGINT, status TEXT, note TEXT"
 	// rowsATransaction is how many rows each transaction of the timed changes updates.
 	rowsATransaction = 10
-	timedCommits     = 100
+	// The commits whose latency is timed, and those before them.
+	timedCommits, untimedCommits = 100, 20
 )
 
 // captureRun is a run of `bench capture`.
 type captureRun struct {
 	testbed
 	rows       int
+	ways       []string
 	profiles   string
 	server     *postgres.Server
 	db         *pgconn.PgConn
 	deployment *deployment
+	pinged     int // the id of the next row whose latency is timed
 }
 
 // conveyor brings the changes of the tables WAY_orders and WAY_pings to topics.
 type conveyor struct {
 	orders string // the topic
 	pings  string // the options with which a job reads the table
+	whole  bool   // its views can show whole transactions
 	cpu    func() (time.Duration, error)
 	stop   func()
 }
@@ -48,11 +53,21 @@ func measureCapture(ctx context.Context, args []string) error {
 	f := flags("capture")
 	f.StringVar(&r.watershed, "watershed", "", "the binary of watershed")
 	f.BoolVar(&r.embedded, "embedded", false, "use an embedded broker and leave Debezium out, which needs no Java")
+	ways := f.String("ways", "debezium,debezium_tuned,capture", "what takes a turn")
 	f.IntVar(&r.rows, "rows", 1_000_000, "the rows of the snapshot; half as many are then updated")
 	f.StringVar(&r.profiles, "profiles", "", "a folder for CPU profiles of the nodes")
 	_ = f.Parse(args) // exits by itself
 	if r.rows < 1000 {
 		return errors.New("--rows must be at least 1000")
+	}
+	for way := range strings.SplitSeq(*ways, ",") {
+		_, isDebezium := debeziumSettings[way]
+		if !isDebezium && way != "capture" {
+			return fmt.Errorf("--ways has %q, which is not debezium, debezium_tuned or capture", way)
+		}
+		if !isDebezium || !r.embedded {
+			r.ways = append(r.ways, way)
+		}
 	}
 	return r.run(ctx, bothCompilers, r.compare)
 }
@@ -77,13 +92,18 @@ func (r *captureRun) compare(ctx context.Context) (err error) {
 	}
 	defer r.deployment.stop()
 
-	fmt.Println("| | rows of a snapshot a second; per core | changes a second; per core | median ms from a commit to the view's row |\n|---|---|---|---|")
-	if !r.embedded {
-		if err := r.turn(ctx, "debezium", r.startDebezium); err != nil {
-			return fmt.Errorf("through Debezium: %w", err)
+	fmt.Println("| | rows of a snapshot a second; per core | changes a second; per core | median ms from a commit to the view's row | with whole transactions |")
+	fmt.Println("|---|---|---|---|---|")
+	for _, way := range r.ways {
+		start := r.startCapture
+		if way != "capture" {
+			start = func(ctx context.Context) (conveyor, error) { return r.startDebezium(ctx, way) }
+		}
+		if err := r.turn(ctx, way, start); err != nil {
+			return fmt.Errorf("%s: %w", way, err)
 		}
 	}
-	return r.turn(ctx, "capture", r.startCapture)
+	return nil
 }
 
 // connect turns logical decoding on, and opens the connection that writes.
@@ -108,28 +128,42 @@ func (r *captureRun) exec(ctx context.Context, format string, args ...any) error
 	return err
 }
 
-// startDebezium leaves the schemas out of the records. With them, as by default, each record is several times as large.
-func (r *captureRun) startDebezium(ctx context.Context) (conveyor, error) {
-	const lean = `key.converter=org.apache.kafka.connect.json.JsonConverter
+// withoutSchemas leaves the schemas out of Debezium's records. With them, as by default, each record is several times as large.
+const withoutSchemas = `key.converter=org.apache.kafka.connect.json.JsonConverter
 key.converter.schemas.enable=false
 value.converter=org.apache.kafka.connect.json.JsonConverter
 value.converter.schemas.enable=false
 `
-	if err := r.deployment.makeTopicsOf(ctx, 1, "db.public.debezium_orders", "db.public.debezium_pings"); err != nil {
+
+// debeziumSettings has those of each way through Debezium. By default it looks for changes only twice a second, and sends small batches.
+var debeziumSettings = map[string]string{
+	"debezium": withoutSchemas,
+	"debezium_tuned": withoutSchemas + `poll.interval.ms=5
+max.batch.size=8192
+max.queue.size=32768
+producer.override.batch.size=500000
+producer.override.compression.type=snappy
+`,
+}
+
+func (r *captureRun) startDebezium(ctx context.Context, way string) (conveyor, error) {
+	orders, pings := "public."+way+"_orders", "public."+way+"_pings"
+	if err := r.deployment.makeTopicsOf(ctx, 1, way+"."+orders, way+"."+pings); err != nil {
 		return conveyor{}, err
 	}
+	own := fmt.Sprintf("slot.name=%s\npublication.name=%[1]s\n", way)
 	worker, err := debezium.Start(ctx, r.dir, debezium.Options{Broker: r.broker, JVM: []string{"-Xmx2g", "-XX:+UseParallelGC"},
-		Connector: debezium.Postgres(r.server, "db", "public.debezium_orders,public.debezium_pings") + lean})
+		Connector: debezium.Postgres(r.server, way, orders+","+pings) + own + debeziumSettings[way]})
 	if err != nil {
 		return conveyor{}, err
 	}
-	return conveyor{orders: "db.public.debezium_orders", pings: "topic = 'db.public.debezium_pings', format = 'json', envelope = 'debezium'",
+	return conveyor{orders: way + "." + orders, pings: fmt.Sprintf("topic = '%s.%s', format = 'json', envelope = 'debezium'", way, pings),
 		cpu: func() (time.Duration, error) { return processTime(worker.Pid()) }, stop: worker.Kill}, nil
 }
 
 // startCapture pauses the job that reads the large table, so that the nodes' CPU time is that of the capture.
 func (r *captureRun) startCapture(ctx context.Context) (conveyor, error) {
-	c := conveyor{pings: "postgres.target = 'db', postgres.table = 'capture_pings'", cpu: r.deployment.cpu, stop: func() {}}
+	c := conveyor{pings: "postgres.target = 'db', postgres.table = 'capture_pings'", whole: true, cpu: r.deployment.cpu, stop: func() {}}
 	err := r.apply(ctx, fmt.Sprintf(`CREATE TABLE orders (%s) WITH (postgres.target = 'db', postgres.table = 'capture_orders');
 CREATE MATERIALIZED VIEW bulk AS SELECT * FROM orders;`, captureColumns))
 	if err == nil {
@@ -193,9 +227,13 @@ UPDATE %s_orders SET cents = cents + 1 WHERE id BETWEEN i * %[3]d + 1 AND (i + 1
 	if err = errors.Join(err, <-written); err != nil {
 		return fmt.Errorf("the changes: %w", err)
 	}
-	median, err := r.latency(ctx, way, c)
+	median, err := r.latency(ctx, way, c, false)
+	whole := "-"
+	if err == nil && c.whole {
+		whole, err = r.latency(ctx, way, c, true)
+	}
 	if err == nil {
-		fmt.Printf("| %s | %s | %s | %.0f |\n", way, snapshot, changes, median)
+		fmt.Printf("| %s | %s | %s | %s | %s |\n", way, snapshot, changes, median, whole)
 	}
 	return err
 }
@@ -238,33 +276,53 @@ func receive(ctx context.Context, from *kgo.Client, least int) (got int, _ error
 	return got, nil
 }
 
-// latency inserts one row at a time, and returns the median milliseconds until a consumer of a view's sink has it.
-func (r *captureRun) latency(ctx context.Context, way string, c conveyor) (float64, error) {
-	if err := r.deployment.makeTopicsOf(ctx, 1, way+"-seen"); err != nil {
-		return 0, err
+// latency inserts one row at a time, and returns the median milliseconds until a consumer of a view's sink has it. It then deletes the
+// view, which would take CPU time from the next one.
+func (r *captureRun) latency(ctx context.Context, way string, c conveyor, consistent bool) (string, error) {
+	view := fmt.Sprintf("%s_seen_%t", way, consistent)
+	if err := r.deployment.makeTopicsOf(ctx, 1, view); err != nil {
+		return "", err
 	}
 	err := r.apply(ctx, fmt.Sprintf(`CREATE TABLE %[1]s_pings (id BIGINT PRIMARY KEY) WITH (%[2]s);
-CREATE MATERIALIZED VIEW %[1]s_seen AS SELECT * FROM %[1]s_pings;
-CREATE SINK FROM %[1]s_seen WITH (kafka.topic = '%[1]s-seen');`, way, c.pings))
+CREATE MATERIALIZED VIEW %[3]s WITH (consistent = %[4]t) AS SELECT * FROM %[1]s_pings WHERE id >= %[5]d;
+CREATE SINK FROM %[3]s WITH (kafka.topic = '%[3]s', kafka.form = 'upsert');`, way, c.pings, view, consistent, r.pinged))
 	if err != nil {
-		return 0, err
+		return "", err
 	}
-	seen, err := r.consumer(way + "-seen")
+	seen, err := r.consumer(view)
 	if err != nil {
-		return 0, err
+		return "", err
 	}
 	defer seen.Close()
 	var took []float64
-	for id := range timedCommits + timedCommits/5 {
-		clock.Sleep(ctx, time.Duration(50+id*37%100)*time.Millisecond) // so that the commits fall evenly into any period of polling
-		if err := r.exec(ctx, "INSERT INTO %s_pings VALUES (%d)", way, id); err != nil {
-			return 0, err
+	for range untimedCommits + timedCommits {
+		clock.Sleep(ctx, time.Duration(50+r.pinged*37%100)*time.Millisecond) // so that the commits fall evenly into any period of polling
+		if err := r.exec(ctx, "INSERT INTO %s_pings VALUES (%d)", way, r.pinged); err != nil {
+			return "", err
 		}
 		committed := time.Now()
-		if _, err := receive(ctx, seen, 1); err != nil {
-			return 0, fmt.Errorf("the view's row %d: %w", id, err)
+		if err := receiveRow(ctx, seen, r.pinged); err != nil {
+			return "", fmt.Errorf("the view's row %d: %w", r.pinged, err)
 		}
-		took = append(took, time.Since(committed).Seconds()*1000)
+		took, r.pinged = append(took, time.Since(committed).Seconds()*1000), r.pinged+1
 	}
-	return spreadOf(took[len(took)-timedCommits:]).median, nil
+	return fmt.Sprintf("%.0f", spreadOf(took[untimedCommits:]).median), r.command(ctx, "job", "delete", view, "--yes")
+}
+
+// receiveRow waits for the record that has an id. Any other one, such as a second version of the last row, must not end the wait.
+func receiveRow(ctx context.Context, from *kgo.Client, id int) error {
+	ctx, cancel := context.WithTimeout(ctx, startWithin)
+	defer cancel()
+	for {
+		fetches := from.PollFetches(ctx)
+		if err := fetches.Err(); err != nil {
+			return err
+		}
+		for record := range fetches.RecordsAll() {
+			var row struct{ ID *int }
+			if json.Unmarshal(record.Value, &row) == nil && row.ID != nil && *row.ID == id {
+				return nil
+			}
+		}
+	}
 }
