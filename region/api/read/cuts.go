@@ -26,7 +26,7 @@ const (
 
 var (
 	errNoCut = status.Error(codes.Unavailable,
-		"the job is consistent, and has no rows yet that reflect one cut of all its inputs: try again, or see what it waits for with `watershed explain`")
+		"the job is consistent, and has no rows yet that reflect one cut of all its inputs: resume it if it is paused, try again, or see what it waits for with `watershed explain`")
 	errOtherCuts = status.Error(codes.Unavailable,
 		"the job is consistent, and its shards have not reached the same cut: try again, or see what it waits for with `watershed explain`")
 )

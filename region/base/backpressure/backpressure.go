@@ -8,6 +8,7 @@ package backpressure
 import (
 	"cmp"
 	"context"
+	"maps"
 	"sync"
 	"time"
 
@@ -158,6 +159,7 @@ func (g *Gate) passes(in Input, outruns bool, now time.Time) bool {
 	defer g.mu.Unlock()
 	next, held := g.trickles[in]
 	if outruns && !held {
+		maps.DeleteFunc(g.trickles, func(_ Input, due time.Time) bool { return now.Sub(due) > maxHold }) // their jobs or leaders have gone
 		g.trickles[in] = now.Add(trickleEvery)
 	}
 	if outruns && (!held || now.Before(next)) {

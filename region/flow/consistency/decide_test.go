@@ -87,21 +87,24 @@ func TestACutAtTheEndsWaitsForTheRestOfACommit(t *testing.T) {
 func TestCommitTimesThatStandStillHoldACutOnlyIfAClockMayHaveSetThem(t *testing.T) {
 	const day = 24 * 60 * 60 * 1000
 	for name, c := range map[string]struct {
-		reached, shown, asked, waited int64
-		want                          verdict
+		reached, newest, had, shown, clock, waited int64
+		want                                       verdict
 	}{
-		"a large transaction":           {899, 5, 2000, 60_000, chase},
-		"a connector catches up":        {899, 5, 2 * day, 100, chase},
-		"a partition is behind":         {800, 5, 2 * day, 60_000, chase},
-		"no clock has set them":         {899, 5, 2 * day, 200, takeStep},
-		"the last cut has found it out": {899, 1000, 2 * day, 0, takeStep},
+		"a large transaction":           {899, 1000, 800, 5, 2000, 60_000, chase},
+		"it has only just read them":    {899, 1000, 800, 5, 2 * day, 100, chase},
+		"a connector catches up":        {950, 5000, 800, 5, 2 * day, 60_000, chase},
+		"no further change has come":    {899, 1000, 1000, 5, 2 * day, 60_000, chase},
+		"a partition is behind":         {800, 1000, 800, 5, 2 * day, 60_000, chase},
+		"no clock has set them":         {899, 1002, 800, 5, 2 * day, 200, takeStep},
+		"the last cut has found it out": {899, 1000, 800, 1000, 2 * day, 0, takeStep},
 	} {
 		v := cut.Survey{showing(1000, 5, func(s *cut.Standing) {
-			s.Commits, s.Step.Times = &cut.Commits{Reached: c.reached, Newest: 1000}, at(c.shown).Times
+			s.Commits, s.Step.Times = &cut.Commits{Reached: c.reached, Newest: c.newest}, at(c.shown).Times
 			s.Oldest = at(1000).Times
 		})}
-		ends := &cut.Ends{Offsets: at(700).Offsets, CommitTopics: []string{log.Topic}, UpTo: 1000, Asked: c.asked, Answered: c.asked}
-		got, step := decide(v, goal{atEnds: true, ends: ends, now: c.asked + c.waited})
+		ends := &cut.Ends{Offsets: at(700).Offsets, CommitTopics: []string{log.Topic}, Asked: c.clock - 1000, Answered: c.clock - 1000,
+			UpTo: 1000, ReachedAt: c.clock, Had: at(c.had).Offsets}
+		got, step := decide(v, goal{atEnds: true, ends: ends, now: c.clock + c.waited})
 		if got != c.want || (got == takeStep && !reflect.DeepEqual(step.Offsets, ends.Offsets)) {
 			t.Errorf("%s: verdict %d with %+v, want %d", name, got, step, c.want)
 		}

@@ -40,12 +40,7 @@ func newQuestion(ends cut.Ends) *question {
 	return q
 }
 
-// noteReached fixes the cut's time once the shards have its ends. The rest of a commit is then awaited, and later ones must not put it off.
-func (q *question) noteReached(v cut.Survey) {
-	if q.UpTo == 0 && len(v.Lacks(q.Ends)) == 0 {
-		q.UpTo = v.Newest()
-	}
-}
+func (q *question) noteReached(v cut.Survey) { q.Ends = v.Reach(q.Ends, time.Now().UnixMilli()) }
 
 // takeLater returns the last of some questions that has a cut, or else the first, and the ones after it.
 func takeLater(later []*question, v cut.Survey, aim goal) (*question, []*question) {

@@ -140,8 +140,8 @@ func (r *runner) writeBatch(w *writer, snap *shard.Snapshot) (written bool, err 
 	if looksUp(w.g) {
 		w.doubt(siblings)
 	}
-	if w.g.Delivery.Once && len(r.siblingRunners(w.g)) > 0 {
-		w.appending, w.outOfTurn = newNameSet(0), r.isOutOfTurn(r.e.c.Replica.State(), w.g)
+	if now := r.e.c.Replica.State(); w.g.Delivery.Once && len(snap.SinkSiblings(w.g)) > 0 { // their runners may begin during the batch
+		w.appending, w.outOfTurn = newNameSet(0), r.isOutOfTurn(now, w.g)
 	}
 	w.sorts = w.g.Plan.SortsBatches(w.g.Outbox.Outlet)
 	if w.sorts {

@@ -28,6 +28,9 @@ type Ends struct {
 	MarkedTopics []string
 	// UpTo is 0, or the time of the newest record once the shards had reached the ends. It is set while the cut SplitsCommits.
 	UpTo int64
+	// ReachedAt is the asker's clock when UpTo was set, and Had is what the shards had then.
+	ReachedAt int64
+	Had       catalog.Offsets
 	// Bulk says that the shards merge the records before the ends as they come, so no earlier cut is possible.
 	Bulk bool
 }
@@ -227,7 +230,7 @@ func (v Survey) commits() (reached, newest int64) {
 }
 
 // Changes that keep coming with one commit time are a large transaction, and a cut waits for its end. If that time is more than staleCommit ms
-// ago, no clock has set it, or a connector catches up and soon passes it. The cut then waits for standingFor ms.
+// ago, no clock has set it, or a connector catches up and soon passes it. The cut then waits until changes have come for standingFor ms.
 const staleCommit, standingFor = 24 * 60 * 60 * 1000, 200
 
 // CommitsStand reports whether the commit times have turned out to tell no transactions apart, so that the ends alone make the cut.
@@ -239,7 +242,18 @@ func (v Survey) CommitsStand(e Ends, now int64) bool {
 	case newest == v[0].Step.Times.Latest() && reached < newest: // the last cut has some changes of that time, and more have come
 		return true
 	}
-	return e.UpTo != 0 && now >= e.Answered+standingFor && reached < min(e.UpTo, newest) && reached+plan.CommitDisorder+1 >= min(e.UpTo, newest)
+	time := min(e.UpTo, newest)
+	flows := e.UpTo != 0 && now >= e.ReachedAt+standingFor && Beyond(v.offsets(), e.Had) > 0
+	return flows && newest <= time+plan.CommitDisorder && reached < time && reached+plan.CommitDisorder+1 >= time
+}
+
+// Reach fixes the time of the cut at some ends, once the shards have those. The rest of a commit is then awaited, and later ones must
+// not put the cut off.
+func (v Survey) Reach(e Ends, now int64) Ends {
+	if e.UpTo == 0 && len(v.Lacks(e)) == 0 {
+		e.UpTo, e.ReachedAt, e.Had = v.Newest(), now, v.offsets()
+	}
+	return e
 }
 
 // timesAt gives all origins one time, and no earlier ones than least. An excused origin goes only as far as all its partitions have come.
