@@ -62,7 +62,7 @@ func TestStagesBehindATableFollowItsTruncates(t *testing.T) {
 }
 
 func TestALateTruncateCorrectsTheLookupsFromItsTimeOn(t *testing.T) {
-	for _, restarts := range []bool{false, true} {
+	for _, c := range []struct{ restarts, besideEvent bool }{{}, {restarts: true}, {besideEvent: true}} {
 		lookup := joinOf(events, databaseTable, "join: {lookup: b}")
 		r := newRegion(t, 2, fileOf(lookup, `sources: [{stage: in, key: [k], aggregates: {n: count(), again: count()}}], window: {global: true}`), tiny)
 		for k := range 4 {
@@ -78,13 +78,18 @@ func TestALateTruncateCorrectsTheLookupsFromItsTimeOn(t *testing.T) {
 		before := r.valuesByKey()
 		r.write(1, 3000, "{}", changeAt("t", 0, 0, 20))
 		r.write(1, 7000, "0", changeAt("c", 0, 0, 30))
-		if r.flush(); restarts {
+		if c.besideEvent { // its slot comes before the truncate's in the command. It has no partner
+			for k := 10; k < 20; k++ {
+				r.put(0, 60_000, k, 0, 1)
+			}
+		}
+		if r.flush(); c.restarts {
 			r.restart(0)
 		}
 		r.pass(5 * time.Second)
 		want := map[int]int{0: before[0] - 2, 1: before[1], 2: 1, 3: before[3]}
 		if got := r.valuesByKey(); before[2] < 4 || !maps.Equal(got, want) {
-			t.Errorf("the counts were %v, and are %v; want %v", before, got, want)
+			t.Errorf("%+v: the counts were %v, and are %v; want %v", c, before, got, want)
 		}
 		r.check()
 	}

@@ -3,9 +3,11 @@ package outbox
 import (
 	"encoding/binary"
 	"iter"
+	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
@@ -67,12 +69,15 @@ func (m DirtyRow) Session() (key []byte, start int64, ok bool) {
 // Touch marks the rows that deltas change and that were planned or sent already. stored finds the cells before the change; only
 // sessions and global windows ask it, and its errors are the only ones.
 func (s *Step) Touch(deltas []crdt.Delta, stored keyspace.Lookup) error {
-	for ; len(deltas) > 0 && deltas[0].Slot.Time == rows.SweepsTime; deltas = deltas[1:] {
-		s.touchSweep(deltas[0].Slot)
+	if first := slices.IndexFunc(deltas, isSweep); first >= 0 { // events come before them
+		for _, d := range lists.Filter(deltas, isSweep) {
+			s.touchSweep(d.Slot)
+		}
 		// The walk after a sweep finds the other slots too, unless they may be gone by then, or are in windows.
-		if !s.Stage.Plan.Expires() && s.Stage.Source().Window.Kind == keyspace.Global {
+		if first == 0 && !s.Stage.Plan.Expires() && s.Stage.Source().Window.Kind == keyspace.Global {
 			return nil
 		}
+		deltas = slices.DeleteFunc(slices.Clone(deltas), isSweep)
 	}
 	if marksSlots(s.Stage.Source()) && s.marking() {
 		s.markSlots(deltas)
@@ -96,6 +101,8 @@ func (s *Step) Touch(deltas []crdt.Delta, stored keyspace.Lookup) error {
 	}
 	return nil
 }
+
+func isSweep(d crdt.Delta) bool { return d.Slot.Time == rows.SweepsTime }
 
 // unplanned reports whether the times of some deltas alone show that no planned window reads them. That is the rule, unless they are late.
 func (s *Step) unplanned(deltas []crdt.Delta) bool {
