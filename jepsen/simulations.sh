@@ -4,7 +4,7 @@
 #   jepsen/simulations.sh seeds [FIRST [COUNT]]   seeds 1001 to 1500 if none are named
 #   jepsen/simulations.sh rescales [FIRST [COUNT]]   seeds 2001 to 2500, whose jobs are rescaled during the faults
 #   jepsen/simulations.sh forms [FIRST [COUNT]]   seeds 3001 to 3100, with range joins, now(), percentiles and expiring joins
-#   jepsen/simulations.sh matrix [FIRST [COUNT]]  seeds 6003 to 6506, which set each kind of job and sink against each operation
+#   jepsen/simulations.sh matrix [FIRST [COUNT]]  seeds 6000 to 6527, which set each kind of job and sink against each operation
 #   jepsen/simulations.sh upgrades [FIRST [COUNT]]   seeds 4001 to 4300, which upgrade from the previous release's data during the faults
 #   jepsen/simulations.sh conversions [FIRST [COUNT]]   seeds 5001 to 5030, which start on the data of the release before
 #   jepsen/simulations.sh record VERSION BINARY [NAME...]   records that data, as jepsen/recordings/README.md describes
@@ -32,7 +32,7 @@ series_rescales() { play --rescale --seed "${1:-2001}" --schedules "${2:-500}" -
 
 series_forms() { play --workload forms --seed "${1:-3001}" --schedules "${2:-100}" --keep-going; }
 
-series_matrix() { play --matrix --seed "${1:-6003}" --schedules "${2:-504}" --keep-going; }
+series_matrix() { play --matrix --seed "${1:-6000}" --schedules "${2:-528}" --keep-going; }
 
 previous=0.7.0 converted=0.6.0
 

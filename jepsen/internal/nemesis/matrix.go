@@ -58,7 +58,7 @@ func InTurn(random *rand.Rand, s schedule.Schedule, kinds []Kind, at time.Durati
 		if !k.plan(p, &step) {
 			continue
 		}
-		at = step.At + step.For + p.between(4*time.Second, 6*time.Second)
+		at = step.At + step.For + p.between(2*time.Second, 3*time.Second)
 		if k.final {
 			p.final = step.At + step.For + grain
 		}

@@ -6,9 +6,12 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/jepsen/internal/journal"
 	"github.com/watershed-db/watershed/jepsen/internal/outlet"
+	"github.com/watershed-db/watershed/jepsen/internal/schedule"
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
 	"github.com/watershed-db/watershed/jepsen/internal/stream"
 	"github.com/watershed-db/watershed/jepsen/internal/tables"
@@ -27,12 +30,42 @@ func (j *job) check(ctx context.Context, h history) (right bool) {
 	if j.file.family == final {
 		right = right && j.checkFinals(ctx, costs, finals{j.file, j.file.compute(h.events()), known})
 	} else {
-		right = right && j.checkCuts(ctx, costs, cuts{j.file, h, len(j.callers), costs.Forgot, costs.Forced}, known.serving())
+		judge := cuts{j.file, h, len(j.callers), costs.Forgot, s.Journal.Faults(), leadOf(s.Schedule), costs.Forced}
+		right = right && j.checkCuts(ctx, costs, judge, known.serving())
 	}
+	right = j.checkDeadLetters() && right
 	lines := lists.Map(j.commands, func(c command) string { return fmt.Sprintf("%+v: %v", c, c.err) })
 	lines = append(lines, lists.Map(j.sightings(), sighting.String)...)
 	_ = s.Keep(j.name()+".txt", []byte(strings.Join(lines, "\n")+"\n")) // a verdict stands without it
 	return right
+}
+
+// isOutage reports whether a fault may keep a node or a region from its work.
+func isOutage(f journal.Fault) bool {
+	return !slices.Contains([]string{replace, rescale, pause, "repair", addPartition, clockStep, fastProducers}, f.Name)
+}
+
+// leadOf returns how far a schedule sets the clocks of producers ahead.
+func leadOf(s schedule.Schedule) (lead time.Duration) {
+	for _, step := range s.Steps {
+		if by, err := time.ParseDuration(step.By); err == nil && step.Fault == fastProducers {
+			lead = max(lead, by)
+		}
+	}
+	return lead
+}
+
+// checkDeadLetters fails for one before any outage. No row is ever corrected, but a node that has restarted may not know that.
+func (j *job) checkDeadLetters() (right bool) {
+	var flaws tables.Flaws
+	for _, r := range j.rejected.Records() {
+		excused := j.stage.Journal.Any(func(f journal.Fault) bool { return isOutage(f) && f.Begin < r.Arrived })
+		if r.Headers["job"] == j.name() && !(excused && strings.HasPrefix(r.Headers["reason"], "correction")) {
+			flaws.Add(verdict.Output, j.name()+" has a needless dead letter", r.String())
+		}
+	}
+	flaws.Report(j.stage.Verdicts)
+	return len(flaws) == 0
 }
 
 func (j *job) checkRescaled(ctx context.Context) error {
@@ -59,22 +92,29 @@ func (j *job) checkFinals(ctx context.Context, costs outlet.Costs, strict finals
 		}
 		return missing
 	}
+	appended := func(c caller) (tables.Flaws, error) {
+		seen := lists.Filter(j.sightings(), func(x sighting) bool { return x.by == inAppends && x.region == c.region.Name })
+		if c.region.Added {
+			return corrected.judgeAll(seen)
+		}
+		return strict.judgeAll(seen)
+	}
 	right = j.settle(ctx, verdict.Output, "the append topic", func(ctx context.Context, c caller) (int, error) {
 		if err := j.flat.CatchUp(ctx); err != nil {
 			return 0, err
 		}
-		seen := lists.Filter(j.sightings(), func(x sighting) bool { return x.by == inAppends && x.region == c.region.Name })
-		judge := strict
-		if c.region.Added {
-			judge = corrected
+		if flaws, missing := appended(c); len(flaws) == 0 { // a flaw ends the wait, and is reported below
+			return 0, missing
 		}
-		flaws, missing := judge.judgeAll(seen)
-		if len(flaws) > 0 {
-			return 0, stream.Violates(verdict.Output, flaws[0].Summary(), flaws[0].Records...)
-		}
-		return len(seen), missing
+		return 0, nil
 	}) && j.settleQueries(ctx, ends) && j.settleSecond(ctx, costs, ends)
-	return j.report(verdict.Output, corrected.judgeEach(j.sightings())) && right
+
+	flaws := corrected.judgeEach(lists.Filter(j.sightings(), func(x sighting) bool { return x.by != inAppends }))
+	for _, c := range j.callers {
+		found, _ := appended(c) // a region that has left may lack rows
+		flaws = append(flaws, found...)
+	}
+	return j.report(verdict.Output, flaws) && right
 }
 
 // checkCuts judges an updating job, which must end with the rows of a version from serving on.
@@ -93,14 +133,7 @@ func (j *job) checkCuts(ctx context.Context, costs outlet.Costs, judge cuts, ser
 		}
 		return len(want), ends(inUpserts, lastRows(j.flat.Records(), c.region.Name))
 	}) && j.settleSecond(ctx, costs, ends)
-
-	flaws := judge.judge(j.sightings())
-	for _, r := range j.flat.Records() {
-		if r.Value == nil && !costs.Rewound && j.file.lasting && j.file.firstConsistent == 1 {
-			flaws.Add(verdict.Cuts, "the topic of "+j.name()+" deletes a row that has never gone", r.String())
-		}
-	}
-	return j.report(verdict.Cuts, flaws) && right
+	return j.report(verdict.Cuts, judge.judge(j.sightings())) && right
 }
 
 func (j *job) report(p verdict.Promise, flaws tables.Flaws) (right bool) {

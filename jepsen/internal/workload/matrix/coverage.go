@@ -13,7 +13,8 @@ import (
 )
 
 func newTable() *coverage.Table {
-	return &coverage.Table{Subjects: append(lists.Map(kinds, func(k kind) string { return k.subject }), lists.Strings(readers)...), Operations: operations}
+	subjects := slices.Compact(lists.Map(kinds, func(k kind) string { return k.subject }))
+	return &coverage.Table{Subjects: append(subjects, lists.Strings(readers)...), Operations: operations}
 }
 
 // cover adds the pairs of a job whose rows were all right.
@@ -36,15 +37,15 @@ func (w *workload) cover(ctx context.Context, table *coverage.Table, j *job) {
 		if c.err == nil {
 			c.err = w.checkEffect(j, shown, c)
 		}
-		if c.err == nil && !j.file.spans(seen, j.file.flat(), c) {
-			c.err = errors.New("its topic has no rows before or after it")
+		if c.err == nil {
+			c.err = j.file.checkSpan(seen, j.file.flat(), c)
 		}
 		if c.err != nil {
 			table.Miss(j.file.subject, c.operation, fmt.Sprintf("seed %d: %v", w.stage.Schedule.Seed, c.err))
 			continue
 		}
 		table.Cover(j.file.subject, c.operation)
-		for _, by := range lists.Filter(readers, func(by reader) bool { return j.file.spans(seen, by, c) }) {
+		for _, by := range lists.Filter(readers, func(by reader) bool { return j.file.checkSpan(seen, by, c) == nil }) {
 			table.Cover(string(by), c.operation)
 		}
 	}
@@ -73,17 +74,23 @@ func (w *workload) checkEffect(j *job, shown *watershedv1.Job, c command) error 
 	return nil
 }
 
-// spans reports whether a reader has got rows that were judged, both before an operation and after it. After a replacement, they must be
-// the new version's.
-func (f file) spans(seen []sighting, by reader, c command) bool {
+// checkSpan returns an error unless a reader has got rows that were judged, both before an operation and after it. After a replacement,
+// they must be the new version's.
+func (f file) checkSpan(seen []sighting, by reader, c command) error {
 	var before, after bool
 	for _, x := range seen {
-		if x.by != by {
+		if x.by != by || len(x.rows) == 0 {
 			continue
 		}
-		if r, err := f.parseRow(x.rows[0]); err == nil && (r.version >= f.firstConsistent || c.operation == replace) {
+		if r, err := f.parseRow(x.rows[0]); err == nil && !x.deletes && (r.version >= f.firstConsistent || c.operation == replace) {
 			before, after = before || x.at < c.begin, after || (x.at > c.end && r.version >= c.version)
 		}
 	}
-	return before && after
+	switch {
+	case !before:
+		return fmt.Errorf("%s have no row before %.1f s", by, c.begin.Seconds())
+	case !after:
+		return fmt.Errorf("%s have no new row after %.1f s", by, c.end.Seconds())
+	}
+	return nil
 }

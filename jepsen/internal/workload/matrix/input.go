@@ -24,6 +24,8 @@ const (
 	branches        = 3
 	// askedWithin bounds the time in which brokers and regions tell the ends of their logs. Wrong clocks may reorder what is sent meanwhile.
 	askedWithin = 400 * time.Millisecond
+	// past is how far back the events reach that are written at once. So final rows come from the start, and a new version has a past.
+	past = delay + 2*reach
 	// grain divides all event times, in ms, and no bound of a window. So no two events are exactly such a bound apart.
 	grain = 3
 )
@@ -89,36 +91,60 @@ func (t transfer) value() []byte {
 	return text
 }
 
-// run writes transfers until ctx ends. Many are written to two lanes at one time, and now and then a lane is quiet for seconds.
-func (in *input) run(ctx context.Context) {
+// pause returns the time until the next transfers.
+func (in *input) pause() time.Duration {
 	mean := time.Second / time.Duration(in.stage.Schedule.Size.Rate*len(in.stage.Cluster.LogRegions()))
-	quiet, until := 0, time.Time{}
-	for clock.Sleep(ctx, time.Duration(in.random.Int64N(int64(3*mean)))) {
-		now := time.Now()
-		if now.After(until.Add(5 * time.Second)) {
-			quiet, until = in.random.IntN(len(in.lanes)), now.Add(time.Duration(in.random.Int64N(int64(4*time.Second))))
-		}
-		for _, lane := range in.random.Perm(len(in.lanes))[:1+in.random.IntN(2)] {
-			if to := in.lanes[lane]; to.Partition < in.Partitions() && (lane != quiet || now.After(until)) {
-				told := now.Add(in.stage.Ahead(to.Region))
-				in.Produce(to.Region, to.Partition, in.next(lane, told).value(), told)
-			}
+	return time.Duration(in.random.Int64N(int64(3 * mean)))
+}
+
+// write writes a transfer that has happened some time ago to one lane, or to two at once. It leaves out the lane that is quiet, if any.
+func (in *input) write(ago time.Duration, quiet int) {
+	for _, lane := range in.random.Perm(len(in.lanes))[:1+in.random.IntN(2)] {
+		if to := in.lanes[lane]; to.Partition < in.Partitions() && lane != quiet {
+			told := time.Now().Add(in.stage.Ahead(to.Region))
+			in.Produce(to.Region, to.Partition, in.next(lane, told.Add(-ago)).value(), told)
 		}
 	}
 }
 
-// end returns all transfers. With closes, its last records make all rows final. It fails as stream.Topic.EndWith does.
+// run writes transfers until ctx ends. Now and then a lane is quiet for seconds.
+func (in *input) run(ctx context.Context) {
+	const noLane = -1
+	for ago := past; ago > 0; ago -= in.pause() {
+		in.write(ago, noLane)
+	}
+	quiet, until := noLane, time.Now().Add(-time.Duration(in.random.Int64N(int64(5*time.Second))))
+	for clock.Sleep(ctx, in.pause()) {
+		switch now := time.Now(); {
+		case now.After(until.Add(5 * time.Second)):
+			quiet, until = in.random.IntN(len(in.lanes)), now.Add(time.Duration(in.random.Int64N(int64(4*time.Second))))
+		case now.After(until):
+			quiet = noLane
+		}
+		in.write(0, quiet)
+	}
+}
+
+// end returns all transfers. With closes, its last records are from the future, and make all rows final. It fails as
+// stream.Topic.EndWith does.
 func (in *input) end(ctx context.Context, closes bool) (l logs, ok bool) {
+	at := time.Now()
 	if closes {
-		clock.Sleep(ctx, time.Until(time.UnixMilli(in.newest).Add(delay+2*span)))
+		clock.Sleep(ctx, askedWithin) // so that their timestamps can reorder nothing
+		for _, f := range in.stage.Journal.Faults() {
+			if f.Name == addPartition || f.Name == addRegion { // no watermark waits for a partition that is yet to be found
+				clock.Sleep(ctx, f.End+delay-in.stage.Journal.Now())
+			}
+		}
+		at = time.UnixMilli(in.newest).Add(delay + 2*span)
 	}
 	last := map[oracle.Source][]byte{}
 	for lane, source := range in.lanes {
-		last[source] = in.draw(lane, time.Now()).value()
+		last[source] = in.draw(lane, at).value()
 	}
 	if !in.EndWith(ctx, func(region string, partition int) []byte {
 		return last[oracle.Source{Region: region, Partition: partition}]
-	}, time.Time{}) {
+	}, at) {
 		return nil, false
 	}
 	_ = in.stage.Keep(topic+".txt", []byte(strings.Join(lists.Map(in.Records(), stream.Record.String), "\n")+"\n")) // a verdict stands without it

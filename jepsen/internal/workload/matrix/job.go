@@ -29,12 +29,13 @@ const (
 
 // job is one view, with its sinks and its readers.
 type job struct {
-	stage   *stage.Stage
-	file    file
-	callers []caller
-	flat    *stream.Topic
-	second  outlet.Outlet // if the file has one
-	taken   int           // versions of the second sink that are among seen
+	stage    *stage.Stage
+	file     file
+	callers  []caller
+	flat     *stream.Topic
+	rejected *stream.Topic // the dead letters of all jobs
+	second   outlet.Outlet // if the file has one
+	taken    int           // versions of the second sink that are among seen
 
 	mu       sync.Mutex
 	versions timeline
@@ -70,7 +71,16 @@ func (j *job) setUp(ctx context.Context) (err error) {
 		return c.ApplyJob(ctx, j.name()+".sql", file)
 	}
 	_, err = j.save(1)
-	return errors.Join(err, stage.Apply(ctx, j.stage, j.name(), string(j.file.text(1)), apply, (*client.Client).ShowJobBriefly))
+	err = errors.Join(err, stage.Apply(ctx, j.stage, j.name(), string(j.file.text(1)), apply, (*client.Client).ShowJobBriefly))
+	if err == nil && j.file.family == captured { // its first cut takes longer than the time before the first step
+		j.stage.Eventually(ctx, verdict.Drain, "the first rows of "+j.name(), func(context.Context) error {
+			if len(j.flat.Records()) == 0 {
+				return errors.New("its topic is empty")
+			}
+			return nil
+		})
+	}
+	return err
 }
 
 func (j *job) save(version int64) (path string, _ error) {

@@ -37,32 +37,71 @@ func TestEachKindOfWrongUpdateIsFound(t *testing.T) {
 	}
 	sink := func(row string) sighting { return sighting{by: inUpserts, rows: []string{row}} }
 	query := func(rows ...string) sighting { return sighting{by: inQuery, rows: rows} }
+	deletion := func(k int) sighting {
+		return sighting{by: inUpserts, rows: []string{fmt.Sprintf(`{"k":%d}`, k)}, deletes: true}
+	}
 	restored := func(x sighting) sighting { x.at = time.Minute; return x }
 	for name, c := range map[string]struct {
 		kind string
 		seen []sighting
 		flaw string
 	}{
-		"right":                     {"balances", []sighting{sink(row(1, -5, 1, 0)), sink(row(1, 2, 1, 1)), query(row(1, -5, 1, 0), row(2, 5, 1, 0))}, ""},
-		"a record is on its way":    {"balances", []sighting{sink(row(1, 5, 2, 1))}, ""},
-		"half of a transfer":        {"balances", []sighting{sink(row(1, -5, 1, 1))}, "never true"},
-		"beyond the logs":           {"balances", []sighting{sink(row(1, 6, 4, 2))}, "never true"},
-		"a lane is behind":          {"balances", []sighting{sink(row(1, -2, 2, 0))}, "acknowledged earlier"},
-		"that record has arrived":   {"balances", []sighting{sink(row(1, 3, 3, 1))}, "acknowledged earlier"},
-		"backwards":                 {"balances", []sighting{sink(row(1, 2, 1, 1)), sink(row(1, -5, 1, 0))}, "go back"},
-		"a topic after old disks":   {"balances", []sighting{sink(row(1, 2, 1, 1)), restored(sink(row(1, -5, 1, 0)))}, "go back"},
-		"a query after old disks":   {"totals", []sighting{query(row(0, 0, 1, 1), row(1, 14, 1, 1)), restored(query(row(0, 0, 1, 0), row(1, 10, 1, 0)))}, ""},
-		"a query of two cuts":       {"balances", []sighting{query(row(1, -5, 1, 0), row(2, 5, 1, 1))}, "one cut"},
-		"a query lacks a row":       {"balances", []sighting{query(row(1, -5, 1, 0))}, "one cut"},
-		"sums of prefixes":          {"sums", []sighting{query(row(1, 7, 2, 0), row(3, 7, 1, 0))}, ""},
-		"a sum skips a record":      {"sums", []sighting{query(row(1, 7, 2, 0), row(3, 1, 1, 0))}, "never true"},
-		"whole transactions":        {"captured", []sighting{sink(row(0, 5, 0, 0)), query(row(0, 3, 1, 0), row(1, 7, 1, 0))}, ""},
-		"half of a transaction":     {"captured", []sighting{sink(row(0, 3, 0, 0))}, "never true"},
-		"beyond the database's log": {"captured", []sighting{sink(row(0, 3, 2, 0))}, "never true"},
+		"right":                       {"balances", []sighting{sink(row(1, -5, 1, 0)), sink(row(1, 2, 1, 1)), query(row(1, -5, 1, 0), row(2, 5, 1, 0))}, ""},
+		"a record is on its way":      {"balances", []sighting{sink(row(1, 5, 2, 1))}, ""},
+		"half of a transfer":          {"balances", []sighting{sink(row(1, -5, 1, 1))}, "never true"},
+		"beyond the logs":             {"balances", []sighting{sink(row(1, 6, 4, 2))}, "never true"},
+		"a lane is behind":            {"balances", []sighting{sink(row(1, -2, 2, 0))}, "acknowledged earlier"},
+		"that record has arrived":     {"balances", []sighting{sink(row(1, 3, 3, 1))}, "acknowledged earlier"},
+		"backwards":                   {"balances", []sighting{sink(row(1, 2, 1, 1)), sink(row(1, -5, 1, 0))}, "go back"},
+		"a topic after old disks":     {"balances", []sighting{sink(row(1, 2, 1, 1)), restored(sink(row(1, -5, 1, 0)))}, "go back"},
+		"a query after old disks":     {"totals", []sighting{query(row(0, 0, 1, 1), row(1, 14, 1, 1)), restored(query(row(0, 0, 1, 0), row(1, 10, 1, 0)))}, ""},
+		"a query of two cuts":         {"balances", []sighting{query(row(1, -5, 1, 0), row(2, 5, 1, 1))}, "one cut"},
+		"a query lacks a row":         {"balances", []sighting{query(row(1, -5, 1, 0))}, "one cut"},
+		"an empty answer at first":    {"balances", []sighting{query(), query(row(1, -5, 1, 0), row(2, 5, 1, 0))}, ""},
+		"an empty answer later":       {"balances", []sighting{query(row(1, -5, 1, 0), row(2, 5, 1, 0)), query()}, "never gone"},
+		"a query of two versions":     {"sums", []sighting{query(row(1, 7, 2, 0), strings.Replace(row(3, 7, 1, 0), `"version":1`, `"version":2`, 1))}, "two versions"},
+		"a row goes":                  {"payers", []sighting{sink(row(2, -5, 1, 0)), deletion(2)}, ""},
+		"a row is deleted too soon":   {"payers", []sighting{sink(row(2, -5, 1, 0)), deletion(2), sink(row(2, 2, 1, 1))}, "never gone"},
+		"a row that stays is deleted": {"balances", []sighting{sink(row(1, -5, 1, 0)), restored(deletion(1))}, "never gone"},
+		"a query loses a sum":         {"sums", []sighting{query(row(1, 7, 2, 0), row(3, 7, 1, 0)), query(row(1, 7, 2, 0))}, "never gone"},
+		"sums of prefixes":            {"sums", []sighting{query(row(1, 7, 2, 0), row(3, 7, 1, 0))}, ""},
+		"a sum skips a record":        {"sums", []sighting{query(row(1, 7, 2, 0), row(3, 1, 1, 0))}, "never true"},
+		"whole transactions":          {"captured", []sighting{sink(row(0, 5, 0, 0)), query(row(0, 3, 1, 0), row(1, 7, 1, 0))}, ""},
+		"half of a transaction":       {"captured", []sighting{sink(row(0, 3, 0, 0))}, "never true"},
+		"beyond the database's log":   {"captured", []sighting{sink(row(0, 3, 2, 0))}, "never true"},
 	} {
 		judge := cuts{file: file{kind: kindNamed(c.kind), lanes: len(h.logs), firstConsistent: 1}, history: h, regions: 1,
 			forgot: []journal.Amnesia{{To: time.Second}}}
 		wantFlaw(t, name, judge.judge(c.seen), c.flaw)
+	}
+}
+
+func TestPartialLeavesARegionOutOnlyAroundAnOutage(t *testing.T) {
+	h := history{logs: logs{{{Sent: 30 * time.Second}}, {{Sent: 20 * time.Second, known: 21 * time.Second}}}}
+	for _, c := range []struct {
+		begin, end time.Duration
+		excused    bool
+	}{{15, 25, true}, {32, 33, true}, {5, 15, false}, {40, 45, false}} {
+		judge := cuts{file: file{kind: kindNamed("balances"), lanes: 2, partial: true}, history: h, regions: 2,
+			faults: []journal.Fault{{Begin: c.begin * time.Second, End: c.end * time.Second}}}
+		if err := judge.checkCut(cut{1, 0}, 35*time.Second); (err == nil) != c.excused {
+			t.Errorf("with an outage from %d s to %d s: %v", c.begin, c.end, err)
+		}
+	}
+}
+
+func TestAFastClockReordersRecordsOnlyBesideChangesAndByItsLead(t *testing.T) {
+	h := history{logs: logs{{{Sent: 23 * time.Second}}, {{Sent: 20 * time.Second, known: 21 * time.Second}}}}
+	for _, c := range []struct {
+		kind      string
+		lead, end time.Duration
+		excused   bool
+	}{{"payers", 3, 21, true}, {"balances", 3, 21, false}, {"payers", 1, 25, false}, {"payers", 3, 15, false}} {
+		judge := cuts{file: file{kind: kindNamed(c.kind), lanes: 2}, history: h, regions: 1, lead: c.lead * time.Second,
+			faults: []journal.Fault{{Name: fastProducers, End: c.end * time.Second}}}
+		if err := judge.checkCut(cut{1, 0}, time.Minute); (err == nil) != c.excused {
+			t.Errorf("%s, with a lead of %d s until %d s: %v", c.kind, c.lead, c.end, err)
+		}
 	}
 }
 
@@ -84,6 +123,7 @@ func TestEachKindOfWrongAppendIsFound(t *testing.T) {
 		"an earlier boundary":  {with(by(2, all[2])), ""},
 		"another value":        {with(by(2, row{k: 3, t: 25_000, v: 201})), "false"},
 		"below the threshold":  {with(by(1, all[2])), "false"},
+		"a tombstone":          {with(sighting{by: inAppends, rows: []string{""}, deletes: true}), "can't be read"},
 		"by both versions":     {with(by(2, all[3])), "twice"},
 		"an alert of the past": {with(by(2, all[1])), "past"},
 		"by the old job":       {[]sighting{right[0], right[1], by(1, all[4]), right[3]}, "outdated"},
@@ -102,17 +142,17 @@ func TestEachKindOfWrongAppendIsFound(t *testing.T) {
 }
 
 func TestARoundSetsEachKindOfJobAgainstEachOperation(t *testing.T) {
-	for round := range uint64(20) {
+	for n := range uint64(20) {
 		pairs := map[[2]string]bool{}
-		for seed := round * Round; seed < (round+1)*Round; seed++ {
-			for _, k := range part(kinds, seed, seed, Jobs) {
+		for seed := n * round; seed < (n+1)*round; seed++ {
+			for _, k := range kindsOf(seed, Jobs) {
 				for _, operation := range Operations(seed) {
 					pairs[[2]string{k.name, operation}] = true
 				}
 			}
 		}
 		if len(pairs) != len(kinds)*len(operations) {
-			t.Errorf("round %d has %d pairs", round, len(pairs))
+			t.Errorf("round %d has %d pairs", n, len(pairs))
 		}
 	}
 }
@@ -123,11 +163,11 @@ func TestAPairCountsOnlyWithRowsOnBothSidesOfItsOperation(t *testing.T) {
 		return sighting{by: inUpserts, at: at, rows: []string{fmt.Sprintf(`{"k":1,"v":1,"n0":1,"version":%d}`, version)}}
 	}
 	replaced := command{operation: replace, begin: 10, end: 20, version: 2}
-	if !f.spans([]sighting{at(5, 1), at(25, 2)}, inUpserts, replaced) {
+	if f.checkSpan([]sighting{at(5, 1), at(25, 2)}, inUpserts, replaced) != nil {
 		t.Error("rows of both versions don't count")
 	}
 	for _, seen := range [][]sighting{{at(5, 1), at(25, 1)}, {at(15, 1), at(25, 2)}, {at(5, 1), at(15, 2)}} {
-		if f.spans(seen, inUpserts, replaced) {
+		if f.checkSpan(seen, inUpserts, replaced) == nil {
 			t.Errorf("%v counts", seen)
 		}
 	}

@@ -23,6 +23,7 @@ type kind struct {
 	query   string
 	option  string // of the view, for half of the seeds
 	plain   bool   // it has no stages
+	hooked  bool   // it has stages, and always a webhook
 
 	// These describe final rows. compute returns them all, whatever the threshold.
 	compute  func(events []transfer) []row
@@ -31,7 +32,6 @@ type kind struct {
 
 	// These describe a consistent view.
 	then     string // joins that follow the one with the counts
-	lasting  bool   // no row ever goes
 	evaluate func(books) map[int64]int64
 }
 

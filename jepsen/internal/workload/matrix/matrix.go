@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/internal/cluster"
@@ -24,6 +25,9 @@ var Kind = stage.Kind{Name: "matrix", About: "each kind of job and sink over tra
 
 // leastFormat is the shard format that brings patterns and captures.
 const leastFormat = 20
+
+// afterwards leaves every reader the time to get rows after the last operation.
+const afterwards = 2 * time.Second
 
 type workload struct {
 	stage   *stage.Stage
@@ -81,7 +85,8 @@ func (w *workload) prepare(j *job) (err error) {
 // Setup implements stage.Workload.
 func (w *workload) Setup(ctx context.Context) (err error) {
 	s := w.stage
-	if _, err := stream.NewTopic(ctx, s, "watershed-rejected", 1); err != nil {
+	rejected, err := stream.NewTopic(ctx, s, "watershed-rejected", 1)
+	if err != nil {
 		return err
 	}
 	var callers []caller
@@ -98,7 +103,7 @@ func (w *workload) Setup(ctx context.Context) (err error) {
 	}
 	s.AddInput(topic, topics{w.input.Topic, w.capture})
 	for _, j := range w.jobs {
-		j.callers, j.file.lanes = callers, len(w.input.lanes)
+		j.callers, j.rejected, j.file.lanes = callers, rejected, len(w.input.lanes)
 		if err := j.setUp(ctx); err != nil {
 			return fmt.Errorf("%s: %w", j.name(), err)
 		}
@@ -107,8 +112,11 @@ func (w *workload) Setup(ctx context.Context) (err error) {
 	return nil
 }
 
-// Load implements stage.Workload.
-func (w *workload) Load(ctx context.Context) {
+// Load implements stage.Workload. It goes on after the deployment has recovered, however long that has taken.
+func (w *workload) Load(played context.Context) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(played))
+	defer cancel()
+	defer context.AfterFunc(played, func() { time.AfterFunc(afterwards, cancel) })()
 	var all sync.WaitGroup
 	all.Go(func() { w.input.run(ctx) })
 	if w.capture != nil {

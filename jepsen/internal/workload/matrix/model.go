@@ -50,16 +50,25 @@ func (r row) String() string {
 	return fmt.Sprintf("k=%d v=%d at %v", r.k, r.v, r.cut)
 }
 
-// parseRow reads a record of a sink, or a row of a query.
-func (f file) parseRow(text string) (r row, _ error) {
+// parseColumns reads some columns of a record of a sink, or of a row of a query.
+func parseColumns(text string, columns map[string]*int64) error {
 	var members, key map[string]json.RawMessage
 	if err := json.Unmarshal([]byte(text), &members); err != nil {
-		return r, fmt.Errorf("row %s: %w", text, err)
+		return fmt.Errorf("row %s: %w", text, err)
 	}
 	if json.Unmarshal(members["key"], &key) == nil {
 		maps.Copy(members, key)
 	}
-	r.cut = make(cut, f.counts())
+	for name, to := range columns {
+		if err := json.Unmarshal(members[name], to); err != nil { // a sum of nothing is null, and stays 0
+			return fmt.Errorf("column %s of row %s: %w", name, text, err)
+		}
+	}
+	return nil
+}
+
+func (f file) parseRow(text string) (row, error) {
+	r := row{cut: make(cut, f.counts())}
 	columns := map[string]*int64{"k": &r.k, "v": &r.v, "version": &r.version}
 	if f.family == final {
 		columns["t"] = &r.t
@@ -67,12 +76,8 @@ func (f file) parseRow(text string) (r row, _ error) {
 	for i := range r.cut {
 		columns[fmt.Sprint("n", i)] = &r.cut[i]
 	}
-	for name, to := range columns {
-		if err := json.Unmarshal(members[name], to); err != nil { // a sum of nothing is null, and stays 0
-			return r, fmt.Errorf("column %s of row %s: %w", name, text, err)
-		}
-	}
-	return r, nil
+	err := parseColumns(text, columns)
+	return r, err
 }
 
 func (f file) parse(texts []string) (rows []row, _ error) {
@@ -104,19 +109,34 @@ func (l logs) whole() (c cut) {
 	return c
 }
 
+// newest returns when the last record of a cut was sent.
+func (l logs) newest(c cut) (sent time.Duration) {
+	for lane, n := range c {
+		if n > 0 {
+			sent = max(sent, l[lane][n-1].Sent)
+		}
+	}
+	return sent
+}
+
+// end returns the last cut of a consistent view, or of one of captured tables.
+func (h history) end(of kind) cut {
+	if of.family == captured {
+		return cut{int64(len(h.states) - 1)}
+	}
+	return h.whole()
+}
+
 // last returns the rows that an updating job ends with.
 func (h history) last(of kind) []row {
-	switch of.family {
-	case byPayer:
-		newest := map[int64]row{}
-		for _, r := range h.sums() {
-			newest[r.k] = r
-		}
-		return slices.Collect(maps.Values(newest))
-	case captured:
-		return h.rowsAt(of, cut{int64(len(h.states) - 1)})
+	if of.family != byPayer {
+		return h.rowsAt(of, h.end(of))
 	}
-	return h.rowsAt(of, h.whole())
+	newest := map[int64]row{}
+	for _, r := range h.sums() {
+		newest[r.k] = r
+	}
+	return slices.Collect(maps.Values(newest))
 }
 
 // sums returns each payer's sum after each of its transfers, which are all in one lane.
@@ -169,9 +189,9 @@ func (h history) checkRow(of kind, r row) error {
 	return nil
 }
 
-// checkOrder returns an error if a cut has a record, but lacks one that was known when that was sent.
+// checkOrder returns an error if a cut has a record, but lacks one that was known over some slack before that was sent.
 // It compares each lane with those of its group.
-func (l logs) checkOrder(c cut, groupSize int) error {
+func (l logs) checkOrder(c cut, groupSize int, slack time.Duration) error {
 	for lane, n := range c {
 		if n == 0 {
 			continue
@@ -181,7 +201,7 @@ func (l logs) checkOrder(c cut, groupSize int) error {
 			if other == lane || c[other] == int64(len(l[other])) {
 				continue
 			}
-			if has, lacks := l[lane][n-1], l[other][c[other]]; lacks.known < has.Sent {
+			if has, lacks := l[lane][n-1], l[other][c[other]]; lacks.known+slack < has.Sent {
 				return fmt.Errorf("the cut %v has a record of lane %d that was sent at %.3f s, but lacks one of lane %d that was sent at %.3f s",
 					c, lane, has.Sent.Seconds(), other, lacks.Sent.Seconds())
 			}

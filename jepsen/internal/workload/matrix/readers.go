@@ -1,6 +1,7 @@
 package matrix
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -17,7 +18,7 @@ import (
 const (
 	queryEvery  = 400 * time.Millisecond
 	queryWithin = 3 * time.Second
-	peekEvery   = 2 * time.Second
+	peekEvery   = time.Second
 )
 
 // reader is a kind of sink, or another way to get rows. Its text is its subject in the report.
@@ -37,22 +38,28 @@ const (
 
 var readers = []reader{inAppends, inUpserts, inVersions, inFiles, inWebhook, inStagedWebhook, inQuery, inWatch}
 
+// isOrdered reports whether a reader gets the rows of a key in the order in which one region has computed them.
+func (by reader) isOrdered() bool { return by != inFiles && by != inWebhook && by != inStagedWebhook }
+
 // sighting is all rows of a query, or one of a watch or a sink.
 type sighting struct {
-	by     reader
-	region string        // "" if a sink does not tell
-	at     time.Duration // on the journal's clock
-	rows   []string      // as JSON
+	by      reader
+	region  string        // "" if a sink does not tell
+	at      time.Duration // on the journal's clock
+	rows    []string      // as JSON
+	deletes bool          // its row, of which only the key counts
 }
 
 func (x sighting) String() string {
-	return fmt.Sprintf("%.3f s, %s in %s: %s", x.at.Seconds(), x.by, x.region, strings.Join(x.rows, " "))
+	return fmt.Sprintf("%.3f s, %s in %s%s: %s", x.at.Seconds(), x.by, x.region, map[bool]string{true: " delete"}[x.deletes], strings.Join(x.rows, " "))
 }
 
-func (j *job) saw(by reader, region string, rows ...string) {
+// saw notes a sighting. One without a time is from now.
+func (j *job) saw(x sighting) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.seen = append(j.seen, sighting{by, region, j.stage.Journal.Now(), rows})
+	x.at = cmp.Or(x.at, j.stage.Journal.Now())
+	j.seen = append(j.seen, x)
 }
 
 // read starts the readers, which run until ctx ends. Queries and watches also show the rows that are not final yet, so they follow only
@@ -83,8 +90,8 @@ func (j *job) query(ctx context.Context, c caller) {
 		if !c.isPresent() {
 			continue
 		}
-		if rows, err := j.scan(ctx, c); err == nil && len(rows) > 0 {
-			j.saw(inQuery, c.region.Name, rows...)
+		if rows, err := j.scan(ctx, c); err == nil {
+			j.saw(sighting{by: inQuery, region: c.region.Name, rows: rows})
 		}
 	}
 }
@@ -100,9 +107,7 @@ func (j *job) watch(ctx context.Context, c caller) {
 			continue
 		}
 		for w.Next() {
-			if r := w.Row(); !r.GetRetracted() {
-				j.saw(inWatch, c.region.Name, stream.Render(w.Columns(), r).Line)
-			}
+			j.saw(sighting{by: inWatch, region: c.region.Name, rows: []string{stream.Render(w.Columns(), w.Row()).Line}, deletes: w.Row().GetRetracted()})
 		}
 		w.Close()
 	}
@@ -117,11 +122,11 @@ func (j *job) peek(ctx context.Context) {
 	}
 }
 
-// take notes the new rows of the second sink.
+// take notes the new rows of the second sink. A switch may retract final rows there, so those retractions are judged by their outcome.
 func (j *job) take(contents outlet.Contents) {
 	for _, v := range contents.Versions[j.taken:] {
-		if !v.Retracted {
-			j.saw(j.file.second, v.Region, v.Text)
+		if !v.Retracted || (j.file.family != final && !v.Sweep) {
+			j.saw(sighting{by: j.file.second, region: v.Region, at: v.Arrived, rows: []string{v.Text}, deletes: v.Retracted})
 		}
 	}
 	j.taken = len(contents.Versions)
@@ -131,9 +136,11 @@ func (j *job) take(contents outlet.Contents) {
 func (j *job) sightings() []sighting {
 	seen := append([]sighting{}, j.seen...)
 	for _, r := range j.flat.Records() {
-		if r.Value != nil {
-			seen = append(seen, sighting{j.file.flat(), r.Region, r.Arrived, []string{string(r.Value)}})
+		x := sighting{by: j.file.flat(), region: r.Region, at: r.Arrived, rows: []string{string(r.Value)}}
+		if r.Value == nil {
+			x.rows, x.deletes = []string{string(r.Key)}, true
 		}
+		seen = append(seen, x)
 	}
 	return seen
 }

@@ -31,9 +31,18 @@ var updatingKinds = []kind{
 
 	{name: "captured", subject: "captured tables", family: captured, query: capturedSums},
 
-	{name: "balances", subject: "consistent sums of a union", family: consistent, lasting: true,
+	{name: "balances", subject: "consistent sums of a union", family: consistent,
 		query:    "SELECT account AS k, balance AS v FROM " + balances + " AS b",
 		evaluate: func(b books) map[int64]int64 { return b.balances }},
+
+	// Only this one has a webhook when it is to be rescaled, which it must refuse.
+	{name: "notified", subject: "consistent sums of a union", family: consistent, hooked: true,
+		query: "SELECT account AS k, balance AS v FROM " + balances + " AS b WHERE balance < 0",
+		evaluate: func(b books) map[int64]int64 {
+			rows := maps.Clone(b.balances)
+			maps.DeleteFunc(rows, func(_, balance int64) bool { return balance >= 0 })
+			return rows
+		}},
 
 	// Row 0 is the bank's total, which is always 0.
 	{name: "totals", subject: "consistent totals", family: consistent,
@@ -79,7 +88,7 @@ var updatingKinds = []kind{
 		}},
 
 	// Its rows move between the shards of the last join, so the last stage gets their two halves at different moments.
-	{name: "payees", subject: "lookups with moving keys", family: consistent, lasting: true,
+	{name: "payees", subject: "lookups with moving keys", family: consistent,
 		query: "SELECT payer AS k, payee FROM latest",
 		then:  " JOIN (SELECT account, balance AS v FROM " + balances + " AS b) AS theirs ON theirs.account = results.payee",
 		evaluate: func(b books) map[int64]int64 {
@@ -100,6 +109,9 @@ var updatingKinds = []kind{
 			return rows
 		}},
 }
+
+// readsChanges reports whether a kind reads the table of Debezium's changes.
+func (k kind) readsChanges() bool { return strings.Contains(k.query, " latest") }
 
 // withCounts returns the query of a consistent view, with a column that counts the records of each lane.
 func (f file) withCounts() string {
