@@ -14,7 +14,7 @@ import (
 func TestSeedsGivePlayableSchedulesThatCoverEverything(t *testing.T) {
 	c := Choices{Topologies: schedule.Topologies, Faults: nemesis.Kinds, Length: 20 * time.Second, Rate: 40}
 	drawn := map[string]bool{}
-	for seed := range uint64(1000) {
+	for seed := range uint64(1056) {
 		c.Upgrade, c.AllServers, c.Servers = seed%10 == 0, seed%10 == 1, []string{schedule.Kafka, schedule.Postgres, schedule.S3, schedule.Valkey,
 			schedule.Mirror, schedule.Archive}
 		if c.AllServers {
@@ -22,7 +22,7 @@ func TestSeedsGivePlayableSchedulesThatCoverEverything(t *testing.T) {
 		}
 		c.Small = seed%10 == 2 || seed%100 == 9
 		c.Rescale = seed%50 == 3
-		c.Matrix = seed%50 == 6
+		c.Matrix = seed >= 1000 && !c.AllServers // enough for each of its operations
 		c.Recordings = nil
 		if seed%50 == 4 {
 			recorded := schedule.Schedule{Topology: "2x3w", Workloads: []string{workload.Random}, Size: schedule.Usual}
