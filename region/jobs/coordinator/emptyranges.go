@@ -108,12 +108,15 @@ func (c *Coordinator) storeEmptyRanges(ctx context.Context, reg *catalog.Catalog
 type Reach struct {
 	End   int64      // everything below it is committed
 	empty emptyRange // known offsets without records
+	tail  emptyRange // the same, as the log itself tells; only a leaving region asks
 }
 
 // Read returns how far a reader at offset has come, past offsets that hold no record.
 func (r Reach) Read(offset int64) int64 {
-	if r.empty.from <= offset { // a zero range changes nothing
-		return max(offset, r.empty.to)
+	for _, empty := range [...]emptyRange{r.empty, r.tail} {
+		if empty.from <= offset { // a zero range changes nothing
+			offset = max(offset, empty.to)
+		}
 	}
 	return offset
 }
@@ -154,6 +157,9 @@ func (c *Coordinator) Reaches(ctx context.Context) map[crdt.Source]Reach {
 		})
 	}
 	_ = asking.Wait() // the goroutines return nil
+	if stage, _ := c.catalog().Region(c.o.Region); stage > catalog.Member {
+		c.addTails(ctx, out)
+	}
 	return out
 }
 

@@ -63,6 +63,21 @@ func (c *Coordinator) beforeMarkers(ctx context.Context, written map[log.Partiti
 	return ends
 }
 
+// addTails finds the markers at the ends of logs that stand still. The workers of a leaving region have stopped, so EmptyRangesNote
+// never gets the last ones, and they would count as unread records.
+func (c *Coordinator) addTails(ctx context.Context, reaches map[crdt.Source]Reach) {
+	ends := map[log.Partition]int64{}
+	for own, r := range reaches {
+		ends[partitionOf(own)] = r.End
+	}
+	last := c.beforeMarkers(ctx, ends)
+	for own, r := range reaches {
+		p := partitionOf(own)
+		r.tail = emptyRange{own, last[p], ends[p]}
+		reaches[own] = r
+	}
+}
+
 // note takes the end of a log, and reports whether it had the same one before.
 func (t *tails) note(log crdt.Source, end int64) (_ tail, stands bool) {
 	t.mu.Lock()

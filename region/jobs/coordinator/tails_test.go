@@ -30,3 +30,12 @@ func TestTheLastRecordIsFoundBeforeTheMarkers(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheMarkersAtTheEndCountAsRead(t *testing.T) {
+	r := Reach{End: 6, empty: emptyRange{from: 1, to: 2}, tail: emptyRange{from: 5, to: 6}}
+	for offset, want := range map[int64]int64{0: 0, 1: 2, 4: 4, 5: 6, 6: 6} {
+		if got := r.Read(offset); got != want {
+			t.Errorf("a reader at %d has come to %d, want %d", offset, got, want)
+		}
+	}
+}
