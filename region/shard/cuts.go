@@ -128,15 +128,15 @@ func (s *State) Standing(c *Config, g *Generation) *cut.Standing {
 		Serves: s.Serves(g), Follows: g.steps.follows}
 	members := g.Among(s.Members(c))
 	x.Offers = g.offers()
-	if s.Format >= format.Newest && g.Plan.CommitTopics() != nil {
-		x.Commits = g.commits(members)
-	}
 	for _, region := range members {
 		origin := g.reachedBy(region)
 		// Another region takes a lost one's capture over, and the tally tells which cuts are whole.
 		origin.Excused = origin.Excused || (slices.Contains(s.Unreachable, region) && g.Plan.OnlyCaptures())
 		origin.Excused = origin.Excused && len(members) > 1 // nothing would go on without it, and times would take the place of its ends
 		x.Origins = append(x.Origins, origin)
+	}
+	if s.Format >= format.Newest && g.Plan.CommitTopics() != nil {
+		x.Commits = g.commits(x.Origins)
 	}
 	for _, region := range g.Origins() {
 		if !slices.Contains(members, region) { // it was removed
@@ -190,10 +190,10 @@ func (g *Generation) eventTime() (watermark, partial int64) {
 }
 
 // commits returns cut.Standing.Commits.
-func (g *Generation) commits(members []crdt.RegionID) *cut.Commits {
+func (g *Generation) commits(origins []cut.Origin) *cut.Commits {
 	c := &cut.Commits{Reached: crdt.MaxTime, Newest: crdt.MinTime}
-	for _, region := range slices.DeleteFunc(slices.Clone(members), g.Excuses) {
-		for st := range g.Sources(region) {
+	for _, o := range slices.DeleteFunc(slices.Clone(origins), func(o cut.Origin) bool { return o.Excused }) {
+		for st := range g.Sources(o.Holder.Region) {
 			if in := &g.Plan.Sources()[st.Source.Input]; in.ByCommit && !st.Timeless() {
 				c.Reached, c.Newest = min(c.Reached, in.Reached(st.Point.Watermark, st.Through)), max(c.Newest, g.newestAt(st.Source, st.Point))
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/migrate/migratetest"
 	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/processor/rows"
@@ -305,5 +306,34 @@ func TestRecordsAreInTheCutOnceTheyAreMergedAlsoBesideLaterOnesOfTheirTime(t *te
 		if g := x.generation(); g.CutHas(at) != (offset == 2) || !g.HasRows() {
 			t.Errorf("at offset %d: %t, %t", offset, g.CutHas(at), g.HasRows())
 		}
+	}
+}
+
+func TestNoCutOfCapturedTablesWaitsForTheCommitsOfALostRegion(t *testing.T) {
+	const file = `{name: j, window: {global: true}, select: {n: n}, sources: [{key: [id],
+  postgres: {target: db, table: t, primary_key: [id], columns: {id: int, n: int}}}]}`
+	j, err := job.Begin("j.yaml", []byte(file), plan.Stored{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &oneJob{openMachine(t, twoRegions(), vfs.NewMem()), t, crdt.GenerationID{1}}
+	defer closeMachine(t, s.Machine)
+	s.must(&AddGeneration{ID: s.id, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.PinsOf(j)})
+	source := crdt.Source{Region: "b", Topic: j.Sources()[0].Topic}
+	first := crdt.FirstPoint(source, 0)
+	s.must(&AddSources{Generation: s.id, Origin: "b", Sources: []crdt.SourcePoint{{Source: source, Point: first}}})
+	s.must(&Advance{crdt.Advance{Generation: s.id, Origin: "b",
+		Ranges: []crdt.Range{{Source: source, From: first.Mark(), To: first.After(0, crdt.Hash{1}, 5000, crdt.Counted)}}}})
+
+	waits := func() bool {
+		config := twoRegions()
+		return s.State().Standing(&config, s.State().Generation(s.id)).Commits.Reached != crdt.MaxTime
+	}
+	if !waits() {
+		t.Error("the commits of a region that can be reached hold nothing back")
+	}
+	s.must(&Reach{Unreachable: []crdt.RegionID{"b"}})
+	if waits() {
+		t.Error("the commits of a lost region hold the next cut back")
 	}
 }
