@@ -106,6 +106,7 @@ type Coordinator struct {
 		away     []crdt.RegionID  // the unreachable regions that it is based on
 		current  time.Time        // until when the assignment needs no look, unless one of those changes; zero once workers have changed
 		reported map[Task]SourceStatus
+		past     pastRanges
 		upstream map[Task][]upstream // as the assignment tells it
 		takeover *takeover
 		shares   map[Task]float64 // of the rates of limited generations
@@ -159,7 +160,7 @@ var notLeading = func() context.Context {
 
 func (c *Coordinator) forgetLocked() {
 	c.mu.settled, c.mu.members, c.mu.assigned = false, map[string]*worker{}, map[Task]string{}
-	c.mu.catalog, c.mu.reported = nil, map[Task]SourceStatus{}
+	c.mu.catalog, c.mu.reported, c.mu.past = nil, map[Task]SourceStatus{}, pastRanges{}
 	c.mu.takeover = newTakeover(c.o.Region, c.o.TakeoverAfter)
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -96,6 +97,7 @@ func (c *Coordinator) storeEmptyRanges(ctx context.Context, reg *catalog.Catalog
 	known := emptyRanges(state)
 	c.mu.Lock()
 	next := mergeEmptyRanges(known, c.mu.reported, read)
+	maps.DeleteFunc(c.mu.past, func(log crdt.Source, _ []offsetRange) bool { return !read[log] })
 	c.mu.Unlock()
 	if slices.Equal(next, known) {
 		return

@@ -267,6 +267,7 @@ func (c *Coordinator) take(t Task, s SourceStatus) bool {
 	}
 	if c.mu.assigned[t] == s.Worker {
 		c.mu.reported[t] = s
+		c.mu.past.add(t.Source, s)
 	}
 	return true
 }
@@ -433,6 +434,9 @@ func (c *Coordinator) assignment(name string, s *session) (*regionv1.Assignment,
 				}
 				if i, ok := slices.BinarySearchFunc(read, catalog.LogOf(sp.Source), compareEmptyRange); ok {
 					s.ReadFrom, s.ReadTo = read[i].from, read[i].to
+				}
+				if r, ok := c.mu.past.forStopped(sp.Source, c.mu.reported[Task{e.Generation, sp.Source}]); ok {
+					s.ReadFrom, s.ReadTo = r.from, r.to
 				}
 				s.Upstream = lists.Map(c.mu.upstream[Task{e.Generation, sp.Source}], upstream.proto)
 				part.Sources = append(part.Sources, s)
