@@ -101,7 +101,8 @@ func parseSustainFlags(args []string) (*sustainRun, error) {
 		return nil, errors.New("--overload and --profiles need a sustained rate: leave out --fill")
 	}
 	var err error
-	if r.consistent, err = chosen([]string{"default", "true", "false"}, *consistent, func(value string) string { return value }); err != nil {
+	r.consistent, err = chosen([]string{"default", "true", "false"}, *consistent, func(value string) string { return value })
+	if err != nil {
 		return nil, fmt.Errorf("--consistent: %w", err)
 	}
 	err = r.chooseJobs(*names)

@@ -403,7 +403,7 @@ var may = map[string][]string{
 	"examples/processors": {"processor/sdk/go"},
 	"jepsen/nexmark":      {},
 	"bench/peers":         {"jepsen/nexmark", "jepsen/child", "jepsen/flink"},
-	"bench":               {"jepsen/nexmark", "bench/peers", "internal/sinks", "failover/drill", "failover/workload", "crdt", "keyspace", "keyspace/table", "log", "processor", "processor/bounded", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region/shard", "jepsen/debezium", "jepsen/kafka", "jepsen/mysql", "jepsen/port", "jepsen/postgres", "jepsen/s3", "jepsen/valkey", "processor/batcher", "processor/input", "processor/outcome", "processor/plan", "processor/rows"},
+	"bench":               {"jepsen/nexmark", "bench/peers", "internal/sinks", "failover/drill", "failover/workload", "crdt", "keyspace", "keyspace/table", "log", "processor", "processor/bounded", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region/shard", "jepsen/child", "jepsen/debezium", "jepsen/kafka", "jepsen/mysql", "jepsen/port", "jepsen/postgres", "jepsen/s3", "jepsen/valkey", "processor/batcher", "processor/input", "processor/outcome", "processor/plan", "processor/rows"},
 }
 
 // everywhere may be imported by every room: they import nothing themselves.

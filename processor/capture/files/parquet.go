@@ -169,7 +169,8 @@ func (c *column) fill() error {
 		return nil
 	}
 	n, err := c.reader.ReadValues(c.batch[:])
-	if c.unread = c.batch[:n]; n > 0 {
+	c.unread = c.batch[:n]
+	if n > 0 {
 		return nil
 	}
 	return cmp.Or(err, io.ErrNoProgress)
