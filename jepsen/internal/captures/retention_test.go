@@ -26,14 +26,14 @@ func (d *deployment) expireCaptures(region string) {
 	d.must(deleted.Error())
 }
 
-func TestAJobIsAddedAfterRetentionHasEmptiedTheTopics(t *testing.T) {
+func TestJobsAreAddedAndChangedAfterRetentionHasEmptiedTheTopics(t *testing.T) {
 	t.Parallel()
 	d := deploy(t, "--regions", "a,b")
 	d.exec(d.shop, guide(t)[0])
 	const tables = `CREATE TABLE orders (id BIGINT PRIMARY KEY, customer BIGINT, cents BIGINT) WITH (postgres.target = 'shop', postgres.table = 'orders');`
-	apply := func(view string) {
+	apply := func(view string, flags ...string) {
 		t.Helper()
-		if said := d.run("a", "job", "apply", d.save("job.sql", tables+view)); strings.Contains(said, "retention") {
+		if said := d.run("a", append([]string{"job", "apply", d.save("job.sql", tables+view)}, flags...)...); strings.Contains(said, "retention") {
 			t.Errorf("it warns: %s", said)
 		}
 	}
@@ -47,4 +47,10 @@ func TestAJobIsAddedAfterRetentionHasEmptiedTheTopics(t *testing.T) {
 	d.exec(d.shop, `UPDATE orders SET cents = 400 WHERE id = 2`)
 	d.awaitRows(d.at("b"), `SELECT * FROM large`, "1", "2", "3")
 	d.awaitRows(d.at("b"), `SELECT * FROM spent`, "1|900", "2|900")
+	d.expireCaptures("a")
+	apply(`CREATE MATERIALIZED VIEW spent AS SELECT id % 2 AS k, sum(cents) AS cents FROM orders GROUP BY id % 2`, "--replace")
+	d.exec(d.shop, `INSERT INTO orders VALUES (4, 2, 1)`)
+	for _, region := range []string{"a", "b"} {
+		d.awaitRows(d.at(region), `SELECT * FROM spent`, "0|401", "1|1400")
+	}
 }
