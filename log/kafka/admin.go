@@ -60,6 +60,24 @@ func (c *Client) Describe(ctx context.Context, topics ...string) (map[string]log
 	return out, nil
 }
 
+// Partitions returns how many partitions some topics have at this moment. It leaves out those that don't exist or can't be looked at.
+func (c *Client) Partitions(ctx context.Context, topics ...string) (map[string]int32, error) {
+	if len(topics) == 0 {
+		return nil, nil
+	}
+	details, err := c.lookUp(kadm.WithAuthorizedOps(ctx), topics...) // that option bypasses the client's cache
+	counts := make(map[string]int32, len(details))
+	for name, d := range details {
+		switch {
+		case d.Err == nil:
+			counts[name] = int32(len(d.Partitions))
+		case kerr.IsRetriable(d.Err):
+			return nil, fmt.Errorf("look up topic %s: %w", name, d.Err)
+		}
+	}
+	return counts, err
+}
+
 // may reports whether a client may do something with a topic. If the broker doesn't say, it assumes so.
 func may(do kadm.ACLOperation, allowed []kadm.ACLOperation) bool {
 	return !slices.Contains(allowed, kadm.OpDescribe) || slices.Contains(allowed, do) || slices.Contains(allowed, kadm.OpAll)

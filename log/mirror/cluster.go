@@ -18,6 +18,8 @@ type Client interface {
 	log.Cluster
 	// At returns the record at exactly offset. It fails with log.ErrNoRecord at a gap, and outside the log as Fetch does.
 	At(ctx context.Context, p log.Partition, offset int64) (log.Record, error)
+	// Partitions returns how many partitions some topics have at this moment. It may leave out one that can't grow.
+	Partitions(ctx context.Context, topics ...string) (map[string]int32, error)
 	// Settings returns a topic's settings under Kafka's names. Its copy gets the same retention and message size.
 	Settings(ctx context.Context, topic string) (map[string]string, error)
 	// Close closes the connections. The mirror never calls it.

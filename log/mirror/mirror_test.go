@@ -358,6 +358,24 @@ func TestPartitionsAddedToTheOriginAreCopiedToo(t *testing.T) {
 	}
 }
 
+func TestACopyHasANewPartitionBeforeAnyLaterRecord(t *testing.T) {
+	t.Parallel()
+	a, b := newRegion(t, "us-east"), newRegion(t, "eu-west")
+	a.topic(t, "rides", 1)
+	a.produce(t, "rides", 1, 10, kgo.TryCommit)
+	a.mirrorTo(t, b, func(c *Config) { c.Heartbeat = time.Hour }, "rides")
+	a.wantCopy(t, b, log.Partition{Topic: "rides"})
+	if err := a.Client.GrowTopic(t.Context(), "rides", 2, 0); err != nil {
+		t.Fatal(err)
+	}
+	a.produce(t, "rides", 1, 10, kgo.TryCommit)
+	a.wantCopy(t, b, log.Partition{Topic: "rides"})
+	name := Topic(a.Region, "rides")
+	if counts, err := b.Client.Partitions(t.Context(), name); err != nil || counts[name] != 2 {
+		t.Errorf("the copy has %v, %v", counts, err)
+	}
+}
+
 // A mirror continues a copy only while the origin is the log that was copied.
 func TestACopyContinuesOnlyFromTheLogThatWasCopied(t *testing.T) {
 	t.Parallel()

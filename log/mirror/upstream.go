@@ -19,6 +19,8 @@ type upstream interface {
 	region() crdt.RegionID
 	// describe returns the topic's number of partitions and its settings. It is called first.
 	describe(ctx context.Context) (partitions int32, settings map[string]string, err error)
+	// count returns the number of partitions at this moment, or 0 if that can't have risen.
+	count(ctx context.Context) (int32, error)
 	// find returns the encoder that continues a partition's copy, which reaches to own (nil: there is no copy yet), and the
 	// position where reading begins.
 	find(ctx context.Context, p log.Partition, own *Reach) (*encoder, log.Position, error)
@@ -64,6 +66,11 @@ func (f *originUpstream) describe(ctx context.Context) (int32, map[string]string
 	}
 	settings, err := f.client.Settings(ctx, f.topic)
 	return topic.Partitions, settings, err
+}
+
+func (f *originUpstream) count(ctx context.Context) (int32, error) {
+	counts, err := f.client.Partitions(ctx, f.topic)
+	return counts[f.topic], err
 }
 
 // refuseCopy checks whether a topic that is named like a copy is one, before anything is created for it. An empty topic can't
@@ -176,6 +183,12 @@ func (f *relayUpstream) describe(ctx context.Context) (int32, map[string]string,
 		settings[messageBytes] = strconv.Itoa(n - 2*entryRoom) // undo what that copy got in addition to the origin's limit
 	}
 	return topic.Partitions, settings, err
+}
+
+func (f *relayUpstream) count(ctx context.Context) (int32, error) {
+	name := Topic(f.Copies.region, f.topic)
+	counts, err := f.client.Partitions(ctx, name)
+	return counts[name], err
 }
 
 // find makes the reader compare the last copied record with the same one in the other copy.

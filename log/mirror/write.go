@@ -114,7 +114,13 @@ func (c *copier) write(ctx context.Context, reader log.Consumer, writer writer, 
 			t.next[b.Index] = b.Next
 		}
 	}
-	err := writer.Produce(ctx, messages)
+	var err error
+	if len(messages) > 0 && c.m.to.markEvery() > 0 { // they count without a commit
+		err = c.checkPartitions(ctx)
+	}
+	if err == nil {
+		err = writer.Produce(ctx, messages)
+	}
 	clear(messages) // they refer to memory that the reader lent
 	c.messages = messages
 	for _, enc := range c.encoders {
@@ -144,6 +150,18 @@ func (c *copier) encode(messages []log.Message, enc *encoder, b *log.Batch) (_ [
 		}
 	}
 	return messages, took, err
+}
+
+// checkPartitions fails unless the copy still has all partitions. It follows the reading of records and precedes their commit, so a copy
+// has every partition that was there when its last record was written.
+func (c *copier) checkPartitions(ctx context.Context) error {
+	asking, cancel := context.WithTimeout(ctx, max(c.m.config.Heartbeat, minTimeout))
+	defer cancel()
+	n, err := c.upstream.count(asking)
+	if err == nil && n > c.partitions {
+		return errGrown
+	}
+	return err
 }
 
 // heartbeat asks for the origin's ends, and whether to read from another cluster. If nobody can tell the ends, it keeps the last
@@ -189,6 +207,11 @@ func (c *copier) checkFeed(ctx context.Context) error {
 
 // commit ends a transaction with a mark for each of its partitions.
 func (c *copier) commit(ctx context.Context, writer writer, t *transaction) error {
+	if t.records > 0 && c.m.to.markEvery() == 0 {
+		if err := c.checkPartitions(ctx); err != nil {
+			return err
+		}
+	}
 	var marks []log.Message
 	for i, next := range t.next {
 		marks = c.encoders[i].mark(marks, next, c.ends[i].offset, c.ends[i].heard.UnixMilli())

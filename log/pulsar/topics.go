@@ -44,6 +44,18 @@ func (c *Client) count(ctx context.Context, topic string) (int32, error) {
 	return found.Partitions, nil
 }
 
+// Partitions returns how many partitions some topics have at this moment. It leaves out those that don't exist, can't be looked at, or
+// are not partitioned and so can't grow.
+func (c *Client) Partitions(ctx context.Context, topics ...string) (map[string]int32, error) {
+	return each(topics, func(name string) (int32, error) {
+		n, err := c.count(ctx, name)
+		if forbidden(err) || errors.Is(err, log.ErrUnknownTopic) || (err == nil && n == 0) {
+			return 0, errLeftOut
+		}
+		return n, err
+	})
+}
+
 // name returns Pulsar's name for a partition. A topic that is not partitioned is its own partition 0.
 func (c *Client) name(ctx context.Context, p log.Partition) (_ string, err error) {
 	c.mu.Lock()
