@@ -32,6 +32,7 @@ func (t *task) begin(ctx context.Context, list []Source) error {
 			t.feed.Park(to.shard)
 		} else {
 			to.horizon = byShard[id].Horizon
+			t.f.noteRegistered(to.shard, byShard[id].Points)
 		}
 		t.targets = append(t.targets, to)
 	}

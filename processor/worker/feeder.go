@@ -45,6 +45,10 @@ type feeder struct {
 	omissions clock.LogLimiter
 	limiter   limiter // of all its tasks
 
+	topics     []string // see countedTopics
+	census     *census
+	registered registered
+
 	mu struct {
 		sync.Mutex
 		sources    map[crdt.Source]Source
@@ -88,6 +92,8 @@ func newFeeder(w *Worker, j *plan.Plan, a Assigned) *feeder {
 	f := &feeder{w: w, job: j, id: a.Generation, origin: a.Origin, log: w.log(a.Origin), file: a.File, suffix: a.Suffix,
 		shards: job.ShardsOf(a.Pinned, w.config.Shards), logger: w.logger.With("job", j.Name), rejoined: make(chan struct{}, 1)}
 	f.limiter.setRate(time.Now(), a.Rate)
+	f.topics = f.countedTopics()
+	f.census = w.censusOf(f)
 	if f.copied() {
 		f.logger = f.logger.With("of", a.Origin)
 	}

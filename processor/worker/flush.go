@@ -67,6 +67,7 @@ func (t *task) send(ctx context.Context, group *errgroup.Group, to *target, now 
 	if t.f.job.Needs().Queries && !to.arrived.IsZero() {
 		a.Arrived = to.arrived.UnixMilli()
 	}
+	passesTime := !to.keyless && (to.passes || t.f.passesTimeAnywhere())
 	to.window.Sent(now, size, t.live(to))
 	to.inFlight, to.gathering, to.flushed, to.ranges, to.bytes = a, gathering{}, now, len(a.Ranges), int64(size)
 	sideWritten := t.side.flush(ctx, group)
@@ -80,7 +81,10 @@ func (t *task) send(ctx context.Context, group *errgroup.Group, to *target, now 
 		case <-ctx.Done():
 			return nil
 		}
-		r := t.advance(trying, to.shard, a)
+		r := reply{shard: to.shard, err: errParked}
+		if !passesTime || t.f.awaitPartitions(trying, now, to.shard) {
+			r = t.advance(trying, to.shard, a)
+		}
 		select {
 		case t.replies <- r:
 		case <-ctx.Done():

@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -28,6 +29,7 @@ type ends struct {
 	of       map[log.Partition]log.End
 	upstream map[crdt.Source][]Upstream // as it was known before they were asked
 	horizons map[int]int64              // of shards that this node has no copy of, if the job needs them
+	awaits   string                     // see awaitedPartition
 }
 
 // watchEnds asks for the ends of the logs until ctx ends, and sometimes commits the lag.
@@ -72,9 +74,9 @@ func (t *task) askEnds(ctx context.Context) ends {
 	of, err := t.f.log.Ends(ctx, partitions...)
 	if err != nil {
 		t.logger.Debug("the logs' ends are not known", "error", err)
-		of = nil
+		return ends{asked: asked, upstream: upstream}
 	}
-	return ends{asked: asked, of: of, upstream: upstream}
+	return ends{asked: asked, of: of, upstream: upstream, awaits: t.awaitedPartition(ctx, asked)}
 }
 
 // askHorizons returns the horizons of shards that this node has no copy of. Records below them are counted as expired.
@@ -115,7 +117,7 @@ func (t *task) ended(e ends) {
 	for _, s := range t.sources {
 		end, ok := e.of[partition(s.ID)]
 		s.answer(e.asked, end, ok)
-		s.awaits = awaited(e.upstream[s.ID], e.of)
+		s.awaits = cmp.Or(awaited(e.upstream[s.ID], e.of), e.awaits)
 	}
 	t.measureLink()
 	t.detectIdle(time.Now())

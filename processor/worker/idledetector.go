@@ -38,7 +38,7 @@ type idleDetector struct {
 	was   int64     // end.Written as of the answer before
 	least int64     // the least end of a log that is still the same: taken, as of the answer before
 
-	awaits string // the pipe that may have more to write to the log, as of the last answer
+	awaits string // the pipe that may have more to write to the log, or the partition that is new, as of the last answer
 }
 
 // take notes that everything below next was taken.

@@ -174,6 +174,11 @@ type Config struct {
 	Cluster log.Cluster // the region's own; the caller closes it
 	// Copies returns the copy of another region's log. Default: no copies, so that only this region's sources can be worked.
 	Copies func(crdt.RegionID) log.Readable
+	// Partitions returns how many partitions an origin's topics have at this moment, in its log or in the copy. Default: they never grow.
+	Partitions func(ctx context.Context, origin crdt.RegionID, topics []string) (map[string]int32, error)
+	// ForgoesPartitions reports whether a generation's records must be taken although nobody may register an origin's new partitions.
+	// It is needed with Partitions.
+	ForgoesPartitions func(crdt.GenerationID, crdt.RegionID) bool
 	// Resident reports whether a topic must stay in the region. Default: none must.
 	Resident func(topic string) bool
 	Shards   int

@@ -92,6 +92,8 @@ type Coordinator struct {
 	told     []told     // by shard, for those without a copy here; used by Run only
 	level    []upToDate // by shard; used by Run only
 	wrote    time.Time  // when EmptyRangesNote was written; used by Run only
+	// decidedMore says that the last round has given a running generation further sources. It is used by Run only.
+	decidedMore bool
 
 	mu struct {
 		sync.Mutex

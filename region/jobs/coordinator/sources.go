@@ -28,6 +28,8 @@ type topics struct {
 	mu     sync.Mutex
 	known  map[string]log.Topic
 	looked time.Time
+	// counted is when expireIfGrown has last asked.
+	counted time.Time
 	// missing has when each wanted topic was last found not to exist, in Unix milliseconds.
 	missing map[string]int64
 }
@@ -95,6 +97,7 @@ func (c *Coordinator) decide(ctx context.Context, reg *catalog.Catalog) {
 		return
 	}
 	c.tickForNewJobs(ctx, reg)
+	c.topics.expireIfGrown(ctx, c.o.Logs, c.o.Tick)
 	known, fresh, err := c.topics.describe(ctx, c.o.Logs, lists.SortedKeys(wanted), c.lookEvery())
 	if ctx.Err() != nil {
 		return
@@ -116,9 +119,11 @@ func (c *Coordinator) decide(ctx context.Context, reg *catalog.Catalog) {
 			}
 		}
 	}
+	again := c.decidedMore // a copy takes its first points from its original, once the catalog has those
+	c.decidedMore = false
 	for id, g := range jobs {
 		j := g.Plan
-		if !fresh && begun[id] {
+		if !fresh && begun[id] && !again {
 			continue // a new job does not wait for the next look, new partitions do
 		}
 		if why, waits := c.needsKafka(j); why != "" { // it was applied in another region
@@ -237,7 +242,9 @@ func (c *Coordinator) decideJob(ctx context.Context, reg *catalog.Catalog, g *sh
 		return err
 	}
 	slices.SortFunc(first, func(a, b catalog.Decided) int { return crdt.CompareSources(a.Source, b.Source) })
-	c.propose(ctx, 0, &shard.SourcesDecided{Generation: id, Sources: first})
+	if c.propose(ctx, 0, &shard.SourcesDecided{Generation: id, Sources: first}) && len(decided) > 0 {
+		c.decidedMore = true
+	}
 	return nil
 }
 

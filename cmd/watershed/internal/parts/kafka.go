@@ -14,10 +14,12 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/archive"
 	"github.com/watershed-db/watershed/log/embedded"
 	"github.com/watershed-db/watershed/log/kafka"
+	"github.com/watershed-db/watershed/log/mirror"
 	"github.com/watershed-db/watershed/log/pulsar"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/topic"
@@ -70,6 +72,7 @@ type ownLog interface {
 // client is what Kafka's and Pulsar's have in common.
 type client interface {
 	ownLog
+	coordinator.Counting
 	Names(ctx context.Context) ([]string, error)
 	Ping(ctx context.Context) error
 	Close()
@@ -312,6 +315,45 @@ func (k *cluster) WrittenEnds(ctx context.Context, topics ...string) (map[log.Pa
 		return nil, err
 	}
 	return client.WrittenEnds(ctx, topics...)
+}
+
+// Partitions implements coordinator.Counting.
+func (k *cluster) Partitions(ctx context.Context, topics ...string) (map[string]int32, error) {
+	client, err := k.now()
+	if err != nil {
+		return nil, err
+	}
+	return client.Partitions(ctx, topics...)
+}
+
+// partitionsOf implements worker.Config.Partitions.
+func (k *cluster) partitionsOf(ctx context.Context, origin crdt.RegionID, topics []string) (map[string]int32, error) {
+	if origin == k.region {
+		return k.Partitions(ctx, topics...)
+	}
+	copies := lists.Map(topics, func(topic string) string { return mirror.Topic(origin, topic) })
+	inUse, err := k.partitionsInUse(ctx, copies)
+	counts := map[string]int32{}
+	for i, topic := range topics {
+		counts[topic] = inUse[copies[i]]
+	}
+	return counts, err
+}
+
+// partitionsInUse is Partitions for a mirror's copies. An operator may have created one with spare partitions, to which no mirror has
+// written. A mirror's first transaction writes to all others.
+func (k *cluster) partitionsInUse(ctx context.Context, copies []string) (map[string]int32, error) {
+	ends, err := k.WrittenEnds(ctx, copies...)
+	if errors.Is(err, errors.ErrUnsupported) {
+		return k.Partitions(ctx, copies...)
+	}
+	counts := map[string]int32{}
+	for p, end := range ends {
+		if end > 0 {
+			counts[p.Topic] = max(counts[p.Topic], p.Index+1)
+		}
+	}
+	return counts, err
 }
 
 // UnarchivedSpans implements coordinator.Archived.

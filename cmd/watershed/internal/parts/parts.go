@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/processor/worker"
 	"github.com/watershed-db/watershed/region"
 	"github.com/watershed-db/watershed/region/base/config"
+	"github.com/watershed-db/watershed/region/jobs/coordinator"
 	"github.com/watershed-db/watershed/region/jobs/link"
 	"github.com/watershed-db/watershed/region/raft/router"
 )
@@ -102,6 +103,10 @@ func (n *Node) work(ctx context.Context, env *region.Env) error {
 			Logger: env.Logger.Named("link"), Functions: n.processors.Functions,
 		}},
 		Cluster: n.kafka.own, Copies: func(of crdt.RegionID) log.Readable { return mirror.NewLog(n.kafka.shared, of) },
+		Partitions: n.kafka.partitionsOf,
+		ForgoesPartitions: func(id crdt.GenerationID, origin crdt.RegionID) bool {
+			return coordinator.ForgoesPartitions(env.Router.State(0), id, origin, n.config.RegionID())
+		},
 		Shards: n.config.Shards, Group: fmt.Sprintf("watershed-%s", n.config.Deployment),
 		Memory: int64(n.config.Worker.Memory), FlushInterval: n.config.Worker.FlushInterval.D(),
 		EmptyInterval: n.config.Worker.EmptyInterval.D(), Tasks: n.config.Worker.Tasks, Buffers: env.Buffers, Pacer: env.Pacer,

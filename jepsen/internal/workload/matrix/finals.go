@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// delay is that of the watermark. It exceeds the disorder of the events, plus the time in which nodes find a new partition.
+	// delay is that of the watermark. It exceeds the disorder of the events, plus the time in which a new region joins.
 	delay = 8 * time.Second
 	// span is the length of a window, the gap of a session, and the bound of a pattern. The join's interval is half as long.
 	span = 2 * time.Second

@@ -132,7 +132,7 @@ func (in *input) end(ctx context.Context, closes bool) (l logs, ok bool) {
 	if closes {
 		clock.Sleep(ctx, askedWithin) // so that their timestamps can reorder nothing
 		for _, f := range in.stage.Journal.Faults() {
-			if f.Name == addPartition || f.Name == addRegion { // no watermark waits for a partition that is yet to be found
+			if f.Name == addRegion { // no watermark waits for a region that is yet to join
 				clock.Sleep(ctx, f.End+delay-in.stage.Journal.Now())
 			}
 		}
