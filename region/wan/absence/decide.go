@@ -76,6 +76,13 @@ func (s *observation) absence(g *shard.Generation) (next shard.Absence) {
 			next.Sources = append(next.Sources, source)
 		}
 	}
+	for _, r := range s.regions {
+		if s.stopsCuts(g, r, next.Sources) {
+			next.Regions = append(next.Regions, r.Region)
+			next.Sources = slices.DeleteFunc(next.Sources, func(source crdt.Source) bool { return source.Region == r.Region })
+		}
+	}
+	slices.Sort(next.Regions)
 	slices.SortFunc(next.Sources, crdt.CompareSources)
 	next.Sources = slices.Compact(next.Sources)
 	excused := len(s.away) > 0 && lists.All(next.Origins(), func(id crdt.RegionID) bool { return slices.Contains(s.away, id) })

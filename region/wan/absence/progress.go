@@ -51,6 +51,7 @@ type symptoms struct {
 // history is what a leader remembers from one look to the next.
 type history struct {
 	symptoms    map[sourceKey]symptoms
+	stuck       map[sourceKey]time.Time // see noteStuck
 	interrupted map[originKey]time.Time // when a region last had an outage, however short
 	undeclared  map[originKey]time.Time // since when its sources are unknown
 	leftOut     bool                    // another region goes on without this one
@@ -67,6 +68,7 @@ func NeedsEnds(st *shard.State, id crdt.RegionID) bool {
 func (s *observation) observe() history {
 	next := history{
 		symptoms: map[sourceKey]symptoms{}, interrupted: map[originKey]time.Time{}, undeclared: map[originKey]time.Time{},
+		stuck:   map[sourceKey]time.Time{},
 		leftOut: slices.ContainsFunc(s.regions, func(r region) bool { return slices.Contains(r.logs.Without, s.self) }),
 	}
 	for _, g := range s.state.Generations() {
@@ -84,6 +86,7 @@ func (s *observation) observe() history {
 			if missed || s.now.Sub(r.Heard) >= peer.LeastSilence || !r.logs.Down.IsZero() {
 				next.interrupted[key] = s.now
 			}
+			s.noteStuck(g, r, next.stuck)
 			if s.holdsUp(g, r.Region) {
 				s.examine(g, r, next.symptoms)
 			}

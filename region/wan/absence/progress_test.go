@@ -33,6 +33,8 @@ type player struct {
 	ends    map[crdt.Source][]int64 // at each look
 	past    []observation
 	changed int // how often the Absence has
+	// consistent says that the leader takes the job for a consistent one.
+	consistent bool
 }
 
 func newPlayer(t *testing.T, emit string) *player {
@@ -67,8 +69,11 @@ func (p *player) play(d time.Duration, t traffic, silent ...*region) {
 				r.logs.Ends[logwatch.PartitionOf(s)] = p.ends[s][max(len(p.ends[s])-1-looksOfEnds, 0)]
 			}
 		}
+		p.generation().Plan.Consistent = p.consistent
 		p.seen = p.observe()
-		for _, c := range p.changes() {
+		changes := p.changes()
+		p.generation().Plan.Consistent = false
+		for _, c := range changes {
 			p.apply(c)
 			p.changed++
 		}
