@@ -20,6 +20,7 @@ import (
 	"github.com/watershed-db/watershed/region/raft/replica"
 	"github.com/watershed-db/watershed/region/shard"
 	"github.com/watershed-db/watershed/region/shard/catalog"
+	"github.com/watershed-db/watershed/region/wan/absence"
 	"github.com/watershed-db/watershed/region/wan/peer"
 )
 
@@ -37,6 +38,7 @@ func (n *Node) emission(id keyspace.ShardID) *emission.Emission {
 func (n *Node) newEmission(r *replica.Replica, p *peer.Shard) *emission.Emission {
 	return emission.New(emission.Config{Replica: r, Sinks: taggingOpener{n}, Scans: n.scans, Others: p, Tell: r.SetBlocked, Sent: n.traceBatch(r.Shard()),
 		AllJobs:  func() *shard.State { return n.env.Router.State(0) },
+		Away:     func() []crdt.RegionID { return absence.Away(n.env.Router.State(0)) },
 		AskOwner: n.server.AskOwner, Beginning: n.beginning, Pacer: n.env.Pacer, Gate: n.gate, Transactions: n.transactions,
 		BatchMemory: n.batchMemory, CalendarMemory: n.caches,
 		AwaitCatalog: func(ctx context.Context) error { return n.compareCatalogAgain(ctx, r) },

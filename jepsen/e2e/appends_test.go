@@ -351,7 +351,7 @@ func TestARegionOnOldDisksAppendsNothingByAReplacedRule(t *testing.T) {
 	a.pay(west, payment{n: 5, amount: 20}, payment{n: 6, amount: 200})
 	await(t, settleWithin, "the region to say why it waits", func() (bool, string) {
 		r := watershed(t, nil, append([]string{"job", "show", "results", "--output", "json"}, a.endpoint(west)...)...)
-		return strings.Contains(string(r.stdout), "appends no rows until it has that change"), string(r.stdout) + string(r.stderr)
+		return strings.Contains(string(r.stdout), "writes no rows until it has that change"), string(r.stdout) + string(r.stderr)
 	})
 	a.order("heal", east, west)
 	a.settles("[[1 10] [3 100] [4 100] [6 100]]")

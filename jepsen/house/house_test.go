@@ -181,7 +181,7 @@ var may = map[string][]string{
 		"region/shard/tables", "region/raft/group", "region/api/demand", "region/wan/liveness"},
 	"region/base/trace":    {"crdt", "internal/redial", "log", "processor/outcome"},
 	"region/wan/upkeep":    {"processor/plan", "crdt", "crdt/table", "region/wan/peer", "region/shard/outbox", "region/shard/catalog", "region/shard", "region/shard/tables"},
-	"region/flow/emission": {"processor/record", "processor/rowid", "processor/meter", "region/shard/catalog", "processor/rows", "region/flow/repair", "region/base/supervisor", "internal/sinks", "processor/plan", "region/base/backlog", "region/base/backpressure", "region/base/stall", "crdt", "failover/election", "keyspace", "processor/emit", "processor/job", "region/shard/outbox", "region/shard"},
+	"region/flow/emission": {"region/shard/cut", "processor/record", "processor/rowid", "processor/meter", "region/shard/catalog", "processor/rows", "region/flow/repair", "region/base/supervisor", "internal/sinks", "processor/plan", "region/base/backlog", "region/base/backpressure", "region/base/stall", "crdt", "failover/election", "keyspace", "processor/emit", "processor/job", "region/shard/outbox", "region/shard"},
 	"region/jobs/coordinator": {"region/jobs/backfill", "region/base/overload", "processor/inherit", "internal/sinks", "region/jobs/switching", "internal/strict", "region/jobs/sharing", "processor/plan", "region/base/stall", "crdt", "keyspace", "log", "processor/job", "proto", "region/shard/catalog",
 		"region/shard"},
 	"processor/inherit":     {"processor/sourcemap", "crdt", "internal/recordformat", "internal/strict", "keyspace", "processor/decimal", "processor/expr", "processor/plan", "processor/record", "processor/rows"},

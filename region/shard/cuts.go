@@ -5,6 +5,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/times"
@@ -60,17 +61,13 @@ func (g *Generation) BetweenCuts() bool {
 // HasRows reports whether a consistent job has computed a cut that covers its copied state, and so could answer.
 func (g *Generation) HasRows() bool { return g.steps.at() != 0 && g.Result().Fed() }
 
-// CutHas reports whether a consistent job's current cut includes every record before the given points.
-// It skips the partitions of excused regions, since the job does not wait for those.
-func (g *Generation) CutHas(at crdt.Frontier) bool {
-	for s, p := range at {
-		inCut := g.steps.merged && g.steps.cut.Has(s, p.Offset-1, g.newestAt(s, p))
-		if !inCut && g.mayHaveParked(s, p) && !g.Excuses(s.Region) {
-			return false
-		}
-	}
-	return true
+// CutParts sums up the shard's last Step.
+func (g *Generation) CutParts() []cut.Part {
+	return lists.Map(g.steps.cut.Times, func(t cut.Time) cut.Part { return g.steps.cut.PartOf(t.Origin, g.newestOf(t.Origin)) })
 }
+
+// CutPasses reports whether the shard has merged a cut that has the records of a part of another one.
+func (g *Generation) CutPasses(p cut.Part) bool { return g.steps.at() != 0 && g.steps.cut.Passes(p) }
 
 // CutTimes returns the times of the shard's last Step.
 func (g *Generation) CutTimes() cut.Times { return g.steps.cut.Times }
@@ -132,7 +129,7 @@ func (s *State) Standing(c *Config, g *Generation) *cut.Standing {
 		origin := g.reachedBy(region)
 		// Another region takes a lost one's capture over, and the tally tells which cuts are whole.
 		origin.Excused = origin.Excused || (slices.Contains(s.Unreachable, region) && g.Plan.OnlyCaptures())
-		origin.Excused = origin.Excused && len(members) > 1 // nothing would go on without it, and times would take the place of its ends
+		origin.Excused = origin.Excused && region != c.Self
 		x.Origins = append(x.Origins, origin)
 	}
 	if s.Format >= format.Newest && g.Plan.CommitTopics() != nil {
@@ -240,10 +237,9 @@ func (s *Snapshot) Standing(c *Config, g *Generation) (*cut.Standing, error) {
 	return x, err
 }
 
-// Excuses reports whether the cuts of a consistent job go on without a region, since all or some of its sources are absent.
-func (g *Generation) Excuses(region crdt.RegionID) bool {
-	return g.SendsPartial() && (g.Without(region) || g.AbsentSources(region) > 0)
-}
+// Excuses reports whether the cuts of a consistent job go on without another region. Sources that are absent on their own are only left
+// out of the partial watermark: their region still tells their ends.
+func (g *Generation) Excuses(region crdt.RegionID) bool { return g.SendsPartial() && g.Without(region) }
 
 func (g *Generation) reachedBy(region crdt.RegionID) cut.Origin {
 	o := cut.Origin{Holder: crdt.Source{Region: region}, Reached: crdt.MinTime, Excused: g.Excuses(region)}

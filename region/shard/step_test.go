@@ -293,18 +293,17 @@ func TestASinksBatchIsPlannedOnlyAtACut(t *testing.T) {
 	x.do(Applied, plan)
 }
 
-func TestRecordsAreInTheCutOnceTheyAreMergedAlsoBesideLaterOnesOfTheirTime(t *testing.T) {
+func TestACutPassesAnotherOnceItHasItsRecordsAlsoBesideLaterOnesOfTheirTime(t *testing.T) {
 	x := newSteppedShard(t)
-	x.arrive("a", timedKey{"k", 10}, timedKey{"k", 10})
-	at := x.generation().Points()
-	x.arrive("a", timedKey{"k", 10})
+	x.arrive("a", timedKey{"k", 10}, timedKey{"k", 10}, timedKey{"k", 10})
 	if x.generation().HasRows() {
 		t.Error("it has rows before its first step")
 	}
+	other := x.stepAt(2, 0, 10).Cut.PartOf("a", 10)
 	for _, offset := range []int64{1, 2} {
 		x.finish(x.stepAt(offset, 0, 10))
-		if g := x.generation(); g.CutHas(at) != (offset == 2) || !g.HasRows() {
-			t.Errorf("at offset %d: %t, %t", offset, g.CutHas(at), g.HasRows())
+		if g := x.generation(); g.CutPasses(other) != (offset == 2) || !g.HasRows() {
+			t.Errorf("at offset %d: %t, %t", offset, g.CutPasses(other), g.HasRows())
 		}
 	}
 }

@@ -60,6 +60,8 @@ type cursor struct {
 	Sent  int64  // the window end up to which batches have gone
 	Count uint64 // the number of corrections
 	Read  uint64 // see recordsRead
+	// Cut is "", or sums up the cut of a consistent job's rows; see describeCut. Only a cursor that Tells has one.
+	Cut string
 	// A topic that appends each row once may have rows that the outbox does not account for: in the windows of Unaccounted from before
 	// the cursors went back, and in those of Vanished because they are gone. Only a cursor that Tells has these.
 	Unaccounted, Vanished windowsUpTo
@@ -99,6 +101,7 @@ func (c *cursor) tell(g *shard.OutletView, end int64) {
 	c.Sent = end
 	c.Count = g.Outbox.Count
 	c.Read = recordsRead(g)
+	c.Cut = describeCut(g.Generation)
 	c.Lapsed = 0
 	if g.Outbox.Role == outbox.Lapsed {
 		c.Lapsed = lapseOf(g)
@@ -132,6 +135,9 @@ func (c cursor) String() string {
 	}
 	if c.Tells {
 		s += fmt.Sprintf("%s%d %d %d", tellsSign, c.Sent, c.Count, c.Read)
+		if c.Cut != "" {
+			s += cutSign + c.Cut
+		}
 		if c.Unaccounted != 0 || c.Vanished != 0 {
 			s += fmt.Sprintf("%s%x %x", appendedSign, c.Unaccounted, c.Vanished)
 		}
@@ -210,6 +216,7 @@ func parseCursor(s string) (c cursor, err error) {
 	c.Tells = told != ""
 	if c.Tells {
 		copy(c.Lineage[:], id)
+		told, c.Cut, _ = strings.Cut(told, cutSign)
 		if _, err := fmt.Sscanf(told, "%d %d %d", &c.Sent, &c.Count, &c.Read); err != nil {
 			return c, fmt.Errorf("cursor %q: %w", s, err)
 		}

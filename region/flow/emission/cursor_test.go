@@ -11,7 +11,7 @@ import (
 
 func TestACursorParsesFromItsTextAndANewerVersionIsRefused(t *testing.T) {
 	for _, c := range []cursor{{}, {Epoch: 1<<40 + 3, Member: 3, N: 5, Index: 1 << 50}, {N: 1, Bounded: true, End: -20, Key: hashKey([]byte("k"))},
-		{N: 2, SinkAhead: true}, {Tells: true, Unaccounted: 7, Lineage: [16]byte{1, 15: 9}, Extent: "x"}} {
+		{N: 2, SinkAhead: true}, {Tells: true, Unaccounted: 7, Lineage: [16]byte{1, 15: 9}, Extent: "x", Cut: "1f,a 2 -3 -4"}} {
 		got, err := parseCursor(c.String())
 		if err != nil || got != c {
 			t.Errorf("%q is read as %+v, %v", c, got, err)

@@ -72,6 +72,8 @@ type Config struct {
 	SinkMemory budget.Memory
 	// AllJobs returns the state of shard 0, which also has the jobs of other shards. If it is nil, the Replica has all.
 	AllJobs func() *shard.State
+	// Away returns the regions that an operator has declared away. It may be nil.
+	Away func() []crdt.RegionID
 	// Beginning returns a hash of where the region has begun to read for a generation, or 0 if that is not known. It may be nil.
 	Beginning func(crdt.GenerationID) uint64
 	// Tell is called with the reason why a generation's rows wait, or "" if they don't. It may be nil.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -160,8 +159,10 @@ func (r *runner) resumeRepairing(ctx context.Context, st *shard.State, g *shard.
 	if ask.Causes.Has(outbox.OldState) && last != nil && r.replay.goesOn(recordsRead(g), last.Read, feedGrace(g), r.e.now()) {
 		return errReplaying
 	}
-	if ask.Causes.Has(outbox.OldState) && last != nil && r.replay.awaitsCut(st, r.e.c.Replica.Config(), g.Generation) {
-		return errReplaying
+	if ask.Causes.Has(outbox.OldState) && last != nil {
+		if err := r.checkCut(st, g.Generation, last.Cut); err != nil {
+			return err
+		}
 	}
 	if read := recordsRead(g); e.unsure(g) && read < e.legacy.read() && r.replay.goesOn(read, e.legacy.read(), 0, r.e.now()) {
 		return errReplaying
@@ -276,25 +277,7 @@ func feedGrace(g *shard.OutletView) time.Duration {
 type replay struct {
 	read         uint64
 	began, moved time.Time
-	reached      time.Time     // the goal; zero before
-	points       crdt.Frontier // of a consistent job, when it had read the records again; nil before
-}
-
-// awaitsCut reports whether records that were read again still wait for a cut. It is called once goesOn has stopped waiting.
-func (p *replay) awaitsCut(st *shard.State, c *shard.Config, g *shard.Generation) bool {
-	if !g.Plan.Consistent {
-		return false
-	}
-	if p.points == nil {
-		p.points = g.Points()
-	}
-	awaited := maps.Clone(p.points)
-	for _, origin := range st.Standing(c, g).Origins {
-		if origin.Excused { // no cut may have its last records until it returns
-			maps.DeleteFunc(awaited, func(s crdt.Source, _ crdt.Point) bool { return s.Region == origin.Holder.Region })
-		}
-	}
-	return !g.CutHas(awaited)
+	reached      time.Time // the goal; zero before
 }
 
 // goesOn takes the records that the shard has read and those that the sink reflects, and reports whether to wait.

@@ -52,16 +52,16 @@ func (e *evidence) forgotSwitch(st *shard.State, g *shard.OutletView) bool {
 	return forgotLineage(st, g, e.last) || e.last.Count > g.Outbox.Count
 }
 
-// errOutdatedJob says that a region appends nothing, since its state is from before a change of the job.
-var errOutdatedJob = errors.New("the job has changed since this region's disks or checkpoint were written, so the region appends no rows until it has that change")
+// errOutdatedJob says that a region writes nothing, since its state is from before a change of the job.
+var errOutdatedJob = errors.New("the job has changed since this region's disks or checkpoint were written, so the region writes no rows until it has that change")
 
 // awaitForgottenSwitch keeps a generation from appending by a query that may have been replaced, since no repair can take those rows
-// back. It goes on once the shard has the cursor's Lineage, or every region has shown that the change is lost. A region that is only
-// cut off knows the Lineage of its own cursors, and never waits here.
+// back. A consistent one waits too, since its successor may have shown later cuts. It goes on once the shard has the cursor's Lineage, or
+// every region has shown that the change is lost. A region that is only cut off knows the Lineage of its own cursors, and never waits here.
 func (r *runner) awaitForgottenSwitch(ctx context.Context, st *shard.State, g *shard.OutletView, found []string) error {
 	last, _ := lastCursor(found) // resumePoint has read them
 	appends := slices.ContainsFunc(g.Plan.Emit.SinksOf(r.sink), sinks.Appends)
-	if !appends || !forgotLineage(st, g, last) || r.e.c.AwaitCatalog == nil {
+	if (!appends && !g.Plan.Consistent) || !forgotLineage(st, g, last) || r.e.c.AwaitCatalog == nil {
 		return nil
 	}
 	if err := r.e.c.AwaitCatalog(ctx); err != nil {

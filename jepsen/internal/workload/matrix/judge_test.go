@@ -70,7 +70,7 @@ func TestEachKindOfWrongUpdateIsFound(t *testing.T) {
 		"half of a transaction":       {"captured", []sighting{sink(row(0, 3, 0, 0))}, "never true"},
 		"beyond the database's log":   {"captured", []sighting{sink(row(0, 3, 2, 0))}, "never true"},
 	} {
-		judge := cuts{file: file{kind: kindNamed(c.kind), lanes: len(h.logs), firstConsistent: 1}, history: h, regions: 1,
+		judge := cuts{file: file{kind: kindNamed(c.kind), lanes: len(h.logs), firstConsistent: 1, partial: true}, history: h, regions: 1,
 			forgot: []journal.Amnesia{{To: time.Second}}}
 		wantFlaw(t, name, judge.judge(c.seen), c.flaw)
 	}

@@ -48,11 +48,10 @@ type series struct {
 	lives  int // how often the region has gone back to an earlier state
 }
 
-// seriesOf returns that of a key. Only a consistent view's upsert topic goes on from where it was when its region goes back, and with
-// `partial` only after a restore.
+// seriesOf returns that of a key. Only a consistent view's upsert topic goes on from where it was when its region goes back.
 func (c cuts) seriesOf(x sighting, k int64) series {
 	lives := lists.Count(c.forgot, func(f journal.Amnesia) bool {
-		goesOn := c.family != byPayer && x.by == inUpserts && (!c.partial || f.Restored)
+		goesOn := c.family != byPayer && x.by == inUpserts
 		return !goesOn && (f.Everywhere || f.Region == x.region) && f.To <= x.at
 	})
 	return series{x.by, x.region, k, lives}
