@@ -109,6 +109,9 @@ func (j *job) compareQuery(ctx context.Context, in *cluster.Region, want []row) 
 func (j *job) readSinks(ctx context.Context, regions []string) (sinks, error) {
 	s := sinks{spec: j.spec, topics: map[string][]record{}, corrections: map[string][]record{}, faults: j.stage.Journal.Faults(),
 		waits: !j.partial && !j.partialByDefault, unchangedUntil: j.unchangedUntil(), grace: j.stage.Grace}
+	if j.needsPrices() {
+		s.truncates = j.workload.inputs.truncates()
+	}
 	topics := j.sinkTopics()
 	for _, region := range regions {
 		if err := topics[region].CatchUp(ctx); err != nil {

@@ -2,6 +2,7 @@ package random
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
 	"github.com/watershed-db/watershed/jepsen/internal/stream"
 )
@@ -87,6 +89,14 @@ func change(table string, row []byte, at time.Time) []byte {
 		op, row = "t", []byte("null")
 	}
 	return fmt.Appendf(nil, `{"op":%q,"ts_ms":%d,"source":{"table":%q,"lsn":%[2]d},"before":null,"after":%[4]s}`, op, at.UnixMilli(), table, row)
+}
+
+// truncates returns those that were written.
+func (in *inputs) truncates() []stream.Record {
+	return lists.Filter(in.topics[prices].Records(), func(r stream.Record) bool {
+		var c struct{ Op string }
+		return json.Unmarshal(r.Value, &c) == nil && c.Op == "t"
+	})
 }
 
 func (in *inputs) write(input, region string, partition int, value []byte) {

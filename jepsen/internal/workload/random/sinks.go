@@ -85,7 +85,8 @@ type sinks struct {
 	waits       bool // for a lost region
 	// unchangedUntil is when its query was first replaced.
 	unchangedUntil time.Duration
-	grace          time.Duration // the stage's
+	grace          time.Duration   // the stage's
+	truncates      []stream.Record // of the table that an inner temporal join reads
 
 	// Only the order of appends needs these.
 	arrivals arrivals
@@ -165,7 +166,7 @@ func (s sinks) breach(before, r record) string {
 		return "a version is there twice"
 	case s.form == upserts && unchanged && !s.removedBy(r) && !corrects(before, r):
 		return "a row whose columns have not changed is sent again"
-	case s.onlyGrows() && r.row != "" && r.row.count() < before.row.count() && r.Arrived < s.unchangedUntil && !s.fromOwner:
+	case s.onlyGrows() && r.row != "" && r.row.count() < before.row.count() && r.Arrived < s.unchangedUntil && !s.fromOwner && !s.truncatedLate(r):
 		return "a count that only grows has fallen"
 	}
 	return ""
@@ -180,6 +181,22 @@ func corrects(before, r record) bool {
 // onlyGrows reports whether more input can't lower the column n of a row.
 func (s *spec) onlyGrows() bool {
 	return !s.retracts && !s.ttl && (s.writer == nil || s.writer.onlyGrows())
+}
+
+// needsPrices reports whether an event counts only if the table has a row for it.
+func (s *spec) needsPrices() bool {
+	return s.step == innerLookupStep || (s.writer != nil && s.writer.needsPrices())
+}
+
+// truncatedLate reports whether a record may be the first to reflect a truncate that a fault has held up. A job that has gone on without it
+// has joined events with rows that were gone by then.
+func (s sinks) truncatedLate(r record) bool {
+	faultWithin := func(from, to time.Duration) bool {
+		return slices.ContainsFunc(s.faults, func(f journal.Fault) bool { return f.Overlaps(from-continueWithin-s.grace, to) })
+	}
+	return !s.waits && faultWithin(r.Arrived, r.Arrived) && slices.ContainsFunc(s.truncates, func(t stream.Record) bool {
+		return t.Arrived <= r.Arrived && faultWithin(t.Arrived, t.Arrived+time.Second)
+	})
 }
 
 // forgotBetween reports whether a region went back to an earlier state between two records of a row, or was still recovering from that

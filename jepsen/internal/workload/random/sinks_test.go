@@ -70,3 +70,30 @@ func TestEachWrongStreamOfFlatRowsIsFound(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyATruncateThatAFaultHasHeldUpLowersACount(t *testing.T) {
+	job := &spec{form: upserts, columns: []column{keyColumn, countColumn}, key: []string{"k"}}
+	counted := func(n int, revision uint64, at time.Duration) record {
+		parsed, err := job.parseRow(fmt.Appendf(nil, `{"k":"a","n":%d}`, n))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return record{stream.Record{Arrived: at}, versions.Version{Rank: versions.Rank{Revision: revision}}, parsed}
+	}
+	for name, c := range map[string]struct {
+		truncated, fallen time.Duration
+		waits, excused    bool
+	}{
+		"within the outage":   {truncated: 55, fallen: 61, excused: true},
+		"the job has waited":  {truncated: 55, fallen: 61, waits: true},
+		"before the outage":   {truncated: 40, fallen: 61},
+		"after the fall":      {truncated: 62, fallen: 61},
+		"long after recovery": {truncated: 55, fallen: 90},
+	} {
+		s := sinks{spec: job, waits: c.waits, unchangedUntil: time.Hour, faults: []journal.Fault{{Begin: 50 * time.Second, End: time.Minute}},
+			truncates: []stream.Record{{Arrived: c.truncated * time.Second}}}
+		if breach := s.breach(counted(2, 1, 0), counted(1, 2, c.fallen*time.Second)); (breach == "") != c.excused {
+			t.Errorf("%s: %q", name, breach)
+		}
+	}
+}
