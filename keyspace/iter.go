@@ -14,6 +14,8 @@ import (
 // safe for concurrent use, and must be closed before its View.
 type Iter struct {
 	cursors  []*memtableCursor // newest first; those that have no slot left are done
+	front    []*memtableCursor // those of them that are at the lowest time; nil if that is to be found again
+	spare    []*memtableCursor // the memory of front
 	view     *View
 	db       dbCursor
 	parts    partReader
@@ -122,6 +124,7 @@ func (it *Iter) seek(time int64, tail []byte) {
 	for _, c := range it.cursors {
 		c.seek(time, tail)
 	}
+	it.front = nil
 	it.db.seek(time, tail)
 }
 
@@ -166,10 +169,12 @@ func (it *Iter) sumLeast() bool {
 		return false
 	}
 	it.sum.reset()
-	for _, c := range it.cursors {
-		if c.valid() && c.time() == time && bytes.Equal(c.tail(), it.tail) {
+	for _, c := range it.front {
+		if c.time() == time && bytes.Equal(c.tail(), it.tail) {
 			it.sum.push(c.operand())
-			c.next()
+			if !c.next() {
+				it.front = nil
+			}
 		}
 	}
 	if it.db.ok && it.db.time == time && bytes.Equal(it.db.tail, it.tail) {
@@ -189,23 +194,41 @@ func (it *Iter) sumLeast() bool {
 func (it *Iter) failed() bool {
 	it.read.Entries++
 	it.err = cmp.Or(it.err, it.db.err, it.view.step())
+	return it.err != nil
+}
+
+// findFront chooses the cursors that the next steps compare. Where times keep ascending, few memtables have each one.
+func (it *Iter) findFront() {
+	front := it.spare[:0]
 	for _, c := range it.cursors {
 		it.err = cmp.Or(it.err, c.err)
+		switch {
+		case !c.valid():
+		case len(front) == 0 || c.time() == front[0].time():
+			front = append(front, c)
+		case c.time() < front[0].time():
+			front = append(front[:0], c)
+		}
 	}
-	return it.err != nil
+	it.front, it.spare = front, front
 }
 
 // least puts the tail of the lowest slot that any layer is at into it.tail, and returns its time.
 func (it *Iter) least() (time int64, ok bool) {
-	if it.db.ok {
-		time, it.tail, ok = it.db.time, append(it.tail[:0], it.db.tail...), true
+	if it.front == nil {
+		it.findFront()
 	}
-	for _, c := range it.cursors {
-		if c.valid() && (!ok || c.time() < time || c.time() == time && bytes.Compare(c.tail(), it.tail) < 0) {
-			time, it.tail, ok = c.time(), append(it.tail[:0], c.tail()...), true
+	time, tail, ok := it.db.time, it.db.tail, it.db.ok
+	for _, c := range it.front {
+		if !ok || c.time() < time || c.time() == time && bytes.Compare(c.tail(), tail) < 0 {
+			time, tail, ok = c.time(), c.tail(), true
 		}
 	}
-	return time, ok
+	if !ok || it.err != nil {
+		return 0, false
+	}
+	it.tail = append(it.tail[:0], tail...)
+	return time, true
 }
 
 // Slot returns the current slot. Its Key is valid until the next move.
@@ -286,11 +309,13 @@ func (c *memtableCursor) enter(at int) {
 	}
 }
 
-func (c *memtableCursor) next() {
-	c.i++
-	if c.i == len(c.run.summands) {
-		c.enter(c.at + 1)
+// next moves on, and reports whether the time is still the same.
+func (c *memtableCursor) next() bool {
+	if c.i++; c.i < len(c.run.summands) {
+		return true
 	}
+	c.enter(c.at + 1)
+	return false
 }
 
 func (c *memtableCursor) seek(time int64, tail []byte) {
