@@ -12,9 +12,10 @@ func mergeMemtables(tables []*memtable, mergeNow bool) (*memtable, error) {
 	t := newMemtable()
 	t.first = tables[0].first
 	t.meta = sumOfAllMeta(tables)
+	t.bytes = t.meta.folderBytes()
 	for _, newer := range tables {
 		t.last, t.chain = newer.last, newer.chain
-		t.bytes += newer.bytes
+		t.bytes += newer.bytes - newer.meta.folderBytes()
 		for g := range newer.dropped {
 			maps.DeleteFunc(t.copies, func(c Copy, _ *copyTable) bool { return c.Generation == g })
 		}

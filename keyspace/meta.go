@@ -87,8 +87,7 @@ func (m *metaTable) deleteRange(from, to []byte) int64 {
 		return covered
 	})
 	m.cuts = append(m.cuts, metaCut{from, to, len(m.log)})
-	m.deleteNames(from, to)
-	return grown
+	return grown - m.deleteNames(from, to)
 }
 
 // hides reports whether a deletion of a range covers the key, whatever came after it.

@@ -65,12 +65,30 @@ func (m *metaTable) searchFolders(key []byte) (place int, found bool) {
 // setAll keeps the names, and copies its other arguments. It returns by how many bytes the memtable has grown.
 func (m *metaTable) setAll(prefix []byte, names *Names, value []byte) int64 {
 	f, start := m.folderOf(prefix), 0
+	older := len(f.runs)
 	all := run{data: names.data, summands: names.summands, value: append([]byte{}, value...)}
 	for _, end := range names.breaks {
 		f.runs, start = appendPart(f.runs, &all, start, end), end
 	}
 	f.runs = appendPart(f.runs, &all, start, len(all.summands))
-	return int64(runBytes*(1+len(names.breaks)) + cap(names.data) + 8*cap(names.summands))
+	return sizeOfNames(f.runs[older:])
+}
+
+// sizeOfNames returns about how many bytes some runs of a folder take.
+func sizeOfNames(runs []run) (size int64) {
+	for i := range runs {
+		names := runs[i].summands
+		size += int64(runBytes + names[len(names)-1].cell() - names[0].tail() + 8*len(names))
+	}
+	return size
+}
+
+// folderBytes returns sizeOfNames of all folders.
+func (m *metaTable) folderBytes() (size int64) {
+	for i := range m.folders {
+		size += sizeOfNames(m.folders[i].runs)
+	}
+	return size
 }
 
 // named returns a copy of a key's value, if a folder has it.
@@ -115,8 +133,8 @@ func appendPart(runs []run, r *run, i, j int) []run {
 	return append(runs, run{data: r.data, summands: r.summands[i:j], value: r.value})
 }
 
-// deleteNames removes the folders' keys in [from, to).
-func (m *metaTable) deleteNames(from, to []byte) {
+// deleteNames removes the folders' keys in [from, to), and returns how many bytes that frees.
+func (m *metaTable) deleteNames(from, to []byte) (freed int64) {
 	for i := range m.folders {
 		f := &m.folders[i]
 		if !f.mayHave(from, to) {
@@ -128,9 +146,11 @@ func (m *metaTable) deleteNames(from, to []byte) {
 			first := f.below(r, from)
 			left = appendPart(appendPart(left, r, 0, first), r, max(first, f.below(r, to)), len(r.summands))
 		}
+		freed += sizeOfNames(f.runs) - sizeOfNames(left)
 		f.runs = left
 	}
 	m.folders = slices.DeleteFunc(m.folders, func(f folder) bool { return len(f.runs) == 0 })
+	return freed
 }
 
 // addNames adds the keys in [from, to) that the folders of a newer table have.

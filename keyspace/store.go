@@ -41,7 +41,7 @@ type Options struct {
 	// TableBytes is about how large the active memtable grows before it is frozen; up to two more wait to be written. Default
 	// 16 MiB.
 	TableBytes int64
-	// Tables is shared by the stores of a process, and lets memtables outgrow TableBytes while few stores are open. Default: they don't.
+	// Tables is shared by the stores of a process, and lets memtables outgrow TableBytes while few stores are busy. Default: they don't.
 	Tables *TableBudget
 	// MaxAge is the longest that a memtable stays active, so that a restart has little to replay. A busy store waits up to twelve
 	// times as long. Default 5 s.
@@ -67,6 +67,7 @@ func (o Options) withDefaults() (Options, error) {
 	o.TableBytes = cmp.Or(o.TableBytes, 16<<20)
 	o.Tables = cmp.Or(o.Tables, new(TableBudget))
 	o.MaxAge = cmp.Or(o.MaxAge, 5*time.Second)
+	o.ingestBytes = cmp.Or(o.ingestBytes, defaultIngestBytes)
 	return o, nil
 }
 
@@ -93,6 +94,8 @@ type Store struct {
 	aged   *time.Timer   // wakes the writer; see ageLocked
 	lost   *time.Timer   // wakes the merger; see noteLossesLocked
 	turn   time.Time     // see firstTurn
+	phase  int64         // see phaseOf
+	busy   atomic.Bool   // see setBusy
 	broken chan struct{} // closed by fail
 	quit   chan struct{}
 	tasks  sync.WaitGroup
@@ -151,7 +154,8 @@ func Open(o Options) (*Store, error) {
 	s.installLocked(e, at)
 	o.Tables.stores.Add(1)
 	s.purges = make(chan struct{}, 1)
-	s.aged, s.turn = time.NewTimer(o.MaxAge), firstTurn(o)
+	s.phase = phaseOf(o.Dir)
+	s.aged, s.turn = time.NewTimer(o.MaxAge), firstTurn(o.MaxAge, s.phase)
 	s.aged.Stop()
 	s.lost = time.NewTimer(lossesWithin)
 	s.lost.Stop()
@@ -176,7 +180,7 @@ const minPebbleMemtable = 64 << 10
 func (s *Store) engineOptions() engineOptions {
 	return engineOptions{
 		fs: s.opts.FS, cache: s.opts.Cache, pebbleMemtable: uint64(max(s.opts.TableBytes, minPebbleMemtable)), logger: s.opts.Logger, fatal: s.fail,
-		ingestBytes: cmp.Or(s.opts.ingestBytes, defaultIngestBytes), largeBytes: s.opts.largeBytes, filed: s.filed, sought: s.sought,
+		ingestBytes: s.opts.ingestBytes, largeBytes: s.opts.largeBytes, filed: s.filed, sought: s.sought,
 	}
 }
 
@@ -259,6 +263,9 @@ func (s *Store) Apply(w *Writes) error {
 	held := s.mu.active.bytes
 	s.mu.active.apply(w)
 	s.mu.taken += s.mu.active.bytes - held
+	if s.mu.taken >= s.opts.ingestBytes {
+		s.setBusy(true)
+	}
 	if s.opts.Merges != nil {
 		s.opts.Merges.noteWrite(time.Now(), s.mu.active.bytes-held)
 		s.noteLossesLocked(w)
@@ -343,8 +350,9 @@ func (s *Store) Close() error {
 	s.mu.changed.Broadcast()
 	s.mu.Unlock()
 	close(s.quit)
-	s.opts.Tables.stores.Add(-1)
 	s.tasks.Wait()
+	s.setBusy(false)
+	s.opts.Tables.stores.Add(-1)
 	s.views.Wait()
 	if err == nil {
 		err = e.db.Flush()

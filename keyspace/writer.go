@@ -3,9 +3,10 @@ package keyspace
 import (
 	"errors"
 	"fmt"
-	"hash/fnv"
 	"slices"
 	"time"
+
+	"github.com/zeebo/xxh3"
 )
 
 // run is the writer: the one goroutine that writes memtables to the database.
@@ -33,11 +34,14 @@ const maxBusyTurns = 11
 func (s *Store) takeTurn() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	busy := s.mu.taken >= s.mu.engine.ingestBytes
+	busy := s.mu.taken >= s.opts.ingestBytes
 	s.mu.aging, s.mu.taken = false, 0
+	s.setBusy(busy)
+	if busy {
+		s.ageLocked()
+	}
 	if busy && s.mu.passed < maxBusyTurns {
 		s.mu.passed++
-		s.ageLocked()
 		return
 	}
 	s.freezeLocked()
@@ -47,12 +51,14 @@ func (s *Store) takeTurn() {
 // turnGrid spaces the turns of all stores, so that they fall on moments at which a node wakes up anyway.
 const turnGrid = 100 * time.Millisecond
 
-// firstTurn returns a time within the last MaxAge. The store's turns to write by age follow it at intervals of MaxAge. It is derived from the
-// store's directory, so that stores opened together don't all write together.
-func firstTurn(o Options) time.Time {
-	h := fnv.New32a()
-	_, _ = h.Write([]byte(o.Dir))
-	turn := time.Now().Add(-o.MaxAge * time.Duration(1023-h.Sum32()%1024) / 1024)
+const phases = 1024
+
+// phaseOf derives a number below phases from a store's directory, so that stores opened together don't all write together.
+func phaseOf(dir string) int64 { return int64(xxh3.HashString(dir) % phases) }
+
+// firstTurn returns a time within the last MaxAge. The store's turns to write by age follow it at intervals of MaxAge.
+func firstTurn(maxAge time.Duration, phase int64) time.Time {
+	turn := time.Now().Add(-maxAge * time.Duration(phase) / phases)
 	return turn.Add(-time.Duration(turn.UnixNano()) % turnGrid)
 }
 

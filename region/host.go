@@ -44,6 +44,7 @@ func (n *Node) openHost() (err error) {
 		return err
 	}
 	n.cache = keyspace.NewCache(int64(c.BlockCache()))
-	n.tables = keyspace.NewTableBudget(int64(c.Shards)*int64(c.Store.Table), int64(c.LargestTable()))
+	total, most := c.ActiveTables()
+	n.tables = keyspace.NewTableBudget(int64(total), int64(most))
 	return nil
 }

@@ -14,6 +14,8 @@ const (
 	smallMemory Size = 1 << 30
 	// maxTable bounds the default of Store.Table, and maxCache any Store.Cache.
 	maxTable, maxCache Size = 16 << 20, 1 << 40
+	// largestTable bounds the write buffers of a busy replica, and so what it replays after a crash.
+	largestTable Size = 64 << 20
 	// A database holds at most this many tables in memory: the one that is written, those that are flushed, and one for
 	// reuse.
 	storeTables, logTables = 3, 4
@@ -41,12 +43,14 @@ func (c *Config) fitMemory() {
 // defaultTable leaves room for a replica of every shard, since a node may come to hold them all.
 func (c Config) defaultTable() Size { return c.share(32*c.Shards, 64<<10, maxTable) }
 
-// LargestTable returns how far Store.Table may grow while the node has replicas of only some shards. Only the default grows.
-func (c Config) LargestTable() Size {
-	if c.Store.Table == c.defaultTable() && !c.Witness() {
-		return maxTable
+// ActiveTables returns how much the active write buffers of all replicas may take, and how far one may grow while few are busy.
+// Only the default of Store.Table grows. With few shards they also get what the databases' own buffers leave of a sixteenth.
+func (c Config) ActiveTables() (total, most Size) {
+	total = Size(c.Shards) * c.Store.Table
+	if c.Store.Table != c.defaultTable() || c.Witness() {
+		return total, c.Store.Table
 	}
-	return c.Store.Table
+	return max(total, c.Memory/16-total), largestTable
 }
 
 // defaultCache returns a sixteenth of smallMemory, and a quarter of the rest of Memory. Where sizes that were given leave little of the

@@ -35,8 +35,8 @@ func TestTheCacheLeavesRoomForSizesThatWereGiven(t *testing.T) {
 }
 
 func TestOnlyTheDefaultTableGrows(t *testing.T) {
-	for given, want := range map[Size]Size{0: 16 << 20, 1 << 20: 1 << 20, 20 << 20: 20 << 20} {
-		if got := (Config{Memory: 4 << 30, Shards: 32, Store: Store{Table: given}}).Defaults().LargestTable(); got != want {
+	for given, want := range map[Size]Size{0: 64 << 20, 1 << 20: 1 << 20, 20 << 20: 20 << 20} {
+		if _, got := (Config{Memory: 4 << 30, Shards: 32, Store: Store{Table: given}}).Defaults().ActiveTables(); got != want {
 			t.Errorf("a table of %s grows to %s, want %s", given, got, want)
 		}
 	}
