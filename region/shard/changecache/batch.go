@@ -91,11 +91,11 @@ func (t *tables) advance(keys plan.Keys, steps []step, index uint64) (err error)
 			t.prefetch(b.changed[i:min(i+prefetched, len(b.changed))])
 		}
 		g := &b.changed[i]
-		if before, known := t.lanes[g.lane].get(g.key); known {
+		t.lanes[g.lane].update(g.key, func(before group) group {
 			err = cmp.Or(err, g.resolve(before, &t.merger, &states))
-			t.lanes[g.lane].put(g.key, g.after)
 			b.bytes += len(g.before) + len(g.after)
-		}
+			return g.after
+		})
 	}
 	t.batches = append(t.batches, b)
 	return err

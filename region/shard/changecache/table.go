@@ -56,7 +56,10 @@ func (t *table) find(key []byte) (slot int, room []byte, size int, ok bool) {
 		held, room, size = entryAt(t.from(p))
 		return bytes.Equal(held, key)
 	})
-	return slot, room, size, ok
+	if !ok { // another key may have had the same hash
+		return 0, nil, 0, false
+	}
+	return slot, room, size, true
 }
 
 // roomFor returns the bytes that a group needs with its length, and those that it gets, so that its numbers can grow.
@@ -75,12 +78,33 @@ func (t *table) get(key []byte) (g group, known bool) {
 	return g, true
 }
 
+// update replaces a key's group, if that is known. The result of change must not share the memory of its argument.
+func (t *table) update(key []byte, change func(before group) group) {
+	_, room, _, ok := t.find(key)
+	if !ok && !t.covers(key) {
+		return
+	}
+	before, _ := cutBytes(room)
+	if g := change(before); len(g) == 0 || !overwrite(room, g) {
+		t.put(key, g)
+	}
+}
+
+// overwrite puts a group into the room of an entry, if it fits there without much waste.
+func overwrite(room []byte, g group) bool {
+	least, ample := roomFor(g)
+	fits := least <= len(room) && len(room) <= 2*ample
+	if fits {
+		appendBytes(room[:0], g)
+	}
+	return fits
+}
+
 // put sets a key's group.
 func (t *table) put(key []byte, g group) {
 	implied := len(g) == 0 && t.covers(key)
 	if slot, room, size, ok := t.find(key); ok {
-		if least, ample := roomFor(g); !implied && least <= len(room) && len(room) <= 2*ample {
-			appendBytes(room[:0], g)
+		if !implied && overwrite(room, g) {
 			return
 		}
 		t.live -= size

@@ -26,3 +26,19 @@ func TestATableHasEachKeysLastGroupOrSaysThatItLacksIt(t *testing.T) {
 		}
 	}
 }
+
+func TestAnUpdateSparesAnotherKeyWithTheSameHash(t *testing.T) {
+	var first, second []byte
+	for i, seen := 0, map[uint32][]byte{}; first == nil; i++ {
+		second = fmt.Append(nil, i)
+		first, seen[hashOf(second)] = seen[hashOf(second)], second
+	}
+	x := &table{whole: true, room: func(int) bool { return true }}
+	x.put(first, group("first"))
+	x.update(second, func(before group) group { return append(group("second"), before...) })
+	for key, want := range map[string]string{string(first): "first", string(second): "second"} {
+		if got, _ := x.get([]byte(key)); string(got) != want {
+			t.Errorf("key %s has %q, want %q", key, got, want)
+		}
+	}
+}
