@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 // This test compares with the plain way: sorting by crdt.CompareSlots. Keys are made of few parts, so that many have long beginnings in common.
@@ -25,9 +26,14 @@ func TestSlotsAreSortedAsCompareSlotsSortsThem(t *testing.T) {
 			want = append(want, s)
 			b.put(s, crdt.Order{}, 0, nil)
 		}
+		isOf := func(d crdt.Delta, s crdt.Slot) bool { return crdt.CompareSlots(d.Slot, s) == 0 }
+		sorted := Sorted(lists.Map(want, func(s crdt.Slot) crdt.Delta { return crdt.Delta{Slot: s} }))
 		slices.SortFunc(want, crdt.CompareSlots)
+		if !slices.EqualFunc(sorted, want, isOf) {
+			t.Fatalf("round %d: %d deltas are not in order", round, len(want))
+		}
 		want = slices.CompactFunc(want, func(x, y crdt.Slot) bool { return crdt.CompareSlots(x, y) == 0 })
-		if !slices.EqualFunc(b.Drain(), want, func(d crdt.Delta, s crdt.Slot) bool { return crdt.CompareSlots(d.Slot, s) == 0 }) {
+		if !slices.EqualFunc(b.Drain(), want, isOf) {
 			t.Fatalf("round %d: %d slots are not in order", round, len(want))
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/batch"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/processor/rows"
@@ -109,7 +110,7 @@ func (c *Conversion) convert(group []*Match, slot crdt.Slot, cell []byte) ([]crd
 
 // InOrder sorts converted cells as a command needs them, and merges those of one slot.
 func InOrder(deltas []crdt.Delta) (merged []crdt.Delta, err error) {
-	slices.SortFunc(deltas, func(a, b crdt.Delta) int { return crdt.CompareSlots(a.Slot, b.Slot) })
+	deltas = batch.Sorted(deltas)
 	merged = deltas[:0]
 	var sum crdt.Sum
 	for next := 0; next < len(deltas); {

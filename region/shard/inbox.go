@@ -32,6 +32,9 @@ const (
 	maxMergedBytes   = 4 << 20
 )
 
+// inboxBlock bounds the memory that the records of an inboxPage share.
+const inboxBlock = 64 << 10
+
 func (g *Generation) inbox(origin crdt.RegionID) keyspace.Copy {
 	return keyspace.Copy{Generation: g.ID, Origin: origin, Number: inboxCopy}
 }
@@ -159,6 +162,7 @@ func (g *Generation) readInbox(view *keyspace.View, origin crdt.RegionID, from c
 	defer func() { err = errors.Join(err, it.Close()) }()
 	page.left = crdt.MaxTime
 	upTo, seen, size := of.Times.Of(origin), 0, 0
+	var block []byte // that records share
 	for ok := it.SeekGE(from); ok; ok = it.Next() {
 		stamped := it.Slot()
 		if stamped.Time > upTo {
@@ -177,7 +181,13 @@ func (g *Generation) readInbox(view *keyspace.View, origin crdt.RegionID, from c
 		if n := len(page.entries); n == cap(page.entries) { // append takes smaller steps, and copies more
 			page.entries, page.deltas = slices.Grow(page.entries, n), slices.Grow(page.deltas, n)
 		}
-		kept, end := slices.Concat(stamped.Key, it.Cell()), len(stamped.Key)
+		cell := it.Cell()
+		if need := len(stamped.Key) + len(cell); need > cap(block)-len(block) {
+			block = make([]byte, 0, need+min(size, inboxBlock))
+		}
+		start, end := len(block), len(stamped.Key)
+		block = append(append(block, stamped.Key...), cell...)
+		kept := slices.Clip(block[start:])
 		stamped.Key, slot.Key = kept[:end:end], slices.Clip(kept[:len(slot.Key)])
 		page.entries = append(page.entries, crdt.Delta{Slot: stamped})
 		page.deltas = append(page.deltas, crdt.Delta{Slot: slot, Cell: kept[end:]})
