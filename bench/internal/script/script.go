@@ -10,7 +10,12 @@ import (
 )
 
 // EventTime declares a watermark just behind the newest record, so that records with equal times are not late.
-const EventTime = "ms BIGINT, ts AS TO_TIMESTAMP_LTZ(ms, 3), WATERMARK FOR ts AS ts - INTERVAL '0.001' SECOND"
+var EventTime = EventTimeWithin(1)
+
+// EventTimeWithin declares a watermark that is less than a second behind the newest record.
+func EventTimeWithin(millis int) string {
+	return fmt.Sprintf("ms BIGINT, ts AS TO_TIMESTAMP_LTZ(ms, 3), WATERMARK FOR ts AS ts - INTERVAL '0.%03d' SECOND", millis)
+}
 
 // Topics says where the tables of a script are. The topic of a table has its name after Prefix.
 type Topics struct {

@@ -14,6 +14,7 @@ import (
 const (
 	historyMillis = 10_000
 	liveMillis    = 2 // the least that moves the watermark past the previous round
+	laggingRounds = 2 // the least by which a watermark leaves each key an event that waits
 	hourMillis    = 3_600_000
 	hour          = hourMillis / historyMillis // in rounds of the history
 
@@ -128,6 +129,10 @@ var (
 		append: func(b []byte, e event) []byte {
 			return appendObject(b, field{"n", e.n}, field{"card", scatter(e.key)}, field{"amount", e.round}, field{"ms", e.millis()})
 		},
+	}
+	laggingPurchases = table{
+		name: purchases.name, format: purchases.format, append: purchases.append,
+		columns: "n BIGINT, card BIGINT, amount BIGINT, " + script.EventTimeWithin(laggingRounds*liveMillis),
 	}
 	visits = table{
 		name: "visits", columns: "n BIGINT, page BIGINT, visitor BIGINT", format: "json",

@@ -39,6 +39,7 @@ type Job struct {
 	rounds int // that fill the state
 	// waits is how many rounds get their rows together when the watermark passes them, or 0 if rows don't wait for it.
 	waits       int
+	lags        int  // by so many rounds, its watermark passes them later than usual
 	windowed    bool // a key has one row for those rounds
 	races       bool // its event time keeps the pace of the history, so that windows close often
 	newEvery    int  // one of so many visitors is new after the preload
@@ -81,16 +82,18 @@ FROM purchases`,
 		value: func(e event) int { return e.sumSince(e.firstOfHour()) },
 	},
 	{
-		// Every eighth round ends a run, and each event of the run begins a match. So n is a match's first event.
-		Name: "pattern", Title: "`MATCH_RECOGNIZE`", keys: 200, rounds: 400, waits: 8,
-		tables: []table{purchases}, columns: "card BIGINT",
+		// Every fourth round ends a run, and each event of the run begins a match. So n is a match's first event.
+		// For each event, Flink seeks among its key's waiting events and times. If a key has none, RocksDB steps over the deleted ones of
+		// all later keys, and Flink takes under 1,000 events a second. So the watermark lags, and the events are spread over many keys.
+		Name: "pattern", Title: "`MATCH_RECOGNIZE`", keys: 1000, rounds: 40, waits: 4, lags: laggingRounds,
+		tables: []table{laggingPurchases}, columns: "card BIGINT",
 		query: `SELECT card, n, v FROM purchases MATCH_RECOGNIZE (
   PARTITION BY card ORDER BY ts
   MEASURES FIRST(n) AS n, SUM(amount) AS v
   AFTER MATCH SKIP TO NEXT ROW
   PATTERN (A* B) WITHIN INTERVAL '1' MINUTE
-  DEFINE A AS MOD(A.amount, 8) < 7, B AS MOD(B.amount, 8) = 7)`,
-		value: func(e event) int { return event{round: e.round | 7}.sumSince(e.round) },
+  DEFINE A AS MOD(A.amount, 4) < 3, B AS MOD(B.amount, 4) = 3)`,
+		value: func(e event) int { return event{round: e.round | 3}.sumSince(e.round) },
 	},
 	{
 		Name: "distinct", Title: "exact distinct", Fills: true, keys: 500, rounds: 1000, newEvery: 50, miniBatches: true,
@@ -162,7 +165,7 @@ func (j *Job) lookahead() int {
 	if j.waits == 0 {
 		return 0
 	}
-	return partitions
+	return j.lags*j.keys + partitions
 }
 
 // group returns how many consecutive events get their rows at the same moment.

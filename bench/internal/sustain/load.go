@@ -59,7 +59,7 @@ func (t *Trial) Settle(ctx context.Context) error {
 	if !t.strained {
 		return nil
 	}
-	s := t.schedule(leastRate)
+	s := t.schedule(max(leastRate, float64(t.job.lookahead())/2)) // or its first row would take long
 	lagged := s.start
 	err := t.follow(ctx, s, func() bool {
 		if t.lag(s) >= t.bound() {
@@ -68,7 +68,7 @@ func (t *Trial) Settle(ctx context.Context) error {
 		return t.now()-lagged >= calm+t.job.Slack && t.prompt(s)
 	})
 	if err != nil {
-		return fmt.Errorf("wait for a lag under %s at %d events a second: %w", t.bound(), leastRate, err)
+		return fmt.Errorf("wait for a lag under %s at %.0f events a second: %w", t.bound(), s.rate, err)
 	}
 	t.strained = false
 	return nil
