@@ -11,8 +11,8 @@ func TestAnIdentityNamesTheStagesThatDeduplicate(t *testing.T) {
 		sources: [{stage: firsts, time: event%s, identity: %s}`
 	const selects = "}], select: {n: n}"
 	for _, c := range []struct{ last, identity, want string }{
-		{selects, "{firsts: 1s}", "&{map[0:1000]}"},
-		{selects, "{firsts: forever}", "&{map[0:0]}"},
+		{selects, "{firsts: 1s}", "map[0:1000]"},
+		{selects, "{firsts: forever}", "map[0:0]"},
 		{selects, "{frists: 1s}", `unknown stage "frists"`},
 		{selects, "{firsts: long}", "identity.firsts"},
 		{selects, "{}", "identity is empty"},
@@ -21,7 +21,7 @@ func TestAnIdentityNamesTheStagesThatDeduplicate(t *testing.T) {
 		j, err := LoadJob("j.yaml", fmt.Appendf(nil, file, c.last, c.identity))
 		got := fmt.Sprint(err)
 		if err == nil {
-			got = fmt.Sprint(j.Last().Identity)
+			got = fmt.Sprint(j.Last().Identity.Keys)
 		}
 		if !strings.Contains(got, c.want) {
 			t.Errorf("%s gives %s, want %s", c.identity, got, c.want)

@@ -18,6 +18,7 @@ func New(p Plan) *Plan {
 	for i, derived := range PropertiesOf(p.Stages) {
 		p.Stages[i].Properties = derived
 	}
+	p.planIdentity()
 	for _, s := range p.Stages {
 		if f := FindPeakFilter(p.Stages, s); f != nil && !p.Consistent { // a cut may have a record, and lack the one that surpasses it
 			s.peak = f

@@ -145,7 +145,7 @@ type Stage struct {
 	BySource bool
 	// Order is nil unless the stage is the last one, and its file has keep_order.
 	Order *KeptOrder
-	// Identity is nil unless the stage is the last one, and its file has that member.
+	// Identity is nil unless the stage is the last one, and its file has that member or its rows are made of matches.
 	Identity *Identity
 
 	// What every kind of Body has.

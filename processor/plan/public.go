@@ -126,7 +126,7 @@ func (s *Stage) namesByOthers(columns []string) bool {
 	if s.Selection() == nil {
 		return lacksKey
 	}
-	if _, traced := s.Identifies(); traced && lacksKey {
+	if _, traced := s.Identifies(); (traced || s.TracesMatches()) && lacksKey {
 		return true
 	}
 	for i := range s.Inputs {

@@ -14,6 +14,8 @@ type tracer struct {
 	named    bool // the rows have names, which may end with traces
 	begins   bool // the rows are those of a deduplication
 	forgets  bool // that has a TTL
+	matches  bool // the rows are those of a pattern
+	byFirst  bool // each of its records may begin a match, so that alone identifies it
 	branches bool // one trace may come by several inputs
 	leads    bool // the next stage is the last
 
@@ -29,6 +31,7 @@ func newTracer(from, to *plan.Stage, input int) *tracer {
 	within, begins := from.Identifies()
 	looksUp := to.Join() != nil && to.Join().Kind == plan.Lookup
 	return &tracer{input: input, named: from.Selection() != nil, begins: begins, forgets: within > 0,
+		matches: from.TracesMatches(), byFirst: from.TracesMatches() && from.Over().Pattern.Independent(),
 		branches: len(to.Inputs) > 1 && !looksUp, leads: to.Identity != nil}
 }
 
@@ -38,9 +41,8 @@ func (t *tracer) take(row *rows.Row, rank int) *rows.Row {
 	if t == nil {
 		return row
 	}
-	members, trace := row.Key, []byte(nil)
+	members, name, trace := row.Key, []byte(nil), []byte(nil)
 	if t.named {
-		var name []byte
 		members, name = record.Cut(row.Key)
 		if name, trace = record.CutTrace(name); trace != nil {
 			t.key = record.AppendName(append(t.key[:0], members...), name)
@@ -53,6 +55,13 @@ func (t *tracer) take(row *rows.Row, rank int) *rows.Row {
 		t.trace = record.AppendTrace(t.trace[:0], members, row.Time)
 	case t.begins:
 		t.trace = record.AppendTrace(t.trace[:0], members, 0)
+	case t.matches && !(t.byFirst && trace != nil):
+		_, first := record.Head(name)
+		stretch := record.Stretch{First: first, Last: row.Time}
+		if t.byFirst {
+			stretch.Last = first
+		}
+		t.trace = record.AppendTraceOfMatch(t.trace[:0], members, stretch)
 	case trace == nil && t.leads: // no other row is a version of this one
 		t.spare = binary.AppendVarint(binary.AppendVarint(append(t.spare[:0], row.Key...), row.Start), row.End)
 		t.trace = record.AppendTrace(t.trace[:0], t.spare, 0)

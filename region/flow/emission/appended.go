@@ -63,7 +63,7 @@ func (r *runner) loadAppended(ctx context.Context, g *shard.OutletView) error {
 		covers: func(sink sinks.Sink) bool { return sinks.TraitsOf(sink).Once },
 		keeps: func(e *repair.Entry) bool {
 			if e.Kind == repair.Version {
-				last = max(last, endingBy(e.End))
+				last = max(last, endingBy(driftedEnd(g.Spec, e.End, 1)))
 			}
 			return e.Kind == repair.Version
 		},
@@ -92,7 +92,7 @@ func (w *writer) skipAppended() error {
 		switch row := &w.rows[i]; {
 		case emit.IsSweep(row):
 		case row.Hidden && row.Change == rows.Corrected:
-			w.cursor.Vanished = max(w.cursor.Vanished, endingBy(row.End))
+			w.cursor.Vanished = max(w.cursor.Vanished, endingBy(driftedEnd(w.g.Spec, row.End, 1)))
 			w.vanishing.add(identityOf(w.g.Spec, row))
 		case !row.Hidden && row.Change == rows.Added && w.doubtful.has(row.End):
 			if _, err := w.lookUp(row); err != nil {
@@ -114,7 +114,7 @@ func (w *writer) lookUp(row *rows.Row) (found bool, _ error) {
 	var has, equal uint64
 	lacks := false
 	for _, t := range a.topics {
-		held, err := findAppended(t.index, w.g.Spec, row)
+		held, err := w.findAppended(t.index, row)
 		if err != nil {
 			return false, err
 		}

@@ -34,7 +34,7 @@ func isContested(g *shard.OutletView, row *rows.Row) bool {
 		due := dueOf(g, row)
 		return share.OnlyAppends() || !share.HasAll(due, latestAfter(g.Spec, row, due))
 	}
-	return !share.HasAll(row.End, lastEndOf(g.Spec, row))
+	return !share.HasAll(driftedEnd(g.Spec, row.End, -1), lastEndOf(g.Spec, row))
 }
 
 // settleContested looks up those of some late rows that still seem new, and are contested.

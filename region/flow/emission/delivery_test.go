@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/shard"
 	"github.com/watershed-db/watershed/region/shard/outbox"
@@ -353,9 +354,13 @@ func (b *deliveryBench) checkAppended(d day) {
 	b.t.Helper()
 	seed := d.seed
 	appended, corrected := map[string]int64{}, map[string]bool{}
+	partitions := map[string]string{} // of matches, by their names
 	for _, row := range b.committed {
 		name := rowName(&row)
 		_, has := appended[name]
+		if _, isMatch := record.TracedMatch(row.Key); isMatch && b.generation().Spec.Identity != nil && d.idles {
+			partitions[name] = string(record.Identity(row.Key))
+		}
 		switch {
 		case row.Change == rows.Added && (has || row.Hidden):
 			b.t.Fatalf("seed %d: %s is appended again (retracted: %v)", seed, name, row.Hidden)
@@ -368,14 +373,23 @@ func (b *deliveryBench) checkAppended(d day) {
 		}
 	}
 	_, final := b.query()
-	for name, value := range final {
-		if got, has := appended[name]; !has || (got != value && !corrected[name]) {
-			b.t.Fatalf("seed %d: %s is final with %d; appended: %v, with %d", seed, name, value, has, got)
+	gone := map[string]int{} // appended matches by partition: each may stand for one that a late record has made of it
+	for name := range appended {
+		_, isFinal := final[name]
+		partition, isMatch := partitions[name]
+		if !isFinal && !corrected[name] && !b.hasSuccessor(name) {
+			b.t.Fatalf("seed %d: %s is appended, and is not final", seed, name)
+		}
+		if isMatch && !isFinal {
+			gone[partition]++
 		}
 	}
-	for name := range appended {
-		if _, isFinal := final[name]; !isFinal && !corrected[name] {
-			b.t.Fatalf("seed %d: %s is appended, and is not final", seed, name)
+	for name, value := range final {
+		got, has := appended[name]
+		if partition, isMatch := partitions[name]; isMatch && !has && gone[partition] > 0 {
+			gone[partition]--
+		} else if !has || (got != value && !corrected[name]) {
+			b.t.Fatalf("seed %d: %s is final with %d; appended: %v, with %d", seed, name, value, has, got)
 		}
 	}
 }

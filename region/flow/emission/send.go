@@ -219,16 +219,17 @@ type writer struct {
 	heldBack *heldBack
 	rebuilds bool // the calendar lacks rows that the batch releases
 	// New rows of the doubtful windows are looked up in appended. vanishing has the rows that the batch finds gone.
-	doubtful   windowsUpTo
-	appended   *appendIndex
-	vanishing  *nameSet
-	appending  *nameSet     // nil without siblings; see runner.announce
-	outOfTurn  bool         // see runner.isOutOfTurn
-	superseded *nameSet     // nil, or the rows that have moved to another name
-	upserted   *upsertIndex // stands in for a past that is not exact
-	sorts      bool
-	postponed  *repair.Sorter // nil, or the rows that wait for writeAll
-	ids        *rowid.Mask    // nil until it is needed
+	doubtful    windowsUpTo
+	appended    *appendIndex
+	vanishing   *nameSet
+	appending   *nameSet     // nil without siblings; see runner.announce
+	outOfTurn   bool         // see runner.isOutOfTurn
+	superseded  *nameSet     // nil, or the rows that have moved to another name
+	nearMatches nearMatches  // the last ones that were read
+	upserted    *upsertIndex // stands in for a past that is not exact
+	sorts       bool
+	postponed   *repair.Sorter // nil, or the rows that wait for writeAll
+	ids         *rowid.Mask    // nil until it is needed
 	*rowBuffer
 	held       batchCharge
 	sent       int

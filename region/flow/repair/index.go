@@ -56,22 +56,29 @@ func (x *Index) Bytes() int { return x.bytes + 2*blockBytes + cap(x.entries)*ent
 
 // Find returns the entry of a name and a kind, or nil. It is valid until the next call.
 func (x *Index) Find(n Name, kind Kind) (*Entry, error) {
-	want := &Entry{Name: n, Kind: kind}
-	i, isFirst := slices.BinarySearchFunc(x.blocks, want, func(b indexBlock, e *Entry) int { return ByWindow(&b.first, e) })
-	switch {
-	case isFirst:
-		return &x.blocks[i].first, nil
-	case i == 0:
-		return nil, nil
-	}
-	if err := x.load(i - 1); err != nil {
+	e, err := x.Seek(n, kind)
+	if e == nil || ByWindow(e, &Entry{Name: n, Kind: kind}) != 0 {
 		return nil, err
 	}
-	i, found := slices.BinarySearchFunc(x.entries, want, func(a Entry, b *Entry) int { return ByWindow(&a, b) })
-	if !found {
+	return e, nil
+}
+
+// Seek is Find for the first entry that is not before a name and a kind.
+func (x *Index) Seek(n Name, kind Kind) (*Entry, error) {
+	want := &Entry{Name: n, Kind: kind}
+	block, isFirst := slices.BinarySearchFunc(x.blocks, want, func(b indexBlock, e *Entry) int { return ByWindow(&b.first, e) })
+	if !isFirst && block > 0 {
+		if err := x.load(block - 1); err != nil {
+			return nil, err
+		}
+		if i, _ := slices.BinarySearchFunc(x.entries, want, func(a Entry, b *Entry) int { return ByWindow(&a, b) }); i < len(x.entries) {
+			return &x.entries[i], nil
+		}
+	}
+	if block == len(x.blocks) {
 		return nil, nil
 	}
-	return &x.entries[i], nil
+	return &x.blocks[block].first, nil
 }
 
 func (x *Index) load(block int) error {
