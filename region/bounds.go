@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/cache"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/pace"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	"github.com/watershed-db/watershed/region/base/limit"
@@ -27,11 +28,15 @@ const connectionWait = time.Second
 // queueWait is the retry delay for another region's leader while too much is queued for other regions.
 const queueWait = 500 * time.Millisecond
 
+// slowShare is the part of the cores that work may take which would otherwise grow without a bound.
+const slowShare = 0.25
+
 // memories are the parts of a node's memory that its shards share.
 type memories struct {
 	readMemory, totalsMemory, viewMemory, batchMemory *limit.Limit
 	feedMemory                                        *feeding.Memory
 	subscribed                                        *limit.Limit // the keys that the SQL and HTTP ports remember for subscribers
+	slowCores                                         *pace.Share  // for patterns that take many steps, and for reading withheld rows again
 	// caches is totalsMemory for its users. It evicts idle entries to make room.
 	caches *cache.Pool
 	// bufferMemory is batchMemory for all other buffers. It is nil on a node without `memory`, where that displaces nothing.
@@ -125,6 +130,7 @@ func (n *Node) openReaders() {
 	usable := runtime.GOMAXPROCS(0)
 	cores := float64(min(cmp.Or(n.o.Cores, usable), usable)*c.Limits.ReadPercent) / 100
 	n.readers = limit.NewReaders(cores, int64(c.ReadMemory()))
+	n.slowCores = pace.NewShare(float64(min(cmp.Or(n.o.Cores, usable), usable)) * slowShare)
 	query.LimitMemory(int64(c.ReadMemory()))
 	n.metrics.Node.MustRegister(
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{

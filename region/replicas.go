@@ -91,7 +91,7 @@ func (n *Node) attach(r *replica.Replica) {
 		n.keepCatalog(r, owned)
 	}
 	feeders := feeding.New(feeding.Config{Replica: r, Shards: n.env.Router, Courier: n.courier, Pacer: n.env.Pacer, Gate: n.gate,
-		Memory: n.feedMemory, Cache: n.caches, Logger: n.o.Logger, Metrics: n.feedingMetrics, Meter: n.env.Meter})
+		Memory: n.feedMemory, Slow: n.slowCores, Cache: n.caches, Logger: n.o.Logger, Metrics: n.feedingMetrics, Meter: n.env.Meter})
 	r.Lead(func(ctx context.Context) { n.priceCommands(ctx, r) })
 	flips := n.newAutoflip(r, owned)
 	n.watchAbsence(r, peers, flips)

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/pace"
 	"github.com/watershed-db/watershed/region/base/stall"
 	"github.com/watershed-db/watershed/region/jobs/capturing"
 	"github.com/watershed-db/watershed/region/jobs/coordinator"
@@ -52,7 +53,7 @@ func (n *Node) watchStalls(r *replica.Replica, tasks ...func() []stall.Observati
 	r.Lead(func(ctx context.Context) { // its looks read rows, and must not delay the others
 		watch := withheld.NewWatch(r)
 		n.stalls.WatchShard(ctx, uint32(r.Shard()), func() []stall.Observation {
-			due, err := watch.Look(ctx)
+			due, err := watch.Look(pace.With(ctx, n.slowCores))
 			if err != nil && ctx.Err() == nil {
 				n.stalls.Logger.Warn("withheld rows can't be checked", "shard", r.Shard(), "error", err)
 			}

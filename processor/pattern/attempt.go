@@ -21,7 +21,10 @@ type way struct {
 }
 
 // memory has the registers that conditions read, by Value. It never changes, so ways share it.
-type memory struct{ registers []register }
+type memory struct {
+	registers []register
+	weight    int64 // the steps that its size adds to each move
+}
 
 // matcher is what follows from some Rules. It never changes.
 type matcher struct {
@@ -110,6 +113,9 @@ func (s *stepper) step(next, ways []way) (_ []way, out outcome) {
 	for _, w := range ways {
 		for _, m := range s.states[w.state].moves {
 			out.steps += s.cost
+			if w.memory != nil {
+				out.steps += w.memory.weight
+			}
 			taken, ok := s.follow(w, m)
 			if !ok || s.visits[m.to] == (visit{s.round, taken.memory}) { // a preferred way has the same future
 				continue
@@ -177,7 +183,7 @@ func (s *stepper) remember(before *memory, variable int) (*memory, error) {
 	if last := &s.last; last.round == s.round && last.before == before && slices.Equal(last.values, values) {
 		return last.after, nil
 	}
-	after := &memory{make([]register, len(s.Values))}
+	after := &memory{registers: make([]register, len(s.Values))}
 	if before != nil {
 		copy(after.registers, before.registers)
 	}
@@ -190,6 +196,11 @@ func (s *stepper) remember(before *memory, variable int) (*memory, error) {
 			return nil, err
 		}
 	}
+	size := 0
+	for i := range after.registers {
+		size += after.registers[i].size()
+	}
+	after.weight = int64(max(size-smallMemory, 0) / bytesPerStep)
 	s.last = remembering{s.round, values, before, after}
 	return after, nil
 }

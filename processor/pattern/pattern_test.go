@@ -126,6 +126,34 @@ func TestAnAttemptThatExplodesStopsTheSearchUntilItsTimeIsOver(t *testing.T) {
 	}
 }
 
+func TestOpenAttemptsHoldLittleHoweverManyRowsTheirConditionsRead(t *testing.T) {
+	const most = 70 << 20
+	for name, c := range map[string]struct {
+		value   pattern.Value
+		rows    int
+		width   int
+		exceeds bool
+	}{
+		"an earlier row": {pattern.Value{Op: crdt.OpLast, Offset: 1}, 500, 10, false},
+		"all values":     {pattern.Value{Op: crdt.OpDistinct}, 100, 20_000, true},
+	} {
+		r := rulesOf(t, "x+ b")
+		c.value.Of = func(fields []crdt.Value) (crdt.Value, error) { return fields[1], nil }
+		c.value.Result = func(v crdt.Value, _ bool) (crdt.Value, error) { return v, nil }
+		r.Values, r.Conditions[0].Reads, r.Skip.To = []pattern.Value{c.value}, []int{0}, pattern.NextRow
+		s, exceeded := pattern.NewSearch[int](r), false
+		for i := range c.rows {
+			row := pattern.Row[int]{Micros: int64(i), Fields: []crdt.Value{{}, crdt.Text(fmt.Sprintf("%0*d", c.width, i))}}
+			if err := s.Push(row, func(m pattern.Match[int]) { exceeded = exceeded || errors.Is(m.Err, pattern.ErrTooComplex) }); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if size := s.Snapshot().Size(); exceeded != c.exceeds || size > most || (!c.exceeds && size > 2000*c.rows) {
+			t.Errorf("%s: the search holds %d bytes; a limit is exceeded: %t", name, size, exceeded)
+		}
+	}
+}
+
 func TestWhatAPatternCannotBeIsNamed(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                 "incomplete",

@@ -128,7 +128,7 @@ func (r *Rules) Back() (rows int) {
 // register has what a Value needs of the rows that an attempt has taken.
 type register struct {
 	rows   int        // how many of them are its variable's
-	picked *link      // for OpFirst the row that it picks, and for OpLast all, from the latest one
+	picked *link      // for OpFirst the row that it picks, and for OpLast the last ones, from the latest
 	cell   *crdt.Cell // of an aggregate; nil before its first row
 }
 
@@ -136,6 +136,14 @@ type register struct {
 type link struct {
 	item    int64
 	earlier *link
+}
+
+// latest returns a copy of the list's last n items, which it must have.
+func (l *link) latest(n int) *link {
+	if n == 0 {
+		return nil
+	}
+	return &link{l.item, l.earlier.latest(n - 1)}
 }
 
 // sequence is the source of all values that are aggregated: their order is that of their rows.
@@ -146,6 +154,9 @@ func (g *register) add(v *Value, row int64, fields []crdt.Value) error {
 	g.rows++
 	switch {
 	case v.Op == crdt.OpLast && v.Offset > 0:
+		if g.rows%(v.Offset+1) == 0 {
+			g.picked = g.picked.latest(v.Offset)
+		}
 		g.picked = &link{row, g.picked}
 	case v.Op == crdt.OpLast, v.Op == crdt.OpFirst && g.rows == v.Offset+1:
 		g.picked = &link{item: row}
@@ -163,9 +174,12 @@ func (g *register) add(v *Value, row int64, fields []crdt.Value) error {
 	return nil
 }
 
-// size returns about how many bytes the register takes. It shares its earlier links with others.
+// size returns about how many bytes the register takes.
 func (g *register) size() int {
-	size := int(unsafe.Sizeof(*g) + unsafe.Sizeof(link{}))
+	size := int(unsafe.Sizeof(*g))
+	for l := g.picked; l != nil; l = l.earlier {
+		size += int(unsafe.Sizeof(*l))
+	}
 	if g.cell != nil {
 		size += g.cell.Size()
 	}

@@ -16,6 +16,8 @@ const (
 	maxSteps, stepsWithMemory = 1_000_000, 20
 	maxWays                   = 256 // with a memory; without, each has a state of its own
 	maxBytes, rowBytes        = 32 << 20, 128
+	// A large memory makes each move cost more. Its attempt then ends sooner, which bounds what all open attempts hold together.
+	smallMemory, bytesPerStep = 1024, 64
 )
 
 var (
@@ -23,7 +25,7 @@ var (
 	ErrTooComplex = fmt.Errorf("the attempt to match the pattern from one row takes more than %d steps, %d alternatives at once, or %d MiB of rows: "+
 		"shorten its WITHIN, bound its quantifiers, or make the conditions of neighbouring variables exclude each other", maxSteps, maxWays, maxBytes>>20)
 	// ErrUnknownStart says that a match depends on rows from before the search began.
-	ErrUnknownStart = errors.New("the pattern's matches depend on earlier rows than it may read")
+	ErrUnknownStart = errors.New("the pattern's matches depend on rows that are deleted")
 )
 
 // End is the time at which the rows have ended, for Advance.
@@ -64,11 +66,12 @@ type progress[T any] struct {
 
 	// The search goes from attempt to attempt, as the Skip says. If it does not know where it stands, it follows all possibilities until
 	// they meet.
-	head     int64 // the first row whose attempt it has not passed
-	furthest int64 // the last row that it may have gone to
-	anyUntil int64 // it may also go to any row before this time, and to the one after those
-	doubtAt  int64 // when it last passed an attempt of which it was not sure
-	doubt    error // why it was not
+	head      int64 // the first row whose attempt it has not passed
+	furthest  int64 // the last row that it may have gone to
+	anyUntil  int64 // it may also go to any row before this time, and to the one after those
+	doubtAt   int64 // when it last passed an attempt of which it was not sure
+	doubt     error // why it was not
+	begunLate bool  // it has not been Certain since BeginAt
 }
 
 // entry is a row, and the attempt that begins there.
@@ -119,7 +122,7 @@ func (s *Search[T]) Reset() {
 // It must precede Push, and the rules must have a Within.
 func (s *Search[T]) BeginAt(micros int64) {
 	if !s.Independent() {
-		s.anyUntil, s.doubt = micros+s.Within, ErrUnknownStart
+		s.anyUntil, s.doubt, s.begunLate = micros+s.Within, ErrUnknownStart, true
 	}
 }
 
@@ -133,6 +136,15 @@ func (s *Search[T]) Precede(row Row[T]) {
 // Certain reports whether the search knows from which row it goes on, however it began.
 func (s *Search[T]) Certain() bool {
 	return s.furthest <= s.head && s.Oldest() >= s.anyUntil || s.Independent()
+}
+
+// Doubt returns nil if the search goes on as any that began earlier would. Otherwise it returns ErrUnknownStart, or ErrTooComplex if an
+// attempt has exceeded a limit meanwhile.
+func (s *Search[T]) Doubt() error {
+	if s.begunLate && !s.Certain() {
+		return s.doubt
+	}
+	return nil
 }
 
 // Steps returns how much work the search has done since it was made.
@@ -232,6 +244,7 @@ func (s *Search[T]) Advance(micros int64, tell func(Match[T])) {
 		s.goOn(at, tell)
 	}
 	s.now = max(s.now, micros)
+	s.begunLate = s.Doubt() != nil
 }
 
 // Push takes the next row, and tells the matches that are then certain. It returns the first error of a condition that has failed for

@@ -4,11 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/watershed-db/watershed/internal/lists"
 )
 
 // Node is a pattern or a part of one: a variable, a sequence or a choice, which is repeated from Min to Max times.
@@ -243,18 +240,4 @@ func (n *Node) bounds() string {
 		return fmt.Sprintf("{%d}", n.Min)
 	}
 	return fmt.Sprintf("{%d,%d}", n.Min, n.Max)
-}
-
-// MatchesWith reports whether the node has a match in which all rows are those of some variables.
-func (n *Node) MatchesWith(some func(variable string) bool) bool {
-	matches := func(part *Node) bool { return part.MatchesWith(some) }
-	switch {
-	case n.Min == 0:
-		return true
-	case n.Variable != "":
-		return some(n.Variable)
-	case n.Choice:
-		return slices.ContainsFunc(n.Parts, matches)
-	}
-	return lists.All(n.Parts, matches)
 }

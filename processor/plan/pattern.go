@@ -14,7 +14,7 @@ import (
 type Pattern struct {
 	pattern.Rules                 // without their functions
 	Define        []*expr.Program // the test of each of their Conditions, or nil
-	// Lookback is how far before its slice the search for a match may begin, in ms. It is 0 if that begins at the key's first record.
+	// Lookback is how far before its slice a window reads, in ms, unless it ReachesBreaks. It is 0 if the stage has no slices.
 	Lookback int64
 }
 
@@ -25,6 +25,12 @@ func (o *Over) Wait() int64 {
 		return 0
 	}
 	return o.Pattern.Span()
+}
+
+// ReachesBreaks reports whether the stage has a pattern in slices whose matches depend on earlier ones. A window then reads a key back to
+// its last break, also beyond the Lookback, so a record may change all later windows.
+func (s *Stage) ReachesBreaks() bool {
+	return s.hasPattern() && s.Window.Kind != keyspace.Global && !s.Over().Pattern.Independent()
 }
 
 // hasPattern reports whether the stage finds matches.

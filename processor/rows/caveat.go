@@ -15,6 +15,7 @@ const (
 	UnknownValue
 	AssumedFilter
 	FailedExpression
+	NoBreak
 
 	// CaveatKinds is how many there are.
 	CaveatKinds = iota
@@ -28,7 +29,7 @@ var caveatTexts = [CaveatKinds]string{
 		"round them, use the approximate quantile, or count each value in a stage",
 	PairsCut: "a key of a join has lost its rows, since it had more than a million pairs in a window: replay the job",
 	RowCut: "a value, a key or a frame exceeds a limit on its size: keep fewer or smaller values, or group by more columns; " +
-		"or a pattern exceeds over.lookback or the limits of an attempt",
+		"or a pattern exceeds the limits of an attempt",
 	BeforeTable: "events are older than the first version of their table's row, and find none: that table's rows hold from their $timestamp, " +
 		"unless it names a time of its own (WATERMARK in SQL); a join without a lookup reads its current rows",
 	SlowJoin: "a join compares more than a million pairs of records for one key, or a pattern takes as many steps, so its rows are right but may be slow to come: " +
@@ -39,6 +40,8 @@ var caveatTexts = [CaveatKinds]string{
 		"of the filter: take a new snapshot of the table",
 	FailedExpression: "an expression fails, as by a division by zero, an overflow or a cast: correct the data, " +
 		"or guard the expression with NULLIF, CASE or TRY_CAST",
+	NoBreak: "the possible matches of a pattern's key have overlapped for longer than over.lookback, so the job keeps all records since they began, " +
+		"until that key pauses or has an event that fits no match: use SKIP TO NEXT ROW, or a shorter WITHIN",
 }
 
 // String says what is missing, and what to do.

@@ -16,7 +16,7 @@ import (
 
 // This file plans MATCH_RECOGNIZE. Its stage is that of window functions by event time, with the pattern's values in their place.
 
-// lookbackOption bounds how long the possible matches of a key may overlap without a break, so that older records can be deleted.
+// lookbackOption says how long the possible matches of a key may overlap without a break before that keeps older records from being deleted.
 const lookbackOption = "over.lookback"
 
 // defaultLookback is that of a view with a retention, in milliseconds, unless lookbackSpans times its WITHIN is longer.
@@ -37,8 +37,8 @@ func (s *script) chooseLookbacks() (found bool) {
 	return found
 }
 
-// lookbackOf returns the lookback of a pattern that can have one. Where each match depends on the one before, it is a limit. A view that
-// keeps all records anyway has none. Nor has a pattern by default that any key with steady events would take to that limit.
+// lookbackOf returns the lookback of a pattern that can have one. Where each match depends on the one before, a view that keeps all
+// records anyway has none.
 func (s *script) lookbackOf(m *logical.Match) int64 {
 	options := cmp.Or(m.Owner, s.view).Options
 	retention := optionAt(options, "retention")
@@ -48,19 +48,10 @@ func (s *script) lookbackOf(m *logical.Match) int64 {
 		return millisOf(set)
 	case m.Rules.Independent():
 		return m.Rules.LeastLookback()
-	case millisOf(retention) > 0, delivers && !matchesAnyRows(m):
+	case millisOf(retention) > 0, delivers:
 		return max(defaultLookback, lookbackSpans*(m.Rules.Within/1000))
 	}
 	return 0
-}
-
-// matchesAnyRows reports whether the variables without a condition suffice for a match. Only a pause in its events then gives a key a break.
-func matchesAnyRows(m *logical.Match) bool {
-	return m.Rules.Pattern.MatchesWith(func(variable string) bool {
-		test := m.Define[slices.Index(m.Rules.Variables, variable)]
-		constant, _ := test.(*sql.Literal)
-		return test == nil || (constant != nil && constant.Text == "true")
-	})
 }
 
 // match returns the matches of a pattern.
@@ -141,10 +132,7 @@ func (s *script) patternNotes() (notes []dialect.Note) {
 		if !s.delivers || own.over == nil || own.over.match == nil || own.over.forgets() || own.over.hasOption || s.anyViewHas("ttl") {
 			continue
 		}
-		remedy := "give it a WITHIN, and no PREV that reads before a match; or SKIP TO NEXT ROW, and give the view a ttl"
-		if r := &own.over.match.Rules; r.Within > 0 && r.Back() == 0 {
-			remedy = "use SKIP TO NEXT ROW; or set the view's " + lookbackOption + " to a time within which the events of every key pause for as long as its WITHIN"
-		}
+		const remedy = "give it a WITHIN, and no PREV that reads before a match; or SKIP TO NEXT ROW, and give the view a ttl"
 		notes = append(notes, dialect.Note{Pos: own.over.Pos, Text: fmt.Sprintf("cost: %s keeps all records of this pattern forever. To free them, %s", s.result, remedy)})
 	}
 	return notes

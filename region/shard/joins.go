@@ -20,13 +20,7 @@ func (s *Snapshot) withReader(g *StageView, keys [][]byte, span rows.Span, read 
 	if span.LeftOut == nil {
 		span.LeftOut = func(key []byte, end int64, why error) { s.NoteLeftOut(g, key, end, why) }
 	}
-	span.Slow = func(end int64) error {
-		s.NoteCaveat(g, rows.SlowJoin, end)
-		if g.Working == nil {
-			return nil
-		}
-		return g.Working()
-	}
+	span.Slow = s.slowIn(g)
 	var open []*keyspace.Iter
 	err := rows.SplitAtSeams(g.Spec, s.seams(g), span, func(seam *plan.Seam, span rows.Span) error {
 		r := s.newReader(g, seam, keys, &open)
@@ -38,6 +32,17 @@ func (s *Snapshot) withReader(g *StageView, keys [][]byte, span rows.Span, read 
 		return errors.Join(err, failed)
 	}
 	return err
+}
+
+// slowIn returns the rows.Span.Slow of a stage.
+func (s *Snapshot) slowIn(g *StageView) func(end int64) error {
+	return func(end int64) error {
+		s.NoteCaveat(g, rows.SlowJoin, end)
+		if g.Working == nil {
+			return nil
+		}
+		return g.Working()
+	}
 }
 
 // newReader returns the reader of a stage's OVER, or else of its join. The caller closes what it has opened.

@@ -137,7 +137,16 @@ func (g *StageView) slotKey(key []byte) []byte {
 func (s *Snapshot) findWithheld(g *StageView, edges []plan.Edge, keys [][]byte, span rows.Span, step func() error) (*rows.Withheld, error) {
 	var found Suspects
 	view := *g
-	view.Withholds, view.Working, view.unnoted = found.Add, step, true
+	view.Withholds, view.unnoted = found.Add, true
+	view.Working = func() error { // a key that exceeds a limit may give no row for long
+		switch {
+		case found.Any:
+			return errEnough
+		case g.Working != nil:
+			return g.Working()
+		}
+		return step()
+	}
 	var relays []*relay.Relay
 	for _, e := range edges {
 		r := relay.New(g.Plan, e, 0, 1)

@@ -13,7 +13,7 @@
 //	walk          order         begins in    compares states in    continues in
 //	timeWalk      event time    time.go      timechanges.go        resume.go, frames.go, leads.go, busy.go
 //	sortedWalk    any other     sorted.go    sortedchanges.go      queue.go, blocks.go
-//	patternWalk   event time    pattern.go   patternchanges.go     patterncache.go
+//	patternWalk   event time    pattern.go   patternchanges.go     patterncache.go, patternbreaks.go
 //
 // The last one has no frames: it gives a row for each match of a pattern. All read records through input.go, and those by event time
 // through timequeue.go. A [FrameCache] (cache.go) keeps their work from one reader to the next.

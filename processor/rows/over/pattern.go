@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/pattern"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
@@ -16,7 +17,8 @@ import (
 // MATCH_RECOGNIZE (plan.Pattern).
 //
 // Input and state: as in time.go. No automaton and no match is stored. With a lookback the slots are in slices of time, and otherwise
-// they are in the global window. A FrameCache may hold snapshots of each key's search (patterncache.go).
+// they are in the global window. A key without a break in the lookback is read in earlier windows too (patternbreaks.go).
+// A FrameCache may hold snapshots of each key's search (patterncache.go).
 //
 // Invariant: the rows of a key are the matches that a pattern.Search tells if it gets all of its records in order, and then no more.
 // A row is named after its first record, and has the time of its last. It is due, and in the slice of, the time at which the search
@@ -39,20 +41,23 @@ import (
 //
 // Path of a whole window: Reader.Rows (reader.go), then patternWalk.all.
 
-// slowSteps is how many steps of a search take about as long as the pairs that rows.Span.Slow is told of.
-const slowSteps = 10_000_000
+// rows.Span.Slow is told when a key has taken slowSteps, which last about as long as a join's pairs. It is also told when the records
+// of all keys have taken costlySteps beyond the usualSteps of each, which is some milliseconds.
+const slowSteps, costlySteps, usualSteps = 10_000_000, 1_000_000, 4096
 
 // patternWalk gives the records of the present key to a pattern.Search, and makes rows of its matches.
 type patternWalk struct {
 	timeQueue
 	search *pattern.Search[source]
 	give   func(pattern.Match[source]) // makeRow, bound once
+	window keyspace.Window
 
 	basis  int64       // no record before this time has affected the search
 	passed int         // records since then
 	until  int64       // the search has got all records before this time, and none from it on
 	saved  []savedWalk // of this search, in order
 	steps  int64       // of the search, when the key began or the span was last told that it is slow
+	excess int64       // steps beyond the usual ones since it was last told
 	began  int64       // the time of the first record of the row being made
 }
 
@@ -64,8 +69,8 @@ type source struct {
 	owned     bool // its name and its values share no memory with other records
 }
 
-func newPatternWalk(in *overInput) *patternWalk {
-	w := &patternWalk{timeQueue: timeQueue{overInput: in}, search: pattern.NewSearch[source](rulesOf(in.Over))}
+func newPatternWalk(in *overInput, window keyspace.Window) *patternWalk {
+	w := &patternWalk{timeQueue: timeQueue{overInput: in}, window: window, search: pattern.NewSearch[source](rulesOf(in.Over))}
 	w.give = w.makeRow
 	return w
 }
@@ -111,12 +116,13 @@ func (w *patternWalk) all() {
 	w.finish()
 }
 
-// floor returns the time at which the search for the present window begins, unless a later one gives the same matches.
+// floor returns the time at which the search for the present window begins, unless a later one gives the same matches. That is the
+// lookback of the first window above the horizon.
 func (w *patternWalk) floor() int64 {
 	if w.in.Start == crdt.MinTime {
 		return -rows.Far
 	}
-	return w.in.Start - w.Pattern.Lookback
+	return w.window.NextEnd(max(w.in.Span.Horizon, -rows.Far/2)) - w.window.Every - w.Pattern.Lookback
 }
 
 // seek brings the search to a time of the present window. Without a snapshot it begins ever earlier, until the records that it has not
@@ -135,7 +141,7 @@ func (w *patternWalk) seek(time int64) {
 		}
 		w.begin(basis)
 		w.catchUp(time)
-		if basis == floor || w.search.Certain() || w.in.Err != nil {
+		if basis == floor || w.search.Doubt() == nil || w.in.Err != nil {
 			break
 		}
 		if floor == -rows.Far {
@@ -165,6 +171,14 @@ func (w *patternWalk) begin(basis int64) {
 
 // catchUp gives the search the records before a time, and makes no rows.
 func (w *patternWalk) catchUp(time int64) {
+	if w.until < w.in.LaneStart(0) {
+		w.passEarlierWindows()
+	}
+	w.skipTo(time)
+}
+
+// skipTo is catchUp for a search whose next records the present window reads.
+func (w *patternWalk) skipTo(time int64) {
 	w.pushBefore(time, false)
 	w.search.Advance(microsOf(time), ignore)
 	w.until = time
@@ -189,7 +203,7 @@ func (w *patternWalk) pushBefore(time int64, makesRows bool) {
 		tell = w.give
 	}
 	for ; w.nextTime() < time; w.pop() {
-		n := &w.read[0]
+		n, steps := &w.read[0], w.search.Steps()
 		for _, failure := range [...]error{n.failure, w.search.Push(w.rowOf(n), tell)} {
 			if failure != nil && makesRows {
 				w.out.LeaveOut(failure)
@@ -197,8 +211,9 @@ func (w *patternWalk) pushBefore(time int64, makesRows bool) {
 		}
 		w.until = n.Time + 1
 		w.passed++
-		if slow := w.in.Span.Slow; w.search.Steps()-w.steps > slowSteps && slow != nil && w.in.Err == nil {
-			w.steps, w.in.Err = w.search.Steps(), slow(w.in.End)
+		w.excess += max(w.search.Steps()-steps-usualSteps, 0)
+		if slow := w.in.Span.Slow; (w.search.Steps()-w.steps > slowSteps || w.excess > costlySteps) && slow != nil && w.in.Err == nil {
+			w.steps, w.excess, w.in.Err = w.search.Steps(), 0, slow(w.in.End)
 		}
 	}
 }
@@ -234,8 +249,7 @@ func (w *patternWalk) makeRow(m pattern.Match[source]) {
 // withhold returns the limit for which the search can't tell a match.
 func (w *patternWalk) withhold(why error) error {
 	if why == pattern.ErrUnknownStart {
-		why = fmt.Errorf("%w: its possible matches have overlapped without a break for longer than its lookback. "+
-			"Raise over.lookback, or set it to 'forever', and replay the job", why)
+		why = fmt.Errorf("%w, and it goes on at the key's next break. Replay the job to find them", why)
 	}
 	return &rows.LimitError{Limit: rows.RowCut, Reason: why.Error()}
 }

@@ -293,7 +293,7 @@ func TestLateRecordsCorrectMatchesWithAndWithoutTheCache(t *testing.T) {
 	for seed := range long.Rounds(uint64(120)) {
 		rng := rand.New(rand.NewPCG(seed, 5))
 		c, arrivals, unique := newClause(rng), anyEvents(rng, 130), seed%2 == 0
-		if c.lookback > 0 && seed%5 < 2 { // some matches are then withheld
+		if c.lookback > 0 && seed%5 < 2 { // some keys then have no break in it
 			c.lookback = 2*c.within + 2
 		}
 		if c.within == 0 {
@@ -379,24 +379,42 @@ func TestAKeyWhoseMatchesCannotBeFoundIsNamedAndTheOthersGoOn(t *testing.T) {
 	for members, why := range map[string]string{
 		`pattern: "p* q* r* s", values: {n: {of: count(), variable: p}, m: {of: count(), variable: q}, l: {of: count(), variable: r}},
 			define: {s: "n + m + l == 1"}, within: 1h`: "takes more than",
-		`pattern: "p{2}", values: {n: count()}, within: 3s, lookback: 10s`: "over.lookback",
+		`pattern: "p{2}", values: {n: count()}, within: 3s, lookback: 10s`: "rows that are deleted",
 	} {
-		stage := patternOf(t, members, "a: n, b: v", false)
-		got, withheld, _ := rowstest.Tally(t, stage, rows.Everything(), rowstest.Steady(0, 7, 40, 0, 1000), rowstest.Steady(0, 8, 4, 0, 1000))
+		stage, span := patternOf(t, members, "a: n, b: v", false), rows.Everything()
+		span.Horizon = 21_000
+		got, withheld, _ := rowstest.Tally(t, stage, span, rowstest.Steady(0, 7, 40, 0, 1000), rowstest.Steady(0, 8, 4, 30_000, 1000))
 		if got[8] != 2 || got[7] >= 20 || len(withheld) == 0 || !lists.All(withheld, func(text string) bool { return text[:2] == "7 " && strings.Contains(text, why) }) {
 			t.Errorf("%s: rows by key %v, and withheld %q", members, got, withheld)
 		}
 	}
 }
 
+func TestAKeyWithoutABreakHasAllItsMatchesAndNeedsAllItsRecords(t *testing.T) {
+	stage := patternOf(t, `pattern: "p{3}", within: 3s, lookback: 6s`, "a: v, b: v", false)
+	runs := slices.Concat(rowstest.Steady(0, 7, 60, 0, 1000), rowstest.Steady(0, 7, 30, 70_000, 1000))
+	if got, withheld, _ := rowstest.Tally(t, stage, rows.Everything(), runs); got[7] != 30 || withheld != nil {
+		t.Errorf("rows by key %v, and withheld %q", got, withheld)
+	}
+	for horizon, want := range map[int64]bool{0: true, 3000: true, 6000: false, 57_000: false, 60_000: false, 63_000: true, 72_000: true, 78_000: false, 105_000: true} {
+		if got, err := readerOfOver(stage, rowstest.DeltasOf(stage, runs)).AllBreak(rows.Span{Horizon: horizon}); got != want || err != nil {
+			t.Errorf("the horizon %d is allowed: %t, %v", horizon, got, err)
+		}
+	}
+}
+
 func TestACachedSearchLooksNoFurtherBackThanANewOne(t *testing.T) {
 	stage := patternOf(t, `pattern: "p{2}", within: 3s, lookback: 20s`, "a: v, b: v", false)
-	state := rowstest.DeltasOf(stage, rowstest.Steady(0, 7, 60, 0, 1000))
-	reader := readerOfOver(stage, state)
-	reader.CacheFrames(over.NewFrameCache(stage, 0, nil), 1)
-	cached := rowstest.Collect(t, func(emit func(*rows.Row) error) error { return reader.Rows(rows.Everything(), emit) })
-	if want, withheld := readMatches(t, stage, state); !withheld || !maps.Equal(cached, want) {
-		t.Errorf("with a cache there are %d rows, and without one %d; withheld: %t", len(cached), len(want), withheld)
+	state, cache := rowstest.DeltasOf(stage, rowstest.Steady(0, 7, 60, 0, 1000)), over.NewFrameCache(stage, 0, nil)
+	read := func(span rows.Span) map[string]rowstest.Row {
+		reader := readerOfOver(stage, state)
+		reader.CacheFrames(cache, 1)
+		return rowstest.Collect(t, func(emit func(*rows.Row) error) error { return reader.Rows(span, emit) })
+	}
+	before, after := rows.Everything(), rows.Everything()
+	before.To, after.Horizon = 45_000, 45_000
+	if early, late := read(before), read(after); len(early) != 22 || len(late) != 0 {
+		t.Errorf("there are %d rows up to the horizon, and %d whose earlier records it has passed", len(early), len(late))
 	}
 }
 

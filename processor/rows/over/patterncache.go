@@ -33,7 +33,7 @@ func (w *patternWalk) resume(time int64) bool {
 		return false
 	}
 	last := w.saved[len(w.saved)-1]
-	if last.until < w.floor() || (last.basis < w.floor() && !w.Pattern.Independent()) {
+	if last.until < w.in.LaneStart(0) || (last.basis < w.floor() && !w.Pattern.Independent()) {
 		return false
 	}
 	w.search.Resume(last.Snapshot)

@@ -33,7 +33,7 @@ func NewReader(stage *plan.Stage, store rows.Store, seam *plan.Seam) *Reader {
 	case r.Sorted():
 		r.byPosition = newSortedWalk(r.overInput)
 	case r.Pattern != nil:
-		r.byPattern = newPatternWalk(r.overInput)
+		r.byPattern = newPatternWalk(r.overInput, stage.Window)
 	default:
 		r.byTime = newTimeWalk(r.overInput)
 	}
@@ -92,7 +92,7 @@ func (r *Reader) walkKey() {
 // Changes implements rows.Reader. A second reader has the earlier state, and withdraws the rows that this one adds anew.
 func (r *Reader) Changes(past rows.Past, marks []rows.ChangeMark, span rows.Span, to rows.Changes) error {
 	old := r.readerOf(past)
-	r.in.Span = span
+	r.in.Span, old.in.Span = span, rows.Span{Horizon: span.Horizon, Slow: span.Slow}
 	compare := r.comparing(old, past, to)
 	for i := range marks {
 		m := &marks[i]

@@ -63,6 +63,7 @@ type feeder struct {
 	calm     uint64       // the last index at which it had nothing to pass on
 	inline   inlining
 	suspects shard.Suspects // the rows that the last round has withheld
+	breaks   breakCheck
 
 	// What Due reads.
 	steps stall.Steps
@@ -228,20 +229,14 @@ func (f *feeder) poll(ctx context.Context, g *shard.OutletView, now func() time.
 		return err
 	}
 	f.queried = g.Queried()
-	news := f.floor() != g.Outbox.Floor
+	if err := f.checkBreaks(ctx, g); err != nil {
+		return err
+	}
+	news := f.floor(g) != g.Outbox.Floor
 	if f.schedule.heard(now(), news); !news {
 		return nil
 	}
-	return f.propose(ctx, &shard.FeedDone{Generation: f.generation, Edge: f.edge, Floor: f.floor()})
-}
-
-// floor returns the least floor of all shards.
-func (f *feeder) floor() int64 {
-	floor := int64(crdt.MaxTime)
-	for _, t := range f.targets {
-		floor = min(floor, t.floor)
-	}
-	return floor
+	return f.propose(ctx, &shard.FeedDone{Generation: f.generation, Edge: f.edge, Floor: f.floor(g)})
 }
 
 // plan opens the next plan, unless the command that gave it rows has just done so.
@@ -315,7 +310,7 @@ func (f *feeder) feed(ctx context.Context, g *shard.OutletView, to int64, rows b
 	} else {
 		f.schedule.told = told
 		f.schedule.exact = exactOf(g, told.to)
-		f.schedule.heard(now(), rows && windowed || f.floor() != g.Outbox.Floor)
+		f.schedule.heard(now(), rows && windowed || f.floor(g) != g.Outbox.Floor)
 	}
 	if r.catchesUp {
 		f.schedule.expectBeat()
@@ -330,7 +325,10 @@ func (f *feeder) feed(ctx context.Context, g *shard.OutletView, to int64, rows b
 // it must come first, since only a command with rows can open a plan for a new window.
 func (f *feeder) closePlan(ctx context.Context, r *round) error {
 	g := r.g
-	done := &shard.FeedDone{Generation: f.generation, Edge: f.edge, N: g.Outbox.Last, Cursor: r.feed.Cursor, Floor: f.floor(),
+	if err := f.checkBreaks(ctx, g); err != nil {
+		return err
+	}
+	done := &shard.FeedDone{Generation: f.generation, Edge: f.edge, N: g.Outbox.Last, Cursor: r.feed.Cursor, Floor: f.floor(g),
 		Behind: r.behind(), Eager: !r.catchesUp && f.schedule.eager(g, r.now())}
 	waits := done.Eager && g.Spec.Window.Kind == keyspace.Global && f.schedule.beat.Steady()
 	if f.leavesToCommands(r) || !waits {

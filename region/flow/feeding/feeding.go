@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/internal/beat"
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/pace"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/meter"
 	"github.com/watershed-db/watershed/region/base/backpressure"
@@ -49,6 +50,7 @@ type Config struct {
 	Pacer   *beat.Pacer        // of the node; nil for no bound
 	Gate    *backpressure.Gate // of the node; may be nil
 	Memory  *Memory            // of the node; nil for no bound
+	Slow    *pace.Share        // of the node, for patterns that take many steps; nil for no bound
 	Cache   budget.Memory      // of the node, for what can be read again; nil for no bound
 	Logger  hclog.Logger
 	Metrics *Metrics     // nil: counted and not shown

@@ -203,6 +203,19 @@ func (t *turn) hold(bytes int) bool {
 	return t.spare.Resize(int64(max(bytes, 0)))
 }
 
+// park gives up the turn, and reports whether there was one. The round keeps some bytes, which count as spare ones.
+func (t *turn) park(bytes int) bool {
+	if t.bytes == 0 {
+		return false
+	}
+	if t.spare.Bytes() == 0 {
+		t.spare = budget.In(t.of.spare)
+	}
+	t.spare.Hold(max(bytes, int(t.spare.Bytes())))
+	t.shrink(0)
+	return true
+}
+
 // shrink gives back what exceeds some bytes.
 func (t *turn) shrink(bytes int64) {
 	if bytes < t.bytes {

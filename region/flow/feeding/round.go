@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/pace"
 	"github.com/watershed-db/watershed/internal/stack"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/meter"
@@ -77,6 +78,11 @@ func (r *round) run() (err error) {
 	r.inline.counts = false
 	r.steps.Begin(r.g.Outbox.Last)
 	r.g.Working = r.working
+	if over := r.g.Spec.Over(); over != nil && over.Pattern != nil {
+		slow := pace.NewMeter(pace.With(r.ctx, r.c.Slow))
+		slow.Start()
+		r.g.Working = func() error { return r.searching(slow) }
+	}
 	defer func() { r.series.rows.Add(float64(r.rows)) }()
 	if err := r.recheck(); err != nil {
 		return err
@@ -230,10 +236,41 @@ func (r *round) working() error {
 	r.steps.Step()
 	r.turn.step()
 	r.schedule.hold.Renew()
-	if r.relay.Size() <= smallRound { // it may read for long before it sends
+	if r.gathered() <= smallRound { // it may read for long before it sends
 		return cmp.Or(r.ctx.Err(), r.yield())
 	}
 	return r.ctx.Err()
+}
+
+// searching is working for a pattern that takes many steps. That may last for minutes, so the round pays for its time, and other jobs
+// have its turn while it sleeps.
+func (r *round) searching(slow *pace.Meter) error {
+	slow.Stop()
+	if err := r.await(); err != nil {
+		return err
+	}
+	r.release()
+	hadTurn := r.turn.park(r.gathered())
+	r.work.Set(meter.Blocked)
+	err := slow.Check()
+	r.work.Set(meter.Feed)
+	slow.Stop()
+	defer slow.Start()
+	if err == nil && hadTurn {
+		err = r.awaitTurn()
+	}
+	if err != nil {
+		return err
+	}
+	return r.working()
+}
+
+// gathered returns the bytes of slots that the round has yet to send.
+func (r *round) gathered() int {
+	if r.relay == nil {
+		return 0
+	}
+	return r.relay.Size()
 }
 
 // yield lets another job's round go first, if it is that job's turn. The relay has little.

@@ -78,6 +78,9 @@ func windowsOf(stage *plan.Stage, seams []plan.Seam, slot crdt.Slot) (first, las
 		return w.NextEnd(time), GlobalEnd
 	}
 	first, last = w.Windows(slot.Time, slot.Class)
+	if stage.ReachesBreaks() {
+		return first, GlobalEnd
+	}
 	for _, seam := range seams {
 		if further := last + seam.Back(stage.Selection()); last < seam.Until(stage.Selection()) && further > seam.At {
 			last = further

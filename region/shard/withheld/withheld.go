@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/pace"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/base/stall"
 	"github.com/watershed-db/watershed/region/shard"
@@ -47,6 +48,7 @@ func NewWatch(r Replica) *Watch {
 }
 
 // Look lists the stages that have a withheld row. After an error it lists those that it knows of, and the next call tries again.
+// Its reads pay to the context's pace.Share.
 func (w *Watch) Look(ctx context.Context) (list []stall.Observation, err error) {
 	if note := w.replica.State().Note(noteName); note.Revision != w.revision {
 		w.revision, err = note.Revision, w.decode(note.Value)
@@ -84,7 +86,7 @@ func (w *Watch) recheck(ctx context.Context) (err error) {
 			continue
 		}
 		edges := lists.Filter(g.Plan.AllEdges(), func(e plan.Edge) bool { return e.From == id.Number })
-		w.stages[id], err = snap.Recheck(g, edges, x, ctx.Err)
+		w.stages[id], err = snap.Recheck(g, edges, x, pace.NewMeter(ctx).Check)
 		if err != nil {
 			return fmt.Errorf("check whether rows of job %s still exceed a limit: %w", g.Plan.Name, err)
 		}
