@@ -23,7 +23,7 @@ steps:
     packages: [region/wan/peer, failover/election, failover/ownedtable, log/mirror, log/archive]
   - name: emission
     seconds: 140
-    packages: [region/flow/emission, region/flow/folding, region/flow/feeding, processor/emit/files, processor/emit/postgres, processor/emit/valkey, processor/emit/webhook]
+    packages: [region/flow/emission, region/flow/folding, region/flow/feeding, region/flow/consistency, processor/emit/files, processor/emit/postgres, processor/emit/valkey, processor/emit/webhook]
     paths: [internal/hang, processor/emit, region/flow/repair, region/shard/outbox]
   - name: mysql
     seconds: 90
@@ -164,7 +164,7 @@ steps:
     paths: [examples/billing, jepsen/e2e/billingshop_test.go, region/jobs/coordinator, region/jobs/switching, region/jobs/lifecycle/replayplan.go, region/wan/peer/copy.go]
   - name: e2e-alerts
     seconds: 300
-    e2e: [alerts, balanced]
+    e2e: [alerts, balanced, bulk]
     paths: [jepsen/e2e/alertsconnector_test.go, region/flow/consistency, region/shard/cut, region/shard/step.go, region/shard/cuts.go, processor/job/transactions.go]
   - name: e2e-fraud
     seconds: 150

@@ -342,6 +342,7 @@ func (n *Node) newCoordinator(first *replica.Replica) (leads *coordinator.Coordi
 		Logger: n.o.Logger.Named("coordinator"), Changed: first.Changed, Dead: n.dead, Slack: &n.slack, Isolated: n.reassigner.Isolated,
 		Witnesses:  c.Witnesses(),
 		Nodes:      n.nodeIDs,
+		WithinBulk: n.withinBulk(first),
 		Clusters:   n.peers,
 		Captures:   n.captures,
 		CheckTable: n.written.CheckDeclaration,

@@ -154,3 +154,10 @@ func (n *Node) tellRegions() func(keyspace.ShardID, crdt.GenerationID) {
 	}
 	return func(id keyspace.ShardID, generation crdt.GenerationID) { n.peers.Watch(id, generation) }
 }
+
+// withinBulk returns coordinator.Options.WithinBulk.
+func (n *Node) withinBulk(first *replica.Replica) func(context.Context, *shard.State, *shard.Generation) (bool, error) {
+	return func(ctx context.Context, st *shard.State, g *shard.Generation) (bool, error) {
+		return consistency.IsWithinBulk(ctx, n.env.Router, st, first.Config(), g)
+	}
+}

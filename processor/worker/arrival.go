@@ -157,8 +157,9 @@ func alignedPause(j *plan.Plan, clock time.Time, pause time.Duration) time.Durat
 
 // awaitsIdleness reports whether the job's rows are final as soon as its sources are known to be read to their ends.
 func (f *feeder) awaitsIdleness() bool {
-	// A cut at the ends needs to hear of quiet partitions only while it waits for the rest of a database's commit.
-	if f.job.Consistent && (!f.job.CutsAtEnds(len(f.upstream()) > 0) || f.job.CommitTopics() != nil) {
+	// A cut at the ends needs to hear of quiet partitions only if a pipe may have the rest of a database's commit.
+	piped := len(f.upstream()) > 0
+	if f.job.Consistent && (!f.job.CutsAtEnds(piped) || (piped && f.job.CommitTopics() != nil)) {
 		return true
 	}
 	return f.job.ByArrival() && (f.job.HoldsRows() || f.job.FollowsClock())

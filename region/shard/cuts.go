@@ -146,8 +146,13 @@ func (s *State) Standing(c *Config, g *Generation) *cut.Standing {
 // TakesBulk reports whether the shards of a consistent job may merge a backlog as it comes, and show nothing until they have all of it.
 // Beside other regions they could be left with a part for good. A rescale needs a cut of its own, and a rate limit would hide the rows for long.
 func (s *State) TakesBulk(c *Config, g *Generation) bool {
+	return s.MayHaveBulk(c, g) && s.RateLimit(g) == 0 && !s.Paused(g)
+}
+
+// MayHaveBulk is TakesBulk whatever the job's rate is, which may have changed in the middle of a backlog.
+func (s *State) MayHaveBulk(c *Config, g *Generation) bool {
 	alone := len(g.Among(s.Members(c))) == 1
-	return g.Plan.Consistent && s.Format >= format.Newest && alone && !s.Rescale(g).Underway() && s.RateLimit(g) == 0 && !s.Paused(g)
+	return g.Plan.Consistent && s.Format >= format.Newest && alone && !s.Rescale(g).Underway()
 }
 
 // Outruns reports whether a backlog has come since the shard began the step that it is still computing. More of it is better left in the logs,
@@ -187,16 +192,37 @@ func (g *Generation) eventTime() (watermark, partial int64) {
 }
 
 // commits returns cut.Standing.Commits.
-func (g *Generation) commits(origins []cut.Origin) *cut.Commits {
-	c := &cut.Commits{Reached: crdt.MaxTime, Newest: crdt.MinTime}
-	for _, o := range slices.DeleteFunc(slices.Clone(origins), func(o cut.Origin) bool { return o.Excused }) {
-		for st := range g.Sources(o.Holder.Region) {
-			if in := &g.Plan.Sources()[st.Source.Input]; in.ByCommit && !st.Timeless() {
-				c.Reached, c.Newest = min(c.Reached, in.Reached(st.Point.Watermark, st.Through)), max(c.Newest, g.newestAt(st.Source, st.Point))
-			}
+func (g *Generation) commits(origins []cut.Origin) (logs cut.CommitLogs) {
+	for _, o := range origins {
+		if !o.Excused {
+			logs = append(logs, g.commitsOf(o.Holder.Region)...)
 		}
 	}
-	return c
+	return logs
+}
+
+func (g *Generation) commitsOf(origin crdt.RegionID) (logs cut.CommitLogs) {
+	for st := range g.Sources(origin) {
+		in := &g.Plan.Sources()[st.Source.Input]
+		if !in.ByCommit {
+			continue
+		}
+		x := cut.CommitLog{Passed: crdt.MaxTime, Reached: crdt.MaxTime, Newest: g.newestAt(st.Source, st.Point)}
+		x.Log, x.Offset = catalog.LogOf(st.Source), st.Point.Offset
+		if !st.Timeless() {
+			x.Passed, x.Reached = in.Reached(st.Point.Watermark, 0), in.Reached(st.Point.Watermark, st.Through)
+		}
+		logs = append(logs, x)
+	}
+	return logs
+}
+
+// withCommitTime is cut.Cut.WithCommitTime where the job's cuts can have one.
+func (s *State) withCommitTime(g *Generation, c cut.Cut, origin crdt.RegionID, at int64) cut.Cut {
+	if s.Format < format.Newest || g.Plan.CommitTopics() == nil {
+		return c
+	}
+	return c.WithCommitTime(origin, at)
 }
 
 // floorOfCut returns the highest horizon that deletes nothing which the cut shows, or which a waiting record has yet to meet.
@@ -264,6 +290,9 @@ func (s *State) StopCut(g *Generation) (at cut.Cut, ok bool) {
 	at.Offsets = r.Stop.Offsets
 	for _, origin := range g.Origins() {
 		at.Times = append(at.Times, cut.Time{Origin: origin, At: s.StopTimes(g).Watermark})
+		if t, ok := lists.Find(r.Stop.Times, func(t catalog.StopTimes) bool { return t.Region == commitsInStop(origin) }); ok {
+			at = s.withCommitTime(g, at, origin, t.Watermark)
+		}
 	}
 	if g.Plan.CutsEventTime() {
 		t := s.stopWatermarks(g)

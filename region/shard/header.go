@@ -45,6 +45,8 @@ func fieldFormat(c Command) byte {
 		return formatIf(c.Failures > 0, 18)
 	case *Absent:
 		return formatIf(c.Absence.Excused, 18)
+	case *Step:
+		return formatIf(len(c.Cut.Commits) > 0, format.Newest)
 	}
 	return 0
 }

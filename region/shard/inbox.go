@@ -58,7 +58,7 @@ func (a *applier) takeStamped(g *Generation, c *Advance) *Advance {
 	merged := *a.park(g, &single)
 	next := g.steps
 	for stamp := range stamps { // Max does not depend on their order
-		next.needs = next.needs.Max(g.cutWith(stamp, c))
+		next.needs = next.needs.Max(a.cutWith(g, stamp, c))
 	}
 	a.setSteps(g, next)
 	deltas, err := inherit.InOrder(bulk)
@@ -76,13 +76,17 @@ func isBulk(d crdt.Delta) bool {
 }
 
 // cutWith returns the least cut that is sure to have the records of an Advance which share a record.BulkStamp.
-func (g *Generation) cutWith(stamp record.Stamp, c *Advance) cut.Cut {
+func (a *applier) cutWith(g *Generation, stamp record.Stamp, c *Advance) cut.Cut {
 	source, time := stamp.Source(c.Origin, g.Plan.Sources()[stamp.Input].Topic), stamp.Time
 	end, _ := stamp.Bulk()
 	if x, ok := lists.Find(c.Ranges, func(x crdt.Range) bool { return x.Source == source }); ok {
 		end, time = min(end, x.To.Offset), min(time, g.newestAt(source, x.To))
 	}
-	return cut.Cut{Offsets: catalog.Offsets{{Log: catalog.LogOf(source), Offset: end}}, Times: cut.Times{{Origin: c.Origin, At: time}}}
+	least := cut.Cut{Offsets: catalog.Offsets{{Log: catalog.LogOf(source), Offset: end}}, Times: cut.Times{{Origin: c.Origin, At: time}}}
+	if g.Plan.Sources()[stamp.Input].ByCommit {
+		return least
+	}
+	return a.st.withCommitTime(g, least, c.Origin, crdt.MinTime)
 }
 
 // park puts the deltas of an Advance into the inbox of an edited generation, and returns the Advance without them.
@@ -174,7 +178,7 @@ func (g *Generation) readInbox(view *keyspace.View, origin crdt.RegionID, from c
 			break
 		}
 		slot, stamp, _ := record.CutStamp(stamped) // its Advance was validated
-		if !of.Has(stamp.Source(origin, g.Plan.Sources()[stamp.Input].Topic), stamp.Offset, stamp.Time) {
+		if in := &g.Plan.Sources()[stamp.Input]; !of.Takes(in, stamp.Source(origin, in.Topic), stamp.Offset, stamp.Time) {
 			page.left = min(page.left, stamped.Time)
 			continue
 		}

@@ -175,10 +175,11 @@ func (a *applier) needCopy(g *Generation, origin crdt.RegionID) {
 	}
 	a.dropInbox(g, origin)
 	next := g.steps
-	next.needs = next.needs.Max(cut.Cut{
+	copied := cut.Cut{
 		Offsets: catalog.OffsetsOf(g.OriginPoints(origin)),
 		Times:   cut.Times{{Origin: origin, At: g.newestOf(origin)}},
-	})
+	}
+	next.needs = next.needs.Max(a.st.withCommitTime(g, copied, origin, g.commitsOf(origin).Newest()))
 	next.walk = inboxWalk{}
 	a.setSteps(g, next)
 }

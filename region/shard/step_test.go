@@ -269,6 +269,22 @@ func TestAJobWithTransactionsShowsAStepOnlyOnceItIsWhole(t *testing.T) {
 	x.shows("")
 }
 
+func TestAStepTakesADatabasesChangesUpToTheirOwnTime(t *testing.T) {
+	x := newSteppedShard(t)
+	x.arrive("a", timedKey{"k", 10}, timedKey{"k", 20})
+	x.arrive("b", timedKey{"l", 20})
+	x.generation().Plan.Sources()[0].ByCommit = true
+	step := x.stepAt(2, 1, 1000)
+	step.Cut = step.Cut.WithCommitTime("a", 10)
+	x.finish(step)
+	x.shows("k=1 l=1")
+	x.restart()
+	step.Cut = step.Cut.WithCommitTime("a", 9)
+	x.do(Refused, step)
+	x.finish(x.stepAt(2, 1, 1000))
+	x.shows("k=2 l=1")
+}
+
 func TestAShardHasReachedAPointOnlyOnceItHasMergedItsRecords(t *testing.T) {
 	x := newSteppedShard(t)
 	x.arrive("a", timedKey{"k", 10}, timedKey{"k", 20})
@@ -326,7 +342,7 @@ func TestNoCutOfCapturedTablesWaitsForTheCommitsOfALostRegion(t *testing.T) {
 
 	waits := func() bool {
 		config := twoRegions()
-		return s.State().Standing(&config, s.State().Generation(s.id)).Commits.Reached != crdt.MaxTime
+		return s.State().Standing(&config, s.State().Generation(s.id)).Commits != nil
 	}
 	if !waits() {
 		t.Error("the commits of a region that can be reached hold nothing back")

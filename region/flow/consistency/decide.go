@@ -1,6 +1,8 @@
 package consistency
 
 import (
+	"cmp"
+
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -24,10 +26,12 @@ func (v verdict) proposes() bool { return v == repeat || v == release || v == ta
 
 // goal is what a stepper knows beside a survey.
 type goal struct {
-	atEnds     bool      // see cutsAtEnds
-	timestamps bool      // see plan.Plan.GoesByTimestamps
-	ends       *cut.Ends // nil, or those for the next cut
-	now        int64     // the clock after the survey
+	atEnds     bool        // see cutsAtEnds
+	timestamps bool        // see plan.Plan.GoesByTimestamps
+	ends       *cut.Ends   // nil, or those for the next cut
+	commits    commitState // of those
+	afterGap   bool        // see question
+	now        int64       // the clock after the survey
 
 	pauses bool // the Stop is being found: no new cut may pass it
 	stops  bool // at is the last cut
@@ -84,6 +88,14 @@ func decide(v cut.Survey, g goal) (verdict, cut.Cut) {
 	}
 }
 
+// toward returns the goal with a question, which may be nil.
+func (g goal) toward(q *question, v cut.Survey, logs cut.CommitLogs) goal {
+	if q != nil {
+		g.ends, g.commits, g.afterGap = &q.Ends, q.commits(v, logs), q.afterGap
+	}
+	return g
+}
+
 // next returns takeStep and the greatest cut that may be shown, or what has to happen first.
 func (g goal) next(v cut.Survey) (verdict, cut.Cut) {
 	next, ok := v.Latest()
@@ -95,14 +107,18 @@ func (g goal) next(v cut.Survey) (verdict, cut.Cut) {
 		ok = ok && v.Holder().Reached >= v.Least().Times.Latest()
 	case len(v.Lacks(*g.ends)) > 0:
 		return chase, next
+	case g.commits == arriving:
+		return chase, next
+	case g.commits == outdated:
+		return ask, next
 	default:
 		ends := *g.ends
-		if v.CommitsStand(ends, g.now) {
+		if g.commits == untimed {
 			ends.CommitTopics = nil
 		}
 		next, ok = v.AtEnds(ends, g.timestamps, g.now)
-		if ok && ends.CommitTopics != nil && v.SplitsCommits(next, ends) {
-			return chase, next
+		if g.afterGap && next.Times.Latest() < cmp.Or(ends.UpTo, v.Newest()) {
+			return ask, next
 		}
 	}
 	if !ok {

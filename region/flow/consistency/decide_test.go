@@ -63,64 +63,29 @@ func TestDecide(t *testing.T) {
 	}
 }
 
-func TestACutAtTheEndsWaitsForTheRestOfACommit(t *testing.T) {
-	for name, c := range map[string]struct {
-		commits cut.Commits
-		upTo    int64
-		want    verdict
-		time    int64
-	}{
-		"the tables have long been quiet": {cut.Commits{Reached: 3, Newest: 2}, 0, takeStep, 9},
-		"a change may be on its way":      {cut.Commits{Reached: 6, Newest: 7}, 0, chase, 9},
-		"later ones keep coming":          {cut.Commits{Reached: 7, Newest: 9}, 7, takeStep, 7},
-		"a timestamp is far ahead":        {cut.Commits{Reached: 7, Newest: 9}, 1e9, takeStep, 1e9},
-	} {
-		v := cut.Survey{showing(9, 5, func(s *cut.Standing) { s.Commits = &c.commits })}
-		ends := &cut.Ends{Offsets: at(7).Offsets, CommitTopics: []string{log.Topic}, UpTo: c.upTo}
-		got, step := decide(v, goal{atEnds: true, ends: ends})
-		if want := (cut.Cut{Offsets: at(9).Offsets, Times: at(c.time).Times}); got != c.want || (got == takeStep && !reflect.DeepEqual(step, want)) {
-			t.Errorf("%s: verdict %d with %+v, want %d with %+v", name, got, step, c.want, want)
+func TestAfterAGapNoCutLeavesOutATimestampThatMayHaveBeenAhead(t *testing.T) {
+	other := catalog.LogOffset{Log: crdt.Source{Region: log.Region, Topic: "u"}, Offset: 3}
+	v := cut.Survey{showing(9, 5, func(s *cut.Standing) { s.Offsets = append(s.Offsets, other) })}
+	for _, c := range []struct {
+		asked    int64
+		afterGap bool
+		want     verdict
+	}{{8, false, takeStep}, {8, true, ask}, {10, true, takeStep}} {
+		ends := &cut.Ends{Offsets: append(at(8).Offsets, other), Asked: c.asked, Answered: c.asked}
+		if got, _ := decide(v, goal{atEnds: true, timestamps: true, ends: ends, afterGap: c.afterGap, now: 10}); got != c.want {
+			t.Errorf("%+v: verdict %d", c, got)
 		}
 	}
 }
 
-func TestCommitTimesThatStandStillHoldACutOnlyIfAClockMayHaveSetThem(t *testing.T) {
-	const day = 24 * 60 * 60 * 1000
-	for name, c := range map[string]struct {
-		reached, newest, had, shown, clock, waited int64
-		want                                       verdict
-	}{
-		"a large transaction":           {899, 1000, 800, 5, 2000, 60_000, chase},
-		"it has only just read them":    {899, 1000, 800, 5, 2 * day, 100, chase},
-		"a connector catches up":        {950, 5000, 800, 5, 2 * day, 60_000, chase},
-		"no further change has come":    {899, 1000, 1000, 5, 2 * day, 60_000, chase},
-		"a partition is behind":         {800, 1000, 800, 5, 2 * day, 60_000, chase},
-		"no clock has set them":         {899, 1002, 800, 5, 2 * day, 200, takeStep},
-		"the last cut has found it out": {899, 1000, 800, 1000, 2 * day, 0, takeStep},
-	} {
-		v := cut.Survey{showing(1000, 5, func(s *cut.Standing) {
-			s.Commits, s.Step.Times = &cut.Commits{Reached: c.reached, Newest: c.newest}, at(c.shown).Times
-			s.Oldest = at(1000).Times
-		})}
-		ends := &cut.Ends{Offsets: at(700).Offsets, CommitTopics: []string{log.Topic}, Asked: c.clock - 1000, Answered: c.clock - 1000,
-			UpTo: 1000, ReachedAt: c.clock, Had: at(c.had).Offsets}
-		got, step := decide(v, goal{atEnds: true, ends: ends, now: c.clock + c.waited})
-		if got != c.want || (got == takeStep && !reflect.DeepEqual(step.Offsets, ends.Offsets)) {
-			t.Errorf("%s: verdict %d with %+v, want %d", name, got, step, c.want)
-		}
+func TestOnlyAJobWithRowsToLoseFinishesItsBulk(t *testing.T) {
+	inBulk := func(s *cut.Standing) { s.Needs = at(9) }
+	first := func(s *cut.Standing) { s.Step = cut.Cut{} }
+	if !hasLeftItsRows(cut.Survey{showing(5, 5), showing(9, 5, inBulk)}) {
+		t.Error("a job may pause although a shard has left its cut")
 	}
-}
-
-func TestALaterQuestionServesAsSoonAsItsCommitsAreWhole(t *testing.T) {
-	var later []*question
-	for _, time := range []int64{6, 7, 9} {
-		later = append(later, &question{Ends: cut.Ends{Offsets: at(time).Offsets, CommitTopics: []string{log.Topic}, UpTo: time}})
-	}
-	for reached, want := range map[int64]int{5: 0, 8: 1, 9: 2} {
-		v := cut.Survey{showing(9, 5, func(s *cut.Standing) { s.Commits = &cut.Commits{Reached: reached, Newest: 9} })}
-		if got, rest := takeLater(later, v, goal{atEnds: true}); got != later[want] || len(rest) != 2-want {
-			t.Errorf("at %d it takes the cut up to %d, and leaves %d", reached, got.UpTo, len(rest))
-		}
+	if hasLeftItsRows(cut.Survey{showing(9, 5)}) || hasLeftItsRows(cut.Survey{showing(9, 5, inBulk, first)}) {
+		t.Error("a job that has its cut, or has never had one, can't pause")
 	}
 }
 

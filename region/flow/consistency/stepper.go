@@ -35,12 +35,14 @@ type stepper struct {
 	generation crdt.GenerationID
 	job        string
 
-	began time.Time // the last step
-	shown time.Time // when a survey first found it shown; zero before
+	began   time.Time // the last step
+	stepped time.Time // when it was proposed
+	shown   time.Time // when a survey first found it shown; zero before
 
 	following goal        // after a switch, until all shards have reached it
 	question  *question   // nil, unless the next cut is at the ends that it has found
-	later     []*question // see askAhead
+	later     []*question // see keepForLater
+	heard     silence
 
 	steps  atomic.Int64 // proposals of steps that all shards have taken
 	report atomic.Pointer[report]
@@ -52,6 +54,7 @@ type report struct {
 	verdict verdict
 	lacking catalog.Offsets // the ends that the next cut waits for
 	reached int64           // see cut.Survey.Toward
+	asked   bool            // it has asked for the ends again
 	err     error
 }
 
@@ -81,6 +84,10 @@ func (s *stepper) run(ctx context.Context) {
 		case r.verdict == rest && isIdle(r.survey):
 			s.awaitNews(ctx, idleSurveyEvery, r.survey[0])
 			backoff.Reset()
+		case r.verdict == chase && s.question != nil && !s.question.reached.IsZero():
+			if !r.asked { // else the answer may be all that the cut has waited for
+				s.awaitNews(ctx, time.Until(s.question.askAt(s.pace(g))), r.survey[0])
+			}
 		default:
 			s.awaitNews(ctx, backoff.Next(), r.survey[0])
 		}
@@ -100,9 +107,11 @@ func (s *stepper) try(ctx context.Context, st *shard.State, g *shard.Generation)
 		return report{err: err}
 	}
 	aim.atEnds, aim.timestamps, aim.now = cutsAtEnds(g.Plan, s.Shards.State(0)), g.Plan.GoesByTimestamps(), time.Now().UnixMilli()
-	if s.question != nil {
-		aim.ends = &s.question.Ends
+	logs := survey.CommitLogs()
+	for _, q := range s.pending() {
+		q.observe(survey, logs, time.Now())
 	}
+	aim = aim.toward(s.question, survey, logs)
 	var step cut.Cut
 	r.survey = survey
 	r.verdict, step = decide(survey, aim)
@@ -119,17 +128,14 @@ func (s *stepper) try(ctx context.Context, st *shard.State, g *shard.Generation)
 		s.began = time.Now()
 	}
 	switch {
-	case r.verdict == ask && len(s.later) > 0:
-		s.question, s.later = takeLater(s.later, survey, aim)
-		return r
 	case r.verdict == rest:
 		s.later = nil
 	case r.verdict == ask:
-		r.err = s.ask(ctx, st, g, survey)
+		r.err = s.ask(ctx, st, g, survey, aim)
 		return r
 	case r.verdict == chase:
 		r.lacking, r.reached = survey.Lacks(*aim.ends), survey.Toward(*aim.ends)
-		r.err = s.chase(ctx, st, g, survey)
+		r.asked, r.err = s.chase(ctx, st, g, survey)
 		return r
 	case r.verdict == takeStep && !aim.atEnds && !aim.stops && !aim.pauses:
 		// No time waits for a partition that the shards don't know. One that is added after this question has no record for this cut.
@@ -141,7 +147,7 @@ func (s *stepper) try(ctx context.Context, st *shard.State, g *shard.Generation)
 	}
 	s.question = nil
 	if r.verdict == takeStep {
-		s.shown = time.Time{}
+		s.stepped, s.shown = time.Now(), time.Time{}
 	}
 	if r.verdict.proposes() {
 		r.err = s.propose(ctx, g, survey, &shard.Step{Generation: s.generation, Cut: step, Whole: r.verdict == release, Follows: aim.follows})
@@ -149,11 +155,15 @@ func (s *stepper) try(ctx context.Context, st *shard.State, g *shard.Generation)
 	return r
 }
 
+// pace returns the least time between the beginnings of two steps.
+func (s *stepper) pace(g *shard.Generation) time.Duration {
+	pace := min(stepEvery*time.Duration(g.Shards.Count), slowestPace)
+	return min(time.Duration(float64(pace)*s.Pacer.Stretch()), 2*slowestPace)
+}
+
 // tooEarly returns how long a verdict has to wait. The question about its ends is the beginning of a step, and hides no cut yet.
 func (s *stepper) tooEarly(g *shard.Generation, v verdict) time.Duration {
-	pace := min(stepEvery*time.Duration(g.Shards.Count), slowestPace)
-	pace = min(time.Duration(float64(pace)*s.Pacer.Stretch()), 2*slowestPace)
-	begins, hides := time.Until(s.began.Add(pace)), time.Until(s.shown.Add(showFor))
+	begins, hides := time.Until(s.began.Add(s.pace(g))), time.Until(s.shown.Add(showFor))
 	switch {
 	case v == ask:
 		return begins

@@ -67,6 +67,8 @@ type Options struct {
 	Unreadable func(crdt.Source) bool
 	// Resident reports whether a topic must stay in the region. Default: none must.
 	Resident func(topic string) bool
+	// WithinBulk reports whether a generation must read on although it is paused; see consistency.IsWithinBulk. It may be nil.
+	WithinBulk func(ctx context.Context, first *shard.State, g *shard.Generation) (bool, error)
 
 	Tick  time.Duration // how often to check what the shards lack (default 1 s)
 	Look  time.Duration // how often to look at the log's topics (default 5 s)
@@ -113,6 +115,8 @@ type Coordinator struct {
 		takeover *takeover
 		shares   map[Task]float64 // of the rates of limited generations
 		shared   time.Time        // when they were divided
+
+		finishing []crdt.GenerationID // paused, but within a bulk
 	}
 }
 
@@ -163,7 +167,7 @@ var notLeading = func() context.Context {
 func (c *Coordinator) forgetLocked() {
 	c.mu.settled, c.mu.members, c.mu.assigned = false, map[string]*worker{}, map[Task]string{}
 	c.mu.catalog, c.mu.reported, c.mu.past = nil, map[Task]SourceStatus{}, pastRanges{}
-	c.mu.takeover = newTakeover(c.o.Region, c.o.TakeoverAfter)
+	c.mu.takeover, c.mu.finishing = newTakeover(c.o.Region, c.o.TakeoverAfter), nil
 }
 
 // Run coordinates the region until ctx ends. It is a task of shard 0's leader.
@@ -195,6 +199,7 @@ func (c *Coordinator) Run(ctx context.Context) {
 	for {
 		changed, reg := c.o.Changed(), c.catalog()
 		c.reconcile(ctx)
+		c.noteFinishing(ctx)
 		tick := clock.At(c.o.Tick)
 		for waiting := true; waiting; {
 			select {

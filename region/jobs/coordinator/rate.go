@@ -1,10 +1,12 @@
 package coordinator
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"time"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/offsets"
 	"github.com/watershed-db/watershed/region/shard/catalog"
 )
@@ -16,9 +18,39 @@ const (
 	equalPart = 0.1
 )
 
-// unpaused removes the tasks of paused generations.
-func unpaused(reg *catalog.Catalog, tasks []Task) []Task {
-	return slices.DeleteFunc(tasks, func(t Task) bool { return reg.Paused(t.Generation) })
+// unpaused removes the tasks of paused generations, except those that are finishing a backlog.
+func unpaused(reg *catalog.Catalog, tasks []Task, finishing ...crdt.GenerationID) []Task {
+	return slices.DeleteFunc(tasks, func(t Task) bool { return reg.Paused(t.Generation) && !slices.Contains(finishing, t.Generation) })
+}
+
+// noteFinishing finds the paused generations that are Options.WithinBulk. One whose shards don't answer stays as it was.
+func (c *Coordinator) noteFinishing(ctx context.Context) {
+	if c.o.WithinBulk == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, proposeWithin)
+	defer cancel()
+	c.mu.Lock()
+	before := c.mu.finishing
+	c.mu.Unlock()
+	var finishing []crdt.GenerationID
+	state := c.o.Shards.State(0)
+	for _, g := range state.Generations() {
+		if !state.Catalog().Paused(g.ID) || g.Dormant() {
+			continue
+		}
+		if within, err := c.o.WithinBulk(ctx, state, g); within || (err != nil && slices.Contains(before, g.ID)) {
+			finishing = append(finishing, g.ID)
+			if !slices.Contains(before, g.ID) {
+				c.o.Logger.Info("a paused job reads on to the end of its backlog, since it has no consistent rows before that", "job", g.Plan.Name)
+			}
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !slices.Equal(finishing, before) {
+		c.mu.finishing, c.mu.current = finishing, time.Time{}
+	}
 }
 
 // shares divides each limited generation's rate among its assigned sources, mostly by what they have left to read. So they all arrive

@@ -333,7 +333,7 @@ func (c *Coordinator) reassignLocked(reg *catalog.Catalog) {
 		}
 	}
 	tasks := append(tasksOf(state), continued...)
-	tasks = unpaused(reg, tasks)
+	tasks = unpaused(reg, tasks, c.mu.finishing...)
 	tasks = slices.DeleteFunc(tasks, func(t Task) bool { return awaitsCutover(reg, t) })
 	tasks = slices.DeleteFunc(tasks, func(t Task) bool { return t.Source.Region != c.o.Region && awaitsOrigin(reg, t) })
 	if stage, _ := reg.Region(c.o.Region); stage > catalog.Member || state.Removed() {

@@ -3,6 +3,7 @@
 package cut
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"slices"
@@ -22,6 +23,9 @@ type Cut struct {
 	Offsets catalog.Offsets
 	Times   Times
 	Events  *EventTime // nil unless the job CutsEventTime
+	// Commits has an earlier time for the changes of an origin's database, where they end before its other records. So no other record's
+	// timestamp can take a cut into a transaction.
+	Commits Times
 }
 
 // ID names a Cut by its content, so no leader and no restore can give one name to two cuts. It is never 0.
@@ -38,7 +42,7 @@ func (c Cut) Has(source crdt.Source, offset, time int64) bool {
 
 // Covers reports whether the cut has all records of another one, whatever the logs hold.
 func (c Cut) Covers(other Cut) bool {
-	return c.Times.Cover(other.Times) && c.Events.covers(other.Events) && lists.All(other.Offsets, func(at catalog.LogOffset) bool {
+	return c.Times.Cover(other.Times) && c.Events.covers(other.Events) && c.coversCommits(other) && lists.All(other.Offsets, func(at catalog.LogOffset) bool {
 		end, ok := c.Offsets.Of(at.Log)
 		return ok && end >= at.Offset
 	})
@@ -46,19 +50,44 @@ func (c Cut) Covers(other Cut) bool {
 
 // Max returns the least cut that covers both.
 func (c Cut) Max(other Cut) Cut {
-	return Cut{c.Offsets.Max(other.Offsets), c.Times.Max(other.Times), c.Events.Max(other.Events)}
+	both := Cut{Offsets: c.Offsets.Max(other.Offsets), Times: c.Times.Max(other.Times), Events: c.Events.Max(other.Events)}
+	for _, x := range slices.Concat(c.Commits, other.Commits) {
+		both = both.WithCommitTime(x.Origin, max(c.CommitTime(x.Origin), other.CommitTime(x.Origin)))
+	}
+	return both
 }
 
 // Without returns the cut without the records of an origin.
 func (c Cut) Without(origin crdt.RegionID) Cut {
-	return Cut{lists.Filter(c.Offsets, func(at catalog.LogOffset) bool { return at.Log.Region != origin }), c.Times.Without(origin), c.Events}
+	c.Offsets = lists.Filter(c.Offsets, func(at catalog.LogOffset) bool { return at.Log.Region != origin })
+	c.Times, c.Commits = c.Times.Without(origin), c.Commits.Without(origin)
+	return c
 }
 
+// commitsMark precedes a cut's Commits. It is a length that no Times can have, so a cut without any is encoded as in format 19.
+var commitsMark = binary.AppendUvarint(nil, maxOrigins+1)
+
 // AppendTo appends the offsets and the times. AppendEventTimes appends the Events.
-func (c Cut) AppendTo(b []byte) []byte { return c.Times.AppendTo(c.Offsets.AppendTo(b)) }
+func (c Cut) AppendTo(b []byte) []byte {
+	b = c.Offsets.AppendTo(b)
+	if len(c.Commits) > 0 {
+		b = c.Commits.AppendTo(append(b, commitsMark...))
+	}
+	return c.Times.AppendTo(b)
+}
 
 // Read decodes what AppendTo wrote.
-func Read(r *catalog.Reader) Cut { return Cut{Offsets: r.Offsets(), Times: ReadTimes(r)} }
+func Read(r *catalog.Reader) Cut {
+	c := Cut{Offsets: r.Offsets()}
+	if rest, marked := bytes.CutPrefix(r.B, commitsMark); marked {
+		r.B = rest
+		if c.Commits = ReadTimes(r); len(c.Commits) == 0 {
+			r.Fail("commit times that are written only if there are any")
+		}
+	}
+	c.Times = ReadTimes(r)
+	return c
+}
 
 // Times has a time for each of some origins, in their order. It is immutable.
 type Times []Time

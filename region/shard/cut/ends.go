@@ -6,7 +6,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/shard/catalog"
 )
 
@@ -23,14 +22,17 @@ type Ends struct {
 	Offered *EventTime
 	// CommitTopics have a database's changes, of which the ends may split a transaction. A cut takes those by their time instead.
 	CommitTopics []string
+	// CommitTimes has that time for each origin, once the shards have reached the ends.
+	CommitTimes Times
+	// HasCommits says that the cut has a CommitTime of its own. Without CommitTopics, that only tells later cuts how far the changes were.
+	HasCommits bool
 	// MarkedTopics have only transactions, so they most likely end with a marker, which no point passes. Only a cut in Bulk waits
 	// for their last offset. That is right only for a job whose tally finds out if it was a record after all.
 	MarkedTopics []string
-	// UpTo is 0, or the time of the newest record once the shards had reached the ends. It is set while the cut SplitsCommits.
+	// UpTo is 0, or the time of the newest record once the shards had reached the ends. It is set if the cut then waits for CommitTopics.
 	UpTo int64
-	// ReachedAt is the asker's clock when UpTo was set, and Had is what the shards had then.
+	// ReachedAt is the asker's clock when UpTo was set.
 	ReachedAt int64
-	Had       catalog.Offsets
 	// Bulk says that the shards merge the records before the ends as they come, so no earlier cut is possible.
 	Bulk bool
 }
@@ -116,7 +118,7 @@ func (v Survey) HasNews(step Cut) bool {
 		}
 	}
 	times := v.timesAt(v.Newest(), step.Times)
-	return v.Gains(Cut{v.offsets(), times, v.eventsAt(times, v.Offered())}, step)
+	return v.Gains(Cut{Offsets: v.offsets(), Times: times, Events: v.eventsAt(times, v.Offered())}, step)
 }
 
 // Told reports whether the ends are those of all logs that a cut waits for. A region tells none of a log that has stopped or is gone.
@@ -181,15 +183,20 @@ func (v Survey) Toward(e Ends) (sum int64) {
 // question: the cut leaves out the ones that were sent after it began. now is the clock after the survey.
 func (v Survey) AtEnds(e Ends, timestamps bool, now int64) (at Cut, ok bool) {
 	latestRight := e.Answered // a timestamp that a record of the shards can have
+	var within Cut
 	for _, has := range v.offsets() {
-		if end, told := e.Offsets.Of(has.Log); told && v.awaits(has.Log.Region) && !slices.Contains(e.CommitTopics, has.Log.Topic) {
+		clipped := has
+		if end, told := e.Offsets.Of(has.Log); told && v.awaits(has.Log.Region) {
 			least, _ := e.Least.Offsets.Of(has.Log)
-			has.Offset = min(has.Offset, max(end, least))
+			clipped.Offset = min(has.Offset, max(end, least))
 		}
-		at.Offsets = append(at.Offsets, has)
+		if !slices.Contains(e.CommitTopics, has.Log.Topic) {
+			has = clipped
+		}
+		at.Offsets, within.Offsets = append(at.Offsets, has), append(within.Offsets, clipped)
 	}
-	if slices.ContainsFunc(v, func(s *Standing) bool { return !at.Covers(Cut{Offsets: s.Offsets}) }) {
-		latestRight = now
+	if slices.ContainsFunc(v, func(s *Standing) bool { return !within.Covers(Cut{Offsets: s.Offsets}) }) {
+		latestRight = cmp.Or(e.ReachedAt, now) // a timestamp that was ahead does not become right while the cut waits
 	}
 	least := v.Least().Times
 	time := max(cmp.Or(e.UpTo, v.Newest()), least.Latest())
@@ -197,63 +204,12 @@ func (v Survey) AtEnds(e Ends, timestamps bool, now int64) (at Cut, ok bool) {
 		time = min(time, e.Asked-1)
 	}
 	at.Times = v.timesAt(time, least)
-	if at.Covers(Cut{Offsets: v.offsets()}) {
+	at, allChanges := v.withCommitTimes(at, e, time)
+	if allChanges && at.Covers(Cut{Offsets: v.offsets()}) {
 		e.Offered = v.Offered()
 	}
 	at.Events = v.eventsAt(at.Times, e.Offered)
 	return at, least.Latest() <= time && v.fits(at)
-}
-
-// commitsReach is by how many ms a cut's time may be ahead of the clock and of all commits, and still be waited for.
-const commitsReach = 10_000
-
-// SplitsCommits reports whether the cut at some ends may have some changes of a database's transaction, while others are on their way.
-// A wrong timestamp can take its time where no commit gets for years. It then waits only for those before the question.
-func (v Survey) SplitsCommits(c Cut, e Ends) bool {
-	reached, newest := v.commits()
-	time := c.Times.Latest()
-	if time > max(e.Answered, newest)+commitsReach {
-		time = e.Answered
-	}
-	return reached < min(time, newest)
-}
-
-// commits returns the Commits of all shards together.
-func (v Survey) commits() (reached, newest int64) {
-	reached, newest = crdt.MaxTime, crdt.MinTime
-	for _, s := range v {
-		if s.Commits != nil {
-			reached, newest = min(reached, s.Commits.Reached), max(newest, s.Commits.Newest)
-		}
-	}
-	return reached, newest
-}
-
-// Changes that keep coming with one commit time are a large transaction, and a cut waits for its end. If that time is more than staleCommit ms
-// ago, no clock has set it, or a connector catches up and soon passes it. The cut then waits until changes have come for standingFor ms.
-const staleCommit, standingFor = 24 * 60 * 60 * 1000, 200
-
-// CommitsStand reports whether the commit times have turned out to tell no transactions apart, so that the ends alone make the cut.
-func (v Survey) CommitsStand(e Ends, now int64) bool {
-	reached, newest := v.commits()
-	switch {
-	case newest == crdt.MinTime || newest >= now-staleCommit:
-		return false
-	case newest == v[0].Step.Times.Latest() && reached < newest: // the last cut has some changes of that time, and more have come
-		return true
-	}
-	time := min(e.UpTo, newest)
-	flows := e.UpTo != 0 && now >= e.ReachedAt+standingFor && Beyond(v.offsets(), e.Had) > 0
-	return flows && newest <= time+plan.CommitDisorder && reached < time && reached+plan.CommitDisorder+1 >= time
-}
-
-// Reach fixes the time of the cut at some ends, once the shards have those. The rest of a commit is then awaited, and later ones must
-// not put the cut off.
-func (v Survey) Reach(e Ends, now int64) Ends {
-	if e.UpTo == 0 && len(v.Lacks(e)) == 0 {
-		e.UpTo, e.ReachedAt, e.Had = v.Newest(), now, v.offsets()
-	}
-	return e
 }
 
 // timesAt gives all origins one time, and no earlier ones than least. An excused origin goes only as far as all its partitions have come.

@@ -22,8 +22,8 @@ type Standing struct {
 	Oldest Times
 	// Offers is how far its points have brought event time. It is nil unless the job CutsEventTime.
 	Offers *EventTime
-	// Commits is nil unless the job reads a database's changes.
-	Commits *Commits
+	// Commits has the partitions of a database's changes, in the regions that are not excused.
+	Commits CommitLogs
 
 	// Step is the cut that it was told last, if it is Stepping.
 	Step     Cut
@@ -48,11 +48,6 @@ type Origin struct {
 	Reached int64
 	// Excused says that the other regions go on without it.
 	Excused bool
-}
-
-// Commits is how far the partitions of a database's changes have come, in the regions that are not excused.
-type Commits struct {
-	Reached, Newest int64 // as in Origin and Standing
 }
 
 // The bits of the byte that says what else a Standing has. It is left out if it is 0.
@@ -80,11 +75,11 @@ func (s *Standing) AppendTo(b []byte) []byte {
 	}
 	b = append(b, s.Follows[:]...)
 	events := AppendEventTimes(nil, s.Offers, s.Step.Events, s.Needs.Events)
-	if more := wire.Flag(s.Balance.Captured, hasCaptured) | wire.Flag(s.Commits != nil, hasCommits) | wire.Flag(events != nil, hasEventTimes); more != 0 {
+	if more := wire.Flag(s.Balance.Captured, hasCaptured) | wire.Flag(len(s.Commits) > 0, hasCommits) | wire.Flag(events != nil, hasEventTimes); more != 0 {
 		b = append(b, more)
 	}
-	if s.Commits != nil {
-		b = binary.AppendVarint(binary.AppendVarint(b, s.Commits.Reached), s.Commits.Newest)
+	if len(s.Commits) > 0 {
+		b = wire.AppendList(b, s.Commits, CommitLog.appendTo)
 	}
 	return append(b, events...)
 }
@@ -114,7 +109,9 @@ func DecodeStanding(b []byte) (*Standing, error) {
 	}
 	s.Balance.Captured = more&hasCaptured != 0
 	if more&hasCommits != 0 {
-		s.Commits = &Commits{r.Varint(), r.Varint()}
+		if s.Commits = readCommitLogs(r); len(s.Commits) == 0 {
+			r.Fail("partitions of changes that are written only if there are any")
+		}
 	}
 	if more&hasEventTimes != 0 {
 		readEventTimes(r, &s.Offers, &s.Step.Events, &s.Needs.Events)
@@ -162,6 +159,8 @@ func (v Survey) Passes(c, other Cut) bool {
 		if region := o.Holder.Region; o.Excused {
 			other = other.Without(region)
 		} else if c.Times.Of(region) < min(other.Times.Of(region), v.Newest()) {
+			return false
+		} else if c.CommitTime(region) < min(other.CommitTime(region), v.CommitLogs().Of(region).Newest()) {
 			return false
 		}
 	}

@@ -42,6 +42,21 @@ func TestNoCutIsOfferedThatLacksWhatAShardHasMerged(t *testing.T) {
 	}
 }
 
+func TestTheTimeOfCommitsNeverGoesBack(t *testing.T) {
+	early, late := Cut{Times: times(20, 20)}, Cut{Times: times(90, 90)}.WithCommitTime("east", 10)
+	if late.Covers(early) || !late.WithCommitTime("east", 20).Covers(early) {
+		t.Errorf("%+v lacks changes of %+v", late, early)
+	}
+	if both := late.Max(early); !reflect.DeepEqual(both, Cut{Times: times(90, 90), Commits: Times{{"east", 20}}}) {
+		t.Errorf("together they are %+v", both)
+	}
+	s := standing(offsets(9, 4), times(90, 90))
+	s.Commits = CommitLogs{{LogOffset: s.Offsets[0], Newest: 30}}
+	if (Survey{s}).Passes(late, early) {
+		t.Errorf("after a switch, %+v may follow %+v", late, early)
+	}
+}
+
 func TestTimeStaysWhenAnExcusedRegionReturns(t *testing.T) {
 	s := standing(offsets(9, 4), times(90, 50))
 	s.Step, s.Stepping = Cut{Offsets: offsets(8, 3), Times: times(80, 30)}, true
@@ -69,7 +84,8 @@ func FuzzDecodeStanding(f *testing.F) {
 		f.Fatalf("%+v came back as %+v, %v", s, got, err)
 	}
 	f.Add(s.AppendTo(nil))
-	s.Offers, s.Needs.Events, s.Commits, s.Balance.Captured = &EventTime{1, 2, 3, 4}, &EventTime{5, 6, 7, 8}, &Commits{9, 10}, true
+	s.Offers, s.Needs.Events, s.Balance.Captured = &EventTime{1, 2, 3, 4}, &EventTime{5, 6, 7, 8}, true
+	s.Commits, s.Step = CommitLogs{{offsets(9, 4)[0], 10, 11, 12}}, s.Step.WithCommitTime("west", 2)
 	if got, err := DecodeStanding(s.AppendTo(nil)); err != nil || !reflect.DeepEqual(got, s) {
 		f.Fatalf("%+v came back as %+v, %v", s, got, err)
 	}

@@ -6,12 +6,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/internal/journal"
 	"github.com/watershed-db/watershed/jepsen/internal/outlet"
-	"github.com/watershed-db/watershed/jepsen/internal/schedule"
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
 	"github.com/watershed-db/watershed/jepsen/internal/stream"
 	"github.com/watershed-db/watershed/jepsen/internal/tables"
@@ -30,7 +28,7 @@ func (j *job) check(ctx context.Context, h history) (right bool) {
 	if j.file.family == final {
 		right = right && j.checkFinals(ctx, costs, finals{j.file, j.file.compute(h.events()), known})
 	} else {
-		judge := cuts{j.file, h, len(j.callers), costs.Forgot, s.Journal.Faults(), leadOf(s.Schedule), costs.Forced}
+		judge := cuts{j.file, h, len(j.callers), costs.Forgot, s.Journal.Faults(), costs.Forced}
 		right = right && j.checkCuts(ctx, costs, judge, known.serving())
 	}
 	right = j.checkDeadLetters() && right
@@ -43,16 +41,6 @@ func (j *job) check(ctx context.Context, h history) (right bool) {
 // isOutage reports whether a fault may keep a node or a region from its work.
 func isOutage(f journal.Fault) bool {
 	return !slices.Contains([]string{replace, rescale, pause, "repair", addPartition, clockStep, fastProducers}, f.Name)
-}
-
-// leadOf returns how far a schedule sets the clocks of producers ahead.
-func leadOf(s schedule.Schedule) (lead time.Duration) {
-	for _, step := range s.Steps {
-		if by, err := time.ParseDuration(step.By); err == nil && step.Fault == fastProducers {
-			lead = max(lead, by)
-		}
-	}
-	return lead
 }
 
 // checkDeadLetters fails for one before any outage. No row is ever corrected, but a node that has restarted may not know that.

@@ -90,17 +90,13 @@ func TestPartialLeavesARegionOutOnlyAroundAnOutage(t *testing.T) {
 	}
 }
 
-func TestAFastClockReordersRecordsOnlyBesideChangesAndByItsLead(t *testing.T) {
+func TestAFastClockExcusesNoReordering(t *testing.T) {
 	h := history{logs: logs{{{Sent: 23 * time.Second}}, {{Sent: 20 * time.Second, known: 21 * time.Second}}}}
-	for _, c := range []struct {
-		kind      string
-		lead, end time.Duration
-		excused   bool
-	}{{"payers", 3, 21, true}, {"balances", 3, 21, false}, {"payers", 1, 25, false}, {"payers", 3, 15, false}} {
-		judge := cuts{file: file{kind: kindNamed(c.kind), lanes: 2}, history: h, regions: 1, lead: c.lead * time.Second,
-			faults: []journal.Fault{{Name: fastProducers, End: c.end * time.Second}}}
-		if err := judge.checkCut(cut{1, 0}, time.Minute); (err == nil) != c.excused {
-			t.Errorf("%s, with a lead of %d s until %d s: %v", c.kind, c.lead, c.end, err)
+	for _, kind := range []string{"payers", "balances"} {
+		judge := cuts{file: file{kind: kindNamed(kind), lanes: 2, partial: true}, history: h, regions: 1,
+			faults: []journal.Fault{{Name: fastProducers, End: 21 * time.Second}}}
+		if judge.checkCut(cut{1, 0}, time.Minute) == nil {
+			t.Errorf("%s may count a record before one that was acknowledged two seconds earlier", kind)
 		}
 	}
 }

@@ -26,8 +26,7 @@ type cuts struct {
 	regions int
 	forgot  []journal.Amnesia
 	faults  []journal.Fault
-	lead    time.Duration // of the fastest producers' clocks
-	forked  bool          // the catalog has, so an earlier version may serve again
+	forked  bool // the catalog has, so an earlier version may serve again
 }
 
 // compare returns nil if some rows are exactly the wanted ones.
@@ -193,20 +192,16 @@ func (c cuts) mayLack(last shown, to cut) bool {
 	return len(queue) > 0
 }
 
-// checkCut returns an error unless a view may show a cut at some time. During an outage, `partial` keeps only each region's order. Beside
-// Debezium's changes, a fast clock can reorder records by its lead.
+// checkCut returns an error unless a view may show a cut at some time. During an outage, `partial` keeps only each region's order.
 func (c cuts) checkCut(of cut, at time.Duration) error {
 	if c.family != consistent {
 		return nil
 	}
-	together, lead, newest := c.lanes, time.Duration(0), c.newest(of)
+	together, newest := c.lanes, c.newest(of)
 	for _, f := range c.faults {
 		if c.partial && isOutage(f) && f.Overlaps(newest-recovery, at) {
 			together = c.lanes / c.regions
 		}
-		if f.Name == fastProducers && c.readsChanges() && f.Overlaps(newest-c.lead-askedWithin, at) {
-			lead = c.lead
-		}
 	}
-	return c.checkOrder(of, together, lead)
+	return c.checkOrder(of, together)
 }

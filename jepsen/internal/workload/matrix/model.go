@@ -189,9 +189,9 @@ func (h history) checkRow(of kind, r row) error {
 	return nil
 }
 
-// checkOrder returns an error if a cut has a record, but lacks one that was known over some slack before that was sent.
+// checkOrder returns an error if a cut has a record, but lacks one that was known before that was sent.
 // It compares each lane with those of its group.
-func (l logs) checkOrder(c cut, groupSize int, slack time.Duration) error {
+func (l logs) checkOrder(c cut, groupSize int) error {
 	for lane, n := range c {
 		if n == 0 {
 			continue
@@ -201,7 +201,7 @@ func (l logs) checkOrder(c cut, groupSize int, slack time.Duration) error {
 			if other == lane || c[other] == int64(len(l[other])) {
 				continue
 			}
-			if has, lacks := l[lane][n-1], l[other][c[other]]; lacks.known+slack < has.Sent {
+			if has, lacks := l[lane][n-1], l[other][c[other]]; lacks.known < has.Sent {
 				return fmt.Errorf("the cut %v has a record of lane %d that was sent at %.3f s, but lacks one of lane %d that was sent at %.3f s",
 					c, lane, has.Sent.Seconds(), other, lacks.Sent.Seconds())
 			}

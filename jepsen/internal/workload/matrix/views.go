@@ -110,9 +110,6 @@ var updatingKinds = []kind{
 		}},
 }
 
-// readsChanges reports whether a kind reads the table of Debezium's changes.
-func (k kind) readsChanges() bool { return strings.Contains(k.query, " latest") }
-
 // withCounts returns the query of a consistent view, with a column that counts the records of each lane.
 func (f file) withCounts() string {
 	var counts, columns []string
