@@ -74,6 +74,8 @@ func unnestAfterFrom(q *sql.Select) *sql.Select {
 		return q
 	}
 	switch {
+	case len(calls) == 1 && groupsOfMatches(calls[0]) != nil:
+		return unnestAfterFrom(withFlatGroups(q, calls[0]))
 	case mayUnnest(q, calls):
 	case unnestsLast(q, calls):
 		return unnestAfterFrom(arraysFirst(q))
@@ -110,6 +112,35 @@ func unnestAfterFrom(q *sql.Select) *sql.Select {
 	elements := &sql.From{Name: sql.Name{Pos: at}, As: name, Call: call, Lateral: true}
 	moved.From = &sql.From{Name: sql.Name{Pos: at}, Join: &sql.Join{Pos: at, Type: logical.Inner, Left: q.From, Right: elements}}
 	return &moved
+}
+
+// groupsOfMatches returns the array of arrays behind unnest(regexp_matches(...)), and nil for any other call of unnest.
+func groupsOfMatches(call sql.Expr) sql.Expr {
+	if args := call.(*sql.Call).Args; len(args) == 1 && isUnnest(args[0]) {
+		if inner := args[0].(*sql.Call).Args; len(inner) == 1 && sql.IsCall(inner[0], "regexp_groups") {
+			return inner[0]
+		}
+	}
+	return nil
+}
+
+// withFlatGroups returns a query in which such a call takes one array apart. No other function of the query may give rows.
+func withFlatGroups(q *sql.Select, call sql.Expr) *sql.Select {
+	flat := sql.CallAt(call, "unnest", sql.CallAt(call, "array_flatten", groupsOfMatches(call)))
+	flatten := func(e sql.Expr) sql.Expr {
+		return sql.Rewrite(e, func(part sql.Expr) sql.Expr {
+			if sql.IndexOf([]sql.Expr{call}, part) < 0 {
+				return nil
+			}
+			return flat
+		})
+	}
+	out := *q
+	out.Items, out.GroupBy = slices.Clone(q.Items), lists.Map(q.GroupBy, flatten)
+	for i, item := range q.Items {
+		out.Items[i].Expr = flatten(item.Expr)
+	}
+	return &out
 }
 
 // mayUnnest reports whether the calls among a query's items give the same rows after FROM. With aggregates it must group by all of them.

@@ -20,11 +20,14 @@ func (s *source) readAsEngine(f *field) {
 	if f.def.Metadata != nil {
 		return
 	}
-	if e := s.table.Defaults[f.def.Name.Text]; e != nil {
+	if e := s.table.Defaults[f.def.Name.Text]; e != nil && !s.written {
 		refuse(e, "coalesce() where the column is read", "DEFAULT for a field of records is not supported")
 	}
 	if typ.HasNanos() {
 		refuse(f.def.Type, "at most 6 places, which cuts the times", "%s has nanoseconds", strict.Shorten(f.def.Name.Written))
+	}
+	if s.written {
+		return
 	}
 	s.noteBase64(f, typ)
 	if s.inKey(f.def) || (s.changes != "" && s.inPrimaryKey(f.def)) {

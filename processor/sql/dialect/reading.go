@@ -20,6 +20,7 @@ type reading struct {
 	format   string       // json, csv, avro, protobuf or raw
 	changes  string       // upsert or debezium; "" for events
 	numbered bool         // without a primary key, its rows have their numbers as one
+	written  bool         // it has no connector, and INSERT writes it
 
 	reader      recordformat.Reader // of its values; "" if Watershed's own does
 	skipsErrors bool                // Flink's JSON gives null for a field that it can't read
@@ -77,6 +78,9 @@ func (o *options) reading() (r reading) {
 		return o.risingWaveFiles(connector)
 	case "kafka", "upsert-kafka":
 	case "":
+		if o.isWritten() {
+			return o.writtenTable()
+		}
 		refuse(connector, "the connector kafka, and a topic that has its rows; or --redirect-sources PREFIX, for a topic of Debezium", "%s has no connector", strict.Shorten(o.table.Name.Written))
 	default:
 		refuse(connector, sourceAdvice(connector.Text), "the connector %q is not supported for a source", strict.Shorten(connector.Text))

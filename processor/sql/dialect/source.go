@@ -242,7 +242,7 @@ func (s *source) create(name, topic sql.Name) *sql.CreateSource {
 	if s.goesByProcessingTime() && !slices.ContainsFunc(c.Options, func(o sql.Option) bool { return nameOf(o) == "processing_time" }) {
 		c.Options = append(c.Options, ownOption(topic, "processing_time", "true"))
 	}
-	if s.Checks.Written && s.format != "csv" {
+	if s.Checks.Written && s.format != "csv" && !s.written {
 		c.Options = append(c.Options, option(topic, "read_as.minus_zero", "invalid"))
 	}
 	nulls, ok := lists.Find(c.Options, says("mistyped", "null"))
@@ -299,6 +299,10 @@ func (s *source) stored(f *field) (_ sql.ColumnDef, ok bool) {
 	def := sql.ColumnDef{Name: f.def.Name, Type: s.Engine.Declare(f.def.Type), NotNull: f.def.NotNull, OnEmpty: f.def.OnEmpty}
 	if s.isFlink() {
 		def.Name = s.Spelled(def.Name)
+	}
+	if s.written { // all jobs that read it must declare the same columns
+		def.Name, def.Default = s.Spelled(def.Name), s.defaultOf(def.Name)
+		return def, true
 	}
 	inKey := s.inKey(def)
 	_, unknown := scalar.TypeOf(def.Type)
