@@ -290,9 +290,9 @@ func (s *State) StopCut(g *Generation) (at cut.Cut, ok bool) {
 	at.Offsets = r.Stop.Offsets
 	for _, origin := range g.Origins() {
 		at.Times = append(at.Times, cut.Time{Origin: origin, At: s.StopTimes(g).Watermark})
-		if t, ok := lists.Find(r.Stop.Times, func(t catalog.StopTimes) bool { return t.Region == commitsInStop(origin) }); ok {
-			at = s.withCommitTime(g, at, origin, t.Watermark)
-		}
+	}
+	if s.Format >= format.Newest {
+		at = at.NarrowedBy(r.Stop)
 	}
 	if g.Plan.CutsEventTime() {
 		t := s.stopWatermarks(g)

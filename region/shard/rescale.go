@@ -71,11 +71,8 @@ func (g *Generation) NextStop() catalog.Stop {
 	events := g.steps.cut.Events.OrLeast()
 	times.Expired = max(times.Expired, events.Expired)
 	stop := catalog.Stop{Offsets: catalog.OffsetsOf(points), Times: []catalog.StopTimes{times}}
-	if g.Plan.Consistent && g.Plan.CommitTopics() != nil {
-		for _, x := range g.CutTimes() {
-			commits := catalog.StopTimes{Region: commitsInStop(x.Origin), Watermark: g.steps.cut.CommitTime(x.Origin), Partial: crdt.MinTime, Expired: crdt.MinTime}
-			stop = stop.Max(catalog.Stop{Times: []catalog.StopTimes{commits}})
-		}
+	if g.Plan.Consistent {
+		stop = stop.Max(catalog.Stop{Times: g.steps.cut.InStop()})
 	}
 	if !g.Plan.CutsEventTime() {
 		return stop
@@ -86,9 +83,6 @@ func (g *Generation) NextStop() catalog.Stop {
 // eventsInStop returns the name under which a Stop has the watermarks of a job that CutsEventTime, beside the time of its cut. No region
 // can have that name.
 func (g *Generation) eventsInStop() crdt.RegionID { return "_" + g.self[0] }
-
-// commitsInStop is such a name for the cut.Cut.CommitTime of an origin.
-func commitsInStop(origin crdt.RegionID) crdt.RegionID { return "+" + origin }
 
 // ShortOfStop returns by how many offsets a generation is short of the Stop of its rescale.
 func (s *State) ShortOfStop(c *Config, g *Generation) int64 {

@@ -36,13 +36,18 @@ func (s Stop) TimesOf(region crdt.RegionID) StopTimes {
 
 // Max returns the first Stop that is behind neither of two.
 func (s Stop) Max(o Stop) Stop {
-	times := slices.Concat(s.Times, o.Times)
-	for i, t := range times {
-		a, b := s.TimesOf(t.Region), o.TimesOf(t.Region)
-		times[i] = StopTimes{t.Region, max(a.Watermark, b.Watermark), max(a.Partial, b.Partial), max(a.Expired, b.Expired)}
+	all := slices.Concat(s.Times, o.Times)
+	slices.SortFunc(all, compareStopTimes)
+	var times []StopTimes
+	for _, t := range all {
+		if n := len(times); n > 0 && times[n-1].Region == t.Region {
+			last := times[n-1]
+			times[n-1] = StopTimes{t.Region, max(last.Watermark, t.Watermark), max(last.Partial, t.Partial), max(last.Expired, t.Expired)}
+		} else {
+			times = append(times, t)
+		}
 	}
-	slices.SortFunc(times, compareStopTimes)
-	return Stop{s.Offsets.Max(o.Offsets), slices.Compact(times)}
+	return Stop{s.Offsets.Max(o.Offsets), times}
 }
 
 // Equal reports whether two Stops are the same.
