@@ -55,8 +55,8 @@ func (p *parser) settleConsistency(root *yaml.Node, m map[string]strict.Pair) {
 	switch rows := j.Properties; {
 	case rows.Stateless && j.Window.Kind != keyspace.Global:
 		p.notConsistent(at, "a stage that only passes events on", "each of its rows is one record, and so always true")
-	case rows.WaitsForRowTime || j.Window.Kind != keyspace.Global:
-		p.notConsistent(at, "rows that wait for the watermark", "that makes them final, and not a cut")
+	case !j.Plan.CanCut():
+		p.notConsistent(at, "rows that wait for the watermark without a time window", "that makes them final, and not a cut")
 	case timed && p.keepsTransactions:
 		p.Fail(m[transactionsMember].Key, "no "+transactionsMember, "a job with time windows, a temporal join or a ttl can't count the changes of transactions")
 	}
@@ -94,7 +94,7 @@ func (p *parser) impliedConsistency(job *plan.Plan) consistency {
 		return in.Capture != nil && (!plan.TimedByLog(&in) || in.Bound > 0)
 	})
 	if !c.saysConsistent {
-		c.consistent = c.consistent || p.job.terms.defaultsToConsistent(job) || (canTally && job.OnlyCaptures() && job.CanCut())
+		c.consistent = c.consistent || p.job.terms.defaultsToConsistent(job) || (canTally && job.OnlyCaptures() && job.Needs().Queries && job.CanCut())
 	}
 	c.talliesCaptures = c.consistent && canTally
 	return c

@@ -11,10 +11,12 @@ import (
 // CommitDisorder is by how many ms a database's commit times may go back in its log. It reads the clock before it writes a commit.
 const CommitDisorder = 100
 
-// CanCut reports whether the job can be Consistent. The rows of any other are single events, or final by the watermark.
+// CanCut reports whether the rows of a job with queries can be those of cuts. Otherwise each is a single event, or waits for the
+// watermark to pass a time of its own. The plan need not be complete.
 func (p *Plan) CanCut() bool {
-	last := p.Last()
-	return p.needs.Queries && last.Window.Kind == keyspace.Global && !last.WaitsForRowTime
+	all, last := PropertiesOf(p.Stages), len(p.Stages)-1
+	hasWindows := slices.ContainsFunc(all, func(rows Properties) bool { return rows.WaitsForWindow })
+	return hasWindows || all[last].Updating || (p.Stages[last].Window.Kind == keyspace.Global && !all[last].WaitsForRowTime)
 }
 
 // FollowsEventTime reports whether rows change as event time passes, without any record. The plan need not be complete.
@@ -26,6 +28,31 @@ func (p *Plan) FollowsEventTime() bool {
 
 // CutsEventTime reports whether the job is Consistent and FollowsEventTime. Its cuts then say how far that has come.
 func (p *Plan) CutsEventTime() bool { return p.cutsEventTime }
+
+// ShowsOpenWindowsLate reports whether the job's rows are final only at the ends of fixed windows, and may reach queries DefaultEvery late
+// until then.
+func (p *Plan) ShowsOpenWindowsLate() bool {
+	last := p.Last()
+	return last.WaitsForWindow && last.Window.Kind != keyspace.Session && slices.ContainsFunc(p.flows, func(f Flow) bool { return f.ForQueries })
+}
+
+// OpenUntil returns the watermark that closes all windows with events up to a time. It is crdt.MaxTime if the job's rows are also made of
+// records that no closed window has passed on.
+func (p *Plan) OpenUntil(newest int64) int64 {
+	end := int64(crdt.MinTime)
+	for _, s := range p.TopicStages() {
+		switch w := &s.Window; {
+		case w.Kind == keyspace.Global || s.IsLast():
+			return crdt.MaxTime
+		case newest == crdt.MinTime:
+		case w.Kind == keyspace.Session:
+			end = max(end, newest+w.Size)
+		default:
+			end = max(end, w.EndOfLast(newest))
+		}
+	}
+	return end
+}
 
 // CutsAtEnds reports whether the cuts of a consistent job are where its logs end. Otherwise only times tell which records belong
 // together, and those of all sources are on one scale. piped says that a pipe writes one of its topics, which keeps only the timestamps.
@@ -86,75 +113,4 @@ func (in *Input) Reached(watermark, through int64) int64 {
 		reached = max(reached, through-in.Bound)
 	}
 	return reached
-}
-
-// Untrue returns why the job can show rows that were never true unless it is Consistent, as the end of a sentence. It returns "" if each row
-// is the result over some prefixes of the logs anyway, and if the job's rows are final by the watermark.
-func (p *Plan) Untrue() string {
-	if !p.Last().Updating || p.onlyFiltersByClock() {
-		return ""
-	}
-	topics, databaseTables := map[string]bool{}, 0
-	for _, s := range p.TopicStages() {
-		for i := range s.Inputs {
-			in := &s.Inputs[i]
-			if in.Staged || in.Clock || s.LooksUp(i) { // a version that is looked up holds by its time, whenever it arrives
-				continue
-			}
-			if topics[in.Topic] {
-				return "a record of " + in.Topic + " reaches its rows on several ways, and not at the same moment"
-			}
-			topics[in.Topic] = true
-			if in.Table && in.Envelope == Debezium {
-				databaseTables++
-			}
-		}
-	}
-	switch {
-	case databaseTables > 1:
-		return "the changes of one transaction arrive in several topics, and not at the same moment"
-	case len(topics) > 1 && slices.ContainsFunc(p.Stages, (*Stage).showsMissingPartners):
-		return "a row may be shown without its partner, although that came first"
-	case slices.ContainsFunc(p.Edges(), p.mixesMoments):
-		return "a stage gets the changes of the one before it piece by piece"
-	}
-	return ""
-}
-
-// onlyFiltersByClock reports whether each of the job's rows is made of one record and the current time.
-func (p *Plan) onlyFiltersByClock() bool {
-	ofClock := make([]bool, len(p.Stages))
-	for i, s := range p.Stages {
-		clocks := lists.Count(s.Inputs, func(in Input) bool { return in.Clock }) + lists.Count(s.Edges, func(e Edge) bool { return ofClock[e.From] })
-		ofClock[i] = clocks == len(s.Inputs)
-		if !ofClock[i] && (len(s.Inputs)-clocks > 1 || s.Selection() == nil || s.Over() != nil) {
-			return false
-		}
-	}
-	return p.ReadsClock()
-}
-
-// LooksUp reports whether one of the stage's inputs is the table of a temporal join.
-func (s *Stage) LooksUp(input int) bool {
-	j := s.Join()
-	return j != nil && j.Kind == Lookup && j.Table == input
-}
-
-func (s *Stage) showsMissingPartners() bool {
-	j := s.Join()
-	return j != nil && j.Over == nil && j.Kind != Lookup && j.Type != Inner && j.Type != Semi
-}
-
-// mixesMoments reports whether the stage after an edge can have a part of what one record or the end of one window has changed, or the
-// changes of later records without those of earlier ones. Rows that keep their key, or never change, are each true by themselves.
-func (p *Plan) mixesMoments(e Edge) bool {
-	from, to := p.StageAt(e.From), p.StageAt(e.To)
-	if !from.Updating && !from.WaitsForWindow && !from.CopiesWindows {
-		return false
-	}
-	if slices.ContainsFunc(p.Edges(), func(other Edge) bool { return other.From == e.From && other.Number != e.Number }) {
-		return true
-	}
-	staysWithDriver := to.Virtual != nil && p.Last().Virtual != nil // the row is computed where it lies, with the one partner of its key
-	return !p.Stays(e) && !to.GroupsRows() && !staysWithDriver
 }

@@ -20,7 +20,7 @@ func New(p Plan) *Plan {
 	}
 	p.planIdentity()
 	for _, s := range p.Stages {
-		if f := FindPeakFilter(p.Stages, s); f != nil && !p.Consistent { // a cut may have a record, and lack the one that surpasses it
+		if f := FindPeakFilter(p.Stages, s); f != nil && (!p.Consistent || f.suitsCuts(s)) {
 			s.peak = f
 		}
 	}

@@ -86,6 +86,13 @@ func FindPeakFilter(stages []*Stage, s *Stage) *PeakFilter {
 	return nil
 }
 
+// suitsCuts reports whether the filter of a stage leaves only true rows in a Consistent job. A cut at a time may have a record of a topic,
+// and lack the earlier one that has surpassed it. An open window then lacks that row, which a later stage must not count on.
+func (f *PeakFilter) suitsCuts(s *Stage) bool {
+	combines := func(later *Stage) bool { return !later.projects() && slices.Contains(later.Upstream()[1:], s) }
+	return s.Inputs[f.Input].Staged || !slices.ContainsFunc(s.Plan.Stages, combines)
+}
+
 // reaches has the comparisons of a value with an aggregate that hold only if the value is that aggregate.
 var reaches = map[crdt.Op][]string{crdt.OpMax: {"==", ">="}, crdt.OpMin: {"==", "<="}}
 

@@ -112,8 +112,7 @@ func (s *Stage) ownProperties(byArrival, gathered bool) (p Properties) {
 		p.WaitsForWindow = true
 	case aggregates:
 		keeps, byEventTime := s.keepsFirst(body)
-		onlyKeys := body.Show != nil && len(body.Show) == 0 && body.Having == nil
-		p.Updating = p.Updating || !(keeps || onlyKeys)
+		p.Updating = p.Updating || !(keeps || body.onlyKeys())
 		p.HasEventTime = keeps
 		p.WaitsForRowTime = byEventTime
 		if byArrival { // no later record can come first, so only their order may make the rows wait
@@ -140,6 +139,9 @@ func (p *Properties) addJoin(join *Join, global bool) {
 		p.WaitsForWindow = join.Type != Inner && join.Type != Semi
 	}
 }
+
+// onlyKeys reports whether a row says no more than that its key has a record.
+func (w *Windows) onlyKeys() bool { return w.Show != nil && len(w.Show) == 0 && w.Having == nil }
 
 // keepsFirst reports whether the aggregates of a global stage keep the first record of each key, and whether event time decides
 // which one that is.

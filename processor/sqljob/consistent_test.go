@@ -1,6 +1,8 @@
 package sqljob
 
 import (
+	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -74,6 +76,48 @@ func TestOnlyViewsThatCanShowUntrueRowsAreConsistentByDefault(t *testing.T) {
 	}
 }
 
+func TestOnlyWindowsThatCanBeUntrueAreConsistentByDefault(t *testing.T) {
+	const (
+		tumble  = " FROM TUMBLE(transfers, ts, INTERVAL '1 minute') GROUP BY window_start, window_end, "
+		sums    = "(SELECT payer, window_start, window_end, sum(amount) AS paid" + tumble + "payer) p"
+		firsts  = "WITH e AS (SELECT * FROM transfers QUALIFY row_number() OVER (PARTITION BY amount ORDER BY ts) = 1) "
+		entries = "WITH e AS (SELECT payee AS payer, amount, ts FROM transfers UNION ALL SELECT payer, -amount, ts FROM transfers) "
+		byPayer = " FROM TUMBLE(e, ts, INTERVAL '1 minute') GROUP BY window_start, window_end, payer"
+	)
+	for query, why := range map[string]string{
+		entries + "SELECT window_start, payer, sum(amount) AS net" + byPayer:                                             "several ways",
+		firsts + "SELECT window_start, payer, sum(amount) AS paid" + byPayer:                                             "piece by piece",
+		"SELECT window_start, sum(paid) AS paid FROM " + sums + " GROUP BY window_start, window_end":                     "piece by piece",
+		"SELECT window_start, count(*) AS n FROM " + sums + " WHERE paid < 0 GROUP BY window_start, window_end":          "piece by piece",
+		"SELECT * FROM " + sums + " QUALIFY row_number() OVER (PARTITION BY window_start, window_end ORDER BY paid) < 3": "piece by piece",
+
+		"SELECT window_start, payer, sum(amount) AS paid" + tumble + "payer HAVING sum(amount) > 9":                                           "",
+		"SELECT window_end AS minute, payer, paid * 2 AS twice FROM " + sums:                                                                  "",
+		firsts + "SELECT window_start, payer, count(*) AS n" + byPayer:                                                                        "",
+		"SELECT a.payer, b.payee FROM transfers a JOIN transfers b ON b.payer = a.payee AND b.ts BETWEEN a.ts AND a.ts + INTERVAL '1 minute'": "",
+	} {
+		j := deployed(t, viewWithSink("", query))
+		if got := j.Untrue(); j.Consistent != (why != "") || !strings.Contains(got, why) {
+			t.Errorf("%s: want %q, got %q, consistent: %t", query, why, got, j.Consistent)
+		}
+	}
+}
+
+// A join with a window's maximum stores a fraction of its rows, also with cuts. A join of keys only gains rows, and needs none.
+func TestNEXMarksWindowsPayOnlyForWhatTheyNeed(t *testing.T) {
+	for query, want := range map[string]bool{"q5": true, "q7": true, "q8": false, "q11": false, "q12": false} {
+		text, err := os.ReadFile("../../jepsen/nexmark/queries/" + query + ".sql")
+		if err != nil {
+			t.Fatal(err)
+		}
+		j := deployed(t, string(text))
+		filters := slices.ContainsFunc(j.Stages, func(s *plan.Stage) bool { return s.PeakFilterOf(0) != nil || s.PeakFilterOf(1) != nil })
+		if j.Consistent != want || filters != want || (want && !j.ShowsOpenWindowsLate()) {
+			t.Errorf("%s: consistent: %t (%s), filters: %t, late: %t", query, j.Consistent, j.Untrue(), filters, j.ShowsOpenWindowsLate())
+		}
+	}
+}
+
 func TestALookupNeedsCutsOnlyIfItsRowsAreCombinedOrLackPartners(t *testing.T) {
 	const tables = `CREATE TABLE accounts (id INT PRIMARY KEY, customer INT, n INT) WITH (format = 'json', envelope = 'upsert');
 CREATE TABLE customers (id INT PRIMARY KEY, town TEXT) WITH (format = 'json', envelope = 'upsert');
@@ -136,10 +180,9 @@ func TestACutWaitsForTimesOnlyIfTheyAreOnOneScale(t *testing.T) {
 
 func TestAViewWhoseRowsAreFinalRejectsTheOption(t *testing.T) {
 	for query, what := range map[string]string{
-		"SELECT window_start, count(*) AS n FROM TUMBLE(transfers, ts, INTERVAL '1 minute') GROUP BY window_start": "wait for the watermark",
-		"SELECT t.payer, o.total FROM transfers t JOIN orders FOR SYSTEM_TIME AS OF t.ts o ON o.id = t.payer":      "wait for the watermark",
-		"SELECT payer, sum(amount) OVER (PARTITION BY payer ORDER BY ts) AS paid FROM transfers":                   "wait for the watermark",
-		"SELECT payer FROM transfers WHERE amount > 9":                                                             "only passes events on",
+		"SELECT t.payer, o.total FROM transfers t JOIN orders FOR SYSTEM_TIME AS OF t.ts o ON o.id = t.payer": "wait for the watermark",
+		"SELECT payer, sum(amount) OVER (PARTITION BY payer ORDER BY ts) AS paid FROM transfers":              "wait for the watermark",
+		"SELECT payer FROM transfers WHERE amount > 9":                                                        "only passes events on",
 	} {
 		_, _, err := parse("v.sql", viewWithSink(", consistent = true", query))
 		if err == nil || !strings.Contains(err.Error(), "v.sql:5:") || !strings.Contains(err.Error(), what) {

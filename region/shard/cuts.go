@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -22,7 +23,7 @@ func (g *StageView) Cut() cut.ID {
 	}
 	var at []cut.ID
 	if g.Spec.ReadsTopics() || g.looksUp() {
-		at = append(at, g.steps.at())
+		at = append(at, g.firstCut())
 	}
 	for _, e := range g.edgesInto(g.Number()) {
 		at = append(at, e.cut)
@@ -31,6 +32,16 @@ func (g *StageView) Cut() cut.ID {
 		return 0
 	}
 	return at[0]
+}
+
+// firstCut returns the name under which the stages that read topics pass their cut on, or 0. A first query and an early sink make stages
+// pass on further open windows. Each shard begins that at its own moment, so the cut then has another name.
+func (g *Generation) firstCut() cut.ID {
+	at := g.steps.at()
+	if at == 0 || !g.Plan.CutsEventTime() {
+		return at
+	}
+	return max(at^cut.ID(wire.Flag(g.Queried(), 1)|wire.Flag(g.Plan.SendsEarly(), 2)), 1)
 }
 
 // Aligned reports whether the stage's rows may be passed on: it is Fed, and if its job is consistent it stands at a cut.
@@ -46,7 +57,7 @@ func (g *OutletView) CutUpTo(to int64) cut.ID {
 
 // ShownCut returns the cut of the shard's last Step if the job's rows are those of that cut, for sinks and for queries. Else it returns 0.
 func (g *Generation) ShownCut() cut.ID {
-	if at := g.steps.at(); at != 0 && g.Result().Cut() == at && (!g.Queried() || g.Result().ForQueries().Cut() == at) {
+	if at := g.firstCut(); at != 0 && g.Result().Cut() == at && (!g.Queried() || g.Result().ForQueries().Cut() == at) {
 		return at
 	}
 	return 0
@@ -60,6 +71,19 @@ func (g *Generation) BetweenCuts() bool {
 
 // HasRows reports whether a consistent job has computed a cut that covers its copied state, and so could answer.
 func (g *Generation) HasRows() bool { return g.steps.at() != 0 && g.Result().Fed() }
+
+// CutHas reports whether a consistent job's current cut has every record before some points, except those of excused regions.
+func (g *Generation) CutHas(at crdt.Frontier) bool {
+	for s, p := range at {
+		newest := g.newestAt(s, p)
+		inCut := g.steps.merged && g.steps.cut.Has(s, p.Offset-1, newest)
+		inCut = inCut && (!g.Plan.Sources()[s.Input].ByCommit || newest <= g.steps.cut.CommitTime(s.Region))
+		if !inCut && g.mayHaveParked(s, p) && !g.Excuses(s.Region) {
+			return false
+		}
+	}
+	return true
+}
 
 // CutParts sums up the shard's last Step.
 func (g *Generation) CutParts() []cut.Part {

@@ -100,9 +100,6 @@ func (g *StageView) Settled(sent int64, at crdt.Frontier) int64 {
 	if g.Spec.Computed != nil && g.Spec.Window.Kind == keyspace.Global {
 		return crdt.MinTime
 	}
-	if g.Plan.CutsEventTime() { // records before the points may still wait in an inbox
-		return crdt.MinTime
-	}
 	if g.Spec.Computed != nil {
 		return min(sent, g.edges[0].link.watermark(g.Source().Settled(g.Source().Partial, g.Points())))
 	}
@@ -112,6 +109,10 @@ func (g *StageView) Settled(sent int64, at crdt.Frontier) int64 {
 	}
 	final := g.Spec.Window.FinalAt(0, g.Spec.Lateness) // so long after its end
 	stage := g.Spec
+	// A record before the points may wait in an inbox. Its time there is no later than the watermark that has judged it, or than its own.
+	if waits := g.steps.oldest.Earliest(); waits != crdt.MaxTime {
+		sent = min(sent, stage.Closed(saturatingSub(waits, final)))
+	}
 	for _, origin := range g.origins {
 		for st := range origin.sources.all() {
 			p, ok := at[st.Source]
@@ -130,9 +131,9 @@ func (g *StageView) Settled(sent int64, at crdt.Frontier) int64 {
 	return sent
 }
 
-// Settled is that of the stage. The feeders of a later one tell it as of now, so what has changed since must be sent too.
+// Settled is that of the stage. The feeders of a later one tell it as of now, and so do inboxes, so what has changed since must be sent too.
 func (g *OutletView) Settled(sent int64, at crdt.Frontier) int64 {
-	if g.Spec.IsFed() {
+	if g.Spec.IsFed() || g.Plan.CutsEventTime() {
 		sent = min(sent, g.Outbox.Sent())
 	}
 	return g.StageView.Settled(sent, at)

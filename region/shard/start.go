@@ -20,6 +20,12 @@ func (s *State) Paused(g *Generation) bool {
 	return ok && part.Rate == 0
 }
 
+// Retired reports whether the shard was told that a replaced generation has done its work.
+func (s *State) Retired(g *Generation) bool {
+	part, ok := s.part(g)
+	return ok && part.StoppedForGood()
+}
+
 // RateLimit returns how many records a second a generation may read in each region, or 0 if it has no limit or is paused.
 func (s *State) RateLimit(g *Generation) int64 {
 	part, _ := s.part(g)

@@ -182,6 +182,16 @@ func (a *applier) needCopy(g *Generation, origin crdt.RegionID) {
 	next.needs = next.needs.Max(a.st.withCommitTime(g, copied, origin, g.commitsOf(origin).Newest()))
 	next.walk = inboxWalk{}
 	a.setSteps(g, next)
+	a.freeRetired(g)
+}
+
+// freeRetired lets a retired generation show any cut. The windows that it serves are final, and its shards may never reach the same offsets.
+func (a *applier) freeRetired(g *Generation) {
+	next := g.steps
+	if a.st.Retired(g) && (!next.cut.Covers(next.needs) || next.follows != crdt.GenerationID{}) {
+		next.needs, next.follows = cut.Cut{}, crdt.GenerationID{}
+		a.setSteps(a.edit(g.ID), next)
+	}
 }
 
 // needHorizon follows a higher horizon. One from another region may delete events that the cut has yet to expire.
@@ -206,6 +216,7 @@ func (a *applier) forgetSteps(g *Generation, origin crdt.RegionID) {
 // followServing hides a generation that has begun to serve, until it is as far as the one before it was. After a rescale it is.
 func (a *applier) followServing(before *State) {
 	for _, g := range a.st.Generations() {
+		a.freeRetired(g)
 		if !g.Plan.Consistent || g.Keyless || before.Lineage(g) == nil || !a.st.Serves(g) || before.Stopped(g) {
 			continue
 		}

@@ -242,6 +242,22 @@ func TestRecordsInBulkAreShownOnlyByACutThatHasThemAll(t *testing.T) {
 	x.shows("k=4 l=1 m=1")
 }
 
+func TestARetiredGenerationNeedsNoCutThatHasAllItsRecords(t *testing.T) {
+	x := newSteppedShard(t)
+	x.bulkEnd, x.bulkUpTo = 5, 100
+	x.arrive("a", timedKey{"k", 10}, timedKey{"l", 20})
+	x.do(Refused, x.stepAt(1, 0, 20))
+
+	next := catalog.GenerationOf(1, 2)
+	l := catalog.Lineage{Job: "count", At: catalog.GenerationOf(1, 3), Timeline: catalog.Timeline{{After: crdt.MinTime, Generation: next}},
+		Generations: []catalog.Generation{
+			{ID: x.id, Number: 1, Name: "count", Retired: true}, {ID: next, Number: 2, Name: "count-v2", Rate: catalog.Unlimited},
+		}}
+	x.do(Applied, &catalog.TellLineages{At: l.At, Lineages: []catalog.Lineage{l}})
+	x.finish(x.stepAt(1, 0, 20))
+	x.shows("k=1 l=1")
+}
+
 func TestAStepDecodesToItself(t *testing.T) {
 	c := new(steppedShard).stepAt(3, 4, -5)
 	raw := Encode(c)
@@ -294,6 +310,19 @@ func TestAShardHasReachedAPointOnlyOnceItHasMergedItsRecords(t *testing.T) {
 		x.finish(x.stepAt(3, 0, time))
 		if got := x.generation().Reached(at); got != (time == 20) {
 			t.Errorf("at %d: %t", time, got)
+		}
+	}
+}
+
+func TestACutHasTheRecordsBeforeAPointAlsoBesideLaterOnesOfTheirTime(t *testing.T) {
+	x := newSteppedShard(t)
+	x.arrive("a", timedKey{"k", 10}, timedKey{"k", 10})
+	at := x.generation().Points()
+	x.arrive("a", timedKey{"k", 10})
+	for _, offset := range []int64{1, 2} {
+		x.finish(x.stepAt(offset, 0, 10))
+		if got := x.generation().CutHas(at); got != (offset == 2) {
+			t.Errorf("at offset %d: %t", offset, got)
 		}
 	}
 }

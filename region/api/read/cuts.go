@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/raft/replica"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -33,8 +34,7 @@ var (
 
 // snapshotAt returns a snapshot for reading some segments. Only the last stage waits for a cut: earlier ones show the job at work.
 func snapshotAt(ctx context.Context, r followed, segments ...*segment) (*shard.Snapshot, error) {
-	x, needsCut := lists.Find(segments, (*segment).needsCut)
-	if !needsCut {
+	if !slices.ContainsFunc(segments, (*segment).needsCut) {
 		return r.Snapshot()
 	}
 	ctx, cancel := context.WithTimeout(ctx, cutWithin)
@@ -42,17 +42,76 @@ func snapshotAt(ctx context.Context, r followed, segments ...*segment) (*shard.S
 	for {
 		changed := r.Changed()
 		now, err := r.Snapshot()
-		if err != nil || now.Generation(x.generation) == nil {
+		if err != nil || slices.ContainsFunc(segments, func(x *segment) bool { return now.Generation(x.generation) == nil }) {
 			return now, err
 		}
-		atCut := now.AtCut(now.Generation(x.generation))
-		if err := now.Close(); err != nil || atCut != nil {
+		atCut, err := atCuts(now, segments)
+		if err = errors.Join(err, now.Close()); err != nil || atCut != nil {
 			return atCut, err
 		}
 		if clock.Await(ctx, changed) != nil {
 			return nil, errNoCut
 		}
 	}
+}
+
+// atCuts returns a snapshot in which the generations of all segments may be shown, or nil. Each takes its own steps. The view of a last
+// cut is not up to date, so it serves only if the newest generation is consistent.
+func atCuts(now *shard.Snapshot, segments []*segment) (*shard.Snapshot, error) {
+	shows := func(then *shard.Snapshot) bool {
+		return lists.All(segments, func(x *segment) bool { return x.isShown(then.State, now.State) })
+	}
+	if shows(now) {
+		return now.Share(), nil
+	}
+	if !segments[len(segments)-1].needsCut() {
+		return nil, nil
+	}
+	for _, x := range segments {
+		then := now.AtCut(now.Generation(x.generation))
+		if then == nil {
+			continue
+		}
+		if shows(then) {
+			return then, nil
+		}
+		if err := then.Close(); err != nil {
+			return nil, err
+		}
+	}
+	return nil, nil
+}
+
+// isShown reports whether a state may answer for the segment, given the present one. Before a first query it lacks open windows.
+func (x *segment) isShown(then, now *shard.State) bool {
+	g, present := then.Generation(x.generation), now.Generation(x.generation)
+	return g != nil && (!x.needsCut() || (g.ShownCut() != 0 && g.Queried() == present.Queried() && then.Serves(g) == now.Serves(present)))
+}
+
+// cutIn names the cuts of all the query's segments in a state. It is 0 without any.
+func (q *query) cutIn(st *shard.State) (sum uint64) {
+	for _, x := range lists.Filter(q.segments, (*segment).needsCut) {
+		sum += uint64(st.Generation(x.generation).ShownCut())
+	}
+	return sum
+}
+
+// awaitCutOfPoints follows the wait for some records in a consistent job, whose rows have them only from a later cut on.
+func (q *query) awaitCutOfPoints(ctx context.Context, r *replica.Replica, x *segment) error {
+	first := r.State()
+	g, namesRecords := first.Generation(x.generation), len(x.seen) > 0 || q.scan.GetSelection().GetComplete() != nil
+	if !namesRecords || x.stage > 0 || g == nil || !g.Plan.Consistent || first.Retired(g) {
+		return nil
+	}
+	points := g.Points()
+	has := func(st *shard.State) bool {
+		now := st.Generation(x.generation)
+		return now == nil || (now.First().Cut() != 0 && now.CutHas(points))
+	}
+	if r.Await(ctx, cutWithin, has) != nil {
+		return errNoCut
+	}
+	return nil
 }
 
 func (x *segment) needsCut() bool {

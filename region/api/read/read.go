@@ -143,6 +143,9 @@ func (s *Server) readHere(ctx context.Context, r *replica.Replica, q *query, out
 		if err := s.awaitPoints(ctx, r, q, x); err != nil {
 			return err
 		}
+		if err := q.awaitCutOfPoints(ctx, r, x); err != nil {
+			return err
+		}
 		s.awaitFed(ctx, r, x)
 	}
 	snap, err := snapshotAt(ctx, r, q.segments...)
@@ -164,6 +167,7 @@ func (s *Server) readHere(ctx context.Context, r *replica.Replica, q *query, out
 	state := q.reflects(snap.State, func(g *shard.StageView) *watershedv1.ShardState {
 		return toAnswerState(r, s.o.Region, snap.State, g, q.sel.omitPoints)
 	})
+	state.CutId = q.cutIn(snap.State)
 	if err := out(part{state: state}); err != nil {
 		return err
 	}

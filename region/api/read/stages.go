@@ -79,7 +79,7 @@ func (x *segment) in(st *shard.State) *shard.StageView {
 // checkStages refuses what a later stage can't answer. No points say what it holds, since each shard feeds it at its own pace.
 func (q *query) checkStages() error {
 	const instead = "rows that are marked complete lack nothing, and `watershed job show` has each stage's watermark"
-	later := func(x *segment) bool { return x.stage > 0 || x.spec.Plan.Consistent }
+	later := func(x *segment) bool { return x.stage > 0 }
 	switch {
 	case len(q.sel.seen) > 0 && later(q.segments[len(q.segments)-1]):
 		return router.WithReason(codes.InvalidArgument, reasonNoPoints, "the rows of job %s come from a later stage, which can't wait for points: %s", q.lineage.Job, instead)
@@ -97,7 +97,10 @@ func (s *Server) awaitFed(ctx context.Context, r *replica.Replica, x *segment) {
 	if x.upTo == crdt.MaxTime {
 		s.demandOpenWindows(ctx, r, x.generation)
 	}
-	fed := func(st *shard.State) bool { return checkFed(x.in(st)) == nil } // the read checks again
+	fed := func(st *shard.State) bool { // the read checks again
+		g := x.in(st)
+		return checkFed(g) == nil && (g == nil || x.upTo != crdt.MaxTime || !x.needsCut() || g.Queried() == g.Plan.WorksForQueries())
+	}
 	if x.spec.IsPreview() && !fed(r.State()) {
 		_ = s.awaitBusy(ctx, r, previewWithin, s.o.Router.Local().All(), fed)
 	} else {

@@ -3,7 +3,6 @@ package read
 import (
 	"cmp"
 	"context"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -34,37 +33,60 @@ type subscription struct {
 	slow       atomic.Bool
 
 	// These are used by one sender at a time.
-	parts []*watershedv1.Synced // the last of each part; nil before it, and if rows have left its cut
-	news  bool                  // the subscriber waits for a Synced
+	parts []*partState
+	news  bool // the subscriber waits for a Synced
+}
+
+// partState is how far one part of a subscription is.
+type partState struct {
+	shard  keyspace.ShardID
+	synced *watershedv1.Synced // the last one; nil before it, and if rows have left its cut
 }
 
 func (s *Server) newSubscription(q *query, relayed bool) *subscription {
 	return &subscription{consistent: q.segments[len(q.segments)-1].needsCut(), relayed: relayed, counter: s.slow, news: true}
 }
 
-// part adds a part, and returns what takes its messages. A Synced is passed on only when all parts have sent one for the same cut.
-func (s *subscription) part(send func(m any) error) func(m any) error {
-	i := len(s.parts)
-	s.parts = append(s.parts, nil)
+// part adds a part, and returns what takes its messages. hasCuts says that its rows are those of a consistent generation. A Synced is
+// passed on only when all parts have sent one, and all shards stand at the same cuts.
+func (s *subscription) part(id keyspace.ShardID, hasCuts bool, send func(m any) error) func(m any) error {
+	own := &partState{shard: id}
+	s.parts = append(s.parts, own)
 	return func(m any) error {
 		response, _ := m.(*watershedv1.WatchResponse)
 		synced := response.GetSynced()
 		if synced == nil {
-			if s.consistent {
-				s.parts[i], s.news = nil, true
+			if s.consistent && hasCuts {
+				own.synced, s.news = nil, true
 			}
 			return send(m)
 		}
-		s.parts[i] = synced
-		differs := func(other *watershedv1.Synced) bool {
-			return other == nil || s.consistent && other.GetCutId() != synced.GetCutId()
-		}
-		if !s.news || slices.ContainsFunc(s.parts, differs) {
+		own.synced = synced
+		cut, ok := s.cutOf(id)
+		if !s.news || !ok {
 			return nil
 		}
 		s.news = s.consistent && s.relayed
-		return send(m)
+		return send(&watershedv1.WatchResponse{Synced: &watershedv1.Synced{CutId: cut}})
 	}
+}
+
+// cutOf names the cuts of a shard's segments, as query.cutIn does. It is ok if all parts are synced, and the other shards agree.
+func (s *subscription) cutOf(id keyspace.ShardID) (cut uint64, ok bool) {
+	cuts := map[keyspace.ShardID]uint64{}
+	for _, p := range s.parts {
+		if p.synced == nil {
+			return 0, false
+		}
+		cuts[p.shard] += p.synced.GetCutId()
+	}
+	cut = cuts[id]
+	for _, other := range cuts {
+		if s.consistent && other != cut {
+			return 0, false
+		}
+	}
+	return cut, true
 }
 
 // subscribe makes a new watch a part of a subscription, unless that is nil.
@@ -196,14 +218,14 @@ type progress struct {
 	cut     uint64
 }
 
-func (f *broadcast) progressOf(g *shard.StageView) progress {
-	switch {
-	case f.needsCut:
-		return progress{cut: uint64(g.ShownCut())}
-	case f.window.Kind != keyspace.Global:
-		return progress{horizon: g.Horizon}
+func (f *broadcast) progressOf(g *shard.StageView) (p progress) {
+	if f.needsCut {
+		p.cut = uint64(g.ShownCut())
 	}
-	return progress{}
+	if f.window.Kind != keyspace.Global {
+		p.horizon = g.Horizon
+	}
+	return p
 }
 
 // mark queues changes without rows for the subscribers, after those of a flush. For a consistent job, they end a cut.

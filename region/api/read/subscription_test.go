@@ -29,6 +29,8 @@ func TestASubscriberIsSyncedWhenAllPartsStandAtOneCut(t *testing.T) {
 		"once":       {false, false, []from{{0, 1}, {0, row}, {1, 2}, {0, row}, {0, 3}, {1, 3}}, []uint64{row, 2, row}},
 		"consistent": {true, false, []from{{0, 1}, {1, 2}, {0, row}, {0, 2}, {0, 3}, {1, 3}, {1, row}, {0, 3}, {0, 4}, {1, 4}}, []uint64{row, 2, row, 4}},
 		"relayed":    {true, true, []from{{0, 1}, {1, 1}, {0, 2}, {1, 2}}, []uint64{1, 2}},
+
+		"two generations": {true, false, []from{{0, 1}, {1, 1}, {2, 10}, {3, 20}, {2, 20}, {0, row}, {0, 2}, {1, 2}}, []uint64{21, row, 22}},
 	} {
 		var got []uint64
 		send := func(m any) error {
@@ -36,7 +38,10 @@ func TestASubscriberIsSyncedWhenAllPartsStandAtOneCut(t *testing.T) {
 			return nil
 		}
 		s := &subscription{consistent: c.consistent, relayed: c.relayed, news: true}
-		parts := []func(any) error{s.part(send), s.part(send)}
+		parts := []func(any) error{s.part(0, true, send), s.part(1, true, send)}
+		if name == "two generations" {
+			parts = append(parts, s.part(0, true, send), s.part(1, true, send))
+		}
 		for _, m := range c.messages {
 			response := &watershedv1.WatchResponse{}
 			if m.cut != row {

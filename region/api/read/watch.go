@@ -78,7 +78,7 @@ func (s *Server) watchShards(ctx context.Context, q *query, only []keyspace.Shar
 		case here != nil && here.Damage() == nil:
 			for _, x := range q.segments {
 				waiting++
-				w := newWatch(s, here, q.view, x, h.part(ctx))
+				w := newWatch(s, here, q.view, x, h.part(ctx, id, x.needsCut()))
 				w.mu.all, w.shards = resend, len(q.shards)
 				w.subscribe(h.subscription)
 				shards.Go(func() error { return w.run(ctx, begun) })
@@ -89,7 +89,7 @@ func (s *Server) watchShards(ctx context.Context, q *query, only []keyspace.Shar
 		default:
 			waiting++
 			in := &watershedv1.WatchRequest{Selection: q.forwarded().GetSelection(), Snapshot: h.subscription != nil, Resend: resend}
-			send := h.part(ctx)
+			send := h.part(ctx, id, true)
 			shards.Go(func() error { return s.watchRemote(ctx, id, in, begun, send) })
 		}
 	}
@@ -129,10 +129,10 @@ func (h *header) wasSent() bool {
 }
 
 // part returns what sends the messages of one more part of the watch, after the header. Each is a WatchResponse, or an encoded one.
-func (h *header) part(ctx context.Context) (send func(m any) error) {
+func (h *header) part(ctx context.Context, id keyspace.ShardID, hasCuts bool) (send func(m any) error) {
 	pass := h.stream.SendMsg
 	if h.subscription != nil {
-		pass = h.subscription.part(pass)
+		pass = h.subscription.part(id, hasCuts, pass)
 	}
 	return func(m any) error {
 		if clock.Await(ctx, h.sent) != nil {

@@ -32,6 +32,8 @@ type goal struct {
 	commits    commitState // of those
 	afterGap   bool        // see question
 	now        int64       // the clock after the survey
+	openUntil  int64       // see plan.Plan.OpenUntil, for the last step
+	retired    bool        // it reads no more, and serves only windows that are final
 
 	pauses bool // the Stop is being found: no new cut may pass it
 	stops  bool // at is the last cut
@@ -100,12 +102,17 @@ func (g goal) toward(q *question, v cut.Survey, logs cut.CommitLogs) goal {
 func (g goal) next(v cut.Survey) (verdict, cut.Cut) {
 	next, ok := v.Latest()
 	switch {
+	case g.retired:
+		next, ok = v.AtEnds(cut.Ends{}, false, g.now)
 	case !g.atEnds:
 	case g.ends == nil:
 		return ask, next
 	case !v.Told(*g.ends): // a region's records may still come from a mirror, and then their times say how far they are
 		ok = ok && v.Holder().Reached >= v.Least().Times.Latest()
 	case len(v.Lacks(*g.ends)) > 0:
+		if closed, ok := v.OfClosedWindows(g.openUntil); ok && g.inLongBacklog(v) {
+			return takeStep, closed
+		}
 		return chase, next
 	case g.commits == arriving:
 		return chase, next
@@ -125,6 +132,12 @@ func (g goal) next(v cut.Survey) (verdict, cut.Cut) {
 		return await, next
 	}
 	return takeStep, next
+}
+
+// inLongBacklog reports whether the records before the ends have piled up in the inboxes for a while, and many more are to come.
+func (g goal) inLongBacklog(v cut.Survey) bool {
+	e := *g.ends
+	return !e.Bulk && g.now-e.Answered >= plan.DefaultEvery && len(v.Unknown(e)) == 0 && cut.Beyond(v.Lacks(e), v[0].Offsets) >= cut.Backlog
 }
 
 // offered names the cut that some shards could show. It changes whenever a survey may find something new.

@@ -139,3 +139,31 @@ func TestAWatermarkAloneIsWorthAStep(t *testing.T) {
 		t.Errorf("verdict %d with %+v", got, step.Events)
 	}
 }
+
+func TestWindowsCloseBeforeTheEndsOnlyInALongBacklogOrOnceRetired(t *testing.T) {
+	offers := func(s *cut.Standing) { s.Offers = &cut.EventTime{Watermark: 9, Partial: 9, Newest: 12} }
+	far, near := at(9+cut.Backlog).Offsets.Max(other(1)), at(99).Offsets.Max(other(1))
+	for name, c := range map[string]struct {
+		goal   goal
+		want   verdict
+		newest int64
+	}{
+		"a long backlog":           {goal{ends: &cut.Ends{Offsets: far}, now: 1000}, takeStep, crdt.MinTime},
+		"it has only begun":        {goal{ends: &cut.Ends{Offsets: far}, now: 999}, chase, crdt.MinTime},
+		"a short one":              {goal{ends: &cut.Ends{Offsets: near}, now: 1000}, chase, crdt.MinTime},
+		"one in bulk":              {goal{ends: &cut.Ends{Offsets: far, Bulk: true}, now: 1000}, chase, crdt.MinTime},
+		"a window would stay open": {goal{ends: &cut.Ends{Offsets: far}, now: 1000, openUntil: 10}, chase, crdt.MinTime},
+		"it is retired":            {goal{retired: true}, takeStep, 12},
+	} {
+		c.goal.atEnds = true
+		s := showing(9, 5, offers, func(s *cut.Standing) { s.Offsets = s.Offsets.Max(other(1)) })
+		if got, step := decide(cut.Survey{s}, c.goal); got != c.want || step.Events.OrLeast().Newest != c.newest {
+			t.Errorf("%s: verdict %d with %+v", name, got, step.Events)
+		}
+	}
+}
+
+// other returns an offset of a second log.
+func other(offset int64) catalog.Offsets {
+	return catalog.Offsets{{Log: crdt.Source{Region: log.Region, Topic: log.Topic, Partition: 1}, Offset: offset}}
+}

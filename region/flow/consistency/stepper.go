@@ -107,6 +107,7 @@ func (s *stepper) try(ctx context.Context, st *shard.State, g *shard.Generation)
 		return report{err: err}
 	}
 	aim.atEnds, aim.timestamps, aim.now = cutsAtEnds(g.Plan, s.Shards.State(0)), g.Plan.GoesByTimestamps(), time.Now().UnixMilli()
+	aim.openUntil, aim.retired = g.Plan.OpenUntil(survey.Least().Events.OrLeast().Newest), st.Retired(g)
 	logs := survey.CommitLogs()
 	for _, q := range s.pending() {
 		q.observe(survey, logs, time.Now())
@@ -117,6 +118,9 @@ func (s *stepper) try(ctx context.Context, st *shard.State, g *shard.Generation)
 	r.verdict, step = decide(survey, aim)
 	if survey.Shown() && s.shown.IsZero() {
 		s.shown = time.Now()
+	}
+	if r.verdict == ask && s.awaitWindow(ctx, g, survey) {
+		return r
 	}
 	if early := s.tooEarly(g, r.verdict); early > 0 {
 		clock.Sleep(ctx, early) // the next survey finds a later cut

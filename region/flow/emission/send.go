@@ -35,11 +35,11 @@ func (r *runner) withSnapshot(do func(snap *shard.Snapshot, g *shard.OutletView)
 
 // plan proposes a plan, cut to what fits into one transaction.
 func (r *runner) plan(ctx context.Context, g *shard.OutletView, plan *outbox.Batch) (err error) {
-	if g.Plan.Consistent {
-		return r.planAtCut(ctx, plan)
-	}
 	if divisible(g, plan) {
 		err = r.withSnapshot(func(snap *shard.Snapshot, g *shard.OutletView) error { return cut(snap, g, plan, r.slots(g)) })
+	}
+	if err == nil && g.Plan.Consistent {
+		return r.planAtCut(ctx, plan)
 	}
 	if err == nil {
 		err = r.propose(withBurst(ctx), plan)

@@ -40,6 +40,12 @@ func (w *graphWorld) stepTo(ends cut.Ends) {
 	if !ok {
 		w.t.Fatalf("no cut at %+v", ends)
 	}
+	w.takeStep(at)
+}
+
+// takeStep is stepTo for any cut.
+func (w *graphWorld) takeStep(at cut.Cut) {
+	w.t.Helper()
 	turns := rand.New(rand.NewPCG(uint64(at.ID()), 0))
 	for range 10_000 {
 		v := w.survey()

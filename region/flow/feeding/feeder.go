@@ -159,13 +159,14 @@ func idle(ctx context.Context, changed <-chan struct{}, most time.Duration) {
 
 // step does the work that is due, or else returns how long there is none if the shard does not change.
 func (f *feeder) step(ctx context.Context, g *shard.OutletView, now func() time.Time) (wait time.Duration, err error) {
+	// The feeder of a preview begins with a poll anyway. No later stage of a consistent job is ready until all shards know of the query.
+	if g.Queried() && !f.queried && ((flowOf(g).OnDemand && ready(g)) || g.Plan.Consistent) {
+		return 0, f.poll(ctx, g, now)
+	}
 	if !ready(g) {
 		return maxIdle, nil
 	}
 	f.countInline(g)
-	if g.Queried() && !f.queried && flowOf(g).OnDemand { // the feeder of a preview begins with a poll anyway
-		return 0, f.poll(ctx, g, now)
-	}
 	f.schedule.urgent = f.c.Replica.State().Stopped(g.Generation)
 	due := progressOf(g, f.schedule.look(g, now()))
 	untold := f.skipped || f.schedule.lacks(g, due)

@@ -35,10 +35,10 @@ func (t *EventTime) Max(other *EventTime) *EventTime {
 
 func (t *EventTime) covers(other *EventTime) bool { return t.Max(other).OrLeast() == t.OrLeast() }
 
-// passes reports whether any window may close, or any event expire, after an earlier time.
+// passes reports whether any window may open or close, or any event expire, after an earlier time.
 func (t *EventTime) passes(earlier *EventTime) bool {
 	a, b := t.OrLeast(), earlier.OrLeast()
-	return a.Watermark > b.Watermark || a.Partial > b.Partial || a.Expired > b.Expired
+	return a.Watermark > b.Watermark || a.Partial > b.Partial || a.Newest > b.Newest || a.Expired > b.Expired
 }
 
 // AppendEventTimes appends some times to an encoding that ends with them. It appends nothing if all are nil, as format 19 has it.
@@ -93,6 +93,24 @@ func (v Survey) Offered() *EventTime {
 		all = EventTime{min(all.Watermark, t.Watermark), min(all.Partial, t.Partial), max(all.Newest, t.Newest), min(all.Expired, t.Expired)}
 	}
 	return &all
+}
+
+// OfClosedWindows returns a cut within a backlog. It trusts the records' times, so it must show no open window: it opens none, and is not ok
+// until it closes those of the last step, for which the watermark has to reach openUntil.
+func (v Survey) OfClosedWindows(openUntil int64) (at Cut, ok bool) {
+	at, ok = v.Latest()
+	at.Events = v.openingNoWindow(at.Events)
+	return at, ok && at.Events.OrLeast().Partial >= openUntil && at.Events.passes(v.Least().Events)
+}
+
+// openingNoWindow returns an event time at which stages pass on no further open windows than at the shards' steps.
+func (v Survey) openingNoWindow(t *EventTime) *EventTime {
+	if t == nil {
+		return nil
+	}
+	held := *t
+	held.Newest = v.Least().Events.OrLeast().Newest
+	return &held
 }
 
 // eventsAt returns the event time of a cut at some times. offered is nil, or what the shards have offered at its offsets or before them.

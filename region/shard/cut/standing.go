@@ -246,10 +246,13 @@ func (v Survey) Latest() (latest Cut, ok bool) {
 
 // At returns the least cut that covers a goal and all steps. It is not ok until all shards can show it.
 func (v Survey) At(goal Cut) (at Cut, ok bool) {
+	onlyAgrees := goal.Events == nil // else it is a Stop, at which two generations must have the same open windows
 	for _, s := range v {
 		goal = goal.Max(s.Step)
 	}
-	goal.Events = goal.Events.Max(v.eventsAt(goal.Times, nil))
+	if goal.Events = goal.Events.Max(v.eventsAt(goal.Times, nil)); onlyAgrees {
+		goal.Events = v.openingNoWindow(goal.Events)
+	}
 	return goal, Cut{Offsets: v.offsets()}.Covers(Cut{Offsets: goal.Offsets}) && v.fits(goal)
 }
 
