@@ -97,10 +97,13 @@ func (j *job) checkFinals(ctx context.Context, costs outlet.Costs, strict finals
 		return 0, nil
 	}) && j.settleQueries(ctx, ends) && j.settleSecond(ctx, costs, ends)
 
-	flaws := corrected.judgeEach(lists.Filter(j.sightings(), func(x sighting) bool { return x.by != inAppends }))
+	flaws := corrected.judgeEach(lists.Filter(j.sightings(), func(x sighting) bool { return x.by != inAppends && !x.by.seesOpenWindows() }))
 	for _, c := range j.callers {
 		found, _ := appended(c) // a region that has left may lack rows
 		flaws = append(flaws, found...)
+	}
+	if j.file.showsTrueWindows() {
+		right = j.report(verdict.Cuts, j.file.judgeOpen(j.sightings())) && right
 	}
 	return j.report(verdict.Output, flaws) && right
 }

@@ -62,6 +62,7 @@ func drawFiles(random *rand.Rand, s schedule.Schedule) (files []file) {
 	seconds := []reader{none, inVersions, inFiles, inWebhook}
 	offset := random.IntN(len(seconds))
 	for i, k := range kindsOf(s.Seed, s.Size.Jobs) {
+		k = k.variantOf(s.Seed)
 		f := file{kind: k, parallelism: s.Size.Parallelism, second: seconds[(offset+i)%len(seconds)], firstConsistent: 1}
 		switch {
 		case k.plain && random.IntN(2) == 0: // few kinds are

@@ -39,7 +39,7 @@ var finalKinds = []kind{
 		query:   "SELECT id AS k, ms AS t, amount AS v, $VERSION FROM events WHERE amount $PASSES",
 		compute: func(events []transfer) []row { return lists.Map(events, rowOf) }},
 
-	{name: "windows", subject: "windows", plain: true, option: "retention = '1d'",
+	{name: "windows", subject: "windows", plain: true, option: "retention = '1d'", withCuts: windowsOfAccounts,
 		query: "SELECT branch AS k, max(ms) AS t, sum(amount) AS v, $VERSION FROM TUMBLE(events, ts, " + interval(span) + ")\n" +
 			"GROUP BY window_start, window_end, branch HAVING sum(amount) $PASSES",
 		compute: func(events []transfer) []row {

@@ -27,6 +27,7 @@ type kind struct {
 
 	// These describe final rows. compute returns them all, whatever the threshold.
 	compute  func(events []transfer) []row
+	withCuts string // a query with the same rows, for half of the seeds; see variantOf
 	sessions bool
 	early    bool // its sinks but the topics get rows before they are final, unless they decline
 

@@ -63,12 +63,12 @@ func (j *job) saw(x sighting) {
 }
 
 // read starts the readers, which run until ctx ends. Queries and watches also show the rows that are not final yet, so they follow only
-// updating jobs.
+// the jobs whose rows are true at any time.
 func (j *job) read(ctx context.Context, all *sync.WaitGroup) {
 	if j.file.second != none {
 		all.Go(func() { j.peek(ctx) })
 	}
-	if j.file.family == final {
+	if j.file.family == final && !j.file.showsTrueWindows() {
 		return
 	}
 	for _, c := range j.callers {
