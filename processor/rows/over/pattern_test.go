@@ -396,7 +396,8 @@ func TestAKeyWithoutABreakHasAllItsMatchesAndNeedsAllItsRecords(t *testing.T) {
 	if got, withheld, _ := rowstest.Tally(t, stage, rows.Everything(), runs); got[7] != 30 || withheld != nil {
 		t.Errorf("rows by key %v, and withheld %q", got, withheld)
 	}
-	for horizon, want := range map[int64]bool{0: true, 3000: true, 6000: false, 57_000: false, 60_000: false, 63_000: true, 72_000: true, 78_000: false, 105_000: true} {
+	allowed := map[int64]bool{0: true, 3000: true, 6000: false, 57_000: false, 60_000: false, 63_000: true, 72_000: true, 78_000: false, 105_000: true}
+	for horizon, want := range allowed {
 		if got, err := readerOfOver(stage, rowstest.DeltasOf(stage, runs)).AllBreak(rows.Span{Horizon: horizon}); got != want || err != nil {
 			t.Errorf("the horizon %d is allowed: %t, %v", horizon, got, err)
 		}

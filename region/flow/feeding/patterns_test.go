@@ -24,7 +24,8 @@ func TestAKeyWithSteadyEventsGetsAllItsMatchesAndHoldsTheHorizonUntilItPauses(t 
 		triples = `pattern: "p{3}", within: 1s, lookback: 2s, values: {total: sum(v)}`
 		rest    = `sources: [{stage: in, key: [k]}], select: {v: v}`
 	)
-	afterSelect := `{sources: [{topic: a, ` + events + `}], select: {g: g, v: v}}, matches: {sources: [{stage: in, key: [k]}], select: {v: total}, over: {` + triples + `}}`
+	afterSelect := `{sources: [{topic: a, ` + events + `}], select: {g: g, v: v}},
+		matches: {sources: [{stage: in, key: [k]}], select: {v: total}, over: {` + triples + `}}`
 	for name, file := range map[string]string{
 		"of a topic": fileOf(matching(triples), rest),
 		"of a stage": fileOf(afterSelect, strings.Replace(rest, "stage: in", "stage: matches", 1)),
