@@ -20,7 +20,8 @@ import (
 const lookbackOption = "over.lookback"
 
 // defaultLookback is that of a view with a retention, in milliseconds, unless lookbackSpans times its WITHIN is longer.
-const defaultLookback, lookbackSpans = 24 * 3600 * 1000, 8
+// It sets the length of the slices, and a changed job takes over only at the end of one. So it is short.
+const defaultLookback, lookbackSpans = 60 * 1000, 16
 
 // chooseLookbacks says for each pattern whether it forgets records, and reports whether there is any pattern.
 func (s *script) chooseLookbacks() (found bool) {
