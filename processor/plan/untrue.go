@@ -15,7 +15,8 @@ func (p *Plan) Untrue() string {
 	case p.onlyFiltersByClock():
 		return ""
 	case p.Last().Updating:
-		return whyUntrue(p.Stages, slices.ContainsFunc(p.Edges(), p.mixesMoments))
+		gathers := func(s *Stage) bool { return s.addsRowsUp() && p.gathersMoments(s) }
+		return whyUntrue(p.Stages, slices.ContainsFunc(p.Edges(), p.mixesMoments) || slices.ContainsFunc(p.Stages, gathers))
 	}
 	for _, s := range lists.Filter(p.Stages, (*Stage).combinesInWindows) {
 		if why := whyUntrue(s.Upstream(), p.gathersMoments(s)); why != "" {
@@ -61,6 +62,11 @@ func (s *Stage) combinesInWindows() bool {
 	return !rowByRow && slices.ContainsFunc(upstream, (*Stage).changesInWindows)
 }
 
+// addsRowsUp reports whether the stage's aggregates do more than keep one row of each key.
+func (s *Stage) addsRowsUp() bool {
+	return slices.ContainsFunc(s.Aggregation().Aggregates, func(a Aggregate) bool { return a.Op != crdt.OpFirst && a.Op != crdt.OpLast })
+}
+
 // changesInWindows reports whether the stage has rows that wait for a window, and that a further record can change or remove.
 func (s *Stage) changesInWindows() bool {
 	return s.WaitsForWindow && !lists.All(s.Upstream(), (*Stage).onlyAddsRows)
@@ -75,7 +81,7 @@ func (s *Stage) onlyAddsRows() bool {
 	return j == nil || ((j.Type == Inner || j.Type == Semi) && j.Kind != Lookup && j.Over == nil && !j.Range.IsNearest())
 }
 
-// gathersMoments is mixesMoments for all edges that lead to a stage which combinesInWindows. Each shard passes its rows on at its own pace,
+// gathersMoments is mixesMoments for all edges that lead to a stage which combines rows. Each shard passes its rows on at its own pace,
 // so that stage may have a record without an earlier one. Only a count of events has had each such value anyway.
 func (p *Plan) gathersMoments(s *Stage) bool {
 	upstream, aggregates := s.Upstream(), s.Aggregation().Aggregates

@@ -46,6 +46,7 @@ func deployed(t *testing.T, text string) *plan.Plan {
 
 func TestOnlyViewsThatCanShowUntrueRowsAreConsistentByDefault(t *testing.T) {
 	const temporal = " FROM transfers t JOIN orders FOR SYSTEM_TIME AS OF t.ts o ON o.id = t.payer"
+	const once = "(SELECT * FROM transfers QUALIFY row_number() OVER (PARTITION BY payee ORDER BY ts) = 1) e"
 	for query, why := range map[string]string{
 		ledger: "a record of transfers reaches its rows on several ways",
 		"SELECT id FROM orders o WHERE NOT EXISTS (SELECT 1 FROM lines l WHERE l.order_id = o.id)":       "one transaction",
@@ -57,6 +58,8 @@ func TestOnlyViewsThatCanShowUntrueRowsAreConsistentByDefault(t *testing.T) {
 		"SELECT sum(paid) AS paid FROM " + minutes:                                                       "piece by piece",
 		"SELECT o.id, p.paid FROM " + minutes + " JOIN orders o ON o.id = p.payer JOIN lines USING (id)": "one transaction",
 		"SELECT payer, count(*) AS n FROM transfers WHERE ts > now() - INTERVAL '1 hour' GROUP BY payer": "piece by piece",
+		"SELECT o.customer, sum(t.amount) AS paid" + temporal + " GROUP BY o.customer":                   "piece by piece",
+		"SELECT payer, sum(amount) AS paid FROM " + once + " GROUP BY payer":                             "piece by piece",
 
 		"SELECT payer, amount FROM transfers WHERE amount > 9":                                                     "",
 		"SELECT payer, sum(amount) AS paid FROM transfers GROUP BY payer":                                          "",
