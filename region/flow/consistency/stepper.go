@@ -19,6 +19,8 @@ const (
 	// stepEvery is the least time between the beginnings of two steps, for each of a job's shards. A step costs each edge a round between
 	// all shards, however few records it has. The time grows up to slowestPace, and to twice that while the node is short of CPU.
 	stepEvery, slowestPace = 25 * time.Millisecond, 100 * time.Millisecond
+	// fastestPace holds for a single shard, where a step and its question cost as much as the Advances and the sink's batch together.
+	fastestPace = 50 * time.Millisecond
 	// showFor is for how long all shards show a cut at least, so that sinks and watchers get to read it.
 	showFor = 10 * time.Millisecond
 	// The pauses between surveys that find nothing to do.
@@ -161,7 +163,7 @@ func (s *stepper) try(ctx context.Context, st *shard.State, g *shard.Generation)
 
 // pace returns the least time between the beginnings of two steps.
 func (s *stepper) pace(g *shard.Generation) time.Duration {
-	pace := min(stepEvery*time.Duration(g.Shards.Count), slowestPace)
+	pace := min(max(stepEvery*time.Duration(g.Shards.Count), fastestPace), slowestPace)
 	return min(time.Duration(float64(pace)*s.Pacer.Stretch()), 2*slowestPace)
 }
 
