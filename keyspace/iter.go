@@ -311,7 +311,8 @@ func (c *memtableCursor) enter(at int) {
 
 // next moves on, and reports whether the time is still the same.
 func (c *memtableCursor) next() bool {
-	if c.i++; c.i < len(c.run.summands) {
+	c.i++
+	if c.i < len(c.run.summands) {
 		return true
 	}
 	c.enter(c.at + 1)

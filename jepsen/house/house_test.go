@@ -338,7 +338,7 @@ var may = map[string][]string{
 	"processor/plan":          {"processor/pattern", "processor/sourcemap", "processor/record", "crdt", "keyspace", "processor/decimal", "processor/expr", "internal/recordformat", "internal/sinks", "internal/schema"},
 
 	"processor/rows/join":              {"processor/rows", "processor/pairing", "processor/record", "processor/plan", "processor/expr", "crdt"},
-	"processor/rows/over":              {"processor/pattern", "processor/rows", "processor/frame", "processor/decimal", "processor/record", "processor/plan", "processor/expr", "crdt"},
+	"processor/rows/over":              {"keyspace", "processor/pattern", "processor/rows", "processor/frame", "processor/decimal", "processor/record", "processor/plan", "processor/expr", "crdt"},
 	"processor/rows/internal/rowstest": {"processor/rows", "processor/rows/join", "processor/rows/over", "processor/record", "processor/plan", "crdt"},
 
 	"processor/sql/rewrite":   {"processor/pattern", "processor/job", "processor/sql", "processor/sql/transpile", "processor/sql/scalar", "internal/strict"},

@@ -161,7 +161,8 @@ func (w *shop) turn() {
 	}
 	aim := goal{atEnds: true, timestamps: true, now: w.now}
 	q, rest := takeLater(w.pending, v, aim)
-	if w.pending = rest; q == nil {
+	w.pending = rest
+	if q == nil {
 		return
 	}
 	if found, next := aim.toward(q, v, logs).next(v); found == takeStep {

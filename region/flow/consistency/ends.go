@@ -172,7 +172,8 @@ func (s *stepper) ask(ctx context.Context, st *shard.State, g *shard.Generation,
 		return err
 	}
 	s.lower(v, ends)
-	if s.question, s.later = takeLater(s.later, v, aim); s.question != nil {
+	s.question, s.later = takeLater(s.later, v, aim)
+	if s.question != nil {
 		s.keepForLater(ctx, g, v, ends)
 		return nil
 	}

@@ -23,7 +23,10 @@ func (c Cut) CommitTime(origin crdt.RegionID) int64 {
 func (c Cut) WithCommitTime(origin crdt.RegionID, at int64) Cut {
 	if at < c.Times.Of(origin) {
 		c.Commits = c.Commits.With(origin, at)
-	} else if c.Commits = c.Commits.Without(origin); len(c.Commits) == 0 {
+		return c
+	}
+	c.Commits = c.Commits.Without(origin)
+	if len(c.Commits) == 0 {
 		c.Commits = nil
 	}
 	return c

@@ -81,7 +81,8 @@ func Read(r *catalog.Reader) Cut {
 	c := Cut{Offsets: r.Offsets()}
 	if rest, marked := bytes.CutPrefix(r.B, commitsMark); marked {
 		r.B = rest
-		if c.Commits = ReadTimes(r); len(c.Commits) == 0 {
+		c.Commits = ReadTimes(r)
+		if len(c.Commits) == 0 {
 			r.Fail("commit times that are written only if there are any")
 		}
 	}

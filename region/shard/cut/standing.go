@@ -109,7 +109,8 @@ func DecodeStanding(b []byte) (*Standing, error) {
 	}
 	s.Balance.Captured = more&hasCaptured != 0
 	if more&hasCommits != 0 {
-		if s.Commits = readCommitLogs(r); len(s.Commits) == 0 {
+		s.Commits = readCommitLogs(r)
+		if len(s.Commits) == 0 {
 			r.Fail("partitions of changes that are written only if there are any")
 		}
 	}
@@ -250,7 +251,8 @@ func (v Survey) At(goal Cut) (at Cut, ok bool) {
 	for _, s := range v {
 		goal = goal.Max(s.Step)
 	}
-	if goal.Events = goal.Events.Max(v.eventsAt(goal.Times, nil)); onlyAgrees {
+	goal.Events = goal.Events.Max(v.eventsAt(goal.Times, nil))
+	if onlyAgrees {
 		goal.Events = v.openingNoWindow(goal.Events)
 	}
 	return goal, Cut{Offsets: v.offsets()}.Covers(Cut{Offsets: goal.Offsets}) && v.fits(goal)
