@@ -155,13 +155,18 @@ func (c *copier) encode(messages []log.Message, enc *encoder, b *log.Batch) (_ [
 // checkPartitions fails unless the copy still has all partitions. It follows the reading of records and precedes their commit, so a copy
 // has every partition that was there when its last record was written.
 func (c *copier) checkPartitions(ctx context.Context) error {
-	asking, cancel := context.WithTimeout(ctx, max(c.m.config.Heartbeat, minTimeout))
-	defer cancel()
-	n, err := c.upstream.count(asking)
-	if err == nil && n > c.partitions {
-		return errGrown
+	const tries = 3 // each may ask another broker
+	for try := 1; ; try++ {
+		asking, cancel := context.WithTimeout(ctx, max(c.m.config.Heartbeat, minTimeout))
+		n, err := c.upstream.count(asking)
+		cancel()
+		switch {
+		case err == nil && n > c.partitions:
+			return errGrown
+		case err == nil, try == tries:
+			return err
+		}
 	}
-	return err
 }
 
 // heartbeat asks for the origin's ends, and whether to read from another cluster. If nobody can tell the ends, it keeps the last

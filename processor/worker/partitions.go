@@ -18,6 +18,8 @@ import (
 const (
 	// firstCountWithin bounds the first try to count partitions. The next one may ask another broker, and gets twice as long.
 	firstCountWithin = 500 * time.Millisecond
+	// warnOfCountAfter is longer than the coordinator takes to register a partition.
+	warnOfCountAfter = 10 * time.Second
 	// idleCountAge is how old a count may be that lets sources be idle. In a job that can't correct its rows, an idle source vouches
 	// for no later time than arrivalMargin ago.
 	idleCountAge = arrivalMargin / 2
@@ -131,12 +133,17 @@ func (f *feeder) checkPartitions(ctx context.Context, since time.Time, shards ..
 // awaitPartitions returns once checkPartitions succeeds for a shard, and reports whether that was before ctx ended.
 func (f *feeder) awaitPartitions(ctx context.Context, since time.Time, shard int) bool {
 	backoff := clock.Backoff{First: firstPause, Last: hastyEndsInterval}
+	warnAt := since.Add(warnOfCountAfter)
 	for within := firstCountWithin; ; within = min(2*within, maxTry) {
 		trying, cancel := context.WithTimeout(ctx, within)
 		err := f.checkPartitions(trying, since, shard)
 		cancel()
 		if err == nil {
 			return true
+		}
+		if now := time.Now(); now.After(warnAt) && ctx.Err() == nil {
+			f.logger.Warn("records wait until the shard knows all partitions of their topics", "shard", shard, "error", err)
+			warnAt = now.Add(time.Minute)
 		}
 		if !backoff.Sleep(ctx) {
 			return false

@@ -343,9 +343,13 @@ func (k *cluster) partitionsOf(ctx context.Context, origin crdt.RegionID, topics
 // partitionsInUse is Partitions for a mirror's copies. An operator may have created one with spare partitions, to which no mirror has
 // written. A mirror's first transaction writes to all others.
 func (k *cluster) partitionsInUse(ctx context.Context, copies []string) (map[string]int32, error) {
-	ends, err := k.WrittenEnds(ctx, copies...)
-	if errors.Is(err, errors.ErrUnsupported) {
-		return k.Partitions(ctx, copies...)
+	all, err := k.Partitions(ctx, copies...)
+	if err != nil {
+		return nil, err
+	}
+	ends, err := k.WrittenEnds(ctx, lists.SortedKeys(all)...)
+	if err != nil {
+		return all, nil // too many are safe, and one partition without a leader must not stop the others
 	}
 	counts := map[string]int32{}
 	for p, end := range ends {
@@ -353,7 +357,7 @@ func (k *cluster) partitionsInUse(ctx context.Context, copies []string) (map[str
 			counts[p.Topic] = max(counts[p.Topic], p.Index+1)
 		}
 	}
-	return counts, err
+	return counts, nil
 }
 
 // UnarchivedSpans implements coordinator.Archived.
