@@ -61,6 +61,7 @@ func (a *applier) takeStamped(g *Generation, c *Advance) *Advance {
 		next.needs = next.needs.Max(a.cutWith(g, stamp, c))
 	}
 	a.setSteps(g, next)
+	a.freeRetired(g)
 	deltas, err := inherit.InOrder(bulk)
 	if err != nil {
 		a.Fail(fmt.Errorf("merge the records of a backlog: %w", err))

@@ -19,7 +19,8 @@ func IsWithinBulk(ctx context.Context, shards Shards, first *shard.State, c *sha
 }
 
 func mayFinishBulk(st *shard.State, c *shard.Config, g *shard.Generation) bool {
-	return st.MayHaveBulk(c, g) && st.Serves(g)
+	l := st.Lineage(g)
+	return st.MayHaveBulk(c, g) && !st.Retired(g) && (l == nil || l.Timeline.Serves(g.ID))
 }
 
 // hasLeftItsRows reports whether a shard has merged records beyond its last cut. A job in its first backlog has no rows to lose.

@@ -138,7 +138,7 @@ func stagesFollow(id, serving crdt.GenerationID, now, earlier []*shard.State) bo
 		if g == nil || served == nil || g.Keyless {
 			continue
 		}
-		if g.Plan.Consistent || g.Stages() == 1 { // the watermarks of a consistent job mean nothing
+		if (g.Plan.Consistent && !g.Plan.Last().WaitsForWindow) || g.Stages() == 1 { // without windows, the watermarks of cuts mean nothing
 			continue
 		}
 		if g.Queried() && !g.Result().ForQueries().Fed() {
