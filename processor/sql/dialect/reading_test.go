@@ -25,7 +25,8 @@ func TestATableOfADatabaseCanBeReadFromDebezium(t *testing.T) {
 		{"risingwave", "FROM pg TABLE 'public.shops'", "db.shops"},
 	} {
 		script := dialect.Comment(c.engine) + "CREATE TABLE t (id INT PRIMARY KEY, town VARCHAR) " + c.clause + "; SELECT town FROM t"
-		if _, _, err := open(script); !strings.Contains(fmt.Sprint(err), "--redirect-sources") {
+		isWritten := c.engine == "risingwave" && c.clause == "" // by INSERT, unless it is redirected
+		if _, _, err := open(script); (err == nil) != isWritten || (err != nil && !strings.Contains(err.Error(), "--redirect-sources")) {
 			t.Errorf("%s: the error is %v", script, err)
 		}
 		script = dialect.RedirectSourcesComment("db.") + script
