@@ -31,7 +31,7 @@ type sustainRun struct {
 	fill          bool
 	profiles      string // a folder, or ""
 
-	step, warmUp, overload, within, slack time.Duration
+	step, warmUp, overload, within time.Duration
 
 	brokerWarm bool // it has had a turn
 }
@@ -80,7 +80,6 @@ func parseSustainFlags(args []string) (*sustainRun, error) {
 		", with commas; all that suit the mode by default")
 	f.Float64Var(&r.scale, "scale", 1, "a factor for the number of keys, and so for the size of the state")
 	f.DurationVar(&r.step, "step", 3*time.Second, "for how long the events of each rate are timed")
-	f.DurationVar(&r.slack, "slack", 0, "by how much the p99 of a sustained rate may exceed a second, as for a consistent job beside a quiet Debezium table")
 	f.IntVar(&r.steps, "steps", 7, "of a search; fewer if they agree, and up to twice as many if they don't")
 	f.Float64Var(&r.start, "start", 0, "the events a second of each search's first step (default: the rate at which the warm-up was drained)")
 	f.DurationVar(&r.warmUp, "warm-up", 4*time.Second, "for how long a job gets bursts before its search; longer with a new JVM")
@@ -93,7 +92,7 @@ func parseSustainFlags(args []string) (*sustainRun, error) {
 	switch {
 	case r.watershed == "":
 		return nil, errors.New("--watershed is needed")
-	case min(r.shards, r.steps) < 1 || r.nodes < 0 || r.start < 0 || r.scale <= 0 || min(r.step, r.within) <= 0 || min(r.warmUp, r.overload, r.slack) < 0:
+	case min(r.shards, r.steps) < 1 || r.nodes < 0 || r.start < 0 || r.scale <= 0 || min(r.step, r.within) <= 0 || min(r.warmUp, r.overload) < 0:
 		return nil, errors.New("--nodes, --shards, --steps, --start, --scale and all durations must be positive")
 	case r.guarantee != atLeastOnce && r.guarantee != exactlyOnce:
 		return nil, fmt.Errorf("--flink-guarantee %s: expected %s or %s", r.guarantee, atLeastOnce, exactlyOnce)
@@ -115,10 +114,7 @@ func parseSustainFlags(args []string) (*sustainRun, error) {
 func sustainName(j sustain.Job) string { return j.Name }
 
 func (r *sustainRun) chooseJobs(names string) error {
-	jobs := lists.Map(sustain.Jobs, func(j sustain.Job) sustain.Job {
-		j.Slack = r.slack
-		return j.Scaled(r.scale)
-	})
+	jobs := lists.Map(sustain.Jobs, func(j sustain.Job) sustain.Job { return j.Scaled(r.scale) })
 	if r.fill {
 		jobs = lists.Map(lists.Filter(jobs, func(j sustain.Job) bool { return j.Fills }), sustain.Job.Growing)
 	} else {

@@ -5,7 +5,6 @@ package sustain
 import (
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/watershed-db/watershed/bench/internal/script"
 )
@@ -32,8 +31,6 @@ type Job struct {
 	Unsteady bool
 	// Large says that its state is ten times LargeMemory.
 	Large bool
-	// Slack is added to the bound of its latency.
-	Slack time.Duration
 
 	keys   int // a multiple of partitions, so that a key stays in one partition
 	rounds int // that fill the state

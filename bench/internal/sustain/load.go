@@ -62,13 +62,13 @@ func (t *Trial) Settle(ctx context.Context) error {
 	s := t.schedule(max(leastRate, float64(t.job.lookahead())/2)) // or its first row would take long
 	lagged := s.start
 	err := t.follow(ctx, s, func() bool {
-		if t.lag(s) >= t.bound() {
+		if t.lag(s) >= bound {
 			lagged = t.now()
 		}
-		return t.now()-lagged >= calm+t.job.Slack && t.prompt(s)
+		return t.now()-lagged >= calm && t.prompt(s)
 	})
 	if err != nil {
-		return fmt.Errorf("wait for a lag under %s at %.0f events a second: %w", t.bound(), s.rate, err)
+		return fmt.Errorf("wait for a lag under %s at %.0f events a second: %w", bound, s.rate, err)
 	}
 	t.strained = false
 	return nil
@@ -111,14 +111,14 @@ func (t *Trial) Try(ctx context.Context, rate float64, duration time.Duration) (
 		return Step{}, err
 	}
 	s := t.schedule(rate)
-	if err := t.follow(ctx, s, func() bool { return t.now() >= s.start+leadIn+t.job.Slack }); err != nil {
+	if err := t.follow(ctx, s, func() bool { return t.now() >= s.start+leadIn }); err != nil {
 		return Step{}, err
 	}
 	before, beforeErr := t.read()
 	first := t.job.released(before.produced)
 	abandoned := false
 	until := func(end time.Duration) bool {
-		abandoned = abandoned || t.lag(s) > hopeless+t.job.Slack
+		abandoned = abandoned || t.lag(s) > hopeless
 		return abandoned || t.now() >= end
 	}
 	// At a low rate, it may take longer than the duration to close a window.
@@ -129,7 +129,7 @@ func (t *Trial) Try(ctx context.Context, rate float64, duration time.Duration) (
 	}
 	// The load goes on, or the last rows would be faster than the others, and hide a growing lag.
 	end := t.job.released(after.produced)
-	if err := t.follow(ctx, s, func() bool { return t.ledger.progress().pending >= end || until(after.at+t.bound()) }); err != nil {
+	if err := t.follow(ctx, s, func() bool { return t.ledger.progress().pending >= end || until(after.at+bound) }); err != nil {
 		return Step{}, err
 	}
 	if err := t.drain(ctx); err != nil {
@@ -138,7 +138,7 @@ func (t *Trial) Try(ctx context.Context, rate float64, duration time.Duration) (
 
 	seconds := (after.at - before.at).Seconds()
 	step := Step{
-		Rate: rate, Abandoned: abandoned, Slack: t.job.Slack,
+		Rate: rate, Abandoned: abandoned,
 		Throughput: float64(after.answered-before.answered) / seconds,
 		Cores:      (after.Engine - before.Engine).Seconds() / seconds,
 		Idle:       (after.Idle - before.Idle).Seconds() / seconds,
@@ -170,8 +170,6 @@ func (t *Trial) follow(ctx context.Context, s schedule, done func() bool) error 
 	return nil
 }
 
-func (t *Trial) bound() time.Duration { return bound + t.job.Slack }
-
 // lag returns for how long the oldest missing row has been due.
 func (t *Trial) lag(s schedule) time.Duration {
 	return t.now() - s.due(t.job.releaser(t.ledger.progress().pending))
@@ -179,7 +177,7 @@ func (t *Trial) lag(s schedule) time.Duration {
 
 // prompt reports whether the engine has reached the events of a schedule, and keeps up with them.
 func (t *Trial) prompt(s schedule) bool {
-	return t.ledger.progress().pending > s.first && t.lag(s) < t.bound()
+	return t.ledger.progress().pending > s.first && t.lag(s) < bound
 }
 
 // BatchCost returns the CPU time for an event, in µs, if events come in batches that give each key one row. A batch waits for the rows

@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// bound is what the p99 of a sustained rate stays under, unless the job has Slack.
+	// bound is what the p99 of a sustained rate stays under.
 	bound = time.Second
 	// mostGrowth allows for the phases of an engine's batches. It is fixed, so a longer step detects a smaller overload.
 	mostGrowth = 200 * time.Millisecond
@@ -22,7 +22,6 @@ type Step struct {
 
 	P99       time.Duration
 	Growth    time.Duration // of the median latency, from the first third of the events to the last
-	Slack     time.Duration // the job's
 	Abandoned bool          // the step ended early, since the engine was far behind
 }
 
@@ -39,7 +38,7 @@ func summarize(latencies []time.Duration) (p99, growth time.Duration) {
 
 // Sustained reports whether the engine kept up.
 func (s Step) Sustained() bool {
-	return !s.Abandoned && s.P99 < bound+s.Slack && s.Growth <= mostGrowth
+	return !s.Abandoned && s.P99 < bound && s.Growth <= mostGrowth
 }
 
 // String implements fmt.Stringer.
